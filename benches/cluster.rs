@@ -12,6 +12,7 @@
 use std::time::{Duration, Instant};
 
 use portable_pty::CommandBuilder;
+use test_support::bench::peak_memory_kib;
 use test_support::growth::wide_cluster::{Layout, METADATA, WideCluster};
 use test_support::lock;
 use test_support::terminal::Terminal;
@@ -61,10 +62,4 @@ fn measure(layout: Layout) {
     println!("  requests for the metadata of all topics: {whole}");
     terminal.type_keys("q");
     terminal.end();
-}
-
-fn peak_memory_kib(pid: u32) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
-    line.split_whitespace().nth(1).unwrap().parse().unwrap()
 }

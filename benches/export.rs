@@ -16,8 +16,9 @@ use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::format::record_batch::encode_batch;
+use krescue::terms::Timestamp;
+use test_support::batch::plain_header;
 use test_support::real_kafka::kafka::{JvmExtras, Kafka, run, target};
 
 const GOAL_MB_PER_S: u32 = 200;
@@ -88,21 +89,7 @@ fn write_segment(path: &Path, len: u64, value: &[u8]) -> i64 {
     let (mut written, mut offset) = (0, 0);
     while written < len {
         let time = Timestamp(1_700_000_000_000 + offset);
-        let header = BatchHeader {
-            base_offset: Offset(offset),
-            batch_length: 0,
-            partition_leader_epoch: LeaderEpoch(0),
-            magic: 2,
-            crc: 0,
-            attributes: Attributes(0),
-            last_offset_delta: count - 1,
-            base_timestamp: time,
-            max_timestamp: time,
-            producer_id: ProducerId(-1),
-            producer_epoch: ProducerEpoch(-1),
-            base_sequence: -1,
-            records_count: count,
-        };
+        let header = plain_header(offset, time, count);
         let batch = encode_batch(&header, &payload);
         file.write_all(&batch).unwrap();
         written += batch.len() as u64;

@@ -10,8 +10,9 @@ use std::process::{Command, Stdio};
 use std::time::Instant;
 
 use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{Attributes, BatchHeader, MAGIC, encode_batch};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::format::record_batch::{BatchHeader, encode_batch};
+use krescue::terms::{LeaderEpoch, Timestamp};
+use test_support::batch::plain_header;
 
 const ROUNDS: usize = 3;
 const PARTITIONS_PER_TOPIC: usize = 10;
@@ -85,20 +86,6 @@ fn batch(offset: i64) -> Vec<u8> {
     let mut records = Vec::new();
     NewRecord { value: Some(&[0; 100]), ..NewRecord::default() }.encode_into(&mut records);
     let timestamp = Timestamp(1_700_000_000_000 + offset);
-    let header = BatchHeader {
-        base_offset: Offset(offset),
-        batch_length: 0,
-        partition_leader_epoch: LeaderEpoch(1),
-        magic: MAGIC,
-        crc: 0,
-        attributes: Attributes::default(),
-        last_offset_delta: 0,
-        base_timestamp: timestamp,
-        max_timestamp: timestamp,
-        producer_id: ProducerId(-1),
-        producer_epoch: ProducerEpoch(-1),
-        base_sequence: -1,
-        records_count: 1,
-    };
+    let header = BatchHeader { partition_leader_epoch: LeaderEpoch(1), ..plain_header(offset, timestamp, 1) };
     encode_batch(&header, &records)
 }

@@ -14,11 +14,13 @@ use std::fs;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{Attributes, BatchHeader, MAGIC, encode_batch};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::format::record_batch::{BatchHeader, encode_batch};
+use krescue::terms::{LeaderEpoch, Timestamp};
+use test_support::batch::plain_header;
+use test_support::bench::timed;
+use test_support::metadata_log::compact;
 
 const ROUNDS: usize = 5;
 const SEGMENT_BYTES: usize = 64 << 20;
@@ -88,10 +90,6 @@ fn write_log(dir: &Path, bytes: usize, workload: Workload) {
     }
 }
 
-fn compact(text: &str) -> Vec<u8> {
-    [&[u8::try_from(text.len() + 1).unwrap()], text.as_bytes()].concat()
-}
-
 fn topic_id(topic: u32) -> [u8; 16] {
     (u128::from(topic) + 1_000).to_be_bytes()
 }
@@ -125,21 +123,7 @@ fn batch(offset: i64, values: &[Vec<u8>]) -> Vec<u8> {
     }
     let count = i32::try_from(values.len()).unwrap();
     let timestamp = Timestamp(1_700_000_000_000 + offset);
-    let header = BatchHeader {
-        base_offset: Offset(offset),
-        batch_length: 0,
-        partition_leader_epoch: LeaderEpoch(1),
-        magic: MAGIC,
-        crc: 0,
-        attributes: Attributes::default(),
-        last_offset_delta: count - 1,
-        base_timestamp: timestamp,
-        max_timestamp: timestamp,
-        producer_id: ProducerId(-1),
-        producer_epoch: ProducerEpoch(-1),
-        base_sequence: -1,
-        records_count: count,
-    };
+    let header = BatchHeader { partition_leader_epoch: LeaderEpoch(1), ..plain_header(offset, timestamp, count) };
     encode_batch(&header, &records)
 }
 
@@ -160,10 +144,4 @@ fn preflight(folder: &Path) {
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(text.starts_with("SAFE TO START"), "{text}{}", String::from_utf8_lossy(&output.stderr));
-}
-
-fn timed(work: impl FnOnce()) -> Duration {
-    let begin = Instant::now();
-    work();
-    begin.elapsed()
 }

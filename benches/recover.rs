@@ -123,18 +123,18 @@ fn main() {
         in_folder(shape.name, |folder| {
             let size = 2 * shape.bytes() + (2 << 30);
             let disk = shape.rate.map(|rate| SlowDisk::mount(folder, size, rate));
-            Host::create(shape, folder, disk.as_ref()).compare(rounds);
+            CrashedBroker::create(shape, folder, disk.as_ref()).compare(rounds);
         });
     }
 }
 
 /// A crashed broker.
-struct Host<'a> {
+struct CrashedBroker<'a> {
     shape: Shape,
     node: Node<'a>,
 }
 
-impl<'a> Host<'a> {
+impl<'a> CrashedBroker<'a> {
     fn create(shape: Shape, folder: &'a Path, disk: Option<&'a SlowDisk>) -> Self {
         let (mut node, mut broker) = Node::start(folder, shape.partitions, shape.threads);
         (node.cold, node.disk) = (shape.cold, disk);

@@ -19,7 +19,9 @@ use krescue::plan::retention::{
     BrokerRules, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog, RetentionLimits, SegmentFacts,
     TimeSource, WhatIf, WhatIfScope,
 };
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
+use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
+use test_support::batch::plain_header;
+use test_support::fixture::varint;
 
 const ROUNDS: usize = 9;
 const LOGS: i64 = 1000;
@@ -135,21 +137,7 @@ fn snapshot() -> Vec<Vec<u8>> {
                 record(&mut records, &mut count, &value);
             }
         }
-        let header = BatchHeader {
-            base_offset: Offset(0),
-            batch_length: 0,
-            partition_leader_epoch: LeaderEpoch(1),
-            magic: 2,
-            crc: 0,
-            attributes: krescue::format::record_batch::Attributes(0),
-            last_offset_delta: count - 1,
-            base_timestamp: NOW,
-            max_timestamp: NOW,
-            producer_id: ProducerId(-1),
-            producer_epoch: ProducerEpoch(-1),
-            base_sequence: -1,
-            records_count: count,
-        };
+        let header = BatchHeader { partition_leader_epoch: LeaderEpoch(1), ..plain_header(0, NOW, count) };
         let batch = encode_batch(&header, &records);
         bytes += batch.len();
         batches.push(batch);
@@ -168,13 +156,4 @@ fn record(records: &mut Vec<u8>, count: &mut i32, value: &[u8]) {
     varint(records, i64::try_from(fields.len()).unwrap());
     records.extend(fields);
     *count += 1;
-}
-
-fn varint(out: &mut Vec<u8>, value: i64) {
-    let mut rest = ((value << 1) ^ (value >> 63)).cast_unsigned();
-    while rest > 0x7f {
-        out.push(u8::try_from(rest & 0x7f).unwrap() | 0x80);
-        rest >>= 7;
-    }
-    out.push(u8::try_from(rest).unwrap());
 }

@@ -20,8 +20,9 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{Attributes, BatchHeader, MAGIC, encode_batch};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::format::record_batch::encode_batch;
+use krescue::terms::Timestamp;
+use test_support::batch::plain_header;
 
 const ROUNDS: usize = 3;
 const SMALL_PARTITIONS: usize = 100;
@@ -107,21 +108,7 @@ fn write_partition(dir: &Path, bytes: u64) -> i64 {
             index.extend([number * 16 + 15, position].map(|it| i32::try_from(it).unwrap().to_be_bytes()));
         }
         let time = Timestamp(1_700_000_000_000 + number);
-        let header = BatchHeader {
-            records_count: 16,
-            last_offset_delta: 15,
-            base_offset: Offset(number * 16),
-            base_timestamp: time,
-            max_timestamp: time,
-            partition_leader_epoch: LeaderEpoch(0),
-            producer_id: ProducerId(-1),
-            producer_epoch: ProducerEpoch(-1),
-            base_sequence: -1,
-            attributes: Attributes(0),
-            magic: MAGIC,
-            batch_length: 0,
-            crc: 0,
-        };
+        let header = plain_header(number * 16, time, 16);
         file.write_all(&encode_batch(&header, &records)).unwrap();
     }
     file.into_inner().unwrap().sync_all().unwrap();

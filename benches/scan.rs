@@ -18,13 +18,16 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use krescue::disk::{ReadOptions, ReadRateLimiter, RealStorage, SegmentBytes, Storage as _, WindowBuffer};
 use krescue::engine::{PlanSpec, start_plan};
-use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
+use krescue::format::record_batch::{BatchHeader, encode_batch};
 use krescue::log::{Feed, SegmentLimits, SegmentParser as _, SegmentScanner};
-use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::terms::{KafkaVersion, Offset, ProducerEpoch, ProducerId, Timestamp};
+use test_support::batch::plain_header;
+use test_support::bench::logs::median;
+use test_support::bench::timed;
 
 const SEGMENT: usize = 1 << 30;
 const ROUNDS: usize = 9;
@@ -90,18 +93,6 @@ fn one_long_log(dir: &Path) {
     println!("one log of 1,000 segments of 1 MiB: 1 thread {one:.3} s, 2 threads {two:.3} s");
 }
 
-fn timed(work: impl FnOnce()) -> Duration {
-    let start = Instant::now();
-    work();
-    start.elapsed()
-}
-
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<f64> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values[values.len() / 2]
-}
-
 /// Writes idempotent batches of `size` bytes that nothing can compress, one for each offset.
 fn write_segment(path: &Path, size: usize, offsets: Range<i64>) {
     let mut file = std::io::BufWriter::with_capacity(4 << 20, File::create(path).unwrap());
@@ -115,19 +106,10 @@ fn write_segment(path: &Path, size: usize, offsets: Range<i64>) {
             chunk.copy_from_slice(&noise.to_be_bytes()[..chunk.len()]);
         }
         let header = BatchHeader {
-            base_offset: Offset(base),
-            batch_length: 0,
-            partition_leader_epoch: LeaderEpoch(0),
-            magic: 2,
-            crc: 0,
-            attributes: Attributes(0),
-            last_offset_delta: 0,
-            base_timestamp: Timestamp(base),
-            max_timestamp: Timestamp(base),
             producer_id: ProducerId(1000 + base % 5),
             producer_epoch: ProducerEpoch(0),
             base_sequence: 0,
-            records_count: 1,
+            ..plain_header(base, Timestamp(base), 1)
         };
         file.write_all(&encode_batch(&header, &records)).unwrap();
     }

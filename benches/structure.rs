@@ -13,10 +13,11 @@
 use std::fmt::Write as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use krescue::engine::{PlanSpec, Reading, start_plan};
 use krescue::terms::{KafkaVersion, Timestamp};
+use test_support::bench::{peak_memory_kib, timed};
 
 const PARTITIONS: usize = 10_000;
 const DIRS: usize = 2;
@@ -48,7 +49,7 @@ fn main() {
     println!(
         "plain walk {plain:.1?}; structure {look:.1?}; x {:.2}; largest resident size {} MiB",
         look.as_secs_f64() / plain.as_secs_f64(),
-        largest_resident_kib() / 1024
+        peak_memory_kib(std::process::id()) / 1024
     );
 }
 
@@ -63,7 +64,7 @@ fn scan_sparse(dir: &Path) {
     }
     let spec = PlanSpec::new(vec![dir.to_owned()], KafkaVersion::NEWEST_KNOWN, NOW);
     let took = timed(|| start_plan(spec).unwrap().join().unwrap());
-    println!("scan of 64 GiB {took:.1?}; largest resident size {} MiB", largest_resident_kib() / 1024);
+    println!("scan of 64 GiB {took:.1?}; largest resident size {} MiB", peak_memory_kib(std::process::id()) / 1024);
 }
 
 /// Ten files a partition: two segments with their indexes, epochs, topic id, two snapshots.
@@ -109,17 +110,4 @@ fn look(dirs: &[PathBuf]) -> usize {
     let made = start_plan(spec).unwrap().join().unwrap();
     assert_eq!(made.plan.partitions().count(), PARTITIONS);
     made.plan.partitions().count()
-}
-
-fn timed<T>(work: impl FnOnce() -> T) -> Duration {
-    let begin = Instant::now();
-    std::hint::black_box(work());
-    begin.elapsed()
-}
-
-/// Returns `VmHWM` of this process.
-fn largest_resident_kib() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap();
-    let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
-    line.split_whitespace().nth(1).unwrap().parse().unwrap()
 }

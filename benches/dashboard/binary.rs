@@ -25,7 +25,7 @@ pub(crate) fn run(folder: &Path, dirs: &[PathBuf]) {
             let (mut terminal, launched) = launch(folder, dirs);
             terminal.see("Quit");
             let took = launched.elapsed();
-            quit(terminal);
+            terminal.quit_with("q");
             took
         })
         .collect();
@@ -51,7 +51,7 @@ pub(crate) fn run(folder: &Path, dirs: &[PathBuf]) {
     }
     let peak = peak_memory_mib(pid);
     println!("peak memory: {peak:.0} MiB ({:.2} of {MEMORY_TARGET_MIB} MiB)", peak / MEMORY_TARGET_MIB);
-    quit(terminal);
+    terminal.quit_with("q");
 }
 
 pub(crate) fn print_idle_load(terminal: &mut Terminal) {
@@ -81,11 +81,6 @@ pub(crate) fn open(folder: &Path, broker: [&str; 2]) -> Terminal {
     command.env("TMPDIR", folder);
     command.env("HOME", folder);
     Terminal::open(command, (200, 50))
-}
-
-pub(crate) fn quit(mut terminal: Terminal) {
-    terminal.type_keys("q");
-    assert!(terminal.end());
 }
 
 /// Presses a key and waits for the first output of its frame, which is written after the frame is computed.

@@ -21,7 +21,7 @@ use krescue::present::text::bytes;
 use test_support::fixture::{BatchSpec, file_name};
 use test_support::terminal::Terminal;
 
-use crate::binary::{open, peak_memory_mib, print_idle_load, quit, read_for};
+use crate::binary::{open, peak_memory_mib, print_idle_load, read_for};
 use crate::host::{self, RECORDS, SEGMENTS};
 use crate::{against, percentile};
 
@@ -78,7 +78,7 @@ pub(crate) fn run(folder: &Path) {
         }
     }
     println!("peak memory: {:.0} MiB", peak_memory_mib(terminal.child.process_id().unwrap()));
-    quit(terminal);
+    terminal.quit_with("q");
     broker.wait().unwrap();
 }
 

@@ -68,7 +68,7 @@ fn full_disks(version: &str) {
     broker.kill();
     save(&node, &folder.join("killed"));
 
-    let mut host = Host { version, broker, shell, node };
+    let mut host = FullBroker { version, broker, shell, node };
     host.killed(&folder.join("killed"));
     host.stopped(&folder.join("clean"));
     drop(host);
@@ -79,14 +79,14 @@ fn full_disks(version: &str) {
     );
 }
 
-struct Host<'a> {
+struct FullBroker<'a> {
     version: &'a str,
     broker: Broker,
     shell: Admin,
     node: PathBuf,
 }
 
-impl Host<'_> {
+impl FullBroker<'_> {
     /// A killed broker fails to start if either log dir is full.
     fn killed(&mut self, saved: &Path) {
         self.restore(saved);

@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
+use test_support::fixture::varint;
 use test_support::real_kafka::batches::seal;
 use test_support::real_kafka::kafka::Kafka;
 use test_support::real_kafka::krescue::Target;
@@ -360,15 +361,6 @@ fn batch(base: i64, records: i32, timestamp: i64, value: usize) -> Vec<u8> {
     batch.extend(body);
     seal(&mut batch);
     batch
-}
-
-fn varint(out: &mut Vec<u8>, value: i64) {
-    let mut rest = ((value << 1) ^ (value >> 63)).cast_unsigned();
-    while rest > 0x7f {
-        out.push(u8::try_from(rest & 0x7f).unwrap() | 0x80);
-        rest >>= 7;
-    }
-    out.push(u8::try_from(rest).unwrap());
 }
 
 /// Returns what `segments` says, by partition.

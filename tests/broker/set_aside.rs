@@ -5,9 +5,10 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Instant;
 
+use test_support::fixture::partition_dir;
 use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
 use test_support::real_kafka::checkpoint::RECOVERY_POINT;
 use test_support::real_kafka::kafka::Kafka;
@@ -129,11 +130,6 @@ fn set_aside(broker: &Broker, bootstrap: &str, version: &str, name: &str) -> u64
     let left: Vec<_> = left.map(|entry| entry.unwrap().file_name()).collect();
     assert_eq!(left, ["partition.metadata"]);
     line.unwrap()["lost_bytes"].as_u64().unwrap()
-}
-
-fn partition_dir(folder: &Path, name: &str) -> PathBuf {
-    let dirs = ["data1", "data2"].map(|dir| folder.join(dir).join(name));
-    dirs.into_iter().find(|dir| dir.is_dir()).unwrap()
 }
 
 /// Waits until the producer has written more records.

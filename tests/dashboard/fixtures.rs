@@ -19,12 +19,12 @@ use crate::plan::OnLoss;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 
 /// A session after the check, with the event loop that answers its requests.
-pub(super) struct Host {
+pub(super) struct DrivenSession {
     pub(super) session: Session,
     event_loop: EventLoop,
 }
 
-impl Host {
+impl DrivenSession {
     pub(super) fn crashed() -> Self {
         Self::new(|_| ())
     }
@@ -156,7 +156,7 @@ pub(super) enum Plan {
 /// Returns a session whose requests get no answer. All of them share one check.
 pub(super) fn with_plan(plan: Plan) -> Session {
     static STATES: LazyLock<Vec<State>> = LazyLock::new(|| {
-        let mut host = Host::crashed();
+        let mut host = DrivenSession::crashed();
         vec![
             host.planned(None, OnLoss::Ask),
             host.planned(Some("orders-1"), OnLoss::Ask),

@@ -4,10 +4,10 @@ use crossterm::event::KeyCode;
 
 use super::facts::NOW;
 use super::fixtures::{Plan, crashed, hash, with_plan};
+use super::screen_state::{is_confirming, requests};
 use super::session::Session;
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
-use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::state::logs::row::Choice;
 use crate::dashboard::state::plan_request::Scope;
 use crate::dashboard::state::work::WorkKind;
@@ -26,22 +26,11 @@ fn armed_with(plan: Plan) -> Session {
     session
 }
 
-/// Returns the effects so far, without the polling of the cluster that a change of pane starts or stops.
-fn requests(session: &mut Session) -> Vec<AppEffect> {
-    let mut effects = session.take_acts();
-    effects.retain(|effect| !matches!(effect, AppEffect::WatchCluster(_)));
-    effects
-}
-
-fn prompt(session: &Session) -> bool {
-    matches!(session.state.view.top(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some())
-}
-
 #[test]
 fn typed_ahead_keys_confirm_nothing() {
     let mut session = armed_with(Plan::Indexes);
     session.type_keys(":plan\nayyyy");
-    assert!(prompt(&session));
+    assert!(is_confirming(&session));
     assert_eq!(requests(&mut session), []);
     session.later(499);
     session.type_keys("y");
@@ -58,7 +47,7 @@ fn no_is_the_default() {
         session.type_keys(":plan\na");
         session.later(600);
         session.press(key);
-        assert!(!prompt(&session));
+        assert!(!is_confirming(&session));
         assert_eq!(requests(&mut session), [], "{key:?}");
     }
 }
@@ -71,7 +60,7 @@ fn a_plan_is_applied_only_once() {
     session.type_keys("y");
     assert_eq!(requests(&mut session), [apply(&session)]);
     session.type_keys(":arm\n:plan\na");
-    assert!(!prompt(&session));
+    assert!(!is_confirming(&session));
 }
 
 #[test]

@@ -6,8 +6,8 @@ use crossterm::event::KeyCode;
 use ratatui::style::Color;
 use test_support::screen_text::shows_whole;
 
-use super::fixtures::{Host, Plan, crashed, hash, keep, with_plan};
-use super::session::Session;
+use super::fixtures::{DrivenSession, Plan, crashed, hash, keep, with_plan};
+use super::screen_state::is_confirming;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::forms::overlay::Overlay;
@@ -23,13 +23,9 @@ fn the_key_of_the_verdict_opens_the_repairs_that_the_check_compared() {
     keep("repair-options-only-copy", &mut session);
 }
 
-fn is_confirming(session: &Session) -> bool {
-    matches!(session.state.view.top(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some())
-}
-
 #[test]
 fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
-    let mut host = Host::crashed();
+    let mut host = DrivenSession::crashed();
     host.press("RR");
     host.press("jj\n");
     assert!(host.line("Recover the broker").contains("DATA LOSS"));
@@ -55,7 +51,7 @@ fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
 
 #[test]
 fn the_whole_loss_is_visible_at_80x24_while_the_plan_is_confirmed() {
-    let mut host = Host::crashed();
+    let mut host = DrivenSession::crashed();
     for keys in ["RR", "jj\n", "w"] {
         host.press(keys);
     }
@@ -74,7 +70,7 @@ fn the_whole_loss_is_visible_at_80x24_while_the_plan_is_confirmed() {
 #[test]
 fn escape_at_any_step_of_a_recovery_leaves_no_trace() {
     for steps in [&["R"][..], &["Rw"], &["RR"], &["RR", "j\n"], &["RR", "j\n", "w"], &["RR", "\n", "A"]] {
-        let mut host = Host::crashed();
+        let mut host = DrivenSession::crashed();
         let before = host.session.screen(120, 32);
         for keys in steps {
             host.press(keys);
@@ -90,7 +86,7 @@ fn escape_at_any_step_of_a_recovery_leaves_no_trace() {
 
 #[test]
 fn escape_in_a_plan_returns_to_the_choice() {
-    let mut host = Host::crashed();
+    let mut host = DrivenSession::crashed();
     host.press("RR");
     host.press("j\n");
     host.session.press(KeyCode::Esc);
@@ -99,7 +95,7 @@ fn escape_in_a_plan_returns_to_the_choice() {
 
 #[test]
 fn another_startup_mode_keeps_the_choices() {
-    let mut host = Host::crashed();
+    let mut host = DrivenSession::crashed();
     host.press("RR");
     host.press("j\n");
     host.line("Kafka skips recovery");
@@ -121,7 +117,7 @@ fn corrupt_orders(log_dir: &Path) {
 
 #[test]
 fn each_damaged_partition_gets_its_own_choice_and_the_selected_one_comes_first() {
-    let mut host = Host::new(corrupt_orders);
+    let mut host = DrivenSession::new(corrupt_orders);
     host.session.type_keys(":payments-1\n");
     host.press("RR");
     assert!(host.line("Repair payments-1").contains("1 of 2"));
@@ -136,7 +132,7 @@ fn each_damaged_partition_gets_its_own_choice_and_the_selected_one_comes_first()
 
 #[test]
 fn a_truncation_is_checked_and_previewed_as_it_is_typed() {
-    let mut host = Host::crashed();
+    let mut host = DrivenSession::crashed();
     host.press("Tnope");
     host.session.assert_readable("This broker has no partition named nope.");
     host.session.press(KeyCode::Esc);
@@ -208,7 +204,7 @@ fn the_help_lists_the_forms_and_explains_the_terms() {
 #[test]
 fn every_dialog_is_drawn_at_any_size_and_keeps_what_was_typed() {
     for steps in [&["R"][..], &["Rw"], &["R\n"], &["RR", "\n", "w"], &["Torders-1\n10"], &["x"], &[":rec"], &["/x("]] {
-        let mut host = Host::crashed();
+        let mut host = DrivenSession::crashed();
         for keys in steps {
             host.press(keys);
         }
@@ -222,7 +218,7 @@ fn every_dialog_is_drawn_at_any_size_and_keeps_what_was_typed() {
 
 #[test]
 fn a_stopped_broker_moves_a_partition_through_a_form() {
-    let mut host = Host::crashed();
+    let mut host = DrivenSession::crashed();
     host.press("2:orders-1\n");
     host.press("xm");
     assert!(host.line("│ › /").contains("/data2"));

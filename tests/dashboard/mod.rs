@@ -10,6 +10,7 @@ mod forms;
 mod overview;
 mod recovery;
 mod sampler;
+mod screen_state;
 mod screens;
 mod segment_map;
 mod session;

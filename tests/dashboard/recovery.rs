@@ -3,24 +3,13 @@
 use crossterm::event::KeyCode;
 
 use super::fixtures::crashed;
+use super::screen_state::{line_with, selected};
 use super::session::Session;
-
-/// Returns the first line of the pane that contains `text`. The header above the pane is skipped.
-fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
-    let mut lines = screen.lines().filter(|line| line.starts_with('│'));
-    let line = lines.find(|line| line.contains(text));
-    line.unwrap_or_else(|| panic!("no line has {text}:\n{screen}"))
-}
 
 fn scanned() -> Session {
     let mut session = crashed();
     session.type_keys("2");
     session
-}
-
-fn selected(session: &mut Session) -> String {
-    session.state.refresh();
-    session.state.selected_log().unwrap().dir_name.clone()
 }
 
 #[test]

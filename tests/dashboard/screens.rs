@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode;
 use ratatui::style::{Color, Style};
 
-use super::fixtures::{Host, Plan, crashed, keep, keep_at, with_plan};
+use super::fixtures::{DrivenSession, Plan, crashed, keep, keep_at, with_plan};
 use super::session::{Session, look};
 use super::synthetic::sizes;
 use crate::dashboard::screen::root::{Charset, Root};
@@ -184,14 +184,14 @@ fn every_screen_fits_every_size() {
 
 #[test]
 fn an_open_log() {
-    let mut host = Host::crashed();
+    let mut host = DrivenSession::crashed();
     host.press(":payments-1\n");
     keep("detail-ask", &mut host.session);
 }
 
 #[test]
 fn an_open_log_that_is_cut() {
-    let mut host = Host::crashed();
+    let mut host = DrivenSession::crashed();
     host.press(":notifications-0\n");
     keep("detail-torn", &mut host.session);
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crossterm::event::KeyCode;
 
 use super::event_loop::EventLoop;
-use super::fixtures::Host;
+use super::fixtures::DrivenSession;
 use super::session::look;
 use crate::cluster::CleanupPolicy;
 use crate::dashboard::action::{Action, PaneId};
@@ -16,7 +16,7 @@ use crate::plan::loss::Cause;
 use crate::plan::retention::RetentionEvidence;
 
 /// Opens a partition on a screen without colors and symbols.
-fn open(host: Host, partition: &str) -> Host {
+fn open(host: DrivenSession, partition: &str) -> DrivenSession {
     let mut host = host.with_segments();
     host.session.root = Root::new(look(Charset::Ascii, false));
     host.press(&format!("3:{partition}\n"));
@@ -24,7 +24,7 @@ fn open(host: Host, partition: &str) -> Host {
 }
 
 /// Returns the glyphs of each segment in the strip, without repetitions.
-fn strip(host: &mut Host) -> Vec<String> {
+fn strip(host: &mut DrivenSession) -> Vec<String> {
     let screen = host.session.screen(160, 45);
     let line = screen.lines().skip_while(|line| !line.contains("v log start")).nth(1);
     let distinct = |block: &str| {
@@ -37,7 +37,7 @@ fn strip(host: &mut Host) -> Vec<String> {
 
 #[test]
 fn the_damage_and_all_that_a_start_deletes_are_drawn_without_color() {
-    let mut host = open(Host::crashed(), "payments-1");
+    let mut host = open(DrivenSession::crashed(), "payments-1");
     assert_eq!(strip(&mut host), ["-", "-", "-!x", "x", "x"]);
     assert!(host.line("1 damaged  ").contains("- 2 keep  ! 1 damaged  x 2 delete at start"));
     assert!(host.session.screen(160, 45).contains("Kafka keeps"));
@@ -51,12 +51,12 @@ fn the_damage_and_all_that_a_start_deletes_are_drawn_without_color() {
 
 #[test]
 fn a_torn_tail_is_no_damage_and_marks_only_the_end() {
-    assert_eq!(strip(&mut open(Host::crashed(), "notifications-0")), ["-", "-", "-x"]);
+    assert_eq!(strip(&mut open(DrivenSession::crashed(), "notifications-0")), ["-", "-", "-x"]);
 }
 
 #[test]
 fn the_open_plan_is_drawn_behind_its_dialog_until_it_is_cancelled() {
-    let mut host = open(Host::crashed(), "orders-1");
+    let mut host = open(DrivenSession::crashed(), "orders-1");
     assert_eq!(strip(&mut host), ["-", "->"]);
     host.press(":truncate orders-1 100\n");
     assert_eq!(strip(&mut host), ["-%", "%"]);
@@ -66,7 +66,7 @@ fn the_open_plan_is_drawn_behind_its_dialog_until_it_is_cancelled() {
 
 #[test]
 fn the_overview_lists_the_damaged_partitions_first() {
-    let screen = Host::crashed().with_segments().session.screen(160, 45);
+    let screen = DrivenSession::crashed().with_segments().session.screen(160, 45);
     let rows = screen.lines().skip_while(|line| !line.contains("OLDEST")).skip(1).take(2);
     let mut names: Vec<_> = rows.map(|line| line.split_whitespace().nth(1).unwrap()).collect();
     names.sort_unstable();
@@ -75,7 +75,7 @@ fn the_overview_lists_the_damaged_partitions_first() {
 
 #[test]
 fn a_repair_unmarks_the_segments_that_it_saves() {
-    let mut host = open(Host::crashed(), "payments-1");
+    let mut host = open(DrivenSession::crashed(), "payments-1");
     // This option truncates only the damaged segment.
     host.press("xu");
     assert_eq!(strip(&mut host), ["-", "-", "-!%", "-", "->"]);
@@ -83,7 +83,7 @@ fn a_repair_unmarks_the_segments_that_it_saves() {
 
 #[test]
 fn zeros_after_an_older_segment_are_damage_in_that_segment() {
-    let host = Host::new(|dir| {
+    let host = DrivenSession::new(|dir| {
         let segment = dir.join("notifications-0/00000000000000000252.log");
         if let Ok(bytes) = std::fs::read(&segment) {
             std::fs::write(segment, [bytes, vec![0; 30]].concat()).unwrap();
@@ -95,8 +95,8 @@ fn zeros_after_an_older_segment_are_damage_in_that_segment() {
 }
 
 /// Calls `damage` with the dir of notifications-0, whose segments begin at 0, 252 and 464.
-fn with_recovery_point(offset: u64, damage: impl Fn(&Path)) -> Host {
-    let host = Host::new(|dir| {
+fn with_recovery_point(offset: u64, damage: impl Fn(&Path)) -> DrivenSession {
+    let host = DrivenSession::new(|dir| {
         if dir.join("notifications-0").exists() {
             damage(&dir.join("notifications-0"));
             std::fs::write(dir.join("recovery-point-offset-checkpoint"), format!("0\n1\nnotifications 0 {offset}\n"))

@@ -1,21 +1,21 @@
 //! One rule of the projection at a time, on the simulated host.
 
-use super::host::{DAY, GIB, HOUR, Host, Keys, Policy, Shape, Topic};
+use super::host::{DAY, GIB, HOUR, Keys, Policy, Shape, SimulatedVolume, Topic};
 use super::observer::Observer;
 use crate::plan::volumes::{Cause, Change, Outlook, Pressure, Protection, TopicChoices};
 
 const WEEK: Policy = Policy::Time(7.0 * DAY);
 
 /// Returns a host whose topics have written these GiB a day for `days`.
-fn host(topics: &[(f64, Policy)], days: f64) -> Host {
+fn host(topics: &[(f64, Policy)], days: f64) -> SimulatedVolume {
     let topic = |&(daily, policy): &(f64, Policy)| Topic::new(daily * GIB / DAY, Shape::Steady, policy, &[1.0, 1.1]);
-    let mut host = Host::new(100.0 * DAY, topics.iter().map(topic).collect());
+    let mut host = SimulatedVolume::new(100.0 * DAY, topics.iter().map(topic).collect());
     host.run(days * DAY);
     host
 }
 
 /// Inspects a host every 2 seconds.
-fn watch(host: &mut Host, observer: &mut Observer, seconds: u32) -> Vec<Pressure> {
+fn watch(host: &mut SimulatedVolume, observer: &mut Observer, seconds: u32) -> Vec<Pressure> {
     let sample = |_| {
         host.run(2.0);
         observer.inspect(host)
@@ -83,7 +83,7 @@ fn deleting_the_oldest_records_does_not_lower_the_level() {
 }
 
 /// These topics level off at 1,110 GiB, and the last one never does.
-fn growing() -> Host {
+fn growing() -> SimulatedVolume {
     let days = |count: f64| Policy::Time(count * DAY);
     host(
         &[
@@ -144,8 +144,8 @@ fn topics_that_fill_a_volume_with_active_segments_get_smaller_ones_in_the_same_p
 const NEW_KEYS: Policy = Policy::Compact(Keys { new_share: 1.0, reused: 0.0 });
 
 /// Returns a host with one compacted partition, which has got 1 GiB an hour for these `hours`.
-fn compacted(policy: Policy, hours: f64) -> Host {
-    let mut host = Host::new(100.0 * DAY, vec![Topic::new(GIB / HOUR, Shape::Steady, policy, &[1.0])]);
+fn compacted(policy: Policy, hours: f64) -> SimulatedVolume {
+    let mut host = SimulatedVolume::new(100.0 * DAY, vec![Topic::new(GIB / HOUR, Shape::Steady, policy, &[1.0])]);
     host.run(hours * HOUR);
     host
 }

@@ -215,7 +215,7 @@ impl Partition {
 }
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Host {
+pub(super) struct SimulatedVolume {
     pub(super) now: f64,
     pub(super) topics: Vec<Topic>,
     /// The `.deleted` files, and when they were renamed.
@@ -228,7 +228,7 @@ pub(super) struct Host {
     pub(super) usage: Vec<(f64, f64)>,
 }
 
-impl Host {
+impl SimulatedVolume {
     pub(super) fn new(now: f64, topics: Vec<Topic>) -> Self {
         Self { now, checked_at: now, topics, ..Self::default() }
     }

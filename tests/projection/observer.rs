@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::path::PathBuf;
 
-use super::host::{Host, Keys, Partition, Policy, Topic};
+use super::host::{Keys, Partition, Policy, SimulatedVolume, Topic};
 use super::log::KIB;
 use crate::plan::retention::kept_share::{BatchSample, CleanedPart, CleanedRange, KeptShare};
 use crate::plan::volumes::{
@@ -31,7 +31,7 @@ impl Observer {
     }
 
     /// Takes a sample, and projects the volume.
-    pub(super) fn inspect(&mut self, host: &Host) -> Pressure {
+    pub(super) fn inspect(&mut self, host: &SimulatedVolume) -> Pressure {
         let (mut replicas, mut logs) = (Vec::new(), HashMap::new());
         for (number, topic) in host.topics.iter().enumerate() {
             for (index, partition) in topic.partitions.iter().enumerate() {

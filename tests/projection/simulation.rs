@@ -10,7 +10,7 @@
 
 use std::ops::Range;
 
-use super::host::{CHECK_SECONDS, DAY, GIB, HOUR, Host, Keys, Policy, Shape, Topic};
+use super::host::{CHECK_SECONDS, DAY, GIB, HOUR, Keys, Policy, Shape, SimulatedVolume, Topic};
 use super::observer::{FILE, Observer};
 use super::random::Random;
 use crate::plan::volumes::{Cause, Outlook, Pressure};
@@ -76,8 +76,8 @@ struct Case {
     event: Event,
     is_steady: bool,
     /// The host at the moment of the event, and at the end of the first run.
-    start: Host,
-    end: Host,
+    start: SimulatedVolume,
+    end: SimulatedVolume,
     /// How long the burst or the copy takes, or the volume until it is full.
     seconds: f64,
     capacity: f64,
@@ -108,7 +108,7 @@ impl Case {
         if COMPACTED_EVENTS.contains(&event) {
             topics.insert(0, random.compacted_topic(size, event, is_steady));
         }
-        let mut host = Host::new(random.between(100.0, 101.0) * DAY, topics);
+        let mut host = SimulatedVolume::new(random.between(100.0, 101.0) * DAY, topics);
         host.run_until(host.now + random.between(8.0, 15.0) * DAY, HOUR);
         host.usage.clear();
         host.run(8.0 * HOUR);
@@ -153,7 +153,7 @@ impl Case {
     }
 
     /// Runs `host` until `elapsed` seconds after the event.
-    fn run(&self, host: &mut Host, elapsed: f64) {
+    fn run(&self, host: &mut SimulatedVolume, elapsed: f64) {
         host.run_until(self.start.now + elapsed.min(self.seconds), (self.seconds / 50.0).min(CHECK_SECONDS));
         if self.event == Burst && elapsed >= self.seconds {
             host.topics[0].extra = 0.0;

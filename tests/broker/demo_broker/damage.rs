@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use krescue::demo::{DemoTree, write_broker};
+use test_support::fixture::partition_dir;
 use test_support::real_kafka::batches::batches;
 use test_support::real_kafka::compare::{differences, is_compared, order};
 use test_support::real_kafka::kafka::Kafka;
@@ -12,7 +13,7 @@ use test_support::real_kafka::krescue::Target;
 use test_support::real_kafka::loader::{Loaded, Node, load};
 use test_support::real_kafka::tree;
 
-use super::generate::{VERSION, partition_dir, segments, topic_overrides};
+use super::generate::{VERSION, segments, topic_overrides};
 use crate::reference_loader::work_folder;
 
 #[test]

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::json;
+use test_support::fixture::partition_dir;
 use test_support::real_kafka::admin::Admin;
 use test_support::real_kafka::batches::batches;
 use test_support::real_kafka::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
@@ -296,12 +297,6 @@ fn backdate_segments(log_dir: &Path) {
             }
         }
     }
-}
-
-/// Returns the directory of a partition, in whichever log dir of `broker` it is.
-pub(super) fn partition_dir(broker: &Path, name: &str) -> PathBuf {
-    let dirs = ["data1", "data2"].map(|dir| broker.join(dir).join(name));
-    dirs.into_iter().find(|dir| dir.is_dir()).unwrap()
 }
 
 /// Returns the `.log` files of a partition, oldest first.

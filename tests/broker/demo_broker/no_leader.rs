@@ -11,6 +11,7 @@ use kafka_protocol::messages::{
     AlterPartitionReassignmentsRequest, BrokerId, ElectLeadersRequest, ListGroupsRequest,
     ListPartitionReassignmentsRequest, MetadataResponse, TopicName,
 };
+use test_support::fixture::partition_dir;
 use test_support::real_kafka::admin::Admin;
 use test_support::real_kafka::batches::batches;
 use test_support::real_kafka::broker::{Broker, ClusterMember};
@@ -18,9 +19,7 @@ use test_support::real_kafka::kafka::Kafka;
 use test_support::real_kafka::source::now_ms;
 
 use super::answers::{Recorder, text};
-use super::generate::{
-    GENERATOR_SETTINGS, answers_file, copy_broker, isolated_kafka, pack_demo, partition_dir, segments,
-};
+use super::generate::{GENERATOR_SETTINGS, answers_file, copy_broker, isolated_kafka, pack_demo, segments};
 use crate::reference_loader::work_folder;
 
 /// The topic of the partition that loses its leader.

@@ -48,7 +48,7 @@ fn drill(version: &str) {
     let mut broker = Broker::create(Arc::clone(&kafka), &folder, &SETTINGS);
     broker.start();
     let admin = Admin::start(&kafka, &broker.bootstrap());
-    let mut host = Host { broker, admin };
+    let mut host = BrokerShell { broker, admin };
     let mut recipe = include_str!("../../../docs/export.md").split("```");
     fs::write(folder.join("produce.py"), recipe.find_map(|it| it.strip_prefix("python\n")).unwrap()).unwrap();
     // On a volume of its own, the quarantine needs real copies.
@@ -61,7 +61,7 @@ fn drill(version: &str) {
     fs::remove_dir_all(folder).unwrap();
 }
 
-fn deleted_topic(host: &mut Host) {
+fn deleted_topic(host: &mut BrokerShell) {
     let ledger = host.fill("orders");
     let before = host.status();
     host.admin.run("delete orders");
@@ -87,7 +87,7 @@ fn deleted_topic(host: &mut Host) {
     assert!(host.read("orders") == ledger);
 }
 
-fn retention_typo(host: &mut Host) {
+fn retention_typo(host: &mut BrokerShell) {
     let ledger = host.fill("clicks");
     let exported = host.shell("krescue export clicks");
     host.admin.run("set topic clicks retention.ms 7");
@@ -102,7 +102,7 @@ fn retention_typo(host: &mut Host) {
     assert!(host.read("restored") == ledger);
 }
 
-fn removed_files(host: &mut Host) {
+fn removed_files(host: &mut BrokerShell) {
     let ledger = host.fill("audit");
     let exported = host.shell("krescue export audit");
     let dirs = host.shell("ls -d data?/audit-[01]");
@@ -146,12 +146,12 @@ fn removed_files(host: &mut Host) {
     assert!(host.read("audit") == ledger);
 }
 
-struct Host {
+struct BrokerShell {
     broker: Broker,
     admin: Admin,
 }
 
-impl Host {
+impl BrokerShell {
     fn environment(&self) -> [(&'static str, PathBuf); 2] {
         [("KRESCUE_CONFIG", self.broker.properties()), ("KRESCUE_STATE_DIR", self.broker.folder().join("state"))]
     }

@@ -60,14 +60,14 @@ fn a_minimum_lag_is_named_as_the_obstacle_4_4_0() {
     with_host("minimum-lag", "4.4.0", minimum_lag);
 }
 
-struct Host {
+struct CompactingBroker {
     kafka: Arc<Kafka>,
     broker: Broker,
     admin: Admin,
     dir: PathBuf,
 }
 
-fn with_host(name: &str, version: &str, scenario: fn(&mut Host)) {
+fn with_host(name: &str, version: &str, scenario: fn(&mut CompactingBroker)) {
     let kafka = Kafka::resolve(version);
     if !inside() {
         return;
@@ -80,10 +80,10 @@ fn with_host(name: &str, version: &str, scenario: fn(&mut Host)) {
     let mut broker = Broker::create(Arc::clone(&kafka), &folder, &settings);
     broker.start();
     let admin = Admin::start(&kafka, &broker.bootstrap());
-    scenario(&mut Host { kafka, broker, admin, dir });
+    scenario(&mut CompactingBroker { kafka, broker, admin, dir });
 }
 
-impl Host {
+impl CompactingBroker {
     fn krescue(&self, line: &str) -> RunOutput {
         krescue(&self.kafka, &self.broker, line)
     }
@@ -155,7 +155,7 @@ fn now_ms() -> u128 {
 }
 
 /// 150,000 keys are deleted, and 10 stay. The tombstones are too small to make the partition due.
-fn tombstones(host: &mut Host) {
+fn tombstones(host: &mut CompactingBroker) {
     let at = now_ms() - HOUR_MS;
     host.admin.run("create audit 1 retention.ms=-1");
     host.admin.run("produce audit 0 1200 100000");
@@ -191,7 +191,7 @@ fn tombstones(host: &mut Host) {
 }
 
 /// The tombstones delete nothing, so the cleaner copies all 40 MB. The next write makes it copy them again.
-fn two_runs(host: &mut Host) {
+fn two_runs(host: &mut CompactingBroker) {
     let at = now_ms() - HOUR_MS;
     host.admin.run("create table 1 segment.bytes=1048576");
     host.admin.run(&format!("produce-keys table {at} 0 40000 40000 1000"));
@@ -201,7 +201,7 @@ fn two_runs(host: &mut Host) {
     host.admin.run("set topic table file.delete.delay.ms 60000");
     host.admin.wait_for("config topic table file.delete.delay.ms", "DYNAMIC_TOPIC_CONFIG 60000");
 
-    let command_with = |host: &Host, free: u64| {
+    let command_with = |host: &CompactingBroker, free: u64| {
         host.leave_free(free);
         eventually(|| host.ways("table"), |ways| !ways.is_empty())[0]["command"].clone()
     };
@@ -217,7 +217,7 @@ fn two_runs(host: &mut Host) {
 }
 
 /// The cleaner is slowed down, so that the restore arrives during a run whose whole copy does not fit.
-fn early_restore(host: &mut Host) {
+fn early_restore(host: &mut CompactingBroker) {
     const RATE: &str = "log.cleaner.io.max.bytes.per.second";
     const RESTORE: &str = "retention table --restore --apply --yes-to-all";
     let at = now_ms() - HOUR_MS;
@@ -241,7 +241,7 @@ fn early_restore(host: &mut Host) {
 }
 
 /// Two topics get the same writes, one after the other. The first has 100 keys, and the second only new ones.
-fn new_keys(host: &mut Host) {
+fn new_keys(host: &mut CompactingBroker) {
     host.leave_free(24 * MIB);
     host.admin.run(&format!("create prices 1 {COMPACTED}"));
     for _ in 0..15 {
@@ -270,7 +270,7 @@ fn new_keys(host: &mut Host) {
 }
 
 /// All but 100 records are overwritten, but the topic keeps every value for a day.
-fn minimum_lag(host: &mut Host) {
+fn minimum_lag(host: &mut CompactingBroker) {
     host.admin.run(&format!("create recent 1 {COMPACTED} min.compaction.lag.ms=86400000"));
     host.admin.run(&format!("produce-keys recent {} 0 10000 100 1000", now_ms()));
     host.leave_free(3 * MIB);

@@ -9,7 +9,7 @@ use test_support::real_kafka::broker::Broker;
 use test_support::real_kafka::kafka::Kafka;
 use test_support::real_kafka::zookeeper::ZooKeeper;
 
-use super::{CLIENTS, Host, of_kind, of_topic, problems};
+use super::{CLIENTS, NodeFolder, of_kind, of_topic, problems};
 use crate::reference_loader::work_folder;
 
 const VERSION: &str = "2.8.2";
@@ -36,7 +36,7 @@ fn a_cluster_in_zookeeper_mode_is_served_live_and_offline_2_8_2() {
     }
     admin.run("commit readers solo 0 10");
     let node = one.folder().to_owned();
-    let host = Host::new(&node, VERSION);
+    let host = NodeFolder::new(&node, VERSION);
     running(host, &mut admin, &two.bootstrap());
 
     one.kill();
@@ -71,7 +71,7 @@ fn a_cluster_in_zookeeper_mode_is_served_live_and_offline_2_8_2() {
 }
 
 /// Runs each command for a running cluster, and asks Kafka's own client for its effect.
-fn running(host: Host<'_>, admin: &mut Admin, other: &str) {
+fn running(host: NodeFolder<'_>, admin: &mut Admin, other: &str) {
     host.exits("replicas --wait-in-sync 2m", 0);
     let volumes = host.exits(&format!("--bootstrap {other} volumes"), 0);
     assert!(volumes.text.contains("node2/data1"), "{}", volumes.text);
@@ -98,7 +98,7 @@ fn running(host: Host<'_>, admin: &mut Admin, other: &str) {
 }
 
 /// Plans and applies while no broker runs. Returns the new start of `solo-0` and the new log dir of `forever-0`.
-fn only_zookeeper(host: Host<'_>) -> (i64, PathBuf) {
+fn only_zookeeper(host: NodeFolder<'_>) -> (i64, PathBuf) {
     host.exits(&format!("recover {APPLY}"), 0);
     let segments = host.run("segments");
     for (topic, limit) in [("inherits", -1), ("forever", -1), ("solo", 1)] {

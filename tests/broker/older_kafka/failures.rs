@@ -7,7 +7,7 @@ use test_support::real_kafka::broker::Broker;
 use test_support::real_kafka::kafka::Kafka;
 use test_support::real_kafka::zookeeper::ZooKeeper;
 
-use super::{Host, has_problem, problems, watch_startup};
+use super::{NodeFolder, has_problem, problems, watch_startup};
 use crate::reference_loader::work_folder;
 
 #[test]
@@ -27,7 +27,7 @@ fn failures(version: &str) {
     let zookeeper = ZooKeeper::start(&kafka, &folder.join("zookeeper"));
     let with =
         |connect: &str, settings: &[&str]| Broker::in_zookeeper_mode(Arc::clone(&kafka), &node, 1, connect, settings);
-    let host = Host::new(&node, version);
+    let host = NodeFolder::new(&node, version);
     let connect = zookeeper.connect("kafka");
     let mut broker = with(&connect, &[]);
     broker.start();
@@ -47,7 +47,7 @@ fn failures(version: &str) {
 
 /// Checks that `preflight` has only the problem `code`, that the startup fails, and that `watch` advises `next`.
 #[track_caller]
-fn fails(host: Host<'_>, broker: &mut Broker, code: &str, next: &str) {
+fn fails(host: NodeFolder<'_>, broker: &mut Broker, code: &str, next: &str) {
     let preflight = host.exits("preflight", 3);
     let found = problems(&preflight.lines);
     assert!(found.len() == 1 && has_problem(&preflight, code), "{found:#?}");

@@ -14,7 +14,7 @@ use test_support::real_kafka::topics::EVERY_KIND;
 use test_support::real_kafka::zookeeper::ZooKeeper;
 
 use super::recovery::compare_recoveries;
-use super::{CLIENTS, Host, has_problem, of_kind, of_topic, problems, watch_startup};
+use super::{CLIENTS, NodeFolder, has_problem, of_kind, of_topic, problems, watch_startup};
 use crate::reference_loader::work_folder;
 
 #[test]
@@ -80,7 +80,7 @@ fn life_cycle(version: &str, uses_zookeeper: bool) {
     let wrong = compare_recoveries(&source, &folder, uses_zookeeper);
     assert!(wrong.is_empty(), "the trees are in {}\n{}", folder.display(), wrong.join("\n"));
 
-    let host = Host::new(&node, version);
+    let host = NodeFolder::new(&node, version);
     assert_eq!(has_problem(&host.run("preflight"), "zookeeper_session"), uses_zookeeper);
     broker.expire_session();
     let ends = recover(host);
@@ -112,7 +112,7 @@ fn life_cycle(version: &str, uses_zookeeper: bool) {
 }
 
 /// Recovers the crashed broker, and returns the log end offset of each partition.
-fn recover(host: Host<'_>) -> BTreeMap<String, i64> {
+fn recover(host: NodeFolder<'_>) -> BTreeMap<String, i64> {
     let mut ends = host.exits("recover --hand-over clean --apply --yes-to-all", 0).ends();
     ends.retain(|name, _| name != "__cluster_metadata-0");
     host.exits("preflight", 0);
@@ -149,7 +149,7 @@ fn corrupt_a_batch(segment: &Path) {
     fs::write(segment, bytes).unwrap();
 }
 
-fn replicas(host: Host<'_>, ends: &BTreeMap<String, i64>) {
+fn replicas(host: NodeFolder<'_>, ends: &BTreeMap<String, i64>) {
     // Without a leader for each partition yet, the first sample may show some as offline.
     host.exits("replicas --wait-in-sync 2m", 0);
     let answer = host.run("replicas --all");
@@ -160,7 +160,7 @@ fn replicas(host: Host<'_>, ends: &BTreeMap<String, i64>) {
 }
 
 /// Deletes what is past retention, and returns the new log start offset of `expiring-0`.
-fn segments_and_cleanup(host: Host<'_>) -> i64 {
+fn segments_and_cleanup(host: NodeFolder<'_>) -> i64 {
     let segments = host.run("segments");
     let [expiring, forever] = ["expiring", "forever"].map(|topic| of_topic(&segments, "retention", topic));
     for (line, limit) in [(expiring, 1), (forever, -1)] {

@@ -18,12 +18,12 @@ const CLIENTS: &str = "3.9.1";
 
 /// krescue on the host of one broker.
 #[derive(Debug, Clone, Copy)]
-struct Host<'a> {
+struct NodeFolder<'a> {
     folder: &'a Path,
     version: &'a str,
 }
 
-impl<'a> Host<'a> {
+impl<'a> NodeFolder<'a> {
     fn new(folder: &'a Path, version: &'a str) -> Self {
         Self { folder, version }
     }

@@ -13,7 +13,7 @@ use test_support::real_kafka::process::Process;
 use test_support::real_kafka::source::Source;
 use test_support::real_kafka::tree;
 
-use super::{Host, of_kind};
+use super::{NodeFolder, of_kind};
 use crate::recovery_equivalence::number;
 
 /// The minimum number of partitions that both sides must have recovered.
@@ -42,7 +42,7 @@ pub(super) fn compare_recoveries(source: &Source, folder: &Path, uses_zookeeper:
     }
     // krescue gets no --topic-config: the index settings must come from ZooKeeper or the metadata log.
     let recover = "recover --like-kafka --hand-over none --quarantine none --apply --yes-to-all";
-    let answer = Host::new(&krescue, version).run(recover);
+    let answer = NodeFolder::new(&krescue, version).run(recover);
     assert!(matches!(answer.exit, 0 | 3), "{}", answer.tail());
     let mut wrong = Vec::new();
     for (partition, done) in &damaged {
@@ -64,7 +64,7 @@ pub(super) fn compare_recoveries(source: &Source, folder: &Path, uses_zookeeper:
 
 /// Returns the partitions in `folder` that get `verdict` in a recovery plan, each as `dir/partition`.
 fn with_verdict(folder: &Path, version: &str, verdict: &str) -> BTreeSet<String> {
-    let plan = Host::new(folder, version).run("recover --like-kafka --quarantine none");
+    let plan = NodeFolder::new(folder, version).run("recover --like-kafka --quarantine none");
     let partitions = of_kind(&plan.lines, "partition").into_iter();
     let path = |line: &serde_json::Value| {
         let dir = Path::new(line["dir"].as_str().unwrap()).file_name().unwrap();

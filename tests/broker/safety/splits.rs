@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
-use krescue::disk::DiskAction;
 use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here};
 use krescue::terms::Timestamp;
 use serde_json::Value;
@@ -88,7 +87,7 @@ struct State {
 }
 
 /// A stopped node with the partition `one-0`.
-struct Host {
+struct StoppedNode {
     source: Arc<Source>,
     folder: PathBuf,
     /// The log dirs as the broker left them.
@@ -106,8 +105,11 @@ fn each_state(version: &str) {
         return assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"));
     }
     let work = work_folder(&format!("splits-{version}"));
-    let host =
-        Host { source: Source::committed(version, "splits"), folder: work.join("node"), saved: work.join("saved") };
+    let host = StoppedNode {
+        source: Source::committed(version, "splits"),
+        folder: work.join("node"),
+        saved: work.join("saved"),
+    };
     let mut broker = Broker::create(Arc::clone(&kafka), &host.folder, &SETTINGS);
     create_topic(&kafka, &mut broker, "one", 1);
     tree::copy(&host.folder, &host.saved);
@@ -156,7 +158,7 @@ fn create_topic(kafka: &Kafka, broker: &mut Broker, topic: &str, partitions: usi
     }
 }
 
-impl Host {
+impl StoppedNode {
     fn target(&self) -> Target<'_> {
         Target { folder: &self.folder, version: &self.source.kafka.version, now: self.source.now }
     }

@@ -13,6 +13,7 @@ use crate::terms::Offset;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 use super::fixtures::*;
+use super::screen_state::{is_confirming, requests};
 use super::session::{Session, look, setup};
 
 fn apply() -> AppEffect {
@@ -26,17 +27,6 @@ fn armed_with(plan: RecoveryPlan) -> Session {
     session
 }
 
-/// Returns the effects so far, without the polling of the cluster that a change of pane starts or stops.
-fn requests(session: &mut Session) -> Vec<AppEffect> {
-    let mut effects = session.take_acts();
-    effects.retain(|effect| !matches!(effect, AppEffect::WatchCluster(_)));
-    effects
-}
-
-fn prompt(session: &Session) -> bool {
-    matches!(session.state.view.top(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some())
-}
-
 #[test]
 fn a_recovery_is_planned_confirmed_applied_and_checked_again() {
     let mut session = listed();
@@ -47,12 +37,12 @@ fn a_recovery_is_planned_confirmed_applied_and_checked_again() {
     session.event(planned(plan_of_cuts()));
     assert!(matches!(session.state.view.top(), Some(Overlay::Plan(_))));
     session.type_keys("a");
-    assert!(!prompt(&session), "a read-only session does not ask");
+    assert!(!is_confirming(&session), "a read-only session does not ask");
     session.assert_readable("This session is read-only. Press w to enable changes.");
     session.type_keys(":arm\n");
     assert!(!session.screen(80, 24).contains("Press w"), "the refusal ends with its cause");
     session.type_keys("a");
-    assert!(prompt(&session));
+    assert!(is_confirming(&session));
     session.later(600);
     session.take();
     session.type_keys("5\n");
@@ -95,7 +85,7 @@ fn a_risky_plan_needs_its_phrase_or_that_of_the_command_line() {
         session.later(600);
         session.type_keys(wrong);
         assert_eq!(requests(&mut session), []);
-        assert!(prompt(&session));
+        assert!(is_confirming(&session));
         session.key(KeyEvent::new(KeyCode::Char('u'), KeyModifiers::CONTROL));
         session.type_keys(right);
         assert_eq!(requests(&mut session), [apply()]);
@@ -142,7 +132,7 @@ fn a_read_only_session_never_asks() {
     session.type_keys(":arm\n");
     assert!(!session.state.session.is_armed());
     session.type_keys(":plan\naw");
-    assert!(!prompt(&session) && !session.state.session.is_armed());
+    assert!(!is_confirming(&session) && !session.state.session.is_armed());
     session.assert_readable("Changes cannot be enabled: --read-only.");
 }
 

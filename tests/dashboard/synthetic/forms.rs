@@ -6,7 +6,6 @@ use std::sync::Arc;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::AppEffect;
 use crate::dashboard::event::AppEvent;
-use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::kit::PROMPT_GUARD_MS;
 use crate::dashboard::state::advice::PlanFacts;
@@ -22,17 +21,18 @@ use crate::present::offline::compare::{OPTIONS, compare, damaged};
 use crossterm::event::KeyCode;
 
 use super::fixtures::*;
+use super::screen_state::is_confirming;
 use super::screens::keep;
 use super::session::Session;
 
 /// A session over the crashed demo broker, in which payments-1 has a corrupt batch at offset 333.
-struct Host {
+struct FormSession {
     session: Session,
     spec: PlanSpec,
     _folder: tempfile::TempDir,
 }
 
-impl Host {
+impl FormSession {
     fn with_isr(isr: &[i32]) -> Self {
         Self::new(isr, |_| ())
     }
@@ -115,13 +115,9 @@ fn make(spec: &PlanSpec) -> RecoveryPlan {
     plan_here(&RealStorage, spec).unwrap().plan
 }
 
-fn is_confirming(session: &Session) -> bool {
-    matches!(session.state.view.top(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some())
-}
-
 #[test]
 fn the_repairs_are_compared_by_records_lost_with_the_best_one_preselected() {
-    let mut host = Host::with_isr(&[2, 3]);
+    let mut host = FormSession::with_isr(&[2, 3]);
     host.press("R");
     assert!(host.line("› Salvage the damaged batches (best)").contains(" 0  "));
     assert!(host.line("Move it away and refetch it").contains(" 0  "));
@@ -133,7 +129,7 @@ fn the_repairs_are_compared_by_records_lost_with_the_best_one_preselected() {
 
 #[test]
 fn a_salvage_that_may_not_drop_records_gives_way_to_a_refetch() {
-    let mut host = Host::new(&[2, 3], |dir| {
+    let mut host = FormSession::new(&[2, 3], |dir| {
         let segment = dir.join("payments-1/00000000000000000282.log");
         if let Ok(mut bytes) = std::fs::read(&segment) {
             bytes[30_250..30_400].fill(0);
@@ -147,7 +143,7 @@ fn a_salvage_that_may_not_drop_records_gives_way_to_a_refetch() {
 
 #[test]
 fn an_unavailable_repair_shows_its_whole_reason_and_cannot_be_chosen() {
-    let mut host = Host::with_isr(&[1]);
+    let mut host = FormSession::with_isr(&[1]);
     host.press("R");
     host.line("› Salvage the damaged batches (best)");
     let reason = ReplicaEvidence { isr: vec![1], as_of: host.spec.now, ..evidence() };
@@ -168,7 +164,7 @@ fn rename() -> Repair {
 
 #[test]
 fn a_postponed_decision_is_named_in_the_plan() {
-    let mut host = Host::with_isr(&[2, 3]);
+    let mut host = FormSession::with_isr(&[2, 3]);
     host.press("R");
     host.press("G\n");
     host.session.assert_readable("payments-1 needs a decision.");
@@ -206,7 +202,7 @@ fn a_failed_plan_closes_the_dialog_that_waits_for_it() {
 
 #[test]
 fn the_preview_of_an_earlier_offset_is_ignored() {
-    let mut host = Host::with_isr(&[1]);
+    let mut host = FormSession::with_isr(&[1]);
     host.session.type_keys("Torders-1\n10");
     let Some(AppEffect::Submit(earlier)) = host.session.take().pop() else {
         panic!("no preview was requested");

@@ -24,7 +24,7 @@ mod volumes;
 
 use test_support::sweep;
 
-use super::session;
+use super::{screen_state, session};
 
 /// Returns a [`slice`] of all terminal sizes with these widths and heights.
 pub(super) fn sizes(widths: &[u16], heights: impl IntoIterator<Item = u16>) -> Vec<(u16, u16)> {

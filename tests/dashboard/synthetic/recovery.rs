@@ -13,16 +13,10 @@ use crossterm::event::KeyCode;
 use super::fixtures::{
     HASH, NOW, begin_check, broker, bytes, dirs, listed, listing, plan, plan_like_kafka, progress, with_plan,
 };
+use super::screen_state::{line_with, selected};
 use super::screens::keep;
 use super::session::Session;
 use super::sizes;
-
-/// Returns the first line of the pane that contains `text`. The header above the pane is skipped.
-pub(super) fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
-    let mut lines = screen.lines().filter(|line| line.starts_with('│'));
-    let line = lines.find(|line| line.contains(text));
-    line.unwrap_or_else(|| panic!("no line has {text}:\n{screen}"))
-}
 
 /// The cut of payments-1, from offset 1,201 to the log end offset 4,010.
 const CUT: &str = "2,809 records";
@@ -42,11 +36,6 @@ fn scanned() -> Session {
     let mut session = with_plan(plan());
     session.type_keys("2");
     session
-}
-
-fn selected(session: &mut Session) -> String {
-    session.state.refresh();
-    session.state.selected_log().unwrap().dir_name.clone()
 }
 
 #[test]

@@ -18,7 +18,8 @@ use crate::present::urgency::Urgency;
 use crate::terms::{Offset, Timestamp};
 
 use super::fixtures::{NOW, begin_check, broker, dirs, listing};
-use super::recovery::{line_with, with_metadata_log};
+use super::recovery::with_metadata_log;
+use super::screen_state::line_with;
 use super::screens::{keep, keep_at};
 use super::session::Session;
 use super::sizes;

@@ -6,8 +6,6 @@ use std::sync::LazyLock;
 
 use test_support::fuzz::CHECKS;
 
-
-
 static CHECK: LazyLock<fn(&[u8])> = LazyLock::new(|| {
     let name = std::env::var("KRESCUE_FUZZ").unwrap_or_default();
     let Some((_, check)) = CHECKS.iter().find(|(known, _)| *known == name) else {

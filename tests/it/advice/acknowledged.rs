@@ -3,8 +3,9 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use test_support::fixture::edit;
 
-use super::broker::{Broker, HIGH_WATERMARKS, edit, losses, resize};
+use super::broker::{Broker, HIGH_WATERMARKS, losses, resize};
 use super::logs::Batch;
 use super::states::{PLAIN, segment};
 

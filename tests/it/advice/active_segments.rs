@@ -3,10 +3,11 @@
 use std::fs;
 
 use test_support::apply::contents;
+use test_support::fixture::edit;
 use test_support::namespace::inside;
 use test_support::volumes::remount_tmpfs;
 
-use super::broker::{Broker, edit, losses, resize};
+use super::broker::{Broker, losses, resize};
 use super::free_list::{APPLY, cleanup, free_bytes};
 use super::freed_space::{on_file_system, shell};
 use super::logs::Log;

@@ -256,13 +256,6 @@ pub(super) fn losses(summary: &Value) -> &[Value] {
     entries.unwrap_or_else(|| panic!("no account: {summary}"))
 }
 
-/// Changes the bytes of a file.
-pub(super) fn edit(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
-    let mut bytes = fs::read(path).unwrap();
-    change(&mut bytes);
-    fs::write(path, bytes).unwrap();
-}
-
 /// Sets the length of a file.
 pub(super) fn resize(path: &Path, len: usize) {
     let file = File::options().write(true).open(path).unwrap();

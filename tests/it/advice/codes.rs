@@ -5,11 +5,12 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use krescue::log::FindingCode;
 use serde_json::Value;
+use test_support::fixture::edit;
 use test_support::lock::hold_lock;
 use test_support::namespace::inside;
 use test_support::sweep;
 
-use super::broker::{Broker, HIGH_WATERMARKS, METADATA, delete_segment, edit, resize};
+use super::broker::{Broker, HIGH_WATERMARKS, METADATA, delete_segment, resize};
 use super::states::{self, PLAIN, edit_batch, segment};
 
 type State = fn(&Broker);

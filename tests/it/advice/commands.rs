@@ -4,11 +4,12 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use test_support::fixture::edit;
 use test_support::program::RunOutput;
 use test_support::release::hide_release;
 use test_support::sweep;
 
-use super::broker::{Broker, HIGH_WATERMARKS, edit, losses, next_command};
+use super::broker::{Broker, HIGH_WATERMARKS, losses, next_command};
 use super::logs::read_logs;
 use super::states::{self, PLAIN};
 

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
+use test_support::fixture::edit;
 use test_support::random::Random;
 
-use super::broker::{
-    Broker, HIGH_WATERMARKS, LOG_DIRS, LOG_STARTS, METADATA, RECOVERY_POINTS, delete_segment, edit, resize,
-};
+use super::broker::{Broker, HIGH_WATERMARKS, LOG_DIRS, LOG_STARTS, METADATA, RECOVERY_POINTS, delete_segment, resize};
 use super::logs::{Log, Segment};
 use super::states::stop_cleanly;
 

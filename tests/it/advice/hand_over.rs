@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
-use super::broker::{Broker, edit};
+use test_support::fixture::edit;
+
+use super::broker::Broker;
 use super::logs::read_logs;
 use super::states::{PLAIN, flip_bit, tear_tail};
 

@@ -4,11 +4,11 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
-use test_support::fixture::{Tree, set_modified};
+use test_support::fixture::{Tree, edit, set_modified};
 use test_support::program::run;
 use test_support::sweep;
 
-use super::broker::{Broker, edit, losses, next_command, resize};
+use super::broker::{Broker, losses, next_command, resize};
 
 /// It has segments at 0, 36, 70, 101 and 137.
 const TIMED: &str = "consumed-0";

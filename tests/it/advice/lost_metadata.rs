@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use test_support::fixture::edit;
 use test_support::namespace::inside;
 
-use super::broker::{Broker, METADATA, edit, losses, next_command, resize};
+use super::broker::{Broker, METADATA, losses, next_command, resize};
 
 fn empty_the_log(broker: &Broker) {
     resize(&broker.file(METADATA, 0, "log"), 0);

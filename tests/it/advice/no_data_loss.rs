@@ -4,11 +4,11 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::json;
-use test_support::fixture::aborted_transaction;
+use test_support::fixture::{aborted_transaction, edit};
 use test_support::random::Random;
 use test_support::sweep::seeds;
 
-use super::broker::{Broker, HIGH_WATERMARKS, LOG_STARTS, METADATA, RECOVERY_POINTS, edit, losses, resize};
+use super::broker::{Broker, HIGH_WATERMARKS, LOG_STARTS, METADATA, RECOVERY_POINTS, losses, resize};
 use super::free_list::cleanup;
 use super::logs::Log;
 

@@ -4,10 +4,11 @@ use std::fs;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
+use test_support::fixture::edit;
 use test_support::lock::hold_lock_as_broker;
 use test_support::namespace::{inside, mount_tmpfs, needs_privileges};
 
-use super::broker::{Broker, LOG_DIRS, edit};
+use super::broker::{Broker, LOG_DIRS};
 use super::free_list::{APPLY, cleanup};
 
 fn put(broker: &Broker, name: &str, mib: usize) -> PathBuf {

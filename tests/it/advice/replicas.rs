@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use super::broker::{Broker, delete_segment, edit, losses, resize};
+use test_support::fixture::edit;
+
+use super::broker::{Broker, delete_segment, losses, resize};
 use super::states;
 
 /// The commands that give advice about partitions.

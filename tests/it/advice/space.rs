@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use test_support::fixture::{modified, set_modified};
+use test_support::fixture::{edit, modified, set_modified};
 use test_support::lock::hold_lock_as_broker;
 use test_support::namespace::inside;
 use test_support::volumes::remount_tmpfs;
@@ -226,7 +226,7 @@ fn filled_by(partitions: &[&str]) -> Broker {
     for partition in partitions {
         let path = broker.file(partition, 0, "log");
         let written = modified(&path);
-        super::broker::edit(&path, |it| it.resize(5 << 20, 0));
+        edit(&path, |it| it.resize(5 << 20, 0));
         set_modified(&path, written);
     }
     broker.fill_volume(0);

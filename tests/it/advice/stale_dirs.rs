@@ -3,8 +3,9 @@
 use std::fs;
 
 use test_support::apply::copy_tree;
+use test_support::fixture::edit;
 
-use super::broker::{Broker, delete_segment, edit, losses, next_command};
+use super::broker::{Broker, delete_segment, losses, next_command};
 use super::freed_space::shell;
 
 const MOVED: &str = "consumed-0";

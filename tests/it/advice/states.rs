@@ -6,7 +6,9 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
-use super::broker::{Broker, LOG_STARTS, METADATA, delete_segment, edit, resize};
+use test_support::fixture::edit;
+
+use super::broker::{Broker, LOG_STARTS, METADATA, delete_segment, resize};
 use super::logs::Segment;
 
 pub(super) const PLAIN: &str = "plain-0";

@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use super::broker::{Broker, HIGH_WATERMARKS, delete_segment, edit, losses};
+use test_support::fixture::edit;
+
+use super::broker::{Broker, HIGH_WATERMARKS, delete_segment, losses};
 use super::states;
 
 #[test]

@@ -49,20 +49,6 @@ fn class_a() -> Tree {
     tree
 }
 
-/// A tree whose plan has class B: a torn tail.
-fn class_b() -> Tree {
-    let tree = Tree::t4();
-    tree.tear_tail(10);
-    tree
-}
-
-/// A tree whose plan has class C with `--like-kafka`: valid segments are deleted.
-fn class_c() -> Tree {
-    let tree = Tree::t4_unflushed();
-    tree.edit(&tree.t0(1000, "log"), |bytes| bytes[57_650] ^= 0xff);
-    tree
-}
-
 #[track_caller]
 fn refused(tree: &Tree, more: &[&str], ahead: &str, answer: &str) -> String {
     let before = tree.fingerprint("d1");
@@ -85,7 +71,7 @@ fn class_a_needs_a_yes_and_no_is_the_default() {
 
 #[test]
 fn one_truncation_needs_the_partition_name() {
-    let tree = class_b();
+    let tree = Tree::t4_torn();
     for answer in ["y\n", "1\n", "t-1\n"] {
         refused(&tree, &[], "", answer);
     }
@@ -95,7 +81,7 @@ fn one_truncation_needs_the_partition_name() {
 
 #[test]
 fn several_truncations_need_their_number() {
-    let tree = class_b();
+    let tree = Tree::t4_torn();
     tree.add_partition("d1", "u-0", 1);
     tree.edit(&tree.path("d1/u-0/00000000000000000000.log"), |bytes| {
         bytes.truncate(SEGMENT - 10);
@@ -107,7 +93,7 @@ fn several_truncations_need_their_number() {
 
 #[test]
 fn a_loss_needs_host_and_bytes() {
-    let tree = class_c();
+    let tree = Tree::t4_corrupt();
     let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
     let host = host.trim();
     for answer in ["y\n", "t-0\n", &format!("{host}\n")] {
@@ -123,7 +109,7 @@ fn a_loss_needs_host_and_bytes() {
 fn input_before_the_question_is_discarded() {
     let tree = class_a();
     refused(&tree, &[], "y\ny\ny\n", "\n");
-    let tree = class_b();
+    let tree = Tree::t4_torn();
     refused(&tree, &[], "t-0\n", "\n");
 }
 

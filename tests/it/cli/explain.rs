@@ -11,16 +11,12 @@ use regex::Regex;
 use serde::de::DeserializeOwned;
 use test_support::program::{RunOutput, run};
 
+use super::assert_snapshot;
+
 /// Runs `explain` in an empty home, without a broker or a configuration.
 fn explain(arguments: &[&str]) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
     run(home.path(), &[&["explain"], arguments].concat())
-}
-
-fn assert_snapshot(name: &str, text: &str) {
-    insta::with_settings!({ snapshot_path => "../../snapshots", prepend_module_to_snapshot => false }, {
-        insta::assert_snapshot!(name, text);
-    });
 }
 
 /// Returns the text of a source file or of all files in a directory, without their test modules.

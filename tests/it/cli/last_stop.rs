@@ -3,58 +3,50 @@
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
+use std::ops::Deref;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
 use test_support::fake_broker::FakeBroker;
+use test_support::host::Host;
 use test_support::namespace::inside;
 use test_support::ports::stop_listening;
-use test_support::program::{RunOutput, program, run, run_output};
+use test_support::program::{program, run, run_output};
 
 use super::preflight_stop::{broker, install_unit};
 use super::watch::{BEGUN, STARTED, say};
 
-const OPTIONS: [&str; 4] = ["--config", "server.properties", "--kafka-version", "4.4.0"];
 pub(crate) const SIGTERM: &str =
     "Terminating process due to signal SIGTERM (org.apache.kafka.common.utils.LoggingSignalHandler)";
 pub(crate) const WRONG_PASSWORD: &str = "java.io.IOException: keystore password was incorrect";
 
 /// A stopped broker that is safe to start, on ports that the kernel chose.
-pub(crate) struct Host {
-    folder: tempfile::TempDir,
+pub(crate) struct StoppedBroker {
+    host: Host,
     pub(crate) port: u16,
 }
 
-impl Host {
+impl Deref for StoppedBroker {
+    type Target = Host;
+
+    fn deref(&self) -> &Host {
+        &self.host
+    }
+}
+
+impl StoppedBroker {
     pub(crate) fn new() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        broker(folder.path(), "");
+        let host = Host::empty().with_options("--config server.properties --kafka-version 4.4.0");
+        broker(host.home(), "");
         let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let [port, controller] = listeners.map(|it| stop_listening(it).port());
-        let host = Self { folder, port };
-        let config = fs::read_to_string(host.path("server.properties")).unwrap();
-        let config = config.replace(":9092", &format!(":{port}"));
-        let config = config.replace(":9093", &format!(":{controller}"));
-        fs::write(host.path("server.properties"), config).unwrap();
+        host.set_ports(port, controller);
         fs::create_dir(host.path("logs")).unwrap();
-        host.run(&["recover", "--like-kafka", "--apply", "--yes-to-all"]);
-        host.run(&["accept-loss", "--apply", "--yes-to-all"]);
-        host
-    }
-
-    pub(crate) fn home(&self) -> &Path {
-        self.folder.path()
-    }
-
-    pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.home().join(name)
-    }
-
-    fn run(&self, command: &[&str]) -> RunOutput {
-        run(self.home(), &[&OPTIONS, command].concat())
+        host.run("recover --like-kafka --apply --yes-to-all");
+        host.run("accept-loss --apply --yes-to-all");
+        Self { host, port }
     }
 
     pub(crate) fn preflight(&self, exit: i32) -> Value {
@@ -90,8 +82,7 @@ impl Host {
     }
 
     fn watch(&self) -> (Child, impl Iterator<Item = Value> + use<>) {
-        let mut command = program(self.home());
-        command.args(OPTIONS).args(["watch", "--json"]);
+        let mut command = self.command("watch --json");
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
         (child, lines.map(|it| serde_json::from_str(&it.unwrap()).unwrap()))
@@ -105,7 +96,7 @@ fn assert_has(value: &Value, part: &str) {
 
 #[test]
 fn a_clean_stop_is_information_with_its_time() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     assert_eq!(host.preflight(0)["last_stop"]["outcome"], "unknown");
     let stop = format!("[2026-11-30 07:00:00,000] INFO {STARTED}\n[2026-11-30 14:00:05,000] INFO {SIGTERM}\n");
     fs::write(host.path("logs/server.log"), stop).unwrap();
@@ -132,7 +123,7 @@ fn a_failure_that_may_remain_is_a_warning_and_leads_to_a_start() {
         ("java.lang.OutOfMemoryError: Java heap space", "heap_limit", "KAFKA_HEAP_OPTS"),
         ("java.lang.IllegalStateException: new", "host_advice", "logs/server.log"),
     ] {
-        let host = Host::new();
+        let host = StoppedBroker::new();
         host.fail(exception);
         let summary = host.preflight(3);
         assert_eq!(summary["verdict"], "start_with_care");
@@ -151,7 +142,7 @@ fn a_failure_that_may_remain_is_a_warning_and_leads_to_a_start() {
 
 #[test]
 fn a_taken_port_forbids_the_start_until_it_is_free() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let taken = host.fail_on_port();
     let summary = host.preflight(3);
     assert_eq!(summary["verdict"], "do_not_start");
@@ -162,7 +153,7 @@ fn a_taken_port_forbids_the_start_until_it_is_free() {
     assert_has(&summary["last_stop"]["text"], "That cause is gone");
 }
 
-fn die_of_a_full_volume(host: &Host) {
+fn die_of_a_full_volume(host: &StoppedBroker) {
     host.log(&[BEGUN[0], STARTED]);
     let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S,%3f");
     let dir = host.path("data1").display().to_string();
@@ -179,7 +170,7 @@ fn die_of_a_full_volume(host: &Host) {
 
 #[test]
 fn a_failed_metadata_log_dir_is_a_crash_with_its_cause() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     die_of_a_full_volume(&host);
     let summary = host.run(&["preflight", "--json"]).summary();
     assert_eq!(summary["last_stop"]["outcome"], "crashed");
@@ -203,7 +194,7 @@ fn one_death_on_a_volume_that_is_still_full_forbids_the_start() {
 
 #[test]
 fn a_cause_in_the_log_dirs_is_gone_only_after_a_change() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     host.fail("org.apache.kafka.common.KafkaException: Found directory x, 'x' is not in the form of topic-partition");
     assert_eq!(host.preflight(3)["verdict"], "start_with_care");
     fs::create_dir(host.path("data1/x")).unwrap();
@@ -214,7 +205,7 @@ fn a_cause_in_the_log_dirs_is_gone_only_after_a_change() {
 
 #[test]
 fn failures_are_counted_across_rotated_files() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     host.fail(WRONG_PASSWORD);
     host.fail(WRONG_PASSWORD);
     fs::rename(host.path("logs/server.log"), host.path("logs/server.log.1")).unwrap();
@@ -233,7 +224,7 @@ fn a_killed_startup_is_a_warning_but_a_killed_broker_or_one_stopped_startup_is_n
         // The startup has been rotated away.
         (&["Kafka version: 4.4.0 (x)", SIGTERM], "stopped", 0),
     ] {
-        let host = Host::new();
+        let host = StoppedBroker::new();
         host.log(lines);
         assert_eq!(host.preflight(exit)["last_stop"]["outcome"], outcome);
     }
@@ -241,7 +232,7 @@ fn a_killed_startup_is_a_warning_but_a_killed_broker_or_one_stopped_startup_is_n
 
 #[test]
 fn the_log_of_another_broker_or_of_an_earlier_run_is_no_alarm() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     host.log(&BEGUN);
     assert_eq!(host.preflight(0)["last_stop"]["source"], Value::Null);
     fs::remove_file(host.path("logs/server.log")).unwrap();
@@ -255,7 +246,7 @@ fn the_log_of_another_broker_or_of_an_earlier_run_is_no_alarm() {
 
 #[test]
 fn a_log_that_cannot_be_read_is_named() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     fs::create_dir(host.path("logs/server.log")).unwrap();
     let summary = host.preflight(0);
     assert_eq!(summary["verdict"], "start_with_care");
@@ -264,7 +255,7 @@ fn a_log_that_cannot_be_read_is_named() {
 
 #[test]
 fn a_jvm_that_cannot_start_is_found_in_its_output() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let output = "Unrecognized VM option 'UseFoo'\nError: Could not create the Java Virtual Machine.\n";
     fs::write(host.path("logs/kafkaServer.out"), output).unwrap();
     let stop = &host.preflight(3)["last_stop"];
@@ -277,7 +268,7 @@ fn a_unit_without_a_log_file_is_looked_up_in_the_journal() {
     if !inside() {
         return;
     }
-    let host = Host::new();
+    let host = StoppedBroker::new();
     install_unit(host.home(), "");
     host.fail(WRONG_PASSWORD);
     fs::rename(host.path("logs/server.log"), host.path("journal")).unwrap();
@@ -286,7 +277,7 @@ fn a_unit_without_a_log_file_is_looked_up_in_the_journal() {
     fs::set_permissions(host.path("journalctl"), fs::Permissions::from_mode(0o755)).unwrap();
     let mut command = program(host.home());
     command.env("PATH", format!("{}:/usr/bin:/bin", host.home().display()));
-    command.env("TZ", "UTC").args(OPTIONS).args(["preflight", "--json"]);
+    command.env("TZ", "UTC").args(host.arguments("preflight --json"));
     let summary = run_output(command.output().unwrap()).exits(3).summary();
     assert_eq!(summary["last_stop"]["source"], "the journal of kafka.service");
     assert_has(&summary["next_text"], "systemctl start kafka.service");
@@ -294,7 +285,7 @@ fn a_unit_without_a_log_file_is_looked_up_in_the_journal() {
 
 #[test]
 fn watch_gives_the_last_stop_and_ends_at_a_failure_between_two_polls() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     host.fail(WRONG_PASSWORD);
     let (mut child, mut lines) = host.watch();
     let first = lines.next().unwrap();
@@ -307,7 +298,7 @@ fn watch_gives_the_last_stop_and_ends_at_a_failure_between_two_polls() {
 
 #[test]
 fn watch_moves_from_standard_output_to_an_open_log_of_any_name() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let (out, other, log) = ["out", "controller.log", "broker-1.txt"].map(|name| host.open(name)).into();
     say(&out, BEGUN[0]);
     say(&other, "Replayed a record (x)");
@@ -326,7 +317,7 @@ fn watch_moves_from_standard_output_to_an_open_log_of_any_name() {
 
 #[test]
 fn watch_does_not_call_a_broker_up_that_has_stopped() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     host.log(&[BEGUN[0], STARTED, SIGTERM]);
     let ran = host.run(&["watch", "--log", "logs/server.log", "--json"]);
     let summary = ran.exits(0).summary();

@@ -15,12 +15,6 @@ fn policy(text: &str) {
     std::fs::write(dir.join("policy.toml"), text).unwrap();
 }
 
-fn torn() -> Tree {
-    let tree = Tree::t4();
-    tree.tear_tail(10);
-    tree
-}
-
 fn recover(tree: &Tree, more: &[&str]) -> RunOutput {
     let mut arguments = vec!["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover"];
     arguments.extend(more);
@@ -46,7 +40,7 @@ fn a_policy_that_forbids_to_act_beats_every_flag_and_each_attempt_is_in_the_audi
         return;
     }
     policy("# Fleet\nread_only = true\n");
-    let tree = torn();
+    let tree = Tree::t4_torn();
     refused(
         &tree,
         &["--apply", "--yes-to-all"],
@@ -67,7 +61,7 @@ fn a_policy_that_cannot_be_read_refuses_acts_and_names_the_line() {
         return;
     }
     policy("read_only = false\nforbid_everything = true\n");
-    let tree = torn();
+    let tree = Tree::t4_torn();
     refused(&tree, &["--apply", "--yes-to-all"], "line 2: unknown field");
     recover(&tree, &["--json"]).exits(3);
 }
@@ -78,7 +72,7 @@ fn answers_repairs_and_classes_can_be_forbidden() {
         return;
     }
     policy("forbid_yes_to_all = true\n");
-    let tree = torn();
+    let tree = Tree::t4_torn();
     refused(&tree, &["--apply", "--yes-to-all"], "--yes-to-all is forbidden");
     let plan = recover(&tree, &["--json"]).exits(3).summary()["plan"].clone();
     let hash = plan.as_str().unwrap();
@@ -106,7 +100,7 @@ fn state_dir_and_quarantine_are_those_of_the_policy() {
     if !inside() {
         return;
     }
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let (state, kept) = (tree.path("fleet"), tree.path("kept"));
     policy(&format!("state_dir = \"{}\"\nquarantine_dir = \"{}\"\n", state.display(), kept.display()));
     refused(&tree, &["--state-dir", "elsewhere", "--apply", "--yes-to-all"], "state_dir in");

@@ -7,7 +7,7 @@ use std::os::fd::OwnedFd;
 use test_support::fake_broker::FakeBroker;
 use test_support::program::run;
 
-use super::last_stop::Host;
+use super::last_stop::StoppedBroker;
 use super::watch::BEGUN;
 use crate::input::server_log::logs;
 
@@ -32,7 +32,7 @@ fn a_real_log_has_the_same_outcome_without_the_info_lines_of_kafka_server() {
 #[test]
 #[ignore = "slow"]
 fn an_open_port_ends_a_startup_whose_log_does_not() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let port = OwnedFd::from(TcpListener::bind(("127.0.0.1", host.port)).unwrap());
     let _broker = FakeBroker::with_open_files(&host.path("server.properties"), port, &[&host.path("logs/server.log")]);
     host.log(&BEGUN[..1]);
@@ -42,7 +42,7 @@ fn an_open_port_ends_a_startup_whose_log_does_not() {
 
 #[test]
 fn only_markers_from_the_last_run_show_a_shutdown_that_was_not_logged() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     host.log(&BEGUN[..1]);
     let logged_at = test_support::fixture::modified(&host.path("logs/server.log"));
     let seconds = std::time::Duration::from_secs(5);

@@ -68,7 +68,7 @@ fn a_recovery_as_text_leads_through_the_decision_to_the_apply() {
 
 #[test]
 fn a_plan_that_would_be_refused_names_the_obstacle_and_no_apply_command() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let home = tree.path(".");
     let mut endings = Vec::new();
     for options in [&[][..], &["--kafka-version", "2.7.2"], &["--kafka-version", "4.4.0", "--read-only"]] {
@@ -81,12 +81,6 @@ fn a_plan_that_would_be_refused_names_the_obstacle_and_no_apply_command() {
     assert_text("cli-recover-obstacles", &home, &endings.join("\n"));
 }
 
-fn torn() -> Tree {
-    let tree = Tree::t4();
-    tree.tear_tail(10);
-    tree
-}
-
 fn checkpoint(tree: &Tree) -> String {
     fs::read_to_string(tree.path("d1/recovery-point-offset-checkpoint")).unwrap()
 }
@@ -94,7 +88,7 @@ fn checkpoint(tree: &Tree) -> String {
 /// The file to truncate has its `.swap` name until an earlier step renames it.
 #[test]
 fn a_swap_with_a_torn_tail_is_completed_and_cut() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     for suffix in ["log", "index", "timeindex"] {
         let path = tree.t0(3000, suffix);
         fs::rename(&path, path.with_extension(format!("{suffix}.swap"))).unwrap();
@@ -110,7 +104,7 @@ fn a_swap_with_a_torn_tail_is_completed_and_cut() {
 
 #[test]
 fn an_apply_without_open_decisions_finishes() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let ran = recover(&tree, &["--apply", "--yes-to-all"]).exits(0);
     assert_eq!(ran.kind("partition").len(), 1, "{}", ran.out);
     let partition = &ran.kind("partition")[0];
@@ -156,7 +150,7 @@ fn files_below(dir: &Path) -> Vec<Vec<u8>> {
 
 #[test]
 fn a_stored_plan_is_named_by_its_hash() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let shown = recover(&tree, &[]).exits(3).summary();
     assert_eq!(shown["stored"], true);
     let hash = shown["plan"].as_str().unwrap().to_owned();
@@ -169,7 +163,7 @@ fn a_stored_plan_is_named_by_its_hash() {
 
 #[test]
 fn a_plan_is_named_without_its_log_dirs() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let shown = recover(&tree, &[]).exits(3).summary();
     let hash = shown["plan"].as_str().unwrap();
     let home = tree.path(".");
@@ -179,7 +173,7 @@ fn a_plan_is_named_without_its_log_dirs() {
 
 #[test]
 fn a_plan_for_other_log_dirs_is_refused() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     tree.add_log_dir("d2", 2);
     let shown = recover(&tree, &[]).exits(3).summary();
     let hash = shown["plan"].as_str().unwrap();
@@ -189,7 +183,7 @@ fn a_plan_for_other_log_dirs_is_refused() {
 
 #[test]
 fn a_plan_with_a_guessed_release_needs_the_release_to_be_named() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let home = tree.path(".");
     let shown = run(&home, &["--log-dirs", "d1", "recover", "--json"]).exits(3).summary();
     let hash = shown["plan"].as_str().unwrap();
@@ -218,7 +212,7 @@ fn an_undecided_partition_changes_only_with_like_kafka() {
 
 #[test]
 fn clean_leaves_an_empty_marker() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     recover(&tree, &["--apply", "--yes-to-all", "--hand-over", "clean"]).exits(0);
     assert_eq!(fs::read(tree.path("d1/.kafka_cleanshutdown")).unwrap(), b"");
     let status = run(&tree.path("."), &["--log-dirs", "d1", "status", "--json"]).exits(0);
@@ -230,7 +224,7 @@ fn clean_leaves_an_empty_marker() {
 
 #[test]
 fn only_the_selected_partitions_are_touched() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     tree.add_partition("d1", "u-0", 1);
     tree.edit(&tree.path("d1/u-0/00000000000000000000.log"), |bytes| {
         bytes.truncate(SEGMENT - 10);
@@ -285,7 +279,7 @@ fn a_signal_stops_in_the_middle_and_a_rerun_resumes() {
 
 #[test]
 fn stop_names_a_job() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     recover(&tree, &["--apply", "--yes-to-all"]).exits(0);
     let home = tree.path(".");
     let jobs = run(&home, &["jobs", "--json"]).exits(0);

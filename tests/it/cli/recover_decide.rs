@@ -11,20 +11,13 @@ pub(super) fn recover(tree: &Tree, more: &[&str]) -> RunOutput {
     run(&tree.path("."), &[&common[..], more].concat())
 }
 
-/// Returns a tree with a corrupt byte in segment 1000, in a partition that startup reads in full.
-fn flipped() -> Tree {
-    let tree = Tree::t4_unflushed();
-    tree.edit(&tree.t0(1000, "log"), |bytes| bytes[57_650] ^= 0xff);
-    tree
-}
-
 fn log(tree: &Tree, base: i64) -> Vec<u8> {
     fs::read(tree.t0(base, "log")).unwrap()
 }
 
 #[test]
 fn an_open_decision_puts_do_not_start_on_the_first_line() {
-    let tree = flipped();
+    let tree = Tree::t4_corrupt();
     let scan = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "scan"];
     let scan = run(&tree.path("."), &scan);
     for ran in [recover(&tree, &[]), recover(&tree, &["--apply", "--yes-to-all"]), scan] {
@@ -39,7 +32,7 @@ fn an_open_decision_puts_do_not_start_on_the_first_line() {
 
 #[test]
 fn cut_only_here_is_of_class_c_and_a_second_run_has_nothing_to_do() {
-    let tree = flipped();
+    let tree = Tree::t4_corrupt();
     let apply = ["--json", "--apply", "--yes-to-all"];
     let ran = recover(&tree, &[&apply[..], &["--decide", "t-0=cut-here"]].concat()).exits(0);
     assert_eq!(ran.summary()["class"], "C");
@@ -52,7 +45,7 @@ fn cut_only_here_is_of_class_c_and_a_second_run_has_nothing_to_do() {
 
 #[test]
 fn leave_moves_the_recovery_point_past_the_damage() {
-    let tree = flipped();
+    let tree = Tree::t4_corrupt();
     let before = log(&tree, 1000);
     let apply = ["--json", "--apply", "--yes-to-all"];
     let ran = recover(&tree, &[&apply[..], &["--decide", "t-0=leave"]].concat()).exits(0);
@@ -66,7 +59,7 @@ fn leave_moves_the_recovery_point_past_the_damage() {
 
 #[test]
 fn a_decision_that_cannot_work_leaves_the_partition_undecided() {
-    let tree = flipped();
+    let tree = Tree::t4_corrupt();
     let more = ["--json", "--hand-over", "none", "--decide", "t-0=leave"];
     let ran = recover(&tree, &more).exits(3);
     assert_eq!(ran.summary()["ask"], 1);
@@ -90,7 +83,7 @@ fn a_decision_that_is_not_needed_is_an_error() {
 
 #[test]
 fn a_replica_is_not_set_aside_while_the_isr_is_unknown() {
-    let tree = flipped();
+    let tree = Tree::t4_corrupt();
     let before = log(&tree, 1000);
     let decide = ["--json", "--decide", "t-0=set-aside"];
     let apply = ["--apply", "--yes-to-all"];

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 use test_support::fixture::{SEGMENT, Tree};
-use test_support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run, verdicts};
 
 /// 3.47 days after the fixture's records.
 const NOW: &str = "1700300000000";
@@ -14,16 +14,6 @@ fn segments(tree: &Tree, topic_config: &str, more: &[&str]) -> RunOutput {
     let ran = run(&tree.path("."), &[&named, more].concat());
     assert_eq!(tree.fingerprint("d1"), before, "segments changes nothing");
     ran
-}
-
-fn verdicts(ran: &RunOutput) -> Vec<String> {
-    ran.kind("segment")
-        .iter()
-        .map(|line| {
-            let text = |key: &str| line[key].as_str().unwrap().to_owned();
-            format!("{} {}", text("verdict"), text("reason"))
-        })
-        .collect()
 }
 
 #[test]

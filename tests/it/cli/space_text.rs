@@ -6,10 +6,9 @@ use std::fs::{self, File};
 use std::io::Write as _;
 use std::time::{Duration, UNIX_EPOCH};
 
-use tempfile::TempDir;
 use test_support::apply::copy_tree;
+use test_support::host::Host;
 use test_support::namespace::{inside, mount_tmpfs};
-use test_support::program::run;
 
 use super::past_retention::walk;
 
@@ -17,19 +16,19 @@ const ID: &str = "3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5";
 const DAY_MS: u64 = 86_400_000;
 
 /// The crashed demo broker, three days after the crash. The records of `audit` and `clicks` have expired.
-struct Host {
-    home: TempDir,
+struct ExpiredBroker {
+    host: Host,
     now: u64,
 }
 
-impl Host {
+impl ExpiredBroker {
     fn new() -> Self {
-        let (home, demo) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (host, demo) = (Host::empty(), tempfile::tempdir().unwrap());
         let crashed_at = krescue::demo::write_crashed(demo.path()).unwrap().now.0;
-        let volume = home.path().join("volume");
+        let volume = host.path("volume");
         mount_tmpfs(&volume, "size=16m");
         // The warning about a state dir on a tmpfs takes one of the 40 lines. This way it does on every machine.
-        mount_tmpfs(&home.path().join("state"), "");
+        mount_tmpfs(&host.path("state"), "");
         for dir in ["data1", "data2"] {
             copy_tree(&demo.path().join(dir), &volume.join(dir));
         }
@@ -39,27 +38,24 @@ impl Host {
             fs::write(dir.join("00000000000000000000.log"), [7; 9000]).unwrap();
         }
         let config = "node.id=1\nlog.dirs=volume/data1,volume/data2\nlisteners=PLAINTEXT://127.0.0.1:0\n";
-        fs::write(home.path().join("server.properties"), config).unwrap();
+        host.write("server.properties", config);
         let topics = "audit retention.ms=86400000\nclicks retention.ms=86400000\n";
-        fs::write(home.path().join("topics"), topics).unwrap();
+        host.write("topics", topics);
         let now = crashed_at.unsigned_abs() + 3 * DAY_MS;
         let written = UNIX_EPOCH + Duration::from_millis(now - 1_800_000);
         for path in walk(&volume) {
             File::open(path).unwrap().set_modified(written).unwrap();
         }
-        Self { home, now }
+        let options = format!("--config server.properties --topic-config topics --kafka-version 4.4.0 --now {now}");
+        Self { host: host.with_options(&options), now }
     }
 
     /// Returns the output of a command, without the temporary path, the host name and the plan's hash.
     fn text(&self, command: &str) -> String {
-        let now = self.now;
-        let line =
-            format!("--config server.properties --topic-config topics --kafka-version 4.4.0 --now {now} {command}");
-        let words: Vec<&str> = line.split(' ').collect();
-        let ran = run(self.home.path(), &words);
+        let ran = self.host.run(command);
         assert_eq!(ran.err, "");
-        let mut text = ran.out.replace(&format!("{}/", self.home.path().display()), "");
-        let json = run(self.home.path(), &[&words[..], &["--json"]].concat());
+        let mut text = ran.out.replace(&format!("{}/", self.host.home().display()), "");
+        let json = self.host.run(&format!("{command} --json"));
         if let Some(hash) = json.summary()["plan"].as_str() {
             let host = json.kind("run")[0]["host"].as_str().unwrap().to_owned();
             text = text.replace(&hash[..8], "HASH");
@@ -80,11 +76,11 @@ fn volumes_text() {
     if !inside() {
         return;
     }
-    let host = Host::new();
-    let with_space = host.text("volumes");
-    let mut filler = File::create(host.home.path().join("volume/filler")).unwrap();
+    let broker = ExpiredBroker::new();
+    let with_space = broker.text("volumes");
+    let mut filler = File::create(broker.host.path("volume/filler")).unwrap();
     while filler.write_all(&[0; 4096]).is_ok() {}
-    let full = host.text("volumes");
+    let full = broker.text("volumes");
     super::assert_snapshot("cli-volumes", &format!("{with_space}\n{full}"));
 }
 
@@ -93,14 +89,14 @@ fn cleanup_text() {
     if !inside() {
         return;
     }
-    let host = Host::new();
+    let broker = ExpiredBroker::new();
     let texts = [
         "cleanup --leftovers",
         "cleanup --strays",
         "cleanup --past-retention --quarantine none",
         "cleanup --free 1200KiB --on volume/data1 --quarantine none",
     ];
-    super::assert_snapshot("cli-cleanup", &texts.map(|it| host.text(it)).join("\n"));
+    super::assert_snapshot("cli-cleanup", &texts.map(|it| broker.text(it)).join("\n"));
 }
 
 #[test]
@@ -108,14 +104,14 @@ fn segments_text() {
     if !inside() {
         return;
     }
-    let host = Host::new();
+    let broker = ExpiredBroker::new();
     // Segments that were written half an hour ago would hold new records with old timestamps.
-    let crashed_at = UNIX_EPOCH + Duration::from_millis(host.now - 3 * DAY_MS);
-    for path in walk(&host.home.path().join("volume")) {
+    let crashed_at = UNIX_EPOCH + Duration::from_millis(broker.now - 3 * DAY_MS);
+    for path in walk(&broker.host.path("volume")) {
         if path.extension().is_some_and(|it| it == "log") {
             File::open(path).unwrap().set_modified(crashed_at).unwrap();
         }
     }
     let texts = ["segments", "segments audit-0,sessions-0", "segments orders-1 --what-if retention.ms=1d"];
-    super::assert_snapshot("cli-segments", &texts.map(|it| host.text(it)).join("\n"));
+    super::assert_snapshot("cli-segments", &texts.map(|it| broker.text(it)).join("\n"));
 }

@@ -16,7 +16,7 @@ use test_support::namespace::{inside, mount_tmpfs};
 use test_support::program::{program, run};
 use test_support::volumes::remount_tmpfs;
 
-use super::last_stop::{Host, SIGTERM};
+use super::last_stop::{SIGTERM, StoppedBroker};
 use super::preflight_stop::{broker, install_unit};
 use super::watch::{BEGUN, STARTED, say};
 
@@ -62,8 +62,8 @@ pub(crate) fn start(home: &Path, lines: &[&str]) -> FakeBroker {
 }
 
 /// Returns a host with a unit, whose `data1` has no free block.
-pub(crate) fn full_host() -> Host {
-    let host = Host::new();
+pub(crate) fn full_host() -> StoppedBroker {
+    let host = StoppedBroker::new();
     install_unit(host.home(), "");
     let dir = host.path("data1");
     fs::rename(&dir, host.path("old")).unwrap();
@@ -150,7 +150,7 @@ fn a_volume_that_startups_have_failed_on_stays_the_cause_until_it_is_freed() {
 
 #[test]
 fn a_forbidden_startup_is_stopped_before_its_first_log_line() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     fs::create_dir(host.path("data1/lost+found")).unwrap();
     let process = start(host.home(), &[]);
     assert_advice(host.home(), Some("starting"), &format!("kill -9 {}", process.id()));
@@ -191,7 +191,7 @@ fn the_damage_that_a_scan_found_forbids_a_startup_until_it_is_repaired() {
 #[test]
 #[ignore = "slow"]
 fn a_recovery_that_keeps_being_killed_is_done_offline() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let home = host.home();
     log_startups(home, TERMINATED, &[55, 35]);
     let process = start(home, &BEGUN);
@@ -211,7 +211,7 @@ fn a_recovery_that_keeps_being_killed_is_done_offline() {
 
 #[test]
 fn a_recovery_that_goes_on_after_sigterm_counts_as_killed() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     log_startups(host.home(), TERMINATED, &[55, 35]);
     say(&server_log(host.home()), "Loaded 4 logs in 5351ms (org.apache.kafka.storage.internals.log.LogManager)");
     let stop = &result(host.home(), "status")["next_text"];
@@ -223,7 +223,7 @@ fn a_unit_s_timeout_is_named_only_if_the_startups_reached_it() {
     if !inside() {
         return;
     }
-    let host = Host::new();
+    let host = StoppedBroker::new();
     log_startups(host.home(), TERMINATED, &[55, 35]);
     for (timeout, is_named) in [("12s", true), ("1h", false)] {
         install_unit(host.home(), &format!("Type=notify\nTimeoutStartSec={timeout}\n"));
@@ -234,7 +234,7 @@ fn a_unit_s_timeout_is_named_only_if_the_startups_reached_it() {
 
 #[test]
 fn a_broker_that_shuts_down_is_left_to_finish() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let _broker = start(host.home(), &[BEGUN[0], STARTED]);
     assert_eq!(result(host.home(), "status")["booting"], false);
     say(&server_log(host.home()), SIGTERM);
@@ -260,7 +260,7 @@ fn a_broker_that_is_still_fenced_is_catching_up() {
 
 #[test]
 fn a_broker_with_an_offline_log_dir_is_degraded() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let _served = hold_lock_as_broker(&host.path("data1"));
     let status = assert_advice(host.home(), Some("degraded"), "data2");
     assert_eq!(status["next_code"], "dir_offline");
@@ -268,7 +268,7 @@ fn a_broker_with_an_offline_log_dir_is_degraded() {
 
 #[test]
 fn an_unfinished_job_is_finished_before_the_start() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     result(host.home(), "recover --hand-over clean --apply --yes-to-all");
     let applied = result(host.home(), "truncate orders-0 --to-offset 10 --apply --yes-to-all");
     let job = applied["job"].as_str().unwrap_or_else(|| panic!("{applied}"));

@@ -2,49 +2,32 @@
 
 use std::path::{Path, PathBuf};
 
-use krescue::demo::{DemoTree, write_crashed};
+use krescue::demo::write_crashed;
 use test_support::apply::contents;
 use test_support::fixture::Tree;
+use test_support::host::Host;
 use test_support::jobs::simulate_kill;
-use test_support::program::{RunOutput, run};
+use test_support::program::{partition_of, run};
 
 use super::recover_apply::assert_text;
 
-struct Node {
-    home: tempfile::TempDir,
-    tree: DemoTree,
+fn crashed_node() -> Host {
+    let mut node = Host::empty();
+    let broker = write_crashed(node.home()).unwrap();
+    let dirs = broker.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect::<Vec<_>>().join(",");
+    let (version, now) = (broker.kafka_version.to_string(), broker.now.0.to_string());
+    node.log_dirs = broker.log_dirs;
+    node.with_options(&["--log-dirs", &dirs, "--kafka-version", &version, "--now", &now])
 }
 
-impl Node {
-    fn crashed() -> Self {
-        let home = tempfile::tempdir().unwrap();
-        let tree = write_crashed(home.path()).unwrap();
-        Self { home, tree }
-    }
-
-    fn run(&self, words: &[&str]) -> RunOutput {
-        let dirs: Vec<_> = self.tree.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
-        let (dirs, version) = (dirs.join(","), self.tree.kafka_version.to_string());
-        let now = self.tree.now.0.to_string();
-        let common = ["--log-dirs", &dirs, "--kafka-version", &version, "--now", &now];
-        run(self.home.path(), &[&common, words].concat())
-    }
-
-    /// Returns the log dir that holds a partition.
-    fn log_dir(&self, partition: &str) -> &Path {
-        let mut dirs = self.tree.log_dirs.iter();
-        dirs.find(|dir| dir.join(partition).is_dir()).unwrap()
-    }
-
-    fn all(&self) -> Vec<std::collections::BTreeMap<PathBuf, Vec<u8>>> {
-        self.tree.log_dirs.iter().map(|dir| contents(dir)).collect()
-    }
+/// Returns the log dir that holds a partition.
+fn log_dir_of<'a>(node: &'a Host, partition: &str) -> &'a Path {
+    let mut dirs = node.log_dirs.iter();
+    dirs.find(|dir| dir.join(partition).is_dir()).unwrap()
 }
 
-/// Returns the JSON line of a partition.
-fn partition_of(ran: &RunOutput, name: &str) -> serde_json::Value {
-    let mut lines = ran.kind("partition").into_iter();
-    lines.find(|line| line["dir_name"] == name).unwrap()
+fn all_files(node: &Host) -> Vec<std::collections::BTreeMap<PathBuf, Vec<u8>>> {
+    node.log_dirs.iter().map(|dir| contents(dir)).collect()
 }
 
 /// Returns a partition's line of a checkpoint.
@@ -57,13 +40,13 @@ fn entry(dir: &Path, checkpoint: &str, partition: &str) -> Option<i64> {
 
 #[test]
 fn a_log_of_a_cleanly_stopped_dir_is_truncated_and_restored() {
-    let node = Node::crashed();
+    let node = crashed_node();
     node.run(&["recover", "--like-kafka", "--hand-over", "clean", "--apply", "--yes-to-all", "--json"]).exits(0);
-    let before = node.all();
+    let before = all_files(&node);
     let words = ["truncate", "invoices-0", "--to-offset", "100"];
     let shown = node.run(&[&words[..], &["--json"]].concat()).exits(3);
-    assert_text("cli-truncate", node.home.path(), &node.run(&words).exits(3).out);
-    assert_eq!(node.all(), before, "planning changes nothing");
+    assert_text("cli-truncate", node.home(), &node.run(&words).exits(3).out);
+    assert_eq!(all_files(&node), before, "planning changes nothing");
     let partition = partition_of(&shown, "invoices-0");
     assert_eq!(partition["verdict"], "truncate");
     let end = partition["log_end_offset"].as_i64().unwrap();
@@ -76,27 +59,27 @@ fn a_log_of_a_cleanly_stopped_dir_is_truncated_and_restored() {
     let other = ["truncate", "invoices-0", "--to-offset", "101", "--apply", "--yes", &hash];
     node.run(&other).exits(2);
     node.run(&["recover", "--apply", "--yes", &hash]).exits(2);
-    assert_eq!(node.all(), before);
+    assert_eq!(all_files(&node), before);
     let answer = ["--apply", "--yes", &hash, "--json"];
     node.run(&[&words[..], &answer].concat()).exits(0);
-    let dir = node.log_dir("invoices-0");
+    let dir = log_dir_of(&node, "invoices-0");
     assert_eq!(entry(dir, "recovery-point-offset-checkpoint", "invoices 0"), Some(99));
     assert_eq!(entry(dir, "replication-offset-checkpoint", "invoices 0"), Some(99));
     assert_eq!(std::fs::read(dir.join(".kafka_cleanshutdown")).unwrap(), b"");
     let scan = node.run(&["scan", "--json", "--partition", "invoices-0"]);
     assert_eq!(partition_of(&scan, "invoices-0")["log_end_offset"], end);
     // The other dir was not touched.
-    let untouched = node.tree.log_dirs.iter().position(|other| other != dir).unwrap();
-    assert_eq!(node.all()[untouched], before[untouched]);
+    let untouched = node.log_dirs.iter().position(|other| other != dir).unwrap();
+    assert_eq!(all_files(&node)[untouched], before[untouched]);
 
     node.run(&["undo", &hash, "--apply", "--yes-to-all", "--json"]).exits(0);
-    assert_eq!(node.all(), before);
+    assert_eq!(all_files(&node), before);
 }
 
 #[test]
 fn a_refused_truncation_changes_nothing() {
-    let node = Node::crashed();
-    let before = node.all();
+    let node = crashed_node();
+    let before = all_files(&node);
     for (words, exit, text) in [
         (&["__cluster_metadata-0", "--to-offset", "5"][..], 4, "never truncates"),
         (&["telemetry-0", "--to-offset", "5"], 4, "below the log start"),
@@ -111,14 +94,14 @@ fn a_refused_truncation_changes_nothing() {
     }
     let ran = node.run(&["truncate", "orders-0", "--to-offset", "99999"]);
     assert!(ran.out.contains("Nothing to truncate"), "{}", ran.out);
-    assert_eq!(node.all(), before);
+    assert_eq!(all_files(&node), before);
 }
 
 #[test]
 fn a_crashed_log_is_recovered_and_truncated_in_one_plan() {
-    let node = Node::crashed();
+    let node = crashed_node();
     let words = ["truncate", "orders-2", "--to-high-watermark", "--apply", "--yes-to-all", "--json"];
-    let dir = node.log_dir("orders-2").to_owned();
+    let dir = log_dir_of(&node, "orders-2").to_owned();
     let mark = entry(&dir, "replication-offset-checkpoint", "orders 2").unwrap();
     let ran = node.run(&words).exits(0);
     let partition = partition_of(&ran, "orders-2");
@@ -139,14 +122,14 @@ fn without_metadata_on_this_host_nothing_is_truncated() {
 
 #[test]
 fn a_killed_truncation_is_listed_with_its_resume_command() {
-    let node = Node::crashed();
+    let node = crashed_node();
     let recover = ["recover", "--like-kafka", "--hand-over", "clean"];
     let apply = ["--json", "--apply", "--yes-to-all"];
     node.run(&[&recover[..], &apply].concat()).exits(0);
     let words = ["truncate", "invoices-0", "--to-offset", "100"];
     let ran = node.run(&[&words[..], &apply].concat()).exits(0);
     let hash = ran.summary()["plan"].as_str().unwrap()[..8].to_owned();
-    let jobs = std::fs::read_dir(node.home.path().join("state/krescue/jobs")).unwrap();
+    let jobs = std::fs::read_dir(node.home().join("state/krescue/jobs")).unwrap();
     let mut jobs = jobs.map(|job| job.unwrap().path());
     let is_of_it = |job: &PathBuf| {
         let spec = std::fs::read_to_string(job.join("spec.json")).unwrap();

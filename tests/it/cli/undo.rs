@@ -11,12 +11,6 @@ use super::recover_apply::assert_text;
 
 const RECOVER: [&str; 7] = ["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover", "--apply", "--yes-to-all"];
 
-fn torn() -> Tree {
-    let tree = Tree::t4();
-    tree.tear_tail(10);
-    tree
-}
-
 /// Recovers; returns the plan's hash.
 fn recovered(tree: &Tree, more: &[&str]) -> String {
     let mut arguments = RECOVER.to_vec();
@@ -34,7 +28,7 @@ fn undo(tree: &Tree, plan: &str, more: &[&str]) -> RunOutput {
 
 #[test]
 fn an_undo_is_shown_then_done_and_everything_is_as_it_was() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let before = contents(&tree.path("d1"));
     let plan = recovered(&tree, &[]);
     let recovered = contents(&tree.path("d1"));
@@ -67,21 +61,21 @@ fn recovered_again(tree: &Tree, want: &std::collections::BTreeMap<std::path::Pat
 
 #[test]
 fn an_apply_prints_its_undo_command() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let ran = run(&tree.path("."), &RECOVER).exits(0);
     assert!(ran.out.contains("krescue --log-dirs d1 undo "), "{}", ran.out);
 }
 
 #[test]
 fn a_refused_undo_gives_the_reason() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let unknown = undo(&tree, "01234567", &[]).exits(4);
     assert!(unknown.err.contains("no plan 01234567"), "{}", unknown.err);
     let plan = recovered(&tree, &["--quarantine", "none"]);
     let none = undo(&tree, &plan, &[]).exits(4);
     assert!(none.err.contains("without a quarantine"), "{}", none.err);
 
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let plan = recovered(&tree, &[]);
     let log = tree.t0(3000, "log");
     tree.edit(&log, |bytes| bytes.extend([1; 100]));
@@ -92,7 +86,7 @@ fn a_refused_undo_gives_the_reason() {
 
 #[test]
 fn an_undo_runs_under_its_own_hash_only() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let plan = recovered(&tree, &[]);
     let wrong = undo(&tree, &plan, &["--apply", "--yes", &plan[..8]]).exits(2);
     assert!(wrong.err.contains("[plan_mismatch]"), "{}", wrong.err);
@@ -106,7 +100,7 @@ fn an_undo_runs_under_its_own_hash_only() {
 
 #[test]
 fn a_killed_job_is_listed_with_its_resume_and_undo_commands() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let plan = recovered(&tree, &[]);
     let jobs = tree.path("state/krescue/jobs");
     let job = fs::read_dir(jobs).unwrap().next().unwrap().unwrap().path();
@@ -123,7 +117,7 @@ fn a_killed_job_is_listed_with_its_resume_and_undo_commands() {
 
 #[test]
 fn a_killed_undo_resumes_with_its_own_plan() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let plan = recovered(&tree, &[]);
     let undone = undo(&tree, &plan, &["--json", "--apply", "--yes-to-all"]).exits(0);
     let hash = undone.summary()["plan"].as_str().unwrap()[..8].to_owned();
@@ -138,7 +132,7 @@ fn a_killed_undo_resumes_with_its_own_plan() {
 
 #[test]
 fn damage_in_the_quarantine_refuses_an_undo_before_any_change() {
-    let tree = torn();
+    let tree = Tree::t4_torn();
     let plan = recovered(&tree, &[]);
     let recovered = contents(&tree.path("d1"));
     let quarantine = tree.path("state/krescue/quarantine");

@@ -5,12 +5,16 @@ use std::path::Path;
 
 use krescue::engine::{JobOutcome, PlanStore, StoredPlan};
 use test_support::apply::{apply, contents};
+use test_support::host::Host;
 use test_support::namespace::inside;
 use test_support::power_cut::{Files, RecordingStorage};
 use test_support::storage::StoppingStorage;
 
 use super::log::{self, Batch, TestLog, data_offsets, table};
-use super::{APPLY, Host, SELECT};
+use super::{
+    APPLY, SELECT, assert_intact, compact, full_host_with, host_with, partition_dir, read_batches, read_offsets,
+    set_high_watermark,
+};
 
 /// The offsets of [`sample`] that stay.
 const SURVIVORS: [i64; 4] = [1, 12, 17, 18];
@@ -24,22 +28,20 @@ fn sample() -> TestLog {
     log
 }
 
-impl Host {
-    fn plan(&self) -> StoredPlan {
-        let summary = self.run(&format!("{SELECT} --json")).summary();
-        PlanStore::new(&self.tree.path("kept")).find(summary["plan"].as_str().unwrap()).unwrap()
-    }
+fn stored_plan(host: &Host) -> StoredPlan {
+    let summary = host.run(&format!("{SELECT} --json")).summary();
+    PlanStore::new(&host.path("kept")).find(summary["plan"].as_str().unwrap()).unwrap()
+}
 
-    fn apply(&self, storage: &dyn krescue::disk::Storage, plan: &StoredPlan) -> JobOutcome {
-        apply(storage, &self.tree.path("kept"), plan)
-    }
+fn apply_on(host: &Host, storage: &dyn krescue::disk::Storage, plan: &StoredPlan) -> JobOutcome {
+    apply(storage, &host.path("kept"), plan)
+}
 
-    #[track_caller]
-    fn assert_finished(&self) {
-        assert_eq!(self.offsets(), SURVIVORS);
-        assert!(!has_guard(&contents(&self.dir())));
-        self.assert_intact();
-    }
+#[track_caller]
+fn assert_finished(host: &Host) {
+    assert_eq!(read_offsets(host), SURVIVORS);
+    assert!(!has_guard(&contents(&partition_dir(host))));
+    assert_intact(host);
 }
 
 /// Kafka exits on a `.cleaned` file whose name has no offset.
@@ -65,9 +67,9 @@ fn kill_at_each_step(host: fn(&TestLog) -> Host, finish: impl Fn(&Host, &StoredP
     let mut guarded = 0;
     for changes in 0.. {
         let host = host(&sample());
-        let plan = host.plan();
-        let outcome = host.apply(&StoppingStorage::in_the_middle_after(changes), &plan);
-        let files = contents(&host.dir());
+        let plan = stored_plan(&host);
+        let outcome = apply_on(&host, &StoppingStorage::in_the_middle_after(changes), &plan);
+        let files = contents(&partition_dir(&host));
         if has_guard(&files) {
             guarded += 1;
         } else {
@@ -75,7 +77,7 @@ fn kill_at_each_step(host: fn(&TestLog) -> Host, finish: impl Fn(&Host, &StoredP
         }
         if outcome == JobOutcome::Done {
             assert!(changes > 20);
-            host.assert_finished();
+            assert_finished(&host);
             break;
         }
         finish(&host, &plan, has_guard(&files));
@@ -84,21 +86,21 @@ fn kill_at_each_step(host: fn(&TestLog) -> Host, finish: impl Fn(&Host, &StoredP
 }
 
 fn resume(host: &Host, plan: &StoredPlan, _has_guard: bool) {
-    assert_eq!(host.apply(&StoppingStorage::never(), plan), JobOutcome::Done);
-    host.assert_finished();
+    assert_eq!(apply_on(host, &StoppingStorage::never(), plan), JobOutcome::Done);
+    assert_finished(host);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_killed_job_leaves_a_whole_log_and_can_be_resumed() {
-    assert_eq!(kill_at_each_step(Host::new, resume), 0);
+    assert_eq!(kill_at_each_step(host_with, resume), 0);
 }
 
 #[test]
 #[ignore = "slow"]
 fn on_a_full_volume_a_killed_job_leaves_a_whole_log_or_a_guard() {
     if inside() {
-        assert!(kill_at_each_step(Host::full, resume) > 2);
+        assert!(kill_at_each_step(full_host_with, resume) > 2);
     }
 }
 
@@ -108,12 +110,12 @@ fn the_next_step_removes_a_guard_even_after_kafka_has_tried_to_start() {
     if !inside() {
         return;
     }
-    let guarded = kill_at_each_step(Host::full, |host, _, has_guard| {
+    let guarded = kill_at_each_step(full_host_with, |host, _, has_guard| {
         if !has_guard {
             return;
         }
         // This keeps the old plan from being resumed.
-        host.set_high_watermark(sample().end());
+        set_high_watermark(host, sample().end());
         let verdict = host.run("preflight --json").summary();
         assert_eq!(verdict["verdict"], "do_not_start");
         let command = verdict["next_command"].as_array().unwrap_or_else(|| panic!("{verdict}"));
@@ -123,29 +125,31 @@ fn the_next_step_removes_a_guard_even_after_kafka_has_tried_to_start() {
             let of_log = findings.iter().filter(|it| it["partition"] == "t-0");
             assert_eq!(of_log.map(|it| &it["code"]).collect::<Vec<_>>(), ["foreign_name"], "{command}");
         }
-        let copy = contents(&host.dir());
+        let copy = contents(&partition_dir(host));
         let salvage = host.run("salvage t-0 --drop-ambiguous --apply --yes-to-all");
-        assert!(contents(&host.dir()) == copy && format!("{}{}", salvage.out, salvage.err).contains("compaction"));
+        assert!(
+            contents(&partition_dir(host)) == copy && format!("{}{}", salvage.out, salvage.err).contains("compaction")
+        );
         // A copy to a larger volume has other inodes.
-        fs::remove_dir_all(host.dir()).unwrap();
-        fs::create_dir(host.dir()).unwrap();
+        fs::remove_dir_all(partition_dir(host)).unwrap();
+        fs::create_dir(partition_dir(host)).unwrap();
         for (name, bytes) in &copy {
-            fs::write(host.dir().join(name), bytes).unwrap();
+            fs::write(partition_dir(host).join(name), bytes).unwrap();
         }
-        host.compact();
-        assert_partly_compacted(&host.batches(), "after the next step");
-        assert_eq!(fs::read_dir(host.tree.path("kept/compaction")).unwrap().count(), 0);
-        host.compact();
-        host.assert_finished();
+        compact(host);
+        assert_partly_compacted(&read_batches(host), "after the next step");
+        assert_eq!(fs::read_dir(host.path("kept/compaction")).unwrap().count(), 0);
+        compact(host);
+        assert_finished(host);
     });
     assert!(guarded > 2);
 }
 
 /// Cuts the power after each change of a job. Returns how many cuts have left a guard.
 fn cut_power_at_each_step(host: &Host) -> usize {
-    let plan = host.plan();
-    let storage = RecordingStorage::with_volume(&host.tree.path(""), "d1");
-    assert_eq!(host.apply(&storage, &plan), JobOutcome::Done);
+    let plan = stored_plan(host);
+    let storage = RecordingStorage::with_volume(&host.path(""), "d1");
+    assert_eq!(apply_on(host, &storage, &plan), JobOutcome::Done);
     let below = |files: &Files, dir: &str| -> Files {
         files
             .iter()
@@ -173,9 +177,9 @@ fn cut_power_at_each_step(host: &Host) -> usize {
 
 #[test]
 fn no_power_cut_loses_a_record() {
-    assert_eq!(cut_power_at_each_step(&Host::new(&sample())), 0);
+    assert_eq!(cut_power_at_each_step(&host_with(&sample())), 0);
     if inside() {
-        assert!(cut_power_at_each_step(&Host::full(&sample())) > 0);
+        assert!(cut_power_at_each_step(&full_host_with(&sample())) > 0);
     }
 }
 
@@ -184,17 +188,17 @@ fn without_room_on_any_disk_the_missing_bytes_are_named_and_nothing_changes() {
     if !inside() {
         return;
     }
-    let host = Host::full(&sample());
-    fs::create_dir(host.tree.path("kept")).unwrap();
-    test_support::namespace::mount_tmpfs(&host.tree.path("kept"), "size=64m");
-    let before = host.tree.fingerprint("d1/t-0");
+    let host = full_host_with(&sample());
+    fs::create_dir(host.path("kept")).unwrap();
+    test_support::namespace::mount_tmpfs(&host.path("kept"), "size=64m");
+    let before = host.fingerprint("d1/t-0");
     for flags in ["--select compact:t-0", "--free 10KiB --also compaction"] {
         let refused = host.run(&format!("cleanup --on d1 {flags} --apply --yes-to-all")).exits(4);
         let text = refused.err.split_whitespace().collect::<Vec<_>>().join(" ");
         // One value of 5,000 bytes stays in the first segment.
         assert!(text.contains("8.00 KiB more") && text.contains("--state-dir"), "{text}");
     }
-    assert_eq!(host.tree.fingerprint("d1/t-0"), before);
+    assert_eq!(host.fingerprint("d1/t-0"), before);
 }
 
 #[test]
@@ -202,9 +206,9 @@ fn a_first_segment_without_survivors_makes_the_room_for_the_others() {
     if !inside() {
         return;
     }
-    let host = Host::full(&TestLog::overwritten("ab", 3, 4));
-    fs::create_dir(host.tree.path("kept")).unwrap();
-    test_support::namespace::mount_tmpfs(&host.tree.path("kept"), "size=64m");
+    let host = full_host_with(&TestLog::overwritten("ab", 3, 4));
+    fs::create_dir(host.path("kept")).unwrap();
+    test_support::namespace::mount_tmpfs(&host.path("kept"), "size=64m");
     let summary = host.run(&format!("{SELECT} {APPLY}")).exits(0).summary();
-    assert_eq!(host.offsets(), [22, 23], "{summary}");
+    assert_eq!(read_offsets(&host), [22, 23], "{summary}");
 }

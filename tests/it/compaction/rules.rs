@@ -4,64 +4,67 @@ use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
 use test_support::fixture::{file_name, modified, set_modified};
+use test_support::host::Host;
 
 use super::log::{OLD, TestLog, table};
-use super::{APPLY, Host, SELECT};
+use super::{
+    APPLY, SELECT, assert_intact, compact, host_with, read_batches, read_offsets, set_high_watermark, set_topic,
+};
 
 #[test]
 fn each_key_keeps_its_newest_record_in_closed_and_active_segments() {
     let mut log = TestLog::new();
     log.plain("abc").plain("a_d").roll().plain("ab").plain("ab").roll().plain("aC").plain("ba");
-    let host = Host::new(&log);
+    let host = host_with(&log);
     let written = UNIX_EPOCH + Duration::from_secs(1_700_000_900);
-    set_modified(&host.tree.t0(0, "log"), written);
-    let checkpoints = host.tree.fingerprint("d1/replication-offset-checkpoint");
-    let summary = host.compact().summary();
-    assert_eq!(host.offsets(), [4, 5, 11, 12, 13]);
-    assert_eq!(table(&host.batches()), table(&log.batches()));
+    set_modified(&host.t0(0, "log"), written);
+    let checkpoints = host.fingerprint("d1/replication-offset-checkpoint");
+    let summary = compact(&host).summary();
+    assert_eq!(read_offsets(&host), [4, 5, 11, 12, 13]);
+    assert_eq!(table(&read_batches(&host)), table(&log.batches()));
     assert_eq!(summary["class"], "B", "{summary}");
-    assert_eq!(fs::metadata(host.tree.t0(6, "log")).unwrap().len(), 0);
-    assert_eq!(modified(&host.tree.t0(0, "log")), written);
-    assert_eq!(host.tree.fingerprint("d1/replication-offset-checkpoint"), checkpoints);
-    assert!(!host.tree.path("d1/cleaner-offset-checkpoint").exists());
-    host.assert_intact();
+    assert_eq!(fs::metadata(host.t0(6, "log")).unwrap().len(), 0);
+    assert_eq!(modified(&host.t0(0, "log")), written);
+    assert_eq!(host.fingerprint("d1/replication-offset-checkpoint"), checkpoints);
+    assert!(!host.path("d1/cleaner-offset-checkpoint").exists());
+    assert_intact(&host);
     assert!(host.run(SELECT).exits(4).err.contains("too few overwritten records"));
 }
 
 #[test]
 fn a_released_command_line_lists_the_row_but_does_not_select_it() {
-    let host = Host::new(&TestLog::overwritten("ab", 3, 10));
-    let before = host.offsets();
+    let host = host_with(&TestLog::overwritten("ab", 3, 10));
+    let before = read_offsets(&host);
     let rows = host.run("cleanup --on d1 --free 50KiB --lossless --json").kind("freeable_other");
     let [row] = &rows[..] else { panic!("{rows:?}") };
     assert_eq!((row["row"].as_str(), row["what"].as_str()), (Some("compact:t-0"), Some("compaction")));
     assert_eq!(row["chosen"], false);
     for flags in ["--free 50KiB", "--free 50KiB --also backups,moves,replicas", "--stale-files", "--past-retention"] {
         host.run(&format!("cleanup --on d1 {flags} {APPLY}"));
-        assert_eq!(host.offsets(), before, "{flags}");
+        assert_eq!(read_offsets(&host), before, "{flags}");
     }
 }
 
 #[test]
 fn it_reads_and_rewrites_only_as_many_segments_as_the_amount_needs() {
     // Each segment has 100 KB.
-    let host = Host::new(&TestLog::overwritten("ab", 10, 10));
+    let host = host_with(&TestLog::overwritten("ab", 10, 10));
     // A segment that is never read cannot be found damaged.
-    host.tree.edit(&host.tree.t0(60, "log"), |log| log[100] ^= 1);
-    let later = host.tree.fingerprint(&format!("d1/t-0/{}", file_name(40, "log")));
+    host.edit(&host.t0(60, "log"), |log| log[100] ^= 1);
+    let later = host.fingerprint(&format!("d1/t-0/{}", file_name(40, "log")));
     let summary = host.run(&format!("cleanup --on d1 --free 150KiB --also compaction {APPLY}")).exits(0).summary();
-    let lens = [0, 20].map(|base| fs::metadata(host.tree.t0(base, "log")).unwrap().len());
+    let lens = [0, 20].map(|base| fs::metadata(host.t0(base, "log")).unwrap().len());
     assert!(lens[0] == 0 && (10_000..10_200).contains(&lens[1]), "{lens:?} {summary}");
-    assert_eq!(host.tree.fingerprint(&format!("d1/t-0/{}", file_name(40, "log"))), later);
+    assert_eq!(host.fingerprint(&format!("d1/t-0/{}", file_name(40, "log"))), later);
 }
 
 #[test]
 fn a_record_at_or_after_the_high_watermark_replaces_nothing() {
-    let host = Host::new(&TestLog::overwritten("ab", 2, 3));
+    let host = host_with(&TestLog::overwritten("ab", 2, 3));
     for (high_watermark, first) in [(7, 4), (8, 6), (12, 10)] {
-        host.set_high_watermark(high_watermark);
-        host.compact();
-        assert_eq!(host.offsets(), (first..12).collect::<Vec<_>>());
+        set_high_watermark(&host, high_watermark);
+        compact(&host);
+        assert_eq!(read_offsets(&host), (first..12).collect::<Vec<_>>());
     }
 }
 
@@ -71,10 +74,10 @@ fn a_record_within_the_compaction_lag_replaces_nothing() {
     log.timestamp = jiff::Timestamp::now().as_millisecond();
     log.plain("a").timestamp = OLD;
     log.plain("ab");
-    let host = Host::new(&log);
-    host.set_topic("cleanup.policy=compact,min.compaction.lag.ms=86400000");
-    host.compact();
-    assert_eq!(host.offsets(), [4, 5, 6, 7, 8]);
+    let host = host_with(&log);
+    set_topic(&host, "cleanup.policy=compact,min.compaction.lag.ms=86400000");
+    compact(&host);
+    assert_eq!(read_offsets(&host), [4, 5, 6, 7, 8]);
 }
 
 #[test]
@@ -83,13 +86,13 @@ fn only_a_committed_record_before_the_first_open_transaction_replaces_one() {
     log.plain("abcd").transactional(1, "a").transactional(2, "b").roll();
     log.end_transaction(1, true).end_transaction(2, false).transactional(2, "c").transactional(3, "d");
     log.end_transaction(2, true).plain("a");
-    let host = Host::new(&log);
-    host.compact();
+    let host = host_with(&log);
+    compact(&host);
     // The abort leaves offset 1, and the open transaction at 9 leaves 3 and 4.
-    assert_eq!(host.offsets(), [1, 3, 4, 8, 9, 11]);
-    let markers: Vec<_> = host.batches().iter().filter(|it| it.is_marker()).map(|it| it.base).collect();
+    assert_eq!(read_offsets(&host), [1, 3, 4, 8, 9, 11]);
+    let markers: Vec<_> = read_batches(&host).iter().filter(|it| it.is_marker()).map(|it| it.base).collect();
     assert_eq!(markers, [6, 7, 10]);
-    host.assert_intact();
+    assert_intact(&host);
 }
 
 #[test]
@@ -97,11 +100,11 @@ fn the_batch_before_the_first_open_transaction_stays_so_that_consumers_get_there
     let mut log = TestLog::new();
     log.plain("a").plain("a").transactional(2, "b").transactional(3, "c").end_transaction(2, false);
     (0..5).for_each(|_| _ = log.transactional(2, "d"));
-    let host = Host::new(&log);
-    host.compact();
-    let left: Vec<_> = host.batches().iter().take(3).map(|it| (it.base, it.records.len())).collect();
+    let host = host_with(&log);
+    compact(&host);
+    let left: Vec<_> = read_batches(&host).iter().take(3).map(|it| (it.base, it.records.len())).collect();
     assert_eq!(left, [(1, 1), (2, 0), (3, 1)]);
-    host.assert_intact();
+    assert_intact(&host);
 }
 
 #[test]
@@ -109,24 +112,24 @@ fn the_last_batches_of_a_producer_stay_without_their_records() {
     let mut log = TestLog::new();
     (0..7).for_each(|_| _ = log.idempotent(9, "ab"));
     log.roll().plain("ab");
-    let host = Host::new(&log);
-    host.compact();
+    let host = host_with(&log);
+    compact(&host);
     let left: Vec<_> =
-        host.batches().iter().map(|it| (it.base, it.last, it.producer, it.sequence, it.records.len())).collect();
+        read_batches(&host).iter().map(|it| (it.base, it.last, it.producer, it.sequence, it.records.len())).collect();
     let empty = (2..7).map(|at| (2 * i64::from(at), 2 * i64::from(at) + 1, 9, 2 * at, 0));
     assert_eq!(left, empty.chain([(14, 15, -1, -1, 2)]).collect::<Vec<_>>());
-    host.assert_intact();
+    assert_intact(&host);
 }
 
 #[test]
 fn a_torn_tail_is_left_to_the_recovery_and_replaces_nothing() {
-    let host = Host::new(&TestLog::overwritten("ab", 1, 4));
-    let path = host.tree.t0(0, "log");
-    host.tree.edit(&path, |log| log.truncate(log.len() - 100));
-    host.set_high_watermark(6);
+    let host = host_with(&TestLog::overwritten("ab", 1, 4));
+    let path = host.t0(0, "log");
+    host.edit(&path, |log| log.truncate(log.len() - 100));
+    set_high_watermark(&host, 6);
     let before = fs::read(&path).unwrap();
-    host.compact();
-    assert_eq!(host.offsets(), [4, 5]);
+    compact(&host);
+    assert_eq!(read_offsets(&host), [4, 5]);
     assert!(fs::read(&path).unwrap() == before[before.len().midpoint(100)..]);
 }
 
@@ -134,37 +137,37 @@ fn a_torn_tail_is_left_to_the_recovery_and_replaces_nothing() {
 fn a_partition_that_is_not_provably_safe_is_skipped_with_the_reason() {
     type Fault = fn(&Host);
     let faults: [(&str, Fault); 9] = [
-        ("is damaged at byte", |host| host.tree.edit(&host.tree.t0(6, "log"), |log| log[200] ^= 1)),
-        ("is damaged at byte", |host| host.tree.edit(&host.tree.t0(0, "log"), |log| log.extend([0; 30]))),
+        ("is damaged at byte", |host| host.edit(&host.t0(6, "log"), |log| log[200] ^= 1)),
+        ("is damaged at byte", |host| host.edit(&host.t0(0, "log"), |log| log.extend([0; 30]))),
         // The base offset is outside the checksum.
-        ("is damaged at byte", |host| host.tree.edit(&host.tree.t0(0, "log"), |log| log[7] = 3)),
-        ("is damaged at byte", |host| host.tree.edit(&host.tree.t0(6, "log"), |log| log.truncate(log.len() - 9))),
-        ("before version 2", |host| host.tree.edit(&host.tree.t0(0, "log"), |log| log[16] = 1)),
-        ("high watermark is unknown", |host| host.tree.write("d1/replication-offset-checkpoint", "0\n0\n")),
+        ("is damaged at byte", |host| host.edit(&host.t0(0, "log"), |log| log[7] = 3)),
+        ("is damaged at byte", |host| host.edit(&host.t0(6, "log"), |log| log.truncate(log.len() - 9))),
+        ("before version 2", |host| host.edit(&host.t0(0, "log"), |log| log[16] = 1)),
+        ("high watermark is unknown", |host| host.write("d1/replication-offset-checkpoint", "0\n0\n")),
         ("settings are unknown", |host| {
-            host.tree.write("topics", "other cleanup.policy=compact\n");
-            host.tree.write("d1/cleaner-offset-checkpoint", "0\n1\nt 0 0\n");
+            host.write("topics", "other cleanup.policy=compact\n");
+            host.write("d1/cleaner-offset-checkpoint", "0\n1\nt 0 0\n");
         }),
-        (".swap", |host| host.tree.write(&format!("d1/t-0/{}", file_name(0, "log.swap")), "")),
-        ("in use", |host| fs::hard_link(host.tree.t0(0, "log"), host.tree.path("copy")).unwrap()),
+        (".swap", |host| host.write(&format!("d1/t-0/{}", file_name(0, "log.swap")), "")),
+        ("in use", |host| fs::hard_link(host.t0(0, "log"), host.path("copy")).unwrap()),
     ];
     for (reason, fault) in faults {
-        let host = Host::new(&TestLog::overwritten("ab", 2, 3));
+        let host = host_with(&TestLog::overwritten("ab", 2, 3));
         fault(&host);
-        let before = host.tree.fingerprint("d1/t-0");
+        let before = host.fingerprint("d1/t-0");
         let refused = host.run(&format!("{SELECT} --apply --yes-to-all")).exits(4);
         let text = refused.err.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains(reason), "{reason}: {text}");
-        assert_eq!(host.tree.fingerprint("d1/t-0"), before, "{reason}");
+        assert_eq!(host.fingerprint("d1/t-0"), before, "{reason}");
     }
 }
 
 #[test]
 fn a_topic_without_the_policy_compact_has_no_row() {
-    let host = Host::new(&TestLog::overwritten("ab", 2, 3));
-    host.set_topic("cleanup.policy=delete,retention.ms=-1");
-    let before = host.offsets();
+    let host = host_with(&TestLog::overwritten("ab", 2, 3));
+    set_topic(&host, "cleanup.policy=delete,retention.ms=-1");
+    let before = read_offsets(&host);
     host.run(&format!("{SELECT} {APPLY}")).exits(2);
     host.run(&format!("cleanup --on d1 --free 1MiB --also compaction --lossless {APPLY}"));
-    assert_eq!(host.offsets(), before);
+    assert_eq!(read_offsets(&host), before);
 }

@@ -6,7 +6,7 @@ use krescue::app::state::Overlay;
 use krescue::demo::write_crashed;
 use krescue::engine::PlanStore;
 use test_support::fixture::{SEGMENT, Tree};
-use test_support::program::{RunOutput, run};
+use test_support::program::{RunOutput, run_line};
 use test_support::release::hide_release;
 
 use super::fixtures::{listed, planned};
@@ -67,7 +67,7 @@ fn relocation(tree: &Tree) -> String {
 fn undo(tree: &Tree) -> String {
     let recover = recovery(tree);
     let line = format!("--kafka-version 4.4.0 {recover} --apply --yes-to-all --json");
-    let summary = krescue(tree, &line).exits(0).summary();
+    let summary = run_line(tree.home(), &line).exits(0).summary();
     format!("--log-dirs d1 undo {}", summary["plan"].as_str().unwrap())
 }
 
@@ -77,10 +77,6 @@ fn demo(tree: &Tree) -> &'static str {
     write_crashed(&tree.path("demo")).unwrap();
     hide_release(&tree.path("demo/data1"));
     "--log-dirs demo/data1,demo/data2"
-}
-
-fn krescue(tree: &Tree, line: &str) -> RunOutput {
-    run(&tree.path("."), &line.split(' ').collect::<Vec<_>>())
 }
 
 /// Checks whether an apply was refused for the version. Fails unless it was either that or ran a job.
@@ -112,16 +108,16 @@ fn only_a_plan_whose_result_depends_on_the_version_needs_it_on_every_route() {
     for (kind, setup, needs_version) in PLANS {
         let tree = Tree::t4();
         let line = setup(&tree);
-        let direct = is_refused(&krescue(&tree, &format!("{line} --json --apply --yes-to-all")));
+        let direct = is_refused(&run_line(tree.home(), &format!("{line} --json --apply --yes-to-all")));
 
         let tree = Tree::t4();
         let line = setup(&tree);
-        let shown = krescue(&tree, &format!("{line} --json")).exits(3);
+        let shown = run_line(tree.home(), &format!("{line} --json")).exits(3);
         let summary = shown.summary();
         let hash = summary["plan"].as_str().unwrap();
         let suggestion = !shown.err.contains("--apply --yes");
         let dashboard = is_refused_in_dashboard(&tree, hash);
-        let by_hash = is_refused(&krescue(&tree, &format!("{line} --json --apply --yes {hash}")));
+        let by_hash = is_refused(&run_line(tree.home(), &format!("{line} --json --apply --yes {hash}")));
 
         let routes =
             [("direct", direct), ("suggested command", suggestion), ("dashboard", dashboard), ("by hash", by_hash)];

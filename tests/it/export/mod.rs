@@ -10,8 +10,9 @@ use std::path::{Path, PathBuf};
 
 use krescue::format::record::NewRecord;
 use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::terms::{ProducerEpoch, ProducerId, Timestamp};
 use serde_json::Value;
+use test_support::batch::plain_header;
 use test_support::program::{RunOutput, run};
 
 /// Returns a batch. Its base timestamp is 1,000 times its base offset.
@@ -22,19 +23,12 @@ fn batch(base: i64, attributes: Attributes, producer: i64, records: &[NewRecord<
     }
     let count = i32::try_from(records.len()).unwrap();
     let header = BatchHeader {
-        base_offset: Offset(base),
-        batch_length: 0,
-        partition_leader_epoch: LeaderEpoch(0),
-        magic: 2,
-        crc: 0,
         attributes,
-        last_offset_delta: count - 1,
-        base_timestamp: Timestamp(base * 1000),
         max_timestamp: Timestamp(base * 1000 + 999),
         producer_id: ProducerId(producer),
         producer_epoch: ProducerEpoch(0),
         base_sequence: 0,
-        records_count: count,
+        ..plain_header(base, Timestamp(base * 1000), count)
     };
     encode_batch(&header, &payload)
 }

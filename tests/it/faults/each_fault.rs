@@ -17,11 +17,13 @@ use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use nix::libc::{EINTR, EIO, EMFILE, ENOSPC, EROFS};
 use test_support::apply::{apply, contents, copy_tree, sole_replica_evidence, stored};
 use test_support::faults::{Call, Fault, FaultyStorage};
-use test_support::fixture::{BATCH, SEGMENT, Tree};
+use test_support::fixture::Tree;
 use test_support::program::run;
 use test_support::rewind::Rewind;
 use test_support::sweep;
 use test_support::volumes::fast_tempdir;
+
+use super::storage::{flipped, honest, torn};
 
 const ERRORS: [i32; 5] = [ENOSPC, EIO, EROFS, EMFILE, EINTR];
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
@@ -58,10 +60,6 @@ impl Work {
     fn apply(&self, plan: &StoredPlan, storage: &FaultyStorage) -> JobOutcome {
         apply(storage, &self.path("state"), plan)
     }
-}
-
-fn honest() -> FaultyStorage {
-    FaultyStorage::new(|_| Fault::None)
 }
 
 /// Injects each error at each call of an operation. `plan` creates and stores the plan for a copy of the tree.
@@ -154,26 +152,6 @@ fn check_left((before, end): (&Files, &Files), work: &Work, call: &Call, outcome
     let marker = Path::new(MARKER);
     let was_there = before.contains_key(marker) && left == *before;
     assert!(!left.contains_key(marker) || left == *end || was_there, "{what}");
-}
-
-/// Returns a log with a torn tail, a missing index, a wrong index and a stale file.
-fn torn() -> Tree {
-    let tree = Tree::t4_unflushed();
-    for suffix in ["log", "index", "timeindex"] {
-        std::fs::remove_file(tree.t0(3000, suffix)).unwrap();
-    }
-    tree.edit(&tree.t0(2000, "log"), |bytes| bytes.truncate(SEGMENT - 100));
-    std::fs::remove_file(tree.t0(1000, "index")).unwrap();
-    tree.edit(&tree.t0(2000, "timeindex"), |bytes| bytes[5] ^= 1);
-    tree.write("d1/t-0/00000000000000009000.index", "orphan");
-    tree
-}
-
-/// Returns a log with a flipped bit in the middle.
-fn flipped() -> Tree {
-    let tree = Tree::t4_unflushed();
-    tree.edit(&tree.t0(1000, "log"), |bytes| bytes[BATCH * 50 + 300] ^= 1);
-    tree
 }
 
 #[test]

@@ -21,7 +21,7 @@ use test_support::volumes::fast_tempdir;
 const MARKER: &str = ".kafka_cleanshutdown";
 
 /// Returns a log with a torn tail, a missing index, a wrong index and a stale file.
-fn torn() -> Tree {
+pub(super) fn torn() -> Tree {
     let tree = Tree::t4_unflushed();
     for suffix in ["log", "index", "timeindex"] {
         std::fs::remove_file(tree.t0(3000, suffix)).unwrap();
@@ -34,7 +34,7 @@ fn torn() -> Tree {
 }
 
 /// Returns a log with a flipped bit in the middle.
-fn flipped() -> Tree {
+pub(super) fn flipped() -> Tree {
     let tree = Tree::t4_unflushed();
     tree.edit(&tree.t0(1000, "log"), |bytes| bytes[BATCH * 50 + 300] ^= 1);
     tree
@@ -81,7 +81,7 @@ impl Work {
     }
 }
 
-fn honest() -> FaultyStorage {
+pub(super) fn honest() -> FaultyStorage {
     FaultyStorage::new(|_| Fault::None)
 }
 

@@ -27,12 +27,12 @@ const FREE: &str = "cleanup --free 1 --on primary/data1 --quarantine none";
 const PAST_RETENTION: &str = "cleanup --past-retention --quarantine none";
 
 /// A broker with the partitions `t0-0` to `t7-0`, of 12 segments each.
-struct Host {
+struct TracedNode {
     folder: TempDir,
     node: Node,
 }
 
-impl Host {
+impl TracedNode {
     fn new() -> Option<Self> {
         Self::with_segments(12)
     }
@@ -109,7 +109,7 @@ fn losses(output: &str, cause: &str) -> Vec<String> {
 #[test]
 #[ignore = "slow"]
 fn a_command_lists_each_partition_and_reads_the_metadata_log_once() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedNode::new() else { return };
     host.node.add_records("t0-0", &[2 * MIB]);
     host.node.damage("t0-0");
     let inspections = ["preflight", "status", "status --json", "scan", "verify", "segments", "volumes"];
@@ -122,7 +122,7 @@ fn a_command_lists_each_partition_and_reads_the_metadata_log_once() {
 #[cfg(feature = "tui")]
 #[test]
 fn a_launch_lists_each_partition_and_reads_the_metadata_log_once() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedNode::new() else { return };
     // Kafka 4.4 keeps the bootstrap metadata as the first snapshot.
     let first = "00000000000000000000-0000000000.checkpoint";
     for dir in ["primary/data1", "primary/data2"] {
@@ -135,7 +135,7 @@ fn a_launch_lists_each_partition_and_reads_the_metadata_log_once() {
 }
 
 #[cfg(feature = "tui")]
-fn launch(host: &Host, then: fn(&mut test_support::terminal::Terminal)) -> Reads {
+fn launch(host: &TracedNode, then: fn(&mut test_support::terminal::Terminal)) -> Reads {
     let command = test_support::test_host::for_terminal(&host.tracer());
     let mut terminal = test_support::terminal::Terminal::open(command, (200, 50));
     terminal.wait_for("verdict", test_support::growth::reads::shows_verdict);
@@ -149,7 +149,7 @@ fn launch(host: &Host, then: fn(&mut test_support::terminal::Terminal)) -> Reads
 #[test]
 #[ignore = "slow"]
 fn a_large_broker_has_all_its_time_indexes_opened_only_for_the_segments_pane() {
-    let Some(host) = Host::with_segments(260) else {
+    let Some(host) = TracedNode::with_segments(260) else {
         return;
     };
     // The first segment is kept, and the active one is scanned.
@@ -165,7 +165,7 @@ fn a_large_broker_has_all_its_time_indexes_opened_only_for_the_segments_pane() {
 #[test]
 #[ignore = "slow"]
 fn status_reads_no_batch_unless_a_segment_seems_to_be_missing() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedNode::new() else { return };
     host.node.add_records("t0-0", &[2 * MIB]);
     host.node.damage("t0-0");
     assert!(sum(&host.run("preflight").0.bytes, "/t0-0/", ".log") > MIB);
@@ -183,7 +183,7 @@ fn status_reads_no_batch_unless_a_segment_seems_to_be_missing() {
 #[test]
 #[ignore = "slow"]
 fn time_indexes_are_opened_up_to_the_first_kept_segment() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedNode::new() else { return };
     // Records from before 2005 have expired. Segment 3 is kept, and so shields segment 4.
     host.node.configure("log.retention.ms=700000000000");
     for segment in [0, 1, 2, 4] {
@@ -203,7 +203,7 @@ fn time_indexes_are_opened_up_to_the_first_kept_segment() {
 
 #[test]
 fn a_cleanup_finds_the_oldest_records_without_reading_every_time_index() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedNode::new() else { return };
     for (partition, first_ms) in [("t5-0", 1_000), ("t6-0", 1_015)] {
         for segment in 0..11 {
             host.set_time(partition, segment, first_ms + i64::from(segment) * 10);
@@ -223,7 +223,7 @@ fn a_cleanup_finds_the_oldest_records_without_reading_every_time_index() {
 #[test]
 #[ignore = "slow"]
 fn commits_are_read_once_and_only_for_a_plan_that_loses_records() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedNode::new() else { return };
     host.node.add_commits(8 * MIB);
     let passes = |words| sum(&host.run(words).0.bytes, "/__consumer_offsets-", ".log") / (8 * MIB);
     // The second pass reads the keys, for the row of a compaction.
@@ -240,7 +240,7 @@ fn commits_are_read_once_and_only_for_a_plan_that_loses_records() {
 
 #[test]
 fn a_truncation_reads_its_partition_and_the_newest_commits() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedNode::new() else { return };
     host.node.add_commits(65 * MIB);
     let (reads, output) = host.run(&format!("{TRUNCATE} --json"));
     assert_eq!(sum(&reads.opens, "/t7-0/", ".log"), 0);
@@ -252,7 +252,7 @@ fn a_truncation_reads_its_partition_and_the_newest_commits() {
 #[test]
 #[ignore = "slow"]
 fn damage_among_large_batches_costs_two_more_passes() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedNode::new() else { return };
     host.node.add_records("t0-0", &[64 * MIB, 64 * MIB]);
     host.node.damage("t0-0");
     let read = sum(&host.run("preflight").0.bytes, "/t0-0/", ".log");
@@ -263,7 +263,7 @@ fn damage_among_large_batches_costs_two_more_passes() {
 #[test]
 #[ignore = "slow"]
 fn a_cleanup_reads_the_ends_of_only_the_partitions_that_it_chooses_or_lists() {
-    let Some(host) = Host::of(&Shape::of("partitions", 600)) else { return };
+    let Some(host) = TracedNode::of(&Shape::of("partitions", 600)) else { return };
     fs::remove_dir_all(host.node.dir("mm2-offset-syncs.secondary.internal-0")).unwrap();
     // A way with less loss would get a plan of its own.
     host.node.configure("log.cleaner.enable=false");
@@ -282,7 +282,7 @@ fn a_cleanup_reads_the_ends_of_only_the_partitions_that_it_chooses_or_lists() {
 #[test]
 #[ignore = "slow"]
 fn status_finds_an_open_decision_in_the_outline_of_a_large_plan_or_in_the_plan() {
-    let Some(host) = Host::of(&Shape::of("partitions", 600)) else { return };
+    let Some(host) = TracedNode::of(&Shape::of("partitions", 600)) else { return };
     host.node.add_records("t0-0", &[2 * MIB]);
     host.node.damage("t0-0");
     host.run("recover");

@@ -2,19 +2,20 @@
 
 use std::fs;
 
+use test_support::host::Host;
 use test_support::program::run;
 
-use super::Broker;
+use super::crashed_broker;
 
 /// Returns the path of `orders-1`, relative to the broker's home.
-fn orders_1(broker: &Broker) -> &'static str {
+fn orders_1(broker: &Host) -> &'static str {
     let paths = ["data1/orders-1", "data2/orders-1"].into_iter();
     paths.into_iter().find(|path| broker.home().join(path).is_dir()).unwrap()
 }
 
 #[test]
 fn a_partition_is_named_by_name_or_by_path() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     let segments = |name: &str| broker.run(&["segments", name, "--json"]).kind("segment");
     let plain = segments("orders-1");
     assert!(!plain.is_empty());
@@ -26,7 +27,7 @@ fn a_partition_is_named_by_name_or_by_path() {
 
 #[test]
 fn the_path_of_a_copy_never_selects_the_brokers_partition() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     fs::create_dir_all(broker.home().join("backup/orders-1")).unwrap();
     for words in [
         &["truncate", "backup/orders-1", "--to-offset", "0"][..],
@@ -40,7 +41,7 @@ fn the_path_of_a_copy_never_selects_the_brokers_partition() {
 
 #[test]
 fn log_dirs_before_and_after_the_command_add_up() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     let logs = |words: &[&str]| run(broker.home(), &[words, &["--json"]].concat()).lines()[0]["logs"].clone();
     assert_eq!(logs(&["--log-dirs", "data1", "status", "--log-dirs", "data2"]), 19);
     assert_eq!(logs(&["--log-dirs", "data1,", "data2", "status"]), 19);
@@ -48,7 +49,7 @@ fn log_dirs_before_and_after_the_command_add_up() {
 
 #[test]
 fn a_percentage_to_free_is_one_of_the_volumes_size() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     let volume = rustix::fs::statvfs(broker.home()).unwrap();
     let tenth = (volume.f_blocks * volume.f_frsize).div_ceil(10);
     let ran = broker.run(&["cleanup", "--free", "10%", "--on", "data1", "--quarantine", "none", "--json"]);

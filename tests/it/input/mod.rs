@@ -20,38 +20,15 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::{Child, Stdio};
 
-use test_support::program::{RunOutput, program, run, run_output};
+use test_support::host::Host;
+use test_support::program::{RunOutput, program, run_output};
 
-/// The crashed demo broker, without its metadata log.
-struct Broker(tempfile::TempDir);
-
-impl Broker {
-    const OPTIONS: [&str; 6] = ["--config", "server.properties", "--kafka-version", "4.4.0", "--now", "1796041076517"];
-
-    fn new() -> Self {
-        let broker = Self(tempfile::tempdir().unwrap());
-        krescue::demo::write_crashed(broker.home()).unwrap();
-        fs::remove_dir_all(broker.home().join("data1/__cluster_metadata-0")).unwrap();
-        // No command is to reach a broker that runs on this machine.
-        broker.write("server.properties", broker.config().replace(":9092", ":0").replace(":9093", ":0"));
-        broker
-    }
-
-    fn home(&self) -> &Path {
-        self.0.path()
-    }
-
-    fn config(&self) -> String {
-        fs::read_to_string(self.home().join("server.properties")).unwrap()
-    }
-
-    fn write(&self, name: &str, bytes: impl AsRef<[u8]>) {
-        fs::write(self.home().join(name), bytes).unwrap();
-    }
-
-    fn run(&self, words: &[&str]) -> RunOutput {
-        run(self.home(), &[&Self::OPTIONS[..], words].concat())
-    }
+/// Returns the crashed demo broker, without its metadata log.
+fn crashed_broker() -> Host {
+    let broker = Host::demo(|home| krescue::demo::write_crashed(home).unwrap());
+    fs::remove_dir_all(broker.path("data1/__cluster_metadata-0")).unwrap();
+    broker.set_ports(0, 0);
+    broker.with_options("--config server.properties --kafka-version 4.4.0 --now 1796041076517")
 }
 
 /// Starts the program and writes `input` to it. Its standard input stays open.

@@ -1,21 +1,22 @@
 //! A byte order mark hides the first key of a properties file, as in Java, and every command says so.
 
+use test_support::host::Host;
 use test_support::program::run;
 
-use super::Broker;
+use super::crashed_broker;
 use super::layouts::with_encoding;
 
 const HIDDEN: &str = "ignore its first key, log.retention.hours";
 
-fn with_first_line(line: &str) -> Broker {
-    let broker = Broker::new();
+fn with_first_line(line: &str) -> Host {
+    let broker = crashed_broker();
     broker.write("server.properties", format!("\u{feff}{line}\n{}", broker.config()));
     broker
 }
 
 #[test]
 fn the_hidden_key_in_a_pipe_is_named() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     let text = format!("\u{feff}log.retention.hours=720\n{}", broker.config());
     let ran = super::piped(broker.home(), &["--config", "/dev/stdin", "segments"], text.as_bytes());
     assert!(format!("{}{}", ran.out, ran.err).contains(HIDDEN), "{ran:?}");
@@ -45,7 +46,7 @@ fn a_mark_before_a_comment_hides_nothing() {
 
 #[test]
 fn a_command_that_fails_because_of_the_encoding_says_so() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     broker.write("server.properties", with_encoding(&broker.config(), "utf-16le"));
     let ran = broker.run(&["segments"]);
     assert!((ran.out + &ran.err).contains("encoded as UTF-16"));
@@ -53,7 +54,7 @@ fn a_command_that_fails_because_of_the_encoding_says_so() {
 
 #[test]
 fn the_hidden_key_of_a_client_or_mirror_maker_is_named() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     broker.write("file", "\u{feff}clusters = a, b\n");
     for words in [&["mirror", "lint", "--mm2", "file"][..], &["jobs", "--command-config", "file"]] {
         let ran = run(broker.home(), words);

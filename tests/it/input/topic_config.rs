@@ -7,7 +7,7 @@ use krescue::settings::{Overrides, parse_topic_config};
 use proptest::prelude::*;
 
 use super::layouts::{ENCODINGS, with_encoding, with_prefix};
-use super::{Broker, piped};
+use super::{crashed_broker, piped};
 
 const FILES: [&str; 10] = [
     "2.8.2-topics",
@@ -76,7 +76,7 @@ fn the_output_of_a_failed_command_is_refused() {
 
 #[test]
 fn skipped_lines_are_noted_and_raise_no_alarm() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     broker.write("topics", format!("{}\n{}", NOISE[0], file("4.4.0-configs")));
     let ran = broker.run(&["--topic-config", "topics", "segments", "orders-0", "--json"]).exits(0);
     assert_eq!(ran.kind("retention")[0]["retention_ms"], 2_592_000_000_i64);
@@ -85,9 +85,10 @@ fn skipped_lines_are_noted_and_raise_no_alarm() {
 
 #[test]
 fn a_pipe_is_read_although_the_command_needs_it_twice() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     for path in ["-", "/dev/stdin"] {
-        let words = [&Broker::OPTIONS[..], &["--topic-config", path, "status"]].concat();
+        let words = ["--topic-config", path, "status"];
+        let words = broker.arguments(&words);
         let ran = piped(broker.home(), &words, b"ordres retention.ms=1\n");
         assert!(ran.err.contains("line 1 is not used"), "{}", ran.err);
         assert!(!(ran.out + &ran.err).contains("contains no topic settings"));
@@ -96,7 +97,7 @@ fn a_pipe_is_read_although_the_command_needs_it_twice() {
 
 #[test]
 fn a_file_past_the_limit_is_refused() {
-    let broker = Broker::new();
+    let broker = crashed_broker();
     let file = fs::File::create(broker.home().join("topics")).unwrap();
     file.set_len((256 << 20) + 1).unwrap();
     let ran = broker.run(&["--topic-config", "topics", "segments"]).exits(2);

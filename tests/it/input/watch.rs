@@ -95,7 +95,7 @@ fn gzip_data_that_is_cut_off_is_not_a_killed_broker() {
 
 #[test]
 fn volumes_says_that_it_cannot_use_a_log() {
-    let broker = super::Broker::new();
+    let broker = super::crashed_broker();
     broker.write("diary", "Dear diary,\n");
     for (name, cause) in [("diary", "no line has a timestamp"), ("missing", "No such file")] {
         let ran = broker.run(&["volumes", "--log", name]);

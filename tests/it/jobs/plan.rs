@@ -12,6 +12,7 @@ use krescue::log::FindingCode;
 use krescue::plan::{HandOver, LogDirPlan, LossReason, OnLoss, PartitionPlan, StepAction, Verdict};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
+use test_support::memory_t4::codes;
 use test_support::sweep;
 
 fn spec(tree: &Tree, dirs: &[&str]) -> PlanSpec {
@@ -35,10 +36,6 @@ fn plan_t4(change: impl FnOnce(&Tree)) -> LogDirPlan {
 fn only(dir: &LogDirPlan) -> &PartitionPlan {
     assert_eq!(dir.partitions.len(), 1, "{:?}", dir.partitions);
     &dir.partitions[0]
-}
-
-fn codes(plan: &PartitionPlan) -> Vec<FindingCode> {
-    plan.findings.iter().map(|finding| finding.code).collect()
 }
 
 #[test]

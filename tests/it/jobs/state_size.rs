@@ -8,7 +8,7 @@ use krescue::engine::PlanStore;
 use test_support::apply::{contents, copy_tree};
 use test_support::fixture::{BATCH, Tree, file_name};
 use test_support::namespace::{inside, mount_tmpfs};
-use test_support::program::{RunOutput, run};
+use test_support::program::{RunOutput, plan_of, run};
 use test_support::volumes::remount_tmpfs;
 
 const INDEX_BYTES: u64 = 10 << 20;
@@ -19,12 +19,8 @@ fn krescue(tree: &Tree, line: &str) -> RunOutput {
     run(&tree.path("."), &line.split(' ').collect::<Vec<_>>())
 }
 
-fn hash_of(ran: &RunOutput) -> String {
-    ran.summary()["plan"].as_str().unwrap().to_owned()
-}
-
 fn applied(tree: &Tree, line: &str) -> String {
-    hash_of(&krescue(tree, &format!("{line} --apply --yes-to-all")).exits(0))
+    plan_of(&krescue(tree, &format!("{line} --apply --yes-to-all")).exits(0))
 }
 
 fn allocated(path: &Path) -> u64 {
@@ -74,7 +70,7 @@ fn a_job_finishes_in_the_least_space_that_the_gate_accepts() {
     let tree = torn(300);
     let volume = tree.path("volume");
     mount_tmpfs(&volume, "size=8m");
-    let hash = hash_of(&krescue(&tree, &format!("{RECOVER} --quarantine kept")));
+    let hash = plan_of(&krescue(&tree, &format!("{RECOVER} --quarantine kept")));
     let (used, apply) = (allocated(&volume), format!("recover --apply --yes {hash}"));
     let least = (5..24).map(|it| it << 18).find(|free| {
         remount_tmpfs(&volume, &format!("size={}", used + free));
@@ -113,7 +109,7 @@ fn old_plans_and_jobs_are_pruned_unless_something_needs_them() {
     let [finished, killed] = [1, 2].map(|it| applied(&tree, &recover(it, " --quarantine none")));
     let [undoable, purged] = [3, 4].map(|it| applied(&tree, &recover(it, "")));
     let last = applied(&tree, &recover(5, " --quarantine none"));
-    let [unused, open] = ["", " --quarantine none"].map(|it| hash_of(&krescue(&tree, &recover(6, it))));
+    let [unused, open] = ["", " --quarantine none"].map(|it| plan_of(&krescue(&tree, &recover(6, it))));
     krescue(&tree, &format!("quarantine purge --plan {purged} --yes-to-all")).exits(0);
     let journal = |hash: &str| tree.path(&format!("volume/journals/{hash}.jsonl"));
     tree.edit(&journal(&killed), |bytes| bytes.truncate(bytes.len() - 3));

@@ -9,7 +9,7 @@ use test_support::program::RunOutput;
 use test_support::random::Random;
 use test_support::sweep;
 
-use super::host::{Host, KAFKA};
+use super::host::{Chroot, KAFKA};
 
 const CONFIG: &str = "/claim/server.properties";
 const POD: &str = "/own/pod.json";
@@ -33,8 +33,8 @@ enum Limit {
 const LIMITS: [Limit; 5] =
     [Limit::Volume, Limit::EphemeralStorage, Limit::EmptyDir, Limit::PodMemory, Limit::CgroupMemory];
 
-fn held_pod() -> Option<Host> {
-    let host = Host::enter()?;
+fn held_pod() -> Option<Chroot> {
+    let host = Chroot::enter()?;
     host.mount(None, "/claim").log_dirs("/claim").config(CONFIG, "/claim");
     host.write(STALE, &"x".repeat(2 * MIB)).write("/own/held", "").write("/own/server.log", "");
     for path in ["/own", STALE] {
@@ -44,7 +44,7 @@ fn held_pod() -> Option<Host> {
 }
 
 /// Gives `/scratch` a `limit` of `bytes`, of which other files have `used`.
-fn set_limit(host: &Host, limit: Limit, bytes: usize, used: usize) {
+fn set_limit(host: &Chroot, limit: Limit, bytes: usize, used: usize) {
     let quantity = if bytes.is_multiple_of(MIB) { format!("{}Mi", bytes / MIB) } else { format!("{}k", bytes / 1000) };
     let (empty_dir, limits) = match limit {
         Limit::EphemeralStorage => (json!({}), json!({"ephemeral-storage": quantity})),
@@ -73,7 +73,7 @@ fn set_limit(host: &Host, limit: Limit, bytes: usize, used: usize) {
     }
 }
 
-fn in_pod(host: &Host, line: &str) -> RunOutput {
+fn in_pod(host: &Chroot, line: &str) -> RunOutput {
     let session = [("DIR", "/own"), ("CONTAINER", "kafka"), ("SELF", "krescue")];
     let session = session.map(|(name, value)| (format!("KRESCUE_POD_{name}"), value.to_owned()));
     host.krescue_with(KAFKA, &session, &line.split_whitespace().collect::<Vec<_>>())

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::json;
 
-use super::host::{Host, KAFKA, ROOT, log_dirs_in};
+use super::host::{Chroot, KAFKA, ROOT, log_dirs_in};
 
 const CONFIG: &str = "/opt/kafka/config/server.properties";
 const START: &str = "/opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";
@@ -13,8 +13,8 @@ const UNIT: &str = "/etc/systemd/system/kafka.service";
 const STRANGER: u32 = 5000;
 const FIX: [&str; 8] = ["--config", CONFIG, "--state-dir", "/state", "preflight", "--fix", "--apply", "--yes-to-all"];
 
-fn installed() -> Option<Host> {
-    let host = Host::enter()?;
+fn installed() -> Option<Chroot> {
+    let host = Chroot::enter()?;
     host.tarball("/opt/kafka").log_dirs("/data").config(CONFIG, "/data");
     Some(host)
 }

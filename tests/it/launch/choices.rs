@@ -3,13 +3,13 @@
 use std::fs;
 use std::os::unix::fs::chown;
 
-use super::host::{BROKER_LOG, Host, KAFKA, ROOT, SETTINGS, log_dirs_in};
+use super::host::{BROKER_LOG, Chroot, KAFKA, ROOT, SETTINGS, log_dirs_in};
 
 const UNIT: &str = "/etc/systemd/system/kafka.service";
 
 #[test]
 fn the_last_broker_is_found_after_its_configuration_and_jars_are_gone() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.tarball("/app/k").log_dirs("/d").config("/app/k.properties", "/d");
     let broker = host.start(["/app/k/libs", "/app/k.properties", "/d"], None);
     host.krescue(ROOT, &["--read-only", "status"]).exits(0);
@@ -26,7 +26,7 @@ fn the_last_broker_is_found_after_its_configuration_and_jars_are_gone() {
 
 #[test]
 fn the_log_that_the_broker_had_open_explains_its_stop() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S");
     let line = |text: &str| format!("[{now},000] {text}\n");
     let begin =
@@ -49,7 +49,7 @@ fn the_log_that_the_broker_had_open_explains_its_stop() {
 
 #[test]
 fn two_installations_with_the_same_log_dirs_need_a_choice_or_a_newer_log() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let configs = ["/opt/kafka-a/config/server.properties", "/opt/kafka-b/config/server.properties"];
     host.tarball("/opt/kafka-a").tarball("/opt/kafka-b").log_dirs("/d");
     host.config(configs[0], "/d").config(configs[1], "/d");
@@ -61,7 +61,7 @@ fn two_installations_with_the_same_log_dirs_need_a_choice_or_a_newer_log() {
 
 #[test]
 fn a_copy_of_a_log_dir_is_not_another_log_dir() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.log_dirs("/data/live").log_dirs("/data/backup");
     let error = host.krescue(ROOT, &["status"]).exits(2).err;
     assert!(error.contains("/data/live/data1") && error.contains("/data/backup/data1"), "{error}");
@@ -69,7 +69,7 @@ fn a_copy_of_a_log_dir_is_not_another_log_dir() {
 
 #[test]
 fn a_broker_whose_disk_is_missing_is_not_taken_for_a_sample() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let config = "/opt/kafka/config/server.properties";
     host.tarball("/opt/kafka").config(config, "/d");
     let error = host.krescue(ROOT, &["preflight"]).exits(2).err;
@@ -82,7 +82,7 @@ fn a_broker_whose_disk_is_missing_is_not_taken_for_a_sample() {
 
 #[test]
 fn an_unreadable_drop_in_is_named_even_if_the_broker_is_found() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let drop_in = "/etc/systemd/system/kafka.service.d/override.conf";
     host.tarball("/app/k").log_dirs("/d").config("/c/k.properties", "/d");
     host.unit(UNIT, "ExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties");
@@ -95,7 +95,7 @@ fn an_unreadable_drop_in_is_named_even_if_the_broker_is_found() {
 
 #[test]
 fn a_plug_in_is_looked_for_among_the_jars_of_the_layout() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let dirs = log_dirs_in("/d").join(",");
     let settings = format!("{SETTINGS}log.dirs={dirs}\nmetric.reporters=com.example.Reporter\n");
     host.tarball("/app/k").log_dirs("/d").write("/etc/kafka/server.properties", &settings);
@@ -110,7 +110,7 @@ fn a_plug_in_is_looked_for_among_the_jars_of_the_layout() {
 
 #[test]
 fn client_properties_beside_the_configuration_are_offered() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let dirs = log_dirs_in("/d").join(",");
     let settings = format!("{}log.dirs={dirs}\n", SETTINGS.replace("PLAINTEXT", "SASL_SSL"));
     host.log_dirs("/d").write("/etc/kafka/server.properties", &settings);
@@ -121,7 +121,7 @@ fn client_properties_beside_the_configuration_are_offered() {
 
 #[test]
 fn a_container_with_a_volume_of_its_own_is_read_through_its_process() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.mount(None, "/pod").tarball("/pod/opt/kafka").log_dirs("/pod/d");
     host.config("/pod/tmp/strimzi.properties", "/d");
     let _broker = host.start(["/opt/kafka/libs", "/tmp/strimzi.properties", "/pod/d"], Some("/pod"));
@@ -133,7 +133,7 @@ fn a_container_with_a_volume_of_its_own_is_read_through_its_process() {
 
 #[test]
 fn a_controller_knows_its_own_address_in_every_spelling() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.log_dirs("/d");
     for (listener, server, is_own) in [
         (":9093", "localhost:9093", true),
@@ -156,7 +156,7 @@ fn a_controller_knows_its_own_address_in_every_spelling() {
 
 #[test]
 fn what_a_trial_left_in_tmp_is_never_chosen_over_another_sign_of_a_broker() {
-    type Sign = fn(&Host) -> &Host;
+    type Sign = fn(&Chroot) -> &Chroot;
     let signs: [(u32, Sign); 5] = [
         (ROOT, |host| host.config("/etc/kafka/server.properties", "/unmounted")),
         (ROOT, |host| host.log_dirs("/data/kafka")),
@@ -167,7 +167,7 @@ fn what_a_trial_left_in_tmp_is_never_chosen_over_another_sign_of_a_broker() {
             host.write("/c/run", "#!/bin/sh\nC=/c/k.properties\n[ -f $C ] || C=/opt/kafka/config/server.properties\n/opt/kafka/bin/kafka-server-start.sh $C\n")
         }),
     ];
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let sample = "/opt/kafka/config/server.properties";
     host.tarball("/opt/kafka").log_dirs("/tmp/trial").config(sample, "/tmp/trial");
     for (user, sign) in signs {
@@ -183,7 +183,7 @@ fn what_a_trial_left_in_tmp_is_never_chosen_over_another_sign_of_a_broker() {
 
 #[test]
 fn a_broker_is_running_after_its_log_dirs_were_changed_in_the_configuration() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.tarball("/app/k").log_dirs("/d").config("/c/k.properties", "/d");
     let _broker = host.start(["/app/k/libs", "/c/k.properties", "/d"], None);
     host.config("/c/k.properties", "/new");
@@ -195,7 +195,7 @@ fn a_broker_is_running_after_its_log_dirs_were_changed_in_the_configuration() {
 
 #[test]
 fn a_failure_in_the_output_of_the_unit_counts_and_is_not_gone_without_a_change() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.tarball("/app/k").log_dirs("/d").config("/c/k.properties", "/d");
     host.unit(UNIT, "Environment=JMX_PORT=9093\nStandardError=append:/c/err\nExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties");
     host.krescue(ROOT, &["preflight"]).exits(0);
@@ -212,7 +212,7 @@ fn a_failure_in_the_output_of_the_unit_counts_and_is_not_gone_without_a_change()
 
 #[test]
 fn a_missing_first_segment_is_a_loss_if_its_index_is_left() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.tarball("/opt/kafka").log_dirs("/d").config("/etc/kafka/server.properties", "/d");
     let segment = "/d/data3/plain-0/00000000000000000000.log";
     let lost = || {
@@ -229,7 +229,7 @@ fn a_missing_first_segment_is_a_loss_if_its_index_is_left() {
 
 #[test]
 fn only_the_plain_command_suggests_the_demo() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.write("/root/server.properties", "motd=Another program's file\n");
     let err = host.krescue(ROOT, &[]).exits(2).err;
     assert_eq!(err.contains("krescue demo"), cfg!(feature = "tui"), "{err}");
@@ -239,7 +239,7 @@ fn only_the_plain_command_suggests_the_demo() {
 
 #[test]
 fn the_configuration_in_the_working_dir_counts_only_without_another_broker() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let (config, data) = ("/root/server.properties", "/app/a/b/c/d");
     let assert_found = |user, data| {
         let status = host.krescue(user, &["status", "--json"]).exits(0).lines().remove(0);

@@ -5,7 +5,7 @@ use std::io::Read as _;
 
 use serde_json::json;
 
-use super::host::{Host, ROOT};
+use super::host::{Chroot, ROOT};
 
 const ID: &str = "b5eac2f706286b859dc5021d7f40786fd7d962dae3e9fcd7421483869089ae56";
 const DATA: &str = "/var/lib/docker/volumes/v/_data";
@@ -13,7 +13,7 @@ const CONFIG: &str = "/opt/kafka/config/server.properties";
 const HOME: &str = "/var/lib/containerd";
 
 /// Installs a stopped container, with containerd's files in `home`. Returns the snapshotter's directory.
-fn install(host: &Host, home: &str) -> String {
+fn install(host: &Chroot, home: &str) -> String {
     let store = format!("{home}/io.containerd.snapshotter.v1.overlayfs");
     host.tarball(&format!("{store}/snapshots/2/fs/opt/kafka"))
         .config(&format!("{store}/snapshots/132/fs{CONFIG}"), "/data")
@@ -27,7 +27,7 @@ fn install(host: &Host, home: &str) -> String {
     store
 }
 
-fn describe(host: &Host, pid: u32, variables: &[&str]) {
+fn describe(host: &Chroot, pid: u32, variables: &[&str]) {
     let container = json!({
         "Name": "/broker", "Driver": "overlayfs", "State": {"Running": pid > 0, "Pid": pid},
         "Config": {"Image": "apache/kafka", "Env": variables}, "MountPoints": {"/data": {"Name": "v"}},
@@ -36,14 +36,14 @@ fn describe(host: &Host, pid: u32, variables: &[&str]) {
 }
 
 #[track_caller]
-fn assert_says(host: &Host, arguments: &[&str], text: &str) {
+fn assert_says(host: &Chroot, arguments: &[&str], text: &str) {
     let ran = host.krescue(ROOT, &[arguments, &["--json"]].concat());
     assert!(ran.out.contains(text) || ran.err.contains(text), "{ran:#?}");
 }
 
 #[test]
 fn a_stopped_container_is_found_in_each_home_of_containerd() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     for home in [HOME, "/var/lib/docker/containerd/daemon", "/moved"] {
         let store = install(&host, home);
         let ran = host.krescue(ROOT, &["preflight", "--json"]).exits(0);
@@ -57,7 +57,7 @@ fn a_stopped_container_is_found_in_each_home_of_containerd() {
 
 #[test]
 fn a_damaged_database_leaves_the_search_for_log_dirs() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let file = install(&host, HOME) + "/metadata.db";
     let whole = fs::read(&file).unwrap();
     let filled = |byte: u8| [&whole[..8192], &vec![byte; whole.len()][..]].concat();
@@ -70,7 +70,7 @@ fn a_damaged_database_leaves_the_search_for_log_dirs() {
 
 #[test]
 fn a_running_container_has_its_name_and_the_configuration_that_outlasts_it() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let store = install(&host, HOME);
     let merged = format!("/var/lib/docker/rootfs/overlayfs/{ID}");
     host.mount(None, &merged)
@@ -86,7 +86,7 @@ fn a_running_container_has_its_name_and_the_configuration_that_outlasts_it() {
 
 #[test]
 fn settings_and_tools_get_the_paths_of_the_container() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     install(&host, HOME);
     let third = format!("{DATA}/data3");
     for dir in ["/data/data3", third.as_str()] {
@@ -104,7 +104,7 @@ fn settings_and_tools_get_the_paths_of_the_container() {
 
 #[test]
 fn log_dirs_outside_a_volume_are_copied_before_the_container_is_recreated() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let layer = install(&host, HOME) + "/snapshots/132/fs";
     host.log_dirs(&format!("{layer}/own")).config(&format!("{layer}{CONFIG}"), "/own");
     describe(&host, 0, &["KAFKA_PROCESS_ROLES=broker,controller"]);

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use nix::sys::stat::Mode;
 use serde_json::{Value, json};
 
-use super::host::{Host, ROOT, log_dirs_in};
+use super::host::{Chroot, ROOT, log_dirs_in};
 
 const DATA: &str = "/disk/events";
 const RECOVER: [&str; 5] = ["recover", "--hand-over", "clean", "--apply", "--yes-to-all"];
@@ -21,7 +21,7 @@ while read -r line; do printf '%s\n' "$line"; done </answers/$file
 struct Daemon(Child);
 
 impl Daemon {
-    fn start(host: &Host) -> Self {
+    fn start(host: &Chroot) -> Self {
         host.link("/usr/bin/dockerd", "/java");
         let mut command = Command::new("/usr/bin/dockerd");
         command.args(["-c", "echo; read line", "--data-root", "/srv/engine"]);
@@ -38,8 +38,8 @@ impl Drop for Daemon {
 }
 
 /// Installs the client `program`, and a crashed broker whose volume is bound to [`DATA`].
-fn host_with(program: &str) -> Option<Host> {
-    let host = Host::enter()?;
+fn host_with(program: &str) -> Option<Chroot> {
+    let host = Chroot::enter()?;
     let volume = json!([{
         "Name": "events", "Mountpoint": "/srv/engine/volumes/events/_data",
         "Options": {"device": DATA, "o": "bind", "type": "none"},
@@ -58,7 +58,7 @@ fn host_with(program: &str) -> Option<Host> {
     Some(host)
 }
 
-fn answer(host: &Host, state: &Value, restarts: u32) {
+fn answer(host: &Chroot, state: &Value, restarts: u32) {
     let container = json!([{
         "Id": "c", "Name": "broker", "State": state, "RestartCount": restarts, "Path": "/etc/kafka/docker/run",
         "Config": {"Image": "apache/kafka", "User": "4242:4242", "Labels": null},

@@ -8,7 +8,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 use test_support::program::RunOutput;
 
-use super::host::{Host, KAFKA, ROOT, SETTINGS, log_dirs_in};
+use super::host::{Chroot, KAFKA, ROOT, SETTINGS, log_dirs_in};
 
 const HOME: &str = "/var/lib/docker/containers/c";
 const VOLUME: &str = "/var/lib/docker/volumes/data/_data";
@@ -25,7 +25,7 @@ fn variables(more: &str) -> Vec<(String, String)> {
     pairs.map(|(key, value)| (format!("KAFKA_{}", key.to_uppercase().replace('.', "_")), value.to_owned())).collect()
 }
 
-fn crashed(host: &Host, data: &str) {
+fn crashed(host: &Chroot, data: &str) {
     host.log_dirs(data);
     fs::remove_file(format!("{data}/data1/.kafka_cleanshutdown")).unwrap();
 }
@@ -34,8 +34,8 @@ fn is_recovered(data: &str) -> bool {
     Path::new(data).join("data1/.kafka_cleanshutdown").exists()
 }
 
-fn docker_host() -> Option<Host> {
-    let host = Host::enter()?;
+fn docker_host() -> Option<Chroot> {
+    let host = Chroot::enter()?;
     crashed(&host, VOLUME);
     host.write("/var/lib/docker/image/overlay2/layerdb/mounts/c/mount-id", "m")
         .write("/var/lib/docker/overlay2/m/lower", "i/diff")
@@ -45,7 +45,7 @@ fn docker_host() -> Option<Host> {
     Some(host)
 }
 
-fn describe(host: &Host, state: &Value, settings: &str) {
+fn describe(host: &Chroot, state: &Value, settings: &str) {
     let env: Vec<_> = variables(settings).iter().map(|(name, value)| format!("{name}={value}")).collect();
     let container = json!({
         "Name": "/broker", "Driver": "overlay2", "State": state, "Path": START_SCRIPT, "LogPath": format!("{HOME}/c-json.log"),
@@ -189,7 +189,7 @@ fn a_volume_without_its_container_takes_the_version_from_an_image_or_the_metadat
 
 #[test]
 fn the_version_can_be_in_the_server_log_or_be_a_tag_of_confluent() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let lines = [
         "Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)",
         "Recovering 1 logs from /data/data1 since no clean shutdown file was found (kafka.log.LogManager)",
@@ -205,7 +205,7 @@ fn the_version_can_be_in_the_server_log_or_be_a_tag_of_confluent() {
 
 #[test]
 fn an_unusable_state_dir_leads_to_a_command_that_works() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     crashed(&host, "/data");
     host.mount(None, "/var/tmp").mode("/home/kafka", 0o500);
     let refusal = host.krescue(KAFKA, &RECOVER).exits(4).err;
@@ -217,7 +217,7 @@ fn an_unusable_state_dir_leads_to_a_command_that_works() {
 
 #[test]
 fn the_brokers_user_recovers_a_log_dir_that_has_roots_user_or_group() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     crashed(&host, "/data");
     let marker = "/data/data1/.kafka_cleanshutdown";
     // These are the root of a claim with `fsGroup`, and the volume of Apache's image.
@@ -232,8 +232,8 @@ fn the_brokers_user_recovers_a_log_dir_that_has_roots_user_or_group() {
 /// The broker mounts a part of its claim at `/data`.
 const IN_CLAIM: &str = "/krescue-volumes/data/part";
 
-fn pod_host() -> Option<Host> {
-    let host = Host::enter()?;
+fn pod_host() -> Option<Chroot> {
+    let host = Chroot::enter()?;
     host.mount(None, "/plugin")
         .mount(None, "/krescue-volumes/data")
         .tarball("/opt/kafka")
@@ -242,7 +242,7 @@ fn pod_host() -> Option<Host> {
     Some(host)
 }
 
-fn describe_pod(host: &Host, image: &str, state: &str, script: &str) {
+fn describe_pod(host: &Chroot, image: &str, state: &str, script: &str) {
     let pod = json!({
         "kind": "Pod",
         "metadata": {
@@ -261,7 +261,7 @@ fn describe_pod(host: &Host, image: &str, state: &str, script: &str) {
     host.write("/plugin/pod.json", &pod.to_string());
 }
 
-fn in_pod(host: &Host, arguments: &[&str]) -> RunOutput {
+fn in_pod(host: &Chroot, arguments: &[&str]) -> RunOutput {
     let session = [("DIR", "/plugin"), ("CONTAINER", "kafka"), ("SELF", "own")];
     let session = session.map(|(name, value)| (format!("KRESCUE_POD_{name}"), value.to_owned()));
     host.krescue_with(KAFKA, &[variables(""), session.into()].concat(), arguments)

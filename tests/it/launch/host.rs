@@ -20,11 +20,11 @@ use test_support::tools::can_run;
 pub(crate) const ROOT: u32 = 0;
 /// The broker's user.
 pub(crate) const KAFKA: u32 = 4242;
-/// The file that the process of [`Host::start`] has open, in a place that nothing else names.
+/// The file that the process of [`Chroot::start`] has open, in a place that nothing else names.
 pub(crate) const BROKER_LOG: &str = "/anywhere/events.txt";
 pub(crate) const JAR: &str = "kafka_2.13-4.4.0.jar";
 
-/// The settings of the node in [`Host::log_dirs`], except for `log.dirs`.
+/// The settings of the node in [`Chroot::log_dirs`], except for `log.dirs`.
 pub(crate) const SETTINGS: &str = "process.roles=broker,controller\nnode.id=1\n\
     controller.quorum.voters=1@localhost:9093\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
     advertised.listeners=PLAINTEXT://localhost:9092\ncontroller.listener.names=CONTROLLER\n";
@@ -34,9 +34,9 @@ const START_SCRIPT: &str =
     "#!/bin/sh\necho \"usage: $0 FILE [--override K=V]\"\nexec kafka-run-class.sh $MORE kafka.Kafka \"$@\"\n";
 
 /// This process has the host's root directory as its own.
-pub(crate) struct Host(());
+pub(crate) struct Chroot(());
 
-impl Host {
+impl Chroot {
     /// Runs the calling test again on an empty host. Returns `None` in the first run.
     pub(crate) fn enter() -> Option<Self> {
         if !needs_root() || !can_run(&["ip", "link"]) || !inside_with(&["--net", "--pid", "--fork", "--mount-proc"]) {

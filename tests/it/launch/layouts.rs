@@ -2,14 +2,14 @@
 
 use super::Finds::{Asks, Config, Inside, LogDirs, NoVersion};
 use super::Layout;
-use super::host::{Host, JAR, ROOT};
+use super::host::{Chroot, JAR, ROOT};
 
 const UNIT: &str = "/etc/systemd/system/kafka.service";
 const LIBS: &str = "/opt/kafka/libs";
 const CONFLUENT_LIBS: &str = "/usr/share/java/kafka";
 
 /// Installs Confluent's package, whose unit is disabled and starts a sample.
-pub(super) fn confluent_package(host: &Host) -> &Host {
+pub(super) fn confluent_package(host: &Chroot) -> &Chroot {
     host.write("/usr/share/java/kafka/kafka_2.13-8.4.0-ccs.jar", "")
         .sample("/etc/kafka/server.properties", "/var/lib/kafka")
         .unit(
@@ -244,7 +244,7 @@ layout!(inside_the_wurstmeister_image, |host| {
 #[test]
 fn a_stopped_container_in_vfs_storage_after_a_crash_of_the_host() {
     const FILES: &str = "/var/lib/docker/vfs/dir/m";
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let container = r#"{"Name": "/broker", "Driver": "vfs", "State": {"Running": true, "Pid": 99999}, "Config": {"Image": "kafka"},
         "MountPoints": {"/data": {"Name": "v", "Source": "/var/lib/docker/volumes/v/_data"}}}"#;
     host.write("/var/lib/docker/containers/c/config.v2.json", container)

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 
 use test_support::program::RunOutput;
 
-use super::host::{Host, KAFKA, ROOT, SETTINGS, log_dirs_in};
+use super::host::{Chroot, KAFKA, ROOT, SETTINGS, log_dirs_in};
 
 const CONFIG: &str = "/opt/kafka/config/server.properties";
 const LOGS: &str = "/opt/kafka/logs";
@@ -30,8 +30,8 @@ fn controller_line(node: i32, cluster: &str) -> String {
     )
 }
 
-fn with_one_log_dir() -> Option<Host> {
-    let host = Host::enter()?;
+fn with_one_log_dir() -> Option<Chroot> {
+    let host = Chroot::enter()?;
     host.tarball("/opt/kafka").log_dirs("/data").sample(CONFIG, "/data/data1");
     Some(host)
 }
@@ -41,7 +41,7 @@ fn ids(file: &str) -> BTreeSet<String> {
 }
 
 /// Applies the fixes while the log `file` has `text`.
-fn fix(host: &Host, file: &str, text: &str) -> RunOutput {
+fn fix(host: &Chroot, file: &str, text: &str) -> RunOutput {
     host.write(&format!("{LOGS}/server.log"), "").write(&format!("{LOGS}/{file}"), text);
     let ran = host.krescue(ROOT, &["--config", CONFIG, "preflight", "--fix", "--apply", "--yes-to-all", "--json"]);
     fs::remove_dir_all(LOGS).unwrap();

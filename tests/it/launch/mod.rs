@@ -4,8 +4,8 @@ macro_rules! layout {
     ($name:ident, $install:expr) => {
         #[test]
         fn $name() {
-            if let Some(host) = Host::enter() {
-                let install: fn(&Host) -> Layout = $install;
+            if let Some(host) = Chroot::enter() {
+                let install: fn(&Chroot) -> Layout = $install;
                 install(&host).check(&host);
             }
         }
@@ -30,7 +30,7 @@ mod shipped;
 use serde_json::{Value, json};
 use test_support::sweep;
 
-use self::host::{Host, KAFKA, ROOT, log_dirs_in};
+use self::host::{Chroot, KAFKA, ROOT, log_dirs_in};
 
 /// What krescue must find.
 #[derive(Clone, Copy)]
@@ -67,7 +67,7 @@ struct Layout {
 
 impl Layout {
     /// Installs the log dirs and the configuration of a broker that everyone finds.
-    fn new(host: &Host, jars: &'static str, config: &'static str, data: &'static str) -> Self {
+    fn new(host: &Chroot, jars: &'static str, config: &'static str, data: &'static str) -> Self {
         host.log_dirs(data).config(config, data);
         Self {
             command: [jars, config],
@@ -89,7 +89,7 @@ impl Layout {
     }
 
     /// Checks that each user who finds the configuration sees a failure in `log`.
-    fn check_log(&self, host: &Host, log: &str) {
+    fn check_log(&self, host: &Chroot, log: &str) {
         let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S");
         let failure = format!(
             "[{now},000] ERROR Exiting Kafka due to fatal exception during startup. (kafka.Kafka$)\n\
@@ -106,7 +106,7 @@ impl Layout {
     }
 
     /// Checks the broker before it runs, while it runs, and after krescue has seen it run.
-    fn check(&self, host: &Host) {
+    fn check(&self, host: &Chroot) {
         let users: Vec<u32> = sweep::slice([ROOT, KAFKA], 2).collect();
         self.check_users(host, &users, self.stopped, None);
         if let Some(log) = self.log {
@@ -121,7 +121,7 @@ impl Layout {
         }
     }
 
-    fn check_users(&self, host: &Host, users: &[u32], finds: [Finds; 2], pid: Option<u32>) {
+    fn check_users(&self, host: &Chroot, users: &[u32], finds: [Finds; 2], pid: Option<u32>) {
         let is_running = pid.is_some();
         for (user, finds) in [ROOT, KAFKA].into_iter().zip(finds).filter(|(user, _)| users.contains(user)) {
             let preflight = host.krescue(user, &["preflight", "--json"]);

@@ -4,7 +4,7 @@ use std::io::Write as _;
 
 use serde_json::{Value, json};
 
-use super::host::{Host, ROOT, Running};
+use super::host::{Chroot, ROOT, Running};
 
 const HOME: &str = "/var/lib/docker/containers";
 const VOLUME: &str = "/var/lib/docker/volumes/0a1b/_data";
@@ -15,7 +15,7 @@ const RUN: &str = "ExecStart=/usr/bin/docker run --name broker apache/kafka";
 const UP: &str = "WorkingDirectory=/srv/k\nExecStart=/usr/bin/docker compose up";
 
 /// Starts a broker whose log dirs are in `/data` of its container.
-fn start(host: &Host) -> Running {
+fn start(host: &Chroot) -> Running {
     host.write("/var/lib/docker/image/vfs/layerdb/mounts/c/mount-id", "m")
         .mount(None, LAYER)
         .tarball(&format!("{LAYER}/opt/kafka"))
@@ -26,7 +26,7 @@ fn start(host: &Host) -> Running {
 }
 
 /// Writes Docker's files of a container. `storage` is what it has on `/data`.
-fn describe(host: &Host, (id, name): (&str, &str), pid: u32, storage: &str, is_removed: bool) {
+fn describe(host: &Chroot, (id, name): (&str, &str), pid: u32, storage: &str, is_removed: bool) {
     let mounts = match storage {
         "anonymous" => json!({"/data": {"Type": "volume", "Name": "0a1b", "Spec": {}}}),
         "named" => json!({"/data": {"Type": "volume", "Name": "0a1b", "Spec": {"Source": "0a1b"}}}),
@@ -47,7 +47,7 @@ fn describe(host: &Host, (id, name): (&str, &str), pid: u32, storage: &str, is_r
 }
 
 /// Returns the command that a check of the stop offers, and its worst finding about the container.
-fn check_stop(host: &Host) -> (Option<String>, Value) {
+fn check_stop(host: &Chroot) -> (Option<String>, Value) {
     let text = host.krescue(ROOT, &["preflight", "--stop"]).out;
     let mut lines = text.lines().skip_while(|it| !it.contains("this command stops it"));
     let findings = host.krescue(ROOT, &["preflight", "--stop", "--json"]).kind("finding");
@@ -58,7 +58,7 @@ fn check_stop(host: &Host) -> (Option<String>, Value) {
 
 #[test]
 fn a_stop_that_deletes_a_log_dir_is_not_offered() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let broker = start(&host);
     let (docker, unit) = (Some("docker stop -t 600 broker"), Some("systemctl stop broker.service"));
     let (keep, copy) =
@@ -107,7 +107,7 @@ fn a_stop_that_deletes_a_log_dir_is_not_offered() {
 
 #[test]
 fn a_volume_that_another_container_keeps_allows_the_stop() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let broker = start(&host);
     describe(&host, ("c", "broker"), broker.id(), "anonymous", true);
     describe(&host, ("keeper", "broker-data"), 0, "anonymous", false);
@@ -121,7 +121,7 @@ fn a_volume_that_another_container_keeps_allows_the_stop() {
 
 #[test]
 fn a_named_volume_in_memory_does_not_outlast_a_stop() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let broker = start(&host);
     describe(&host, ("c", "broker"), broker.id(), "named", false);
     for (kind, is_offered) in [("nfs", true), ("tmpfs", false)] {
@@ -132,7 +132,7 @@ fn a_named_volume_in_memory_does_not_outlast_a_stop() {
 
 #[test]
 fn a_unit_is_used_only_while_systemd_would_obey() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let broker = start(&host);
     describe(&host, ("c", "broker"), broker.id(), "named", false);
     describe(&host, ("d", "registry"), 1, "layer", false);
@@ -154,7 +154,7 @@ fn a_unit_is_used_only_while_systemd_would_obey() {
 
 #[test]
 fn a_removed_container_is_started_through_its_unit_only_if_it_gets_the_same_data() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.unit(UNIT, &format!("{RUN}\nExecStopPost=/usr/bin/docker rm broker"));
     for (storage, is_started) in [("named", true), ("anonymous", false)] {
         let broker = start(&host);
@@ -176,7 +176,7 @@ fn remembered_by(commit: &str) -> String {
 #[test]
 fn a_container_that_a_release_has_remembered_is_started_through_its_unit() {
     let remembered = std::fs::read_to_string(remembered_by("b715774f")).unwrap();
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.unit(UNIT, &format!("{RUN}\nExecStopPost=/usr/bin/docker rm broker"))
         .log_dirs(VOLUME)
         .write("/state/last-broker.json", &remembered);
@@ -192,7 +192,7 @@ fn writes_the_state_dirs_of_a_release() {
     // Neither path exists on the empty host.
     let program = std::fs::read(program).unwrap();
     let mut fixture = std::fs::File::create(remembered_by(&commit)).unwrap();
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     std::fs::write("/released", program).unwrap();
     host.mode("/released", 0o755).unit(UNIT, &format!("{RUN}\nExecStopPost=/usr/bin/docker rm broker"));
     let broker = start(&host);

@@ -6,7 +6,7 @@ use test_support::fake_zookeeper::FakeZooKeeper;
 
 use super::Finds::{Asks, Config};
 use super::Layout;
-use super::host::{Host, JAR, KAFKA, ROOT, log_dirs_in};
+use super::host::{Chroot, JAR, KAFKA, ROOT, log_dirs_in};
 use super::layouts::confluent_package;
 
 const UNIT: &str = "/etc/systemd/system/kafka.service";
@@ -139,7 +139,7 @@ layout!(homebrew, |host| {
 });
 
 /// Installs the charmed-kafka snap with `config`, and checks that the next step starts the unit of `app`.
-fn snap(host: &Host, app: &str, config: &'static str) -> Layout {
+fn snap(host: &Chroot, app: &str, config: &'static str) -> Layout {
     let jars = "/snap/charmed-kafka/current/opt/kafka/libs";
     host.write(&format!("/snap/charmed-kafka/7/opt/kafka/libs/{JAR}"), "")
         .link("/snap/charmed-kafka/current", "7")
@@ -171,7 +171,7 @@ layout!(snap_controller, |host| {
 #[test]
 fn zookeeper_mode_beside_its_zookeeper() {
     const CLUSTER: &str = "MkU3OEVBNTcwNTJENDM2Qg";
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let zookeeper = FakeZooKeeper::start(CLUSTER);
     let dirs = log_dirs_in("/d");
     for dir in &dirs {

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
-use super::host::{Host, ROOT, log_dirs_in};
+use super::host::{Chroot, ROOT, log_dirs_in};
 
 const UNIT: &str = "/etc/systemd/system/kafka.service";
 
@@ -61,7 +61,7 @@ fn bash_starts_every_script_on_the_real_log_dir() {
 }
 
 /// Checks that krescue takes the real log dir, or else asks if it may.
-fn assert_real_or_asks(host: &Host, is_known: bool, case: &str) {
+fn assert_real_or_asks(host: &Chroot, is_known: bool, case: &str) {
     let ran = host.krescue(ROOT, &["preflight", "--json"]);
     if ran.exit == 2 && !is_known {
         assert!(ran.err.contains("--config"), "{case}\n{ran:?}");
@@ -73,7 +73,7 @@ fn assert_real_or_asks(host: &Host, is_known: bool, case: &str) {
 #[test]
 #[ignore = "slow"]
 fn no_script_leads_to_the_stale_log_dir() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.link("/etc/kafka/server.properties", "/app/old.properties").unit(UNIT, "ExecStart=/app/run.sh");
     for (is_known, script) in scripts() {
         install("/app", script);
@@ -83,7 +83,7 @@ fn no_script_leads_to_the_stale_log_dir() {
 
 #[test]
 fn no_service_file_leads_to_the_stale_log_dir() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     install("/app", "exec \"$@\" MOVE");
     host.link("/etc/kafka/server.properties", "/app/old.properties")
         .link("/etc/conf.d/kafka", "/app/env.d/a.env")
@@ -111,7 +111,7 @@ fn no_service_file_leads_to_the_stale_log_dir() {
 
 #[test]
 fn a_named_configuration_is_safe_only_with_its_log_dirs_if_the_script_may_override_them() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let config = "/opt/kafka/config/server.properties";
     host.tarball("/opt/kafka").log_dirs("/d").config(config, "/d").unit(UNIT, "ExecStart=/app/run.sh");
     let verdict = |more: &[&str]| {

@@ -4,11 +4,11 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::host::{Host, ROOT, SETTINGS, log_dirs_in};
+use super::host::{Chroot, ROOT, SETTINGS, log_dirs_in};
 use crate::live::scripted::Scripted;
 
 /// Adds a stopped node with a unit, and returns its configuration. Its clients connect to `address`.
-fn add_node(host: &Host, id: i32, address: &str) -> String {
+fn add_node(host: &Chroot, id: i32, address: &str) -> String {
     let (config, data) = (format!("/c/{id}.properties"), format!("/d{id}"));
     host.log_dirs(&data);
     for dir in log_dirs_in(&data) {
@@ -30,13 +30,13 @@ fn edit_identity(log_dir: &str, old: &str, new: &str) {
     fs::write(path, text.replace(old, new)).unwrap();
 }
 
-fn status(host: &Host, arguments: &[&str]) -> Value {
+fn status(host: &Chroot, arguments: &[&str]) -> Value {
     host.krescue(ROOT, &[arguments, &["--json"]].concat()).lines().remove(0)
 }
 
 #[test]
 fn a_node_is_chosen_by_its_id_and_the_printed_commands_keep_the_choice() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.tarball("/app/k");
     let configs = [1, 12].map(|id| add_node(&host, id, "localhost:9092"));
     let error = host.krescue(ROOT, &["status"]).exits(2).err;
@@ -54,7 +54,7 @@ fn a_node_is_chosen_by_its_id_and_the_printed_commands_keep_the_choice() {
 
 #[test]
 fn a_name_that_fits_no_node_is_refused_by_every_command() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.tarball("/app/k");
     let config = add_node(&host, 1, "localhost:9092");
     for command in [&["status"][..], &["replicas", "--bootstrap", "127.0.0.1:1"], &["status", "--config", &config]] {
@@ -65,7 +65,7 @@ fn a_name_that_fits_no_node_is_refused_by_every_command() {
 
 #[test]
 fn a_stopped_node_without_a_service_is_found_by_its_id_beside_a_stronger_one() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.tarball("/app/k");
     add_node(&host, 1, "localhost:9092");
     let config = add_node(&host, 2, "localhost:9092");
@@ -77,7 +77,7 @@ fn a_stopped_node_without_a_service_is_found_by_its_id_beside_a_stronger_one() {
 
 #[test]
 fn a_command_for_the_cluster_needs_a_choice_only_between_clusters() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     fs::create_dir_all(std::env::temp_dir()).unwrap();
     let cluster = Scripted::start();
     host.tarball("/app/k");
@@ -99,7 +99,7 @@ fn a_command_for_the_cluster_needs_a_choice_only_between_clusters() {
 
 #[test]
 fn without_a_login_the_leaders_and_isrs_come_from_the_metadata_log() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     let settings = format!("{}log.dirs={}\n", SETTINGS.replace("PLAINTEXT", "SASL_SSL"), log_dirs_in("/d").join(","));
     host.log_dirs("/d").write("/etc/kafka/server.properties", &settings);
     let partition_dirs = log_dirs_in("/d").into_iter().flat_map(|dir| fs::read_dir(dir).unwrap()).map(Result::unwrap);
@@ -120,7 +120,7 @@ fn without_a_login_the_leaders_and_isrs_come_from_the_metadata_log() {
 
 #[test]
 fn the_volume_of_a_controllers_separate_metadata_dir_is_measured() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = Chroot::enter() else { return };
     host.mount(None, "/meta").log_dirs("/meta");
     let has_log = |dir: &String| fs::exists(format!("{dir}/__cluster_metadata-0")).unwrap();
     let metadata_dir = log_dirs_in("/meta").into_iter().find(has_log).unwrap();

@@ -3,7 +3,7 @@
 use test_support::namespace::needs_root;
 use test_support::sweep;
 
-use super::host::{DELETED, Host, INDEX, LOG, METADATA, SECRET};
+use super::host::{DELETED, INDEX, LOG, METADATA, SECRET, apply, link, owned_by_user, sh};
 
 /// Returns sets of names that become links together. A name that does not exist leads to a file of root's.
 fn link_sets() -> Vec<Vec<String>> {
@@ -35,17 +35,17 @@ fn check(command: &str, damage: &str) {
     if !needs_root() {
         return;
     }
-    let host = Host::new();
-    host.sh("mkdir pristine; cp -a kafka disk2 vault server.properties pristine");
+    let host = owned_by_user();
+    sh(&host, "mkdir pristine; cp -a kafka disk2 vault server.properties pristine");
     let prepare = |on_disk2: &[&str]| {
-        host.sh("rm -r kafka disk2 vault; cp -a pristine/* .");
+        sh(&host, "rm -r kafka disk2 vault; cp -a pristine/* .");
         for name in on_disk2 {
-            host.link(&format!("kafka/{name}"), &format!("disk2/{name}"));
+            link(&host, &format!("kafka/{name}"), &format!("disk2/{name}"));
         }
-        host.sh(&format!("LOG={LOG} INDEX={INDEX} METADATA={METADATA}; {damage}"));
+        sh(&host, &format!("LOG={LOG} INDEX={INDEX} METADATA={METADATA}; {damage}"));
         let mut command = command.to_owned();
         if command.contains("PLAN") {
-            let summary = host.apply("recover --quarantine kafka/quarantine").summary();
+            let summary = apply(&host, "recover --quarantine kafka/quarantine").summary();
             command = command.replace("PLAN", summary["plan"].as_str().unwrap());
         }
         command
@@ -68,9 +68,9 @@ fn check(command: &str, damage: &str) {
         for (number, name) in names.iter().enumerate() {
             let path = host.path(name);
             if path.exists() {
-                host.link(name, &format!("vault/{number}"));
+                link(&host, name, &format!("vault/{number}"));
             } else if path.parent().unwrap().exists() {
-                host.link(name, "vault/note");
+                link(&host, name, "vault/note");
             }
         }
         let before = host.fingerprint("vault");
@@ -79,7 +79,7 @@ fn check(command: &str, damage: &str) {
             assert!((0..=5).contains(&ran.exit), "{names:?}: {}", ran.err);
             assert_eq!(host.fingerprint("vault"), before, "{line}: {names:?}");
         }
-        let copies = host.sh(&format!("find kafka -type f -size -99k -exec grep -l '{SECRET}' {{}} + || true"));
+        let copies = sh(&host, &format!("find kafka -type f -size -99k -exec grep -l '{SECRET}' {{}} + || true"));
         assert_eq!(copies, "", "{names:?}");
     }
 }

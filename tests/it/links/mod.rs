@@ -9,13 +9,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use krescue::disk::{Ownership, Piece, RealStorage, Storage as _};
 use rustix::fs::{CWD, RenameFlags, XattrFlags, getxattr, renameat_with, setxattr};
+use test_support::host::Host;
 use test_support::namespace::needs_root;
 
-use self::host::{DELETED, Host, INDEX, LOG, USER, mode_of};
+use self::host::{DELETED, INDEX, LOG, USER, apply, link, mode_of, owned_by_user, sh};
 
 fn as_root(test: impl FnOnce(&Host)) {
     if needs_root() {
-        test(&Host::new());
+        test(&owned_by_user());
     }
 }
 
@@ -23,14 +24,14 @@ fn as_root(test: impl FnOnce(&Host)) {
 fn a_partition_on_another_disk_is_recovered_and_restored() {
     const TIMES: &str = "kafka/data1/orders-0/00000000000000000000.timeindex";
     as_root(|host| {
-        host.sh(&format!("printf torn >>{LOG}; printf 12345 >{TIMES}"));
-        host.link("kafka/data1/orders-0", "disk2/orders");
-        host.link(TIMES, "disk2/index");
-        let summary = host.apply("recover").exits(0).summary();
+        sh(host, &format!("printf torn >>{LOG}; printf 12345 >{TIMES}"));
+        link(host, "kafka/data1/orders-0", "disk2/orders");
+        link(host, TIMES, "disk2/index");
+        let summary = apply(host, "recover").exits(0).summary();
         assert_eq!(fs::metadata(host.path(LOG)).unwrap().len(), 2906);
         assert!(!host.path(TIMES).is_symlink());
-        assert_eq!(host.sh(&format!("find disk2 ! -uid {USER}")), "");
-        host.apply(&format!("undo {}", summary["plan"].as_str().unwrap())).exits(0);
+        assert_eq!(sh(host, &format!("find disk2 ! -uid {USER}")), "");
+        apply(host, &format!("undo {}", summary["plan"].as_str().unwrap())).exits(0);
         assert_eq!(fs::metadata(host.path(LOG)).unwrap().len(), 2910);
         let link = fs::symlink_metadata(host.path(TIMES)).unwrap();
         assert!(link.is_symlink() && link.uid() == USER);
@@ -43,12 +44,12 @@ fn deleting_a_link_deletes_only_the_link() {
     for place in ["vault", "disk2"] {
         as_root(|host| {
             let file = format!("{LOG}.deleted");
-            host.sh(&format!("echo old >{file}"));
-            host.link(&file, &format!("{place}/file"));
-            host.link(DELETED, &format!("{place}/dir"));
+            sh(host, &format!("echo old >{file}"));
+            link(host, &file, &format!("{place}/file"));
+            link(host, DELETED, &format!("{place}/dir"));
             let before = host.fingerprint(place);
-            host.apply("cleanup --stale-files").exits(0);
-            assert_eq!(host.sh("find kafka/data1 -type l"), "");
+            apply(host, "cleanup --stale-files").exits(0);
+            assert_eq!(sh(host, "find kafka/data1 -type l"), "");
             assert_eq!(host.fingerprint(place), before);
         });
     }
@@ -60,8 +61,8 @@ fn a_link_to_another_volume_is_deleted() {
         let other = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
         fs::write(other.path().join("note"), "kept").unwrap();
         fs::remove_dir_all(host.path(DELETED)).unwrap();
-        host.link(DELETED, other.path().to_str().unwrap());
-        host.apply("cleanup --stale-files").exits(0);
+        link(host, DELETED, other.path().to_str().unwrap());
+        apply(host, "cleanup --stale-files").exits(0);
         assert!(!host.path(DELETED).is_symlink() && other.path().join("note").exists());
     });
 }
@@ -69,7 +70,7 @@ fn a_link_to_another_volume_is_deleted() {
 #[test]
 fn a_link_of_root_that_the_user_can_rename_has_the_users_rights() {
     as_root(|host| {
-        host.sh(&format!("ln -sf ../../../vault/note {LOG}"));
+        sh(host, &format!("ln -sf ../../../vault/note {LOG}"));
         let error = RealStorage.set_len(&host.path(LOG), 0).unwrap_err();
         assert!(error.source.to_string().contains(LOG), "{error:?}");
         assert!(RealStorage.open(&host.path(LOG)).is_err());
@@ -79,10 +80,10 @@ fn a_link_of_root_that_the_user_can_rename_has_the_users_rights() {
 #[test]
 fn a_hard_link_to_a_file_of_root_is_neither_changed_nor_given_away() {
     as_root(|host| {
-        host.sh(&format!("ln -f vault/note {LOG}"));
+        sh(host, &format!("ln -f vault/note {LOG}"));
         let before = host.fingerprint("vault");
-        host.apply("preflight --fix").exits(4);
-        host.apply("recover --like-kafka").exits(4);
+        apply(host, "preflight --fix").exits(4);
+        apply(host, "recover --like-kafka").exits(4);
         assert!(RealStorage.set_len(&host.path(LOG), 0).is_err());
         let owner = Ownership::of(&host.path(INDEX)).unwrap();
         assert!(RealStorage.set_owner(&host.path(LOG), &owner).is_err());
@@ -93,9 +94,9 @@ fn a_hard_link_to_a_file_of_root_is_neither_changed_nor_given_away() {
 #[test]
 fn a_directory_that_only_the_configuration_calls_a_log_dir_is_left_alone() {
     as_root(|host| {
-        host.sh(&format!("sed -i \"/^log.dirs/s|$|,$PWD/vault|\" server.properties; chown 0 {LOG}"));
+        sh(host, &format!("sed -i \"/^log.dirs/s|$|,$PWD/vault|\" server.properties; chown 0 {LOG}"));
         let before = host.fingerprint("vault");
-        host.apply("preflight --fix");
+        apply(host, "preflight --fix");
         assert_eq!(fs::metadata(host.path(LOG)).unwrap().uid(), USER);
         assert_eq!(host.fingerprint("vault"), before);
     });
@@ -105,7 +106,7 @@ fn a_directory_that_only_the_configuration_calls_a_log_dir_is_left_alone() {
 #[ignore = "slow"]
 fn a_link_that_is_swapped_in_during_a_change_gains_nothing() {
     as_root(|host| {
-        host.link("kafka/other", "vault");
+        link(host, "kafka/other", "vault");
         let (dir, other) = (host.path("kafka/out"), host.path("kafka/other"));
         let (owner, note) = (Ownership::of(&host.path(LOG)).unwrap(), dir.join("note"));
         let before = host.fingerprint("vault");
@@ -139,12 +140,15 @@ fn copies_keep_their_modes_and_the_acls_of_their_directories() {
         [("move orders-0 --to kafka/data2", "kafka/data2"), ("evacuate kafka/data1 --to disk2/new", "disk2/new")]
     {
         as_root(|host| {
-            host.sh("cp -a kafka/data1/__cluster*/*0-0000000000.checkpoint kafka/data1/bootstrap.checkpoint
-                     find kafka -type f -exec chmod 600 {} +");
+            sh(
+                host,
+                "cp -a kafka/data1/__cluster*/*0-0000000000.checkpoint kafka/data1/bootstrap.checkpoint
+                     find kafka -type f -exec chmod 600 {} +",
+            );
             for name in names {
                 setxattr(host.path("kafka/data1/orders-0"), name, acl, XattrFlags::empty()).unwrap();
             }
-            host.apply(command).exits(0);
+            apply(host, command).exits(0);
             let copy = host.path(to).join("orders-0");
             for name in names {
                 let mut found = [0; 100];
@@ -155,7 +159,7 @@ fn copies_keep_their_modes_and_the_acls_of_their_directories() {
             assert_eq!(getxattr(segment, names[0], &mut [0; 100]), Err(rustix::io::Errno::NODATA));
             assert_eq!(mode_of(&copy), 0o750);
             let wrong = format!("find {to} disk2 ! -uid {USER} -o -type f ! -name .lock ! -perm 600");
-            assert_eq!(host.sh(&wrong), "", "{command}");
+            assert_eq!(sh(host, &wrong), "", "{command}");
         });
     }
 }

@@ -1,10 +1,11 @@
 //! A bare `undo`, `cleanup` or `truncate PARTITION` is a usage error that lists what is possible.
 
 use test_support::apply::contents;
+use test_support::host::Host;
 use test_support::lock::hold_lock;
 use test_support::program::run;
 
-use super::host::Host;
+use super::host::crashed;
 
 /// Returns the list of a bare command, which must change nothing and keep standard output empty.
 #[track_caller]
@@ -33,7 +34,7 @@ fn follow(host: &Host, list: &str, part: &str) -> serde_json::Value {
 #[test]
 #[ignore = "slow"]
 fn undo_lists_the_plans_that_can_be_undone() {
-    let host = Host::crashed();
+    let host = crashed();
     assert!(!list(&host, "undo").contains("To undo"));
     let line = "truncate orders-1 --to-offset 2106 --apply --yes-to-all --json";
     let applied = host.run(line).exits(0).summary();
@@ -44,7 +45,7 @@ fn undo_lists_the_plans_that_can_be_undone() {
 #[test]
 #[ignore = "slow"]
 fn cleanup_lists_only_what_frees_space() {
-    let host = Host::crashed();
+    let host = crashed();
     let listed = list(&host, "cleanup --apply --yes-to-all");
     for option in ["--stale-files", "--past-retention", "--free"] {
         let summary = follow(&host, &listed, option);
@@ -55,7 +56,7 @@ fn cleanup_lists_only_what_frees_space() {
 
 #[test]
 fn truncate_lists_the_offsets_and_their_losses() {
-    let host = Host::crashed();
+    let host = crashed();
     let listed = list(&host, "truncate orders-1");
     let summary = follow(&host, &listed, "--to-high-watermark");
     let loss = format!("2,106, which deletes {} records", summary["lost_records"]);
@@ -64,15 +65,15 @@ fn truncate_lists_the_offsets_and_their_losses() {
 
 #[test]
 fn truncate_offers_no_point_after_the_damage() {
-    let listed = list(&Host::crashed(), "truncate payments-1");
+    let listed = list(&crashed(), "truncate payments-1");
     assert!(listed.contains("--delete-from N"), "{listed}");
     assert!(!listed.contains("payments-1 --to-high-watermark"), "{listed}");
 }
 
 #[test]
 fn a_running_broker_gets_the_commands_for_a_running_cluster() {
-    let host = Host::crashed();
-    let _lock = hold_lock(&host.broker.log_dirs[0]);
+    let host = crashed();
+    let _lock = hold_lock(&host.log_dirs[0]);
     for (line, command) in
         [("cleanup", "delete-records orders-0 --delete-before"), ("truncate orders-1", "krescue delete-records")]
     {
@@ -83,7 +84,7 @@ fn a_running_broker_gets_the_commands_for_a_running_cluster() {
 
 #[test]
 fn an_obstacle_is_named_and_keeps_the_exit_code() {
-    let host = Host::crashed();
+    let host = crashed();
     assert!(list(&host, "truncate nobody-0").contains("no log dir contains nobody-0"));
     let ran = run(host.home(), &["--log-dirs", "nowhere", "cleanup"]).exits(2);
     assert!(ran.err.contains("[log_dir_missing]"), "{}", ran.err);

@@ -7,12 +7,13 @@ use std::io::{Read as _, Write as _};
 use portable_pty::{PtySize, native_pty_system};
 use serde_json::Value;
 use test_support::apply::copy_tree;
+use test_support::host::Host;
 use test_support::lock::hold_lock_as_broker;
 use test_support::namespace::{inside, mount_tmpfs};
 use test_support::program::{program, run};
 use test_support::test_host::for_terminal;
 
-use super::host::Host;
+use super::host::{crashed, recovered, with_only_copy};
 use super::references::inline_code;
 use super::shell_lines;
 
@@ -39,14 +40,14 @@ fn preflight_has_the_verdicts_and_exit_codes_of_its_table() {
     let page = include_str!("../../../docs/preflight.md");
     for row in table(page, "# Is it safe to start?") {
         let host = match row[1] {
-            _ if row[0] == "DO NOT START" => Host::with_only_copy(),
-            "A warning, such as records that Kafka deletes and refetches" => Host::crashed(),
-            _ => Host::recovered(),
+            _ if row[0] == "DO NOT START" => with_only_copy(),
+            "A warning, such as records that Kafka deletes and refetches" => crashed(),
+            _ => recovered(),
         };
         let (mut line, mut lock) = ("preflight --json", None);
         match row[1] {
             "A skipped check" => line = "preflight --json --structure",
-            "The broker is running" => lock = Some(hold_lock_as_broker(&host.broker.log_dirs[0])),
+            "The broker is running" => lock = Some(hold_lock_as_broker(&host.log_dirs[0])),
             _ => {}
         }
         let ran = host.run(line).exits(row[2].parse().unwrap());
@@ -60,7 +61,7 @@ fn preflight_has_the_verdicts_and_exit_codes_of_its_table() {
 #[test]
 #[ignore = "slow"]
 fn each_check_reads_the_batches_that_its_row_names() {
-    let host = Host::recovered();
+    let host = recovered();
     let old_segment = host.partition("clicks-0").join("00000000000000000000.log");
     let mut bytes = fs::read(&old_segment).unwrap();
     bytes[2000] ^= 1;
@@ -103,7 +104,7 @@ fn confirm(host: &Host, line: &str, phrase: &str) -> (String, u32) {
 #[ignore = "slow"]
 fn each_risk_class_asks_for_the_phrase_of_its_row() {
     for row in table(JSON, "## Risk classes") {
-        let host = Host::crashed();
+        let host = crashed();
         let shown = host.run(&format!("{} --json", row[3])).exits(3);
         assert_eq!(shown.summary()["class"], row[0], "{row:?}");
         let phrase = row[4];
@@ -133,7 +134,7 @@ fn add_fields(value: &Value, fields: &mut BTreeSet<String>) {
 #[test]
 #[ignore = "slow"]
 fn the_json_reference_names_nested_fields_too() {
-    let host = Host::crashed();
+    let host = crashed();
     let documented: BTreeSet<&str> = inline_code(JSON).collect();
     for command in [
         "status",
@@ -157,7 +158,7 @@ fn the_json_reference_names_nested_fields_too() {
 
 #[test]
 fn segments_exits_with_3_if_retention_is_unknown() {
-    let host = Host::crashed();
+    let host = crashed();
     host.run("segments").exits(0);
     // This log dir has no metadata log, and no configuration is named.
     let ran = run(host.home(), &["--log-dirs", "data2", "segments", "--json"]).exits(3);
@@ -166,20 +167,20 @@ fn segments_exits_with_3_if_retention_is_unknown() {
 
 #[test]
 fn the_examples_of_dump_work_without_a_broker() {
-    let host = Host::crashed();
+    let host = crashed();
     let examples = shell_lines(COMMANDS);
     assert_eq!(examples.len(), 2);
     for example in examples {
         let example = example.replace("orders-7", "orders-1");
         let words: Vec<&str> = example.split(' ').skip(1).collect();
-        let ran = run(&host.broker.log_dirs[0], &words).exits(0);
+        let ran = run(&host.log_dirs[0], &words).exits(0);
         assert!(ran.out.lines().count() > 10, "{ran:?}");
     }
 }
 
 #[test]
 fn a_copy_refills_the_lost_end_of_a_partition() {
-    let host = Host::recovered();
+    let host = recovered();
     copy_tree(&host.partition("orders-1"), &host.home().join("copy"));
     let segment = host.partition("orders-1").join("00000000000000001991.log");
     let original = fs::read(&segment).unwrap();
@@ -190,7 +191,7 @@ fn a_copy_refills_the_lost_end_of_a_partition() {
 
 #[test]
 fn help_leads_with_the_names_of_the_manual_and_the_older_names_work() {
-    let host = Host::crashed();
+    let host = crashed();
     let help = host.run("cleanup --help").exits(0).out;
     for (name, older) in [("--stale-files", "--leftovers"), ("--while-running", "--beside-broker")] {
         let leads = |option: &str| help.contains(&format!("\n      {option} "));
@@ -231,7 +232,7 @@ fn a_partition_on_another_volume_is_synced_before_the_marker_even_without_steps(
     if !inside() {
         return;
     }
-    let host = Host::recovered();
+    let host = recovered();
     let (dir, copy) = (host.partition("orders-1"), host.home().join("copy"));
     copy_tree(&dir, &copy);
     mount_tmpfs(&dir, "");

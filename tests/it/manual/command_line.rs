@@ -3,17 +3,13 @@
 use serde_json::Value;
 use test_support::apply::contents;
 use test_support::fixture::Tree;
-use test_support::program::{RunOutput, run};
+use test_support::program::{run, run_line};
 
-use super::host::Host;
-
-fn run_line(tree: &Tree, line: &str) -> RunOutput {
-    run(&tree.path("."), &line.split(' ').collect::<Vec<_>>())
-}
+use super::host::crashed;
 
 #[test]
 fn the_short_help_fits_one_screen() {
-    let help = run_line(&Tree::t4(), "-h").exits(0).out;
+    let help = run_line(Tree::t4().home(), "-h").exits(0).out;
     assert!(help.lines().count() <= 22 && help.lines().all(|it| it.len() <= 80), "{help}");
     assert_eq!(help.lines().filter(|it| it.starts_with("  ")).count(), 12);
 }
@@ -36,7 +32,7 @@ fn a_guess_gets_the_command_that_was_meant() {
         ("etc/server.properties", "--config etc/server.properties"),
         ("recovr", "'recover'"),
     ] {
-        let error = run_line(&tree, line).exits(2).err;
+        let error = run_line(tree.home(), line).exits(2).err;
         assert!(error.contains(hint), "{line}: {error}");
     }
 }
@@ -48,7 +44,7 @@ fn a_plain_name_selects_a_topic_or_a_partition() {
         tree.add_partition("d1", name, 1);
     }
     for command in ["scan", "verify", "recover", "segments"] {
-        let run = |names: &str| run_line(&tree, &format!("--log-dirs d1 {command} {names} --json"));
+        let run = |names: &str| run_line(tree.home(), &format!("--log-dirs d1 {command} {names} --json"));
         for (names, expected) in [("a", "a-0 a-1"), ("a-1", "a-1"), ("a-1:", "a-1-0"), ("b-2 a:0", "a-0 b-2-0")] {
             let lines = run(names).lines();
             let of_logs = lines.iter().filter(|it| it["kind"] != "finding" && it["verdict"] != "skipped");
@@ -63,7 +59,7 @@ fn a_plain_name_selects_a_topic_or_a_partition() {
 
 #[test]
 fn a_next_command_repeats_the_topic_and_not_its_partitions() {
-    let host = Host::crashed();
+    let host = crashed();
     let plan = host.run("recover clicks").out;
     let (_, command) =
         plan.lines().filter_map(|it| it.split_once("krescue ")).find(|(_, it)| it.contains("--yes")).unwrap();
@@ -73,7 +69,7 @@ fn a_next_command_repeats_the_topic_and_not_its_partitions() {
 
 #[test]
 fn a_topic_shows_its_segments_only_with_verbose() {
-    let host = Host::crashed();
+    let host = crashed();
     let has_details = |line| host.run(line).out.contains("clicks-1 in ");
     assert_eq!(["segments clicks", "segments clicks -v"].map(has_details), [false, true]);
 }
@@ -81,8 +77,8 @@ fn a_topic_shows_its_segments_only_with_verbose() {
 #[test]
 #[ignore = "slow"]
 fn each_spelling_makes_the_same_plan() {
-    let host = Host::crashed();
-    let [first, second] = [0, 1].map(|it| host.broker.log_dirs[it].display().to_string());
+    let host = crashed();
+    let [first, second] = [0, 1].map(|it| host.log_dirs[it].display().to_string());
     // In this directory, no short name is a path.
     let elsewhere = tempfile::tempdir().unwrap();
     let plan = |line: &str| -> Value {
@@ -111,12 +107,12 @@ fn the_only_log_dir_needs_no_on() {
     let tree = Tree::t4();
     for amount in ["1KiB", "1%"] {
         let line = format!("--log-dirs d1 cleanup --free {amount} --quarantine none --json");
-        let (implied, named) = (run_line(&tree, &line), run_line(&tree, &format!("{line} --on d1")));
+        let (implied, named) = (run_line(tree.home(), &line), run_line(tree.home(), &format!("{line} --on d1")));
         assert!(!named.kind("freeable").is_empty(), "{}", named.err);
         assert_eq!(implied.kind("freeable"), named.kind("freeable"), "{}", implied.err);
     }
     tree.add_log_dir("d2", 2);
-    let error = run_line(&tree, "--log-dirs d1,d2 cleanup --free 1KiB").exits(2).err;
+    let error = run_line(tree.home(), "--log-dirs d1,d2 cleanup --free 1KiB").exits(2).err;
     assert!(error.contains("--on"), "{error}");
 }
 
@@ -131,14 +127,14 @@ fn an_unclear_or_contradictory_line_is_refused() {
         ("cleanup t --stale-files", "--past-retention"),
         ("--log-dirs a/kafka,b/kafka cleanup --stale-files --on kafka", "several log dirs"),
     ] {
-        let error = run_line(&tree, line).exits(2).err;
+        let error = run_line(tree.home(), line).exits(2).err;
         assert!(error.contains(cause), "{line}: {error}");
     }
 }
 
 #[test]
 fn a_purge_takes_dry_run_and_apply() {
-    let host = Host::crashed();
+    let host = crashed();
     host.run("truncate orders-1 --delete-from 2106 --apply --yes-to-all").exits(0);
     let purge = |options| {
         host.run(&format!("quarantine purge --older-than 1d --now 2100-01-01T00:00:00Z --json {options}"))
@@ -154,6 +150,6 @@ fn a_purge_takes_dry_run_and_apply() {
 
 #[test]
 fn a_bare_cleanup_lists_for_a_given_time() {
-    let listed = Host::crashed().run("cleanup --now 2100-01-01T00:00:00Z").exits(2).err;
+    let listed = crashed().run("cleanup --now 2100-01-01T00:00:00Z").exits(2).err;
     assert!(listed.contains("cleanup --past-retention") && !listed.contains("--apply"), "{listed}");
 }

@@ -4,20 +4,14 @@ use std::fs;
 use std::io::Write as _;
 
 use krescue::demo::{write_broker, write_crashed, write_mirror};
-use serde_json::Value;
 use test_support::BINARY;
 use test_support::apply::copy_tree;
 use test_support::examples::{commands_under, examples, is_excerpt};
 use test_support::namespace::{inside, mount_tmpfs};
-use test_support::program::RunOutput;
+use test_support::program::{RunOutput, partition_of};
 
 use super::runbook::Runbook;
 use crate::input::server_log::logs;
-
-fn partition(ran: &RunOutput, name: &str) -> Value {
-    let mut lines = ran.kind("partition").into_iter();
-    lines.find(|line| line["dir_name"] == name).unwrap()
-}
 
 #[test]
 #[ignore = "slow"]
@@ -38,8 +32,8 @@ fn the_broker_will_not_start() {
     assert!(!unknown_dir.exists());
     book.json("recover").exits(3);
     let recovered = book.json("recover --apply --yes").exits(3);
-    assert_eq!(partition(&recovered, "orders-2")["log_end_offset"], 1888);
-    assert_eq!(partition(&recovered, "payments-1")["verdict"], "ask");
+    assert_eq!(partition_of(&recovered, "orders-2")["log_end_offset"], 1888);
+    assert_eq!(partition_of(&recovered, "payments-1")["verdict"], "ask");
     let undecided = book.json("preflight").exits(3);
     // The leader has the records that Kafka would cut.
     assert_eq!(undecided.summary()["verdict"], "start_with_care");
@@ -47,7 +41,7 @@ fn the_broker_will_not_start() {
 
     book.json("--decide").exits(3);
     let decided = book.json("set-aside --apply").exits(0);
-    assert_eq!(partition(&decided, "payments-1")["applied"], true);
+    assert_eq!(partition_of(&decided, "payments-1")["applied"], true);
     let after = book.json("preflight").exits(0);
     assert_eq!(after.summary()["verdict"], "safe_to_start");
 
@@ -218,7 +212,7 @@ fn containers() {
     assert!(!unknown_dir.exists());
     // One partition of the demo needs a decision.
     let recovered = book.json("recover --hand-over clean --apply").exits(3);
-    assert_eq!(partition(&recovered, "orders-2")["log_end_offset"], 1888);
+    assert_eq!(partition_of(&recovered, "orders-2")["log_end_offset"], 1888);
     assert!(home.path().join("data-0/krescue/quarantine").is_dir());
     book.finish();
 }

@@ -5,8 +5,9 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use serde_json::Value;
+use test_support::program::plan_of;
 
-use super::node::{Node, ONLY_VOTER, plan_of};
+use super::node::{Node, ONLY_VOTER};
 use super::refusals::{down_voters, lost};
 
 const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";

@@ -8,10 +8,11 @@ use krescue::terms::Timestamp;
 use test_support::apply::apply;
 use test_support::metadata_damage::damage;
 use test_support::power_cut::RecordingStorage;
+use test_support::program::plan_of;
 use test_support::storage::StoppingStorage;
 use test_support::sweep;
 
-use super::node::{Files, Node, plan_of};
+use super::node::{Files, Node};
 
 const GUARD: &str = "data1/__cluster_metadata-0/krescue-is-repairing.cleaned";
 const NO_RECORDS: &str = "only snapshot truncated, no record after it";

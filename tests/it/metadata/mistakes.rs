@@ -7,10 +7,11 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use test_support::metadata_log::compact;
 use test_support::test_host;
 use test_support::tools::can_run;
 
-use super::node::{Node, compact, config};
+use super::node::{Node, config};
 
 const SEGMENT: &str = "data1/orders-0/00000000000000000000.log";
 const OTHER: &str = "data2/orders-1/00000000000000000000.log";

@@ -7,12 +7,14 @@ use std::sync::LazyLock;
 use std::time::UNIX_EPOCH;
 
 use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::format::record_batch::{BatchHeader, encode_batch};
+use krescue::terms::{LeaderEpoch, Timestamp};
 use serde_json::Value;
 use tempfile::TempDir;
 use test_support::apply::contents;
+use test_support::batch::plain_header;
 use test_support::metadata_damage::{Log, names};
+use test_support::metadata_log::compact;
 use test_support::program::{RunOutput, run};
 use test_support::volumes::fast_tempdir;
 
@@ -105,19 +107,8 @@ impl Node {
         let end = self.check();
         let (offset, time) = (end["end_offset"].as_i64().unwrap(), Timestamp(1_798_263_900_000));
         let header = BatchHeader {
-            base_offset: Offset(offset),
-            batch_length: 0,
             partition_leader_epoch: LeaderEpoch(end["epoch"].as_i64().unwrap().try_into().unwrap()),
-            magic: 2,
-            crc: 0,
-            attributes: Attributes::default(),
-            last_offset_delta: count - 1,
-            base_timestamp: time,
-            max_timestamp: time,
-            producer_id: ProducerId(-1),
-            producer_epoch: ProducerEpoch(-1),
-            base_sequence: -1,
-            records_count: count,
+            ..plain_header(offset, time, count)
         };
         let batch = encode_batch(&header, &records);
         match self.log.segments().pop() {
@@ -235,18 +226,8 @@ impl Node {
     }
 }
 
-/// Returns a short string as a metadata record holds it.
-pub(super) fn compact(text: &str) -> Vec<u8> {
-    [&[u8::try_from(text.len() + 1).unwrap()], text.as_bytes()].concat()
-}
-
 /// Returns a `ConfigRecord`. The resource is 2 for a topic, and 4 for a broker.
 pub(super) fn config(resource: u8, name: &str, key: &str, value: Option<&str>) -> Vec<u8> {
     let value = value.map_or(vec![0], compact);
     [vec![1, 4, 0, resource], compact(name), compact(key), value, vec![0]].concat()
-}
-
-/// Returns the hash of the plan that a run showed or applied.
-pub(super) fn plan_of(ran: &RunOutput) -> String {
-    ran.summary()["plan"].as_str().unwrap().to_owned()
 }

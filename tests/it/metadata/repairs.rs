@@ -5,8 +5,9 @@ use std::fs;
 use serde_json::json;
 use test_support::apply::{contents, copy_tree};
 use test_support::metadata_damage::{DAMAGE, damage, names};
+use test_support::program::plan_of;
 
-use super::node::{Node, config, plan_of};
+use super::node::{Node, config};
 
 fn repairs_and_undoes(repair: &str) {
     let topics = Node::new().topics();

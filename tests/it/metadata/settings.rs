@@ -5,8 +5,9 @@ use std::fs;
 use serde_json::json;
 use test_support::lock::hold_lock;
 use test_support::metadata_damage::damage;
+use test_support::metadata_log::compact;
 
-use super::node::{Node, compact, config};
+use super::node::{Node, config};
 
 const FOREVER: &str = "9223372036854775807";
 const TOPIC: u8 = 2;

@@ -23,14 +23,14 @@ const DELETED: &str = "v-9.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-delete";
 const EPOCHS: &str = "t-0/leader-epoch-checkpoint";
 
 /// A log dir in which the cleanup deletes a stale file and the first two of four segments.
-struct Host {
+struct CleanupCase {
     root: tempfile::TempDir,
     keeps: bool,
     /// How many segments the cleanup deletes. The fourth is active.
     deleted: usize,
 }
 
-impl Host {
+impl CleanupCase {
     fn new([clean, keeps]: [bool; 2]) -> Self {
         let tree = Tree::t4();
         tree.add_partition("d1", "u-0", 2);
@@ -151,7 +151,7 @@ fn wrong(before: &Files, now: &Files) -> Option<String> {
 }
 
 /// Checks that the cleanup is done.
-fn check_end(host: &Host, before: &Files, what: &str) {
+fn check_end(host: &CleanupCase, before: &Files, what: &str) {
     let now = host.files();
     assert_eq!(wrong(before, &now), None, "{what}");
     let text = |name: &str| String::from_utf8(now[Path::new(name)].clone()).unwrap();
@@ -172,7 +172,7 @@ fn check_end(host: &Host, before: &Files, what: &str) {
 #[test]
 fn a_cleanup_killed_at_any_change_leaves_a_suffix_and_a_rerun_finishes_it() {
     for (clean, keeps) in [(true, false), (false, true)] {
-        let first = Host::new([clean, keeps]);
+        let first = CleanupCase::new([clean, keeps]);
         let before = first.files();
         let whole = first.copy();
         let plan = whole.plan();
@@ -220,7 +220,7 @@ fn a_cleanup_killed_at_any_change_leaves_a_suffix_and_a_rerun_finishes_it() {
 #[test]
 fn a_power_cut_during_a_cleanup_leaves_an_intact_log() {
     for clean in [true, false] {
-        let host = Host::new([clean, false]);
+        let host = CleanupCase::new([clean, false]);
         let before = host.files();
         let plan = host.plan();
         let storage = RecordingStorage::new(host.root.path());
@@ -261,7 +261,7 @@ fn end_offset(files: &Files, dir: &str) -> i64 {
 
 #[test]
 fn the_deletion_of_an_active_segment_can_be_resumed_or_undone_after_any_kill() {
-    let first = Host { deleted: 4, ..Host::new([false, true]) };
+    let first = CleanupCase { deleted: 4, ..CleanupCase::new([false, true]) };
     let (whole, storage) = (first.copy(), StoppingStorage::never());
     assert_eq!(apply(&storage, &whole.path("state"), &whole.plan()), JobOutcome::Done);
     assert_eq!(whole.files()[Path::new(EPOCHS)], b"0\n1\n5 4000\n");
@@ -278,7 +278,7 @@ fn the_deletion_of_an_active_segment_can_be_resumed_or_undone_after_any_kill() {
                 assert_eq!(host.apply(&plan), JobOutcome::Done, "killed after {stop}");
                 assert!(host.files() == whole.files(), "killed after {stop}");
             }
-            let partition = |host: &Host| contents(&host.path("d1/t-0"));
+            let partition = |host: &CleanupCase| contents(&host.path("d1/t-0"));
             if partition(&host) != partition(&first) {
                 let undo = plan_undo(&host.path("state"), &plan.hash, NOW).unwrap();
                 let undo = PlanStore::new(&host.path("state")).save(undo).unwrap();
@@ -291,7 +291,7 @@ fn the_deletion_of_an_active_segment_can_be_resumed_or_undone_after_any_kill() {
 
 #[test]
 fn no_power_cut_during_the_deletion_of_an_active_segment_lowers_the_end() {
-    let host = Host { deleted: 4, ..Host::new([true, false]) };
+    let host = CleanupCase { deleted: 4, ..CleanupCase::new([true, false]) };
     let plan = host.plan();
     let storage = RecordingStorage::new(host.root.path());
     assert_eq!(apply(&storage, &host.path("state"), &plan), JobOutcome::Done);

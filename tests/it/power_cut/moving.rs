@@ -10,7 +10,7 @@ use test_support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
 use test_support::sweep;
 
 use super::boot_in;
-use crate::volumes::relocation::Host;
+use crate::volumes::relocation::TwoLogDirs;
 
 /// Returns the `.log` files of `t-0` in a log dir.
 fn logs(files: &Files, dir: &str) -> BTreeMap<String, Vec<u8>> {
@@ -26,7 +26,7 @@ fn logs(files: &Files, dir: &str) -> BTreeMap<String, Vec<u8>> {
 #[test]
 fn a_power_cut_during_a_move_leaves_a_complete_log_that_startup_finds() {
     for clean in sweep::slice([[true, true], [false, true], [false, false]], 3) {
-        let Some(host) = Host::new(true, clean) else {
+        let Some(host) = TwoLogDirs::new(true, clean) else {
             return;
         };
         let plan = host.plan();

@@ -21,9 +21,9 @@ use crate::jobs::staging_dirs::three_logs;
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
 
 /// A host on which the power is cut.
-struct Host(tempfile::TempDir);
+struct ResumeCase(tempfile::TempDir);
 
-impl Host {
+impl ResumeCase {
     fn of(tree: &Tree) -> Self {
         let host = Self(fast_tempdir());
         for dir in ["root", "inodes", "state"] {
@@ -67,7 +67,7 @@ enum Journal {
 
 /// Restores the state dir as a power cut leaves it. Journals are append-only, and are synced once all removed data is
 /// in the quarantine.
-fn put_state(host: &Host, recording: &Recording, event: usize, journal: Journal) {
+fn put_state(host: &ResumeCase, recording: &Recording, event: usize, journal: Journal) {
     let state = host.path("state");
     std::fs::remove_dir_all(&state).unwrap();
     let synced = recording.first_sync();
@@ -96,8 +96,8 @@ struct Counts {
 }
 
 struct Drive<'a> {
-    host: &'a Host,
-    spec: &'a dyn Fn(&Host) -> PlanSpec,
+    host: &'a ResumeCase,
+    spec: &'a dyn Fn(&ResumeCase) -> PlanSpec,
     plan: &'a StoredPlan,
     recording: &'a Recording,
     before: Files,
@@ -177,8 +177,8 @@ fn differ(found: &Files, want: &Files) -> String {
 }
 
 /// Cuts the power at every point of an apply, then resumes or undoes it. Returns the counts of the outcomes.
-fn everywhere(name: &str, tree: &Tree, spec: &dyn Fn(&Host) -> PlanSpec) -> Counts {
-    let host = Host::of(tree);
+fn everywhere(name: &str, tree: &Tree, spec: &dyn Fn(&ResumeCase) -> PlanSpec) -> Counts {
+    let host = ResumeCase::of(tree);
     let plan = stored(&host.path("state"), spec(&host));
     let [root, state, inodes] = ["root", "state", "inodes"].map(|name| host.path(name));
     let before = host.files();
@@ -229,19 +229,19 @@ fn a_recovery_that_truncates_and_rebuilds_can_be_resumed_or_undone() {
     std::fs::remove_file(tree.t0(1000, "index")).unwrap();
     tree.edit(&tree.t0(2000, "timeindex"), |bytes| bytes[5] ^= 1);
     tree.write("d1/t-0/00000000000000009000.index", "orphan");
-    println!("{:?}", everywhere("torn", &tree, &Host::spec));
+    println!("{:?}", everywhere("torn", &tree, &ResumeCase::spec));
 }
 
 #[test]
 fn a_recovery_with_a_shared_staging_dir_can_be_resumed_or_undone() {
-    println!("{:?}", everywhere("shelved", &three_logs(), &Host::spec));
+    println!("{:?}", everywhere("shelved", &three_logs(), &ResumeCase::spec));
 }
 
 #[test]
 fn a_recovery_that_deletes_segments_can_be_resumed_or_undone() {
     let tree = Tree::t4_unflushed();
     tree.edit(&tree.t0(1000, "log"), |bytes| bytes[BATCH * 50 + 300] ^= 1);
-    println!("{:?}", everywhere("flipped", &tree, &Host::spec));
+    println!("{:?}", everywhere("flipped", &tree, &ResumeCase::spec));
 }
 
 /// The original segment is renamed to its first piece before the other pieces are copied from it, or is replaced by a
@@ -255,7 +255,7 @@ fn a_segment_split_can_be_resumed_or_undone() {
         tree.edit(&tree.t0(3000, "log"), |bytes| *bytes = batches.concat());
         let points = format!("0\n1\nt 0 {point}\n");
         tree.write("d1/recovery-point-offset-checkpoint", points);
-        println!("{:?}", everywhere("split", &tree, &Host::spec));
+        println!("{:?}", everywhere("split", &tree, &ResumeCase::spec));
     }
 }
 
@@ -296,8 +296,9 @@ fn a_truncation_can_be_resumed_or_undone() {
 fn a_salvage_can_be_resumed_or_undone() {
     let tree = crate::salvage::damaged();
     for is_standalone in [true, false] {
-        let spec =
-            |host: &Host| crate::salvage::spec(&host.path("root/d1"), &host.path("root/quarantine"), is_standalone);
+        let spec = |host: &ResumeCase| {
+            crate::salvage::spec(&host.path("root/d1"), &host.path("root/quarantine"), is_standalone)
+        };
         println!("{:?}", everywhere("salvaged", &tree, &spec));
     }
 }

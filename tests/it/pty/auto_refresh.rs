@@ -5,21 +5,16 @@ use std::fs;
 use test_support::ports::stop_listening;
 
 use super::*;
-use crate::cli::last_stop::{Host, SIGTERM, WRONG_PASSWORD};
+use crate::cli::last_stop::{SIGTERM, StoppedBroker, WRONG_PASSWORD};
 
-fn open(host: &Host) -> Terminal {
+fn open(host: &StoppedBroker) -> Terminal {
     let state = host.path("state/krescue");
     dashboard_of(host.home(), &["--kafka-version", "4.4.0", "--state-dir", state.to_str().unwrap()])
 }
 
-fn quit(mut terminal: Terminal) {
-    terminal.type_keys(":quit\r");
-    assert!(terminal.end());
-}
-
 #[test]
 fn a_startup_that_fails_between_two_polls_withdraws_the_all_clear() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     // A broker that has run has written its high watermarks.
     for dir in ["data1", "data2"] {
         let checkpoint = fs::File::open(host.path(dir).join("replication-offset-checkpoint"));
@@ -33,25 +28,25 @@ fn a_startup_that_fails_between_two_polls_withdraws_the_all_clear() {
     terminal.see("START WITH CARE");
     terminal.see_wrapped("keystore password was incorrect");
     terminal.see("ssl.keystore.password");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_freed_port_is_noticed() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let taken = host.fail_on_port();
     let mut terminal = open(&host);
     terminal.see("DO NOT START");
     stop_listening(taken);
     terminal.see("SAFE TO START");
     terminal.see_in_verdict("That cause is gone.");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
 fn log_dirs_that_come_back_are_noticed() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let dirs = ["data1", "data2"].map(|dir| (host.path(dir), host.path(&format!("{dir}.away"))));
     for (dir, away) in &dirs {
         fs::rename(dir, away).unwrap();
@@ -62,13 +57,13 @@ fn log_dirs_that_come_back_are_noticed() {
         fs::rename(away, dir).unwrap();
     }
     terminal.see("SAFE TO START");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_broker_is_followed_from_its_launch_to_its_stop() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let mut terminal = open(&host);
     terminal.see("SAFE TO START");
     let log = host.open("broker.txt");
@@ -86,16 +81,16 @@ fn a_broker_is_followed_from_its_launch_to_its_stop() {
     terminal.see("STOPPING");
     drop(broker);
     terminal.see("STOPPED");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
 fn a_guessed_version_is_marked_until_the_broker_shows_its_own() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     let mut terminal = dashboard_of(host.home(), &[]);
     terminal.see("(guess)");
     let _broker = FakeBroker::writing(&host.path("server.properties"), host.open("out"));
     let screen = terminal.see("Kafka 4.1.2");
     assert!(!screen.contains("(guess)"), "{screen}");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }

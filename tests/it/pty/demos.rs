@@ -25,11 +25,6 @@ fn demo_with(words: &[&str], size: (u16, u16), env: &[(&str, &Path)]) -> (TempDi
     (temp, Terminal::open(command, size))
 }
 
-fn quit(mut terminal: Terminal) {
-    terminal.type_keys(":quit\r");
-    assert!(terminal.end());
-}
-
 /// Returns the time in the header, such as `10:03:09`.
 fn header_clock(screen: &str) -> &str {
     let header = screen.lines().next().unwrap_or_default();
@@ -43,7 +38,7 @@ fn assert_opens_on(words: &[&str], panes: &[&str], hint: &str) {
         let shown = PANES.iter().filter(|pane| screen.contains(**pane));
         screen.contains(hint) && shown.eq(panes)
     });
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -92,7 +87,7 @@ fn the_added_partitions_of_the_large_demo_are_no_strays() {
     assert!(codes.contains(&"crc_mismatch".to_owned()), "{codes:?}");
     let is_about_metadata = |code: &String| code.contains("stray") || code.contains("metadata");
     assert!(!codes.iter().any(is_about_metadata), "{codes:?}");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -104,7 +99,7 @@ fn the_log_pane_uses_the_clock_of_the_demo() {
     let screen = terminal.wait_for("a log line", |it| it.contains("┌ 7 Log") && it.contains("checked 19 partitions"));
     let line = screen.lines().find(|it| it.contains("checked 19"));
     assert!(line.unwrap().contains(" 15:3"), "{screen}");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -136,7 +131,7 @@ fn the_read_only_boot_demo_starts_right_before_the_progress() {
         let digits = percent.and_then(|it| it.rsplit(|c: char| !c.is_ascii_digit()).next());
         verdict.contains("STARTING") && digits.is_some_and(|it| !matches!(it, "" | "0"))
     });
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -148,7 +143,7 @@ fn the_demo_fills_all_four_panes_without_a_key_press() {
     {
         terminal.see(text);
     }
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -159,7 +154,7 @@ fn the_clock_starts_at_the_time_of_the_data_and_runs() {
     terminal.wait_for("a later time", |screen| {
         is_soon_after_the_crash(screen) && header_clock(screen) > header_clock(&first)
     });
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -171,7 +166,7 @@ fn the_demo_ignores_the_log_dirs_that_the_environment_names() {
     let (_temp, mut terminal) = demo_with(&[], (120, 32), &env);
     terminal.see("broker 3 on kafka-03");
     terminal.see("781 records of payments-1");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -192,7 +187,7 @@ fn the_lost_metadata_log_of_the_demo_is_rebuilt() {
     terminal.see_wrapped("ACLs");
     confirm(&mut terminal);
     terminal.see("START WITH CARE  Kafka will start, with 1 warning. Retention");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 /// Returns the line of the next step.
@@ -244,7 +239,7 @@ fn the_dying_disk_is_evacuated_and_the_broker_may_start() {
     }
     let config = std::fs::read_to_string(folder.join("server.properties")).unwrap();
     assert!(!config.contains("data2"), "{config}");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -254,7 +249,7 @@ fn the_partition_without_a_leader_gets_the_best_one_and_the_broker_may_start() {
     apply_next_step(&mut terminal, "elect");
     terminal.see("Applied: the best replica now leads");
     terminal.see("SAFE TO START");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 /// Returns the number after `words`.
@@ -278,7 +273,7 @@ fn the_headline_of_the_large_demo_counts_all_partitions() {
     let words = ["--config", config.to_str().unwrap(), "preflight"];
     let printed = run(temp.path(), &words).out;
     assert_eq!(number_after(&printed, "would delete at least "), Some(total), "{printed}");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -311,7 +306,7 @@ fn the_recovery_pane_says_that_an_undo_restored_the_files() {
     confirm(&mut terminal);
     terminal.see("Restored the files from the backup.");
     terminal.see("Next: press R to repair");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 /// Watches a recorded demo in `pane` until it shows `end`. Returns every screen before that.
@@ -323,7 +318,7 @@ fn watch(name: &str, pane: char, end: &str) -> Vec<String> {
         assert!(screens.len() < 5000, "{last}");
         screens.push(terminal.wait_for("another screen", |it| it != last));
     }
-    quit(terminal);
+    terminal.quit_with(":quit\r");
     screens
 }
 
@@ -377,7 +372,7 @@ fn records_that_kafka_refetches_are_not_called_a_loss() {
     terminal.type_keys("d");
     let screen = terminal.see("KIND");
     assert!(!screen.contains("Data loss"), "{screen}");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -404,7 +399,7 @@ fn the_records_of_an_election_show_the_loss_that_the_verdict_names() {
     terminal.type_keys("kG");
     let screen = terminal.see("The broker has lost offsets");
     assert!(screen.contains("Missing records at offsets 751 to 856"), "{screen}");
-    quit(terminal);
+    terminal.quit_with(":quit\r");
 }
 
 /// Stops the restart loop in which `demo full-disk` begins.

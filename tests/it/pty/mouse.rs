@@ -14,11 +14,6 @@ fn demo(temp: &Path) -> Terminal {
     terminal
 }
 
-fn quit(mut terminal: Terminal) {
-    terminal.type_keys("\x03");
-    assert!(terminal.end());
-}
-
 #[test]
 #[ignore = "slow"]
 fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
@@ -42,7 +37,7 @@ fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
     terminal.see("SAFE TO START");
     terminal.click("Recovered 19 partitions");
     terminal.see("Enter Review the undo");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -52,7 +47,7 @@ fn a_click_on_a_hint_presses_its_key() {
     terminal.see("SAFE TO START");
     terminal.click("Demo: press W");
     terminal.see("Retention time");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -63,7 +58,7 @@ fn a_click_on_a_key_in_a_sentence_presses_it() {
     terminal.see("Next: press R");
     terminal.click("press R");
     terminal.see("┌ Bring broker 3 back ");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -95,7 +90,7 @@ fn clicks_select_and_sort_and_the_selection_stays_on_its_row() {
     assert!(terminal.see("SIZE▼").contains("› payments-1"));
     terminal.click("? Help");
     terminal.see("Search:");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -108,7 +103,7 @@ fn a_key_and_a_setting_leave_the_mouse_to_the_terminal() {
     terminal.type_keys("M");
     terminal.see("The mouse is off");
     assert_eq!(mode(&terminal), MouseProtocolMode::None);
-    quit(terminal);
+    terminal.quit_with("\x03");
     let mut command = for_terminal(&program(temp.path()));
     command.arg("demo");
     command.env("TMPDIR", temp.path());
@@ -116,7 +111,7 @@ fn a_key_and_a_setting_leave_the_mouse_to_the_terminal() {
     let mut terminal = Terminal::open(command, (80, 24));
     terminal.see("Next: press R");
     assert_eq!(mode(&terminal), MouseProtocolMode::None);
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -137,7 +132,7 @@ fn the_command_of_a_plan_is_shown_without_borders_and_copied() {
     let copied = String::from_utf8(copied.unwrap()).unwrap();
     assert!(copied.contains("truncate orders-1 --delete-from 1000"), "{copied}");
     assert!(!terminal.see_wrapped(&copied).contains('│'));
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -148,7 +143,7 @@ fn a_click_on_the_listed_repairs_opens_their_dialog() {
     terminal.type_keys("2");
     terminal.click("Move it away and refetch it");
     terminal.see("┌ Repair payments-1");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -161,7 +156,7 @@ fn a_click_on_a_scroll_hint_scrolls() {
     terminal.see("Corrupt batch at offsets 1660");
     terminal.click("J/K Scroll");
     terminal.wait_for("later lines", |it| !it.contains("Corrupt batch at offsets 1660"));
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -183,5 +178,5 @@ fn a_click_on_a_row_of_the_overview_selects_that_row_in_its_pane() {
         terminal.see(selected);
         terminal.type_keys("1");
     }
-    quit(terminal);
+    terminal.quit_with("\x03");
 }

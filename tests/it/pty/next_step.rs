@@ -76,11 +76,6 @@ fn follow_with(terminal: &mut Terminal, mut on_plan: impl FnMut(&mut Terminal)) 
     }
 }
 
-fn quit(mut terminal: Terminal) {
-    terminal.type_keys("\x03");
-    assert!(terminal.end());
-}
-
 /// Returns the content of each segment of the topics, by partition and file name.
 fn segments(broker: &Path) -> BTreeMap<(String, String), Vec<u8>> {
     let names = |dir: &Path| -> Vec<String> {
@@ -142,7 +137,7 @@ fn assert_can_start(mut terminal: Terminal, broker: &Path, steps: usize, told: &
         details += &terminal.see("d Hide");
     });
     let after = segments(broker);
-    quit(terminal);
+    terminal.quit_with("\x03");
 
     let all = confirmed.join("\n");
     assert_eq!(confirmed.len(), steps, "{all}");
@@ -204,7 +199,7 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
     terminal.see_wrapped("The setting is unchanged.");
     terminal.see("Next: press B");
     terminal.wait_for("freed space", |it| it.contains("Freed ") && it.contains("SAFE TO START"));
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -246,7 +241,7 @@ fn the_key_of_a_recorded_demo_opens_the_pane_that_it_names() {
         });
         terminal.type_keys(key);
         terminal.see(pane);
-        quit(terminal);
+        terminal.quit_with("\x03");
     }
 }
 
@@ -277,7 +272,7 @@ fn a_lost_tail_of_a_sole_replica_is_accepted_after_the_recovery() {
     let last = confirmed.last().unwrap();
     assert!(last.contains("Accept the loss"), "{last}");
     assert!(shows_whole(last, "least 35 records of orders-1 (from offset 265"), "{last}");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -290,7 +285,7 @@ fn a_startup_problem_is_fixed_before_the_recovery() {
     let confirmed = follow(&mut terminal);
     assert!(confirmed[0].contains("┌ Fix startup problems"), "{confirmed:#?}");
     assert!(confirmed[1].contains("┌ Recover the broker"), "{confirmed:#?}");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 fn type_version(terminal: &mut Terminal) {
@@ -313,7 +308,7 @@ fn an_unknown_version_is_asked_for_and_the_step_follows() {
     terminal.type_keys("\r");
     apply(&mut terminal);
     terminal.see("Recovered ");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -331,7 +326,7 @@ fn the_choices_outlast_the_question_for_the_version() {
     type_version(&mut terminal);
     assert!(shows_whole(&apply(&mut terminal), loss));
     terminal.see_wrapped("payments-1 has a gap in its offsets.");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -342,7 +337,7 @@ fn a_key_that_is_pressed_during_the_check_opens_its_step() {
     terminal.type_keys("r");
     terminal.open_step();
     terminal.see("┌ Repair the metadata log");
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -355,7 +350,7 @@ fn a_read_only_session_stores_no_plan_for_its_step() {
     let mut terminal = open_terminal(&words, home.path(), SIZE);
     terminal.see_wrapped("This session cannot apply it.");
     assert!(open_next_step(&mut terminal).contains("Changes cannot be enabled"));
-    quit(terminal);
+    terminal.quit_with("\x03");
     assert!(!state.join("plans").exists());
 }
 
@@ -387,7 +382,7 @@ fn a_full_log_dir_that_is_offline_is_cleaned_up_beside_the_broker() {
     apply(&mut terminal);
     terminal.wait_for("space", |it| it.contains("Freed ") && !it.contains("DISK FULL"));
     assert!(!tree.path("d2/u-0/00000000000000000007.log.deleted").exists());
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -403,7 +398,7 @@ fn a_full_log_dir_that_is_served_waits_for_kafka_to_remove_deleted_segments() {
         assert_eq!(line["health"], "disk_full", "{line}");
     }
     assert!(terminal.see("Next: wait. Kafka is freeing space.").contains("DISK FULL"));
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 /// Returns a broker whose volume is nearly full of two heap dumps outside the log dir, and its dashboard.
@@ -444,7 +439,7 @@ fn four_keys_free_a_running_broker_of_a_heap_dump() {
     terminal.type_keys("y");
     terminal.wait_for("space", |it| it.contains("Freed ") && !it.contains("DISK F"));
     assert_eq!(dumps(&tree), [false, true]);
-    quit(terminal);
+    terminal.quit_with("\x03");
 }
 
 #[test]
@@ -472,6 +467,6 @@ fn only_the_marked_heap_dump_is_deleted() {
         apply(&mut terminal);
         terminal.see("Freed ");
         assert_eq!((dumps(&tree), files()), ([true, false], before));
-        quit(terminal);
+        terminal.quit_with("\x03");
     }
 }

@@ -5,8 +5,9 @@ use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::path::Path;
 
 use test_support::fake_broker::FakeBroker;
+use test_support::host::Host;
 use test_support::namespace::{inside_with, mount_tmpfs, needs_root};
-use test_support::program::{program, run};
+use test_support::program::program;
 use test_support::terminal::{Terminal, confirm, confirmation_phrase};
 use test_support::test_host::for_terminal;
 
@@ -15,59 +16,51 @@ use crate::cli::watch::{BEGUN, STARTED, say, say_as};
 
 const PROGRAMS: &str = "/etc/supervisor/conf.d/all.conf";
 
-/// A crashed broker that must not start, on a host with no services and no network.
-struct Host(tempfile::TempDir);
-
 fn write(path: impl AsRef<Path>, text: &str) {
     fs::create_dir_all(path.as_ref().parent().unwrap()).unwrap();
     fs::write(&path, text).unwrap();
     fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
 }
 
-impl Host {
-    fn enter() -> Option<Self> {
-        if !needs_root() || !inside_with(&["--net", "--pid", "--fork", "--mount-proc"]) {
-            return None;
-        }
-        mount_tmpfs(Path::new("/etc"), "");
-        mount_tmpfs(Path::new("/run"), "");
-        let host = Self(tempfile::tempdir().unwrap());
-        broker(host.home(), "");
-        write("/etc/calls", "");
-        for name in ["systemctl", "supervisorctl", "docker"] {
-            let script = format!(
-                "#!/bin/sh\ncase $1 in start|stop) ;; *) exit 1;; esac\nIFS=,\necho \"{name},$*\" >>/etc/calls\n\
-                 if [ -e /etc/fail ]; then echo 'no such luck' >&2; exit 5; fi\n"
-            );
-            write(format!("/etc/bin/{name}"), &script);
-        }
-        Some(host)
+/// Returns a crashed broker that must not start, on a host with no services and no network.
+fn enter() -> Option<Host> {
+    if !needs_root() || !inside_with(&["--net", "--pid", "--fork", "--mount-proc"]) {
+        return None;
     }
-
-    fn with_unit() -> Option<Self> {
-        Self::enter().inspect(|it| install_unit(it.home(), ""))
+    mount_tmpfs(Path::new("/etc"), "");
+    mount_tmpfs(Path::new("/run"), "");
+    let host = Host::empty();
+    broker(host.home(), "");
+    write("/etc/calls", "");
+    for name in ["systemctl", "supervisorctl", "docker"] {
+        let script = format!(
+            "#!/bin/sh\ncase $1 in start|stop) ;; *) exit 1;; esac\nIFS=,\necho \"{name},$*\" >>/etc/calls\n\
+             if [ -e /etc/fail ]; then echo 'no such luck' >&2; exit 5; fi\n"
+        );
+        write(format!("/etc/bin/{name}"), &script);
     }
+    Some(host)
+}
 
-    fn home(&self) -> &Path {
-        self.0.path()
-    }
+fn with_unit() -> Option<Host> {
+    enter().inspect(|it| install_unit(it.home(), ""))
+}
 
-    fn open(&self, arguments: &[&str]) -> Terminal {
-        let mut command = for_terminal(&program(self.home()));
-        command.args(arguments);
+fn open_dashboard(host: &Host, arguments: &[&str]) -> Terminal {
+    let mut command = for_terminal(&program(host.home()));
+    command.args(arguments);
 
-        command.env("PATH", "/etc/kafka-bin:/etc/bin");
-        command.env("TMPDIR", self.home());
-        command.env("KRESCUE_STATE_DIR", self.home().join("state"));
-        Terminal::open(command, (80, 24))
-    }
+    command.env("PATH", "/etc/kafka-bin:/etc/bin");
+    command.env("TMPDIR", host.home());
+    command.env("KRESCUE_STATE_DIR", host.path("state"));
+    Terminal::open(command, (80, 24))
+}
 
-    /// Returns the act and the outcome of each audit entry.
-    fn audit(&self) -> Vec<String> {
-        let text = fs::read_to_string(self.home().join("state/audit.jsonl")).unwrap_or_default();
-        let entries = text.lines().map(|it| serde_json::from_str::<serde_json::Value>(it).unwrap());
-        entries.map(|it| it["outcome"].as_str().or(it["act"].as_str()).unwrap().to_owned()).collect()
-    }
+/// Returns the act and the outcome of each audit entry.
+fn audit(host: &Host) -> Vec<String> {
+    let text = fs::read_to_string(host.path("state/audit.jsonl")).unwrap_or_default();
+    let entries = text.lines().map(|it| serde_json::from_str::<serde_json::Value>(it).unwrap());
+    entries.map(|it| it["outcome"].as_str().or(it["act"].as_str()).unwrap().to_owned()).collect()
 }
 
 fn calls() -> String {
@@ -83,12 +76,12 @@ fn press(terminal: &mut Terminal, key: &str, text: &str) {
 
 #[test]
 fn a_start_against_the_verdict_is_typed_and_audited() {
-    let Some(host) = Host::with_unit() else {
+    let Some(host) = with_unit() else {
         return;
     };
     write("/etc/kafka-bin/systemctl", "#!/bin/sh\nexit 9\n");
     chown("/etc/kafka-bin", Some(4242), None).unwrap();
-    let mut terminal = host.open(&[]);
+    let mut terminal = open_dashboard(&host, &[]);
     press(&mut terminal, "B", "$ systemctl start kafka.service");
     terminal.type_keys("w");
     assert_eq!(confirmation_phrase(&mut terminal).unwrap(), "start anyway");
@@ -98,39 +91,39 @@ fn a_start_against_the_verdict_is_typed_and_audited() {
     terminal.type_keys("\x15start anyway\r");
     assert!(terminal.see("Ran systemctl start").contains("READ-ONLY"));
     assert_eq!(calls(), "systemctl,start,kafka.service\n");
-    assert_eq!(host.audit(), ["begun after the verdict DO NOT START", "done"]);
+    assert_eq!(audit(&host), ["begun after the verdict DO NOT START", "done"]);
 }
 
 #[test]
 fn a_broker_between_two_restarts_can_be_stopped_and_a_failure_is_shown() {
-    let Some(host) = Host::with_unit() else {
+    let Some(host) = with_unit() else {
         return;
     };
     write("/etc/fail", "");
-    let mut terminal = host.open(&[]);
+    let mut terminal = open_dashboard(&host, &[]);
     press(&mut terminal, "H", "$ systemctl stop kafka.service");
     terminal.type_keys("w");
     assert_eq!(confirmation_phrase(&mut terminal), None);
     terminal.type_keys("y");
     terminal.see_wrapped("no such luck");
     assert_eq!(calls(), "systemctl,stop,kafka.service\n");
-    assert!(host.audit()[1].contains("exit status: 5"));
+    assert!(audit(&host)[1].contains("exit status: 5"));
 }
 
 #[test]
 fn a_stop_shows_what_preflight_prints_and_notices_a_broker_that_stays() {
-    let Some(host) = Host::with_unit() else {
+    let Some(host) = with_unit() else {
         return;
     };
-    let log = fs::File::create(host.home().join("server.log")).unwrap();
-    let _broker = FakeBroker::writing(&host.home().join("server.properties"), log.try_clone().unwrap());
+    let log = fs::File::create(host.path("server.log")).unwrap();
+    let _broker = FakeBroker::writing(&host.path("server.properties"), log.try_clone().unwrap());
     for line in BEGUN {
         say(&log, line);
     }
     say(&log, STARTED);
-    let printed = run(host.home(), &["preflight", "--stop"]).out;
+    let printed = host.run(&["preflight", "--stop"]).out;
     assert!(printed.starts_with("DO NOT STOP") && printed.contains(" systemctl stop kafka.service\n"), "{printed}");
-    let mut terminal = host.open(&[]);
+    let mut terminal = open_dashboard(&host, &[]);
     terminal.see("RUNNING");
     terminal.type_keys("H");
     terminal.see_wrapped(printed.lines().next().unwrap());
@@ -158,13 +151,13 @@ fn a_startup_that_fails_during_the_question_needs_no_other_confirmation() {
 
 /// `meanwhile` gets the server log, between the question and its answer.
 fn stops_a_forbidden_startup(meanwhile: impl FnOnce(&mut Terminal, &fs::File)) {
-    let Some(host) = Host::with_unit() else {
+    let Some(host) = with_unit() else {
         return;
     };
-    let mut terminal = host.open(&[]);
+    let mut terminal = open_dashboard(&host, &[]);
     terminal.see("Next: press R");
-    let log = fs::File::create(host.home().join("server.log")).unwrap();
-    let _broker = FakeBroker::writing(&host.home().join("server.properties"), log.try_clone().unwrap());
+    let log = fs::File::create(host.path("server.log")).unwrap();
+    let _broker = FakeBroker::writing(&host.path("server.properties"), log.try_clone().unwrap());
     for line in BEGUN {
         say(&log, line);
     }
@@ -183,10 +176,10 @@ fn stops_a_forbidden_startup(meanwhile: impl FnOnce(&mut Terminal, &fs::File)) {
 #[test]
 #[ignore = "slow"]
 fn a_demo_starts_only_its_simulated_broker() {
-    let Some(host) = Host::with_unit() else {
+    let Some(host) = with_unit() else {
         return;
     };
-    let mut terminal = host.open(&["demo", "retention"]);
+    let mut terminal = open_dashboard(&host, &["demo", "retention"]);
     terminal.see("SAFE TO START");
     terminal.type_keys("B");
     terminal.see("simulated-kafka start");
@@ -200,7 +193,7 @@ fn a_demo_starts_only_its_simulated_broker() {
 #[test]
 #[ignore = "slow"]
 fn the_flag_and_the_policy_forbid_both() {
-    let Some(host) = Host::with_unit() else {
+    let Some(host) = with_unit() else {
         return;
     };
     for (arguments, policy, cause) in [
@@ -209,7 +202,7 @@ fn the_flag_and_the_policy_forbid_both() {
         (&[], "forbid_start_stop = true", "forbid_start_stop in"),
     ] {
         write("/etc/krescue/policy.toml", policy);
-        let mut terminal = host.open(arguments);
+        let mut terminal = open_dashboard(&host, arguments);
         for key in ["B", "H"] {
             press(&mut terminal, key, cause);
             // The notice of the last refusal names the cause too.
@@ -222,20 +215,20 @@ fn the_flag_and_the_policy_forbid_both() {
         assert!(terminal.end());
     }
     assert_eq!(calls(), "");
-    assert_eq!(host.audit(), ["refused"; 4]);
+    assert_eq!(audit(&host), ["refused"; 4]);
 }
 
 #[test]
 fn a_start_is_refused_if_the_log_dirs_were_locked_while_it_was_asked_for() {
-    let Some(host) = Host::with_unit() else {
+    let Some(host) = with_unit() else {
         return;
     };
-    let mut terminal = host.open(&[]);
+    let mut terminal = open_dashboard(&host, &[]);
     press(&mut terminal, "B", "$ systemctl start kafka.service");
     terminal.type_keys("w");
     let phrase = confirmation_phrase(&mut terminal).unwrap();
     // A job takes this kind of lock.
-    let file = fs::File::create(host.home().join("data1/.lock")).unwrap();
+    let file = fs::File::create(host.path("data1/.lock")).unwrap();
     let l_type = i16::try_from(nix::libc::F_WRLCK).unwrap();
     let lock = nix::libc::flock { l_type, l_whence: 0, l_start: 0, l_len: 0, l_pid: 0 };
     nix::fcntl::fcntl(&file, nix::fcntl::FcntlArg::F_OFD_SETLK(&lock)).unwrap();
@@ -246,9 +239,9 @@ fn a_start_is_refused_if_the_log_dirs_were_locked_while_it_was_asked_for() {
 
 #[test]
 fn a_program_of_supervisord_is_named_only_by_a_protected_file() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = enter() else { return };
     let home = host.home().display();
-    let _broker = FakeBroker::start(&host.home().join("server.properties"));
+    let _broker = FakeBroker::start(&host.path("server.properties"));
     for (name, more, owner, wanted) in [
         ("kafka", "", 0, Some("kafka")),
         ("kafka", "[group:mq]\nprograms=other, kafka", 0, Some("mq:kafka")),
@@ -265,7 +258,7 @@ fn a_program_of_supervisord_is_named_only_by_a_protected_file() {
         );
         write(PROGRAMS, &text);
         chown(PROGRAMS, Some(owner), None).unwrap();
-        let printed = run(host.home(), &["preflight", "--stop"]).out;
+        let printed = host.run(&["preflight", "--stop"]).out;
         let found = printed.lines().find_map(|it| it.trim().strip_prefix("supervisorctl stop "));
         assert_eq!(found, wanted, "{text}{printed}");
         assert_eq!(printed.contains("10 s (stopwaitsecs"), wanted.is_some(), "{printed}");
@@ -279,17 +272,17 @@ fn containerize(host: &Host, volume: &str) {
     write("/etc/docker/daemon.json", r#"{"data-root": "/run/d"}"#);
     write("/run/d/containers/c/config.v2.json", &container.to_string());
     write("/run/d/image/vfs/layerdb/mounts/c/mount-id", "m");
-    let config = host.home().join("server.properties");
+    let config = host.path("server.properties");
     write("/run/d/vfs/dir/m/etc/kafka/kafka.properties", &fs::read_to_string(&config).unwrap());
     fs::remove_file(config).unwrap();
 }
 
 #[test]
 fn a_container_that_systemd_runs_is_started_and_stopped_through_its_unit() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = enter() else { return };
     containerize(&host, "0a1b");
     write("/etc/systemd/system/broker.service", "[Service]\nExecStart=/usr/bin/docker start -a broker\n");
-    let mut terminal = host.open(&[]);
+    let mut terminal = open_dashboard(&host, &[]);
     for (key, line) in [("B", "systemctl start broker.service"), ("H", "systemctl stop broker.service")] {
         press(&mut terminal, key, &format!("$ {line}"));
         confirm(&mut terminal);
@@ -300,12 +293,12 @@ fn a_container_that_systemd_runs_is_started_and_stopped_through_its_unit() {
 
 #[test]
 fn neither_key_runs_a_unit_that_deletes_the_volume() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = enter() else { return };
     containerize(&host, "0a1b");
     let unit =
         "[Service]\nExecStartPre=-/usr/bin/docker rm -v broker\nExecStart=/usr/bin/docker run --name broker kafka\n";
     write("/etc/systemd/system/broker.service", unit);
-    let mut terminal = host.open(&["--allow-write"]);
+    let mut terminal = open_dashboard(&host, &["--allow-write"]);
     for key in ["B", "H"] {
         press(&mut terminal, key, "--volumes-from broker kafka");
         assert!(!terminal.text().contains("$ systemctl"));
@@ -320,9 +313,9 @@ fn neither_key_runs_a_unit_that_deletes_the_volume() {
 
 #[test]
 fn a_container_is_started_by_name_and_gets_time_to_stop() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = enter() else { return };
     containerize(&host, "");
-    let mut terminal = host.open(&[]);
+    let mut terminal = open_dashboard(&host, &[]);
     for (key, line) in [("B", "docker start broker"), ("H", "docker stop -t 600 broker")] {
         press(&mut terminal, key, &format!("$ {line}"));
         confirm(&mut terminal);
@@ -333,7 +326,7 @@ fn a_container_is_started_by_name_and_gets_time_to_stop() {
 
 #[test]
 fn a_check_runs_no_program_that_another_user_can_change() {
-    let Some(host) = Host::with_unit() else {
+    let Some(host) = with_unit() else {
         return;
     };
     for name in ["systemctl", "journalctl"] {
@@ -351,27 +344,27 @@ fn a_check_runs_no_program_that_another_user_can_change() {
 
 #[test]
 fn supervisorctl_is_not_used_if_another_user_can_change_its_main_file() {
-    let Some(host) = Host::enter() else { return };
-    let config = host.home().join("server.properties");
+    let Some(host) = enter() else { return };
+    let config = host.path("server.properties");
     let _broker = FakeBroker::start(&config);
     let text = format!("[program:kafka]\ncommand=/k/bin/kafka-server-start.sh {}\n", config.display());
     write(PROGRAMS, &text);
     write("/etc/supervisord.conf", "[supervisorctl]\n");
     for owner in [0, 4242] {
         chown("/etc/supervisord.conf", Some(owner), None).unwrap();
-        let printed = run(host.home(), &["preflight", "--stop"]).out;
+        let printed = host.run(&["preflight", "--stop"]).out;
         assert_eq!(printed.contains("supervisorctl stop"), owner == 0, "{printed}");
     }
 }
 
 #[test]
 fn the_output_that_supervisord_keeps_is_the_server_log_if_kafka_logs_to_it() {
-    let Some(host) = Host::enter() else { return };
+    let Some(host) = enter() else { return };
     let home = host.home().display();
     let start = format!("command=/k/bin/kafka-server-start.sh {home}/server.properties");
     write(PROGRAMS, &format!("[program:kafka]\n{start}\nstdout_logfile=/etc/%(program_name)s.out\n"));
     let names_it =
-        || run(host.home(), &["--config", "server.properties", "preflight", "--json"]).out.contains("/etc/kafka.out");
+        || host.run(&["--config", "server.properties", "preflight", "--json"]).out.contains("/etc/kafka.out");
     write("/etc/kafka.out", "Picked up JAVA_TOOL_OPTIONS\n");
     assert!(!names_it());
     say(&fs::File::create("/etc/kafka.out").unwrap(), BEGUN[0]);
@@ -380,11 +373,11 @@ fn the_output_that_supervisord_keeps_is_the_server_log_if_kafka_logs_to_it() {
 
 #[test]
 fn a_route_with_a_step_of_a_forbidden_class_cannot_be_confirmed() {
-    let Some(host) = Host::with_unit() else { return };
+    let Some(host) = with_unit() else { return };
     let limit = ["--state-dir", "state", "retention", "clicks", "--set", "retention.ms=1h", "--after-start"];
-    run(host.home(), &limit).exits(0);
+    host.run(&limit).exits(0);
     write("/etc/krescue/policy.toml", "forbid_classes = [\"C\"]");
-    let mut terminal = host.open(&[]);
+    let mut terminal = open_dashboard(&host, &[]);
     terminal.see("Next: press R");
     terminal.type_keys("R");
     let screen = terminal.see("The route cannot run as a whole");

@@ -1,160 +1,128 @@
 //! The verdict and the checks behind it.
 
 use krescue::demo::write_broker;
+use test_support::demo::write_only_copy;
 use test_support::fake_broker::unreachable_cluster;
-use test_support::fixture::file_name;
+use test_support::fixture::{edit, file_name};
+use test_support::host::Host;
 use test_support::lock::hold_lock;
 
 use super::*;
 
-/// The demo's broker in a folder of its own. Its cluster answers from a recording, so nothing opens a connection.
-struct Host(tempfile::TempDir);
-
-impl Host {
-    /// Returns the broker as it crashed: one corrupt batch before valid records, one zeroed page and one torn write.
-    fn crashed() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        write_broker(folder.path()).unwrap();
-        Self(folder)
-    }
-
-    fn recovered(decision: &str) -> Self {
-        let host = Self::crashed();
-        let decide = format!("payments-1={decision}");
-        host.run(&["recover", "--apply", "--yes-to-all", "--decide", &decide]).exits(0);
-        host
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
-    }
-
-    fn options(&self) -> Vec<String> {
-        let path = |name| self.path(name).display().to_string();
-        let (config, state) = (path("server.properties"), path("state"));
-        let options = ["--config", &config, "--state-dir", &state, "--kafka-version", "4.4.0"];
-        options.map(str::to_owned).to_vec()
-    }
-
-    fn run(&self, command: &[&str]) -> test_support::program::RunOutput {
-        let options = self.options();
-        let options = options.iter().map(String::as_str);
-        run(self.0.path(), &options.chain(command.iter().copied()).collect::<Vec<_>>())
-    }
-
-    fn dashboard(&self, more: &[&str]) -> Terminal {
-        let options = self.options();
-        let options = options.iter().map(String::as_str);
-        let options: Vec<&str> = options.chain(more.iter().copied()).collect();
-        open_terminal(&options, self.0.path(), (200, 50))
-    }
-
-    /// Returns the newest segment of a partition that holds records.
-    fn last_segment(&self, partition: &str) -> PathBuf {
-        let dirs = ["data1", "data2"].map(|dir| self.path(dir).join(partition));
-        let files = dirs.iter().filter_map(|dir| std::fs::read_dir(dir).ok()).flatten();
-        let segments = files
-            .map(|file| file.unwrap().path())
-            .filter(|path| path.extension().is_some_and(|it| it == "log") && path.metadata().unwrap().len() > 0);
-        segments.max().unwrap()
-    }
-
-    fn stored_plans(&self) -> usize {
-        std::fs::read_dir(self.path("state/plans")).map_or(0, Iterator::count)
-    }
-
-    /// Asserts that `preflight` and the dashboard both give `label` for the same reason, without a key press.
-    fn assert_both_say(&self, label: &str) {
-        let printed = self.run(&["preflight"]).out;
-        let headline = printed.lines().next().unwrap();
-        let (said, reason) = headline.split_once(": ").unwrap();
-        assert_eq!(said, label, "{printed}");
-        let mut terminal = self.dashboard(&["--read-only"]);
-        let reason = reason.split(". ").next().unwrap().trim_end_matches('.');
-        terminal.wait_for(headline, |screen| {
-            let header: String = screen.lines().skip(1).take(2).collect();
-            header.trim_start().starts_with(label) && !header.contains("checking")
-        });
-        // The dashboard begins with a capital.
-        terminal.see_in_verdict(&reason[1..]);
-        quit(terminal);
-    }
+/// Names the demo broker's files by their full paths. Its cluster answers from a recording, so nothing opens a connection.
+fn with_full_paths(host: Host) -> Host {
+    let [config, state] = ["server.properties", "state"].map(|name| host.path(name).display().to_string());
+    host.with_options(&["--config", &config, "--state-dir", &state, "--kafka-version", "4.4.0"])
 }
 
-fn edit(file: &Path, change: impl FnOnce(&mut Vec<u8>)) {
-    let mut bytes = std::fs::read(file).unwrap();
-    change(&mut bytes);
-    std::fs::write(file, bytes).unwrap();
+/// Returns the broker as it crashed: one corrupt batch before valid records, one zeroed page and one torn write.
+fn crashed() -> Host {
+    with_full_paths(Host::demo(|home| write_broker(home).unwrap()))
 }
 
-fn quit(mut terminal: Terminal) {
-    terminal.type_keys("q");
-    assert!(terminal.end());
+fn recovered(decision: &str) -> Host {
+    let host = crashed();
+    let decide = format!("payments-1={decision}");
+    host.run(&["recover", "--apply", "--yes-to-all", "--decide", &decide]).exits(0);
+    host
+}
+
+fn dashboard(host: &Host, more: &[&str]) -> Terminal {
+    host.open_terminal(more, (200, 50))
+}
+
+/// Returns the newest segment of a partition that holds records.
+fn last_segment(host: &Host, partition: &str) -> PathBuf {
+    let dirs = ["data1", "data2"].map(|dir| host.path(dir).join(partition));
+    let files = dirs.iter().filter_map(|dir| std::fs::read_dir(dir).ok()).flatten();
+    let segments = files
+        .map(|file| file.unwrap().path())
+        .filter(|path| path.extension().is_some_and(|it| it == "log") && path.metadata().unwrap().len() > 0);
+    segments.max().unwrap()
+}
+
+fn stored_plans(host: &Host) -> usize {
+    std::fs::read_dir(host.path("state/plans")).map_or(0, Iterator::count)
+}
+
+/// Asserts that `preflight` and the dashboard both give `label` for the same reason, without a key press.
+fn assert_both_say(host: &Host, label: &str) {
+    let printed = host.run(&["preflight"]).out;
+    let headline = printed.lines().next().unwrap();
+    let (said, reason) = headline.split_once(": ").unwrap();
+    assert_eq!(said, label, "{printed}");
+    let mut terminal = dashboard(host, &["--read-only"]);
+    let reason = reason.split(". ").next().unwrap().trim_end_matches('.');
+    terminal.wait_for(headline, |screen| {
+        let header: String = screen.lines().skip(1).take(2).collect();
+        header.trim_start().starts_with(label) && !header.contains("checking")
+    });
+    // The dashboard begins with a capital.
+    terminal.see_in_verdict(&reason[1..]);
+    terminal.quit_with("q");
 }
 
 #[test]
 fn dashboard_and_preflight_agree_on_a_clean_host() {
-    Host::recovered("set-aside").assert_both_say("SAFE TO START");
+    assert_both_say(&recovered("set-aside"), "SAFE TO START");
 }
 
 #[test]
 #[ignore = "slow"]
 fn dashboard_and_preflight_agree_on_a_torn_tail() {
-    let host = Host::recovered("set-aside");
-    edit(&host.last_segment("orders-1"), |bytes| {
+    let host = recovered("set-aside");
+    edit(&last_segment(&host, "orders-1"), |bytes| {
         bytes.extend_from_within(..70);
     });
-    host.assert_both_say("START WITH CARE");
+    assert_both_say(&host, "START WITH CARE");
 }
 
 #[test]
 fn dashboard_and_preflight_agree_on_a_corrupt_batch() {
-    let folder = tempfile::tempdir().unwrap();
-    test_support::demo::write_only_copy(folder.path());
-    Host(folder).assert_both_say("DO NOT START");
+    assert_both_say(&with_full_paths(Host::demo(write_only_copy)), "DO NOT START");
 }
 
 #[test]
 fn dashboard_and_preflight_agree_on_a_corrupt_batch_that_kafka_refetches() {
-    Host::crashed().assert_both_say("START WITH CARE");
+    assert_both_say(&crashed(), "START WITH CARE");
 }
 
 #[test]
 #[ignore = "slow"]
 fn dashboard_and_preflight_agree_on_a_corrupt_batch_that_was_left() {
-    Host::recovered("leave").assert_both_say("START WITH CARE");
+    assert_both_say(&recovered("leave"), "START WITH CARE");
 }
 
 #[test]
 #[ignore = "slow"]
 fn dashboard_and_preflight_agree_on_a_damaged_metadata_log() {
-    let host = Host::recovered("set-aside");
-    let segment = host.last_segment("__cluster_metadata-0");
+    let host = recovered("set-aside");
+    let segment = last_segment(&host, "__cluster_metadata-0");
     std::fs::write(segment.with_file_name("quorum-state"), "{").unwrap();
-    host.assert_both_say("DO NOT START");
+    assert_both_say(&host, "DO NOT START");
 }
 
 #[test]
 #[ignore = "slow"]
 fn dashboard_and_preflight_agree_on_a_bad_config() {
-    let host = Host::recovered("set-aside");
+    let host = recovered("set-aside");
     edit(&host.path("server.properties"), |text| {
         text.extend(b"\nlog.retention.ms=7d\n");
     });
-    host.assert_both_say("DO NOT START");
+    assert_both_say(&host, "DO NOT START");
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_config_that_breaks_later_withdraws_the_all_clear() {
-    let host = Host::recovered("set-aside");
-    let mut terminal = host.dashboard(&[]);
+    let host = recovered("set-aside");
+    let mut terminal = dashboard(&host, &[]);
     terminal.see("SAFE TO START");
     edit(&host.path("server.properties"), |text| {
         text.extend(b"\nlog.retention.ms=7d\n");
     });
     terminal.see("DO NOT START");
-    quit(terminal);
+    terminal.quit_with("q");
 }
 
 #[test]
@@ -163,16 +131,16 @@ fn the_check_changes_nothing_and_stores_no_plan() {
     if !alone() {
         return;
     }
-    let host = Host::crashed();
+    let host = crashed();
     let watches = ["data1", "data2"].map(|dir| Watch::over(&host.path(dir)));
-    let mut terminal = host.dashboard(&[]);
+    let mut terminal = dashboard(&host, &[]);
     terminal.type_keys("7");
     terminal.see("Checked 19 partitions");
     terminal.see("payments-1: Corrupt batch");
     terminal.type_keys("1r7");
     terminal.wait_for("second check", |screen| screen.matches("Checked 19 partitions").count() == 2);
-    quit(terminal);
-    assert_eq!(host.stored_plans(), 0);
+    terminal.quit_with("q");
+    assert_eq!(stored_plans(&host), 0);
     for watch in watches {
         assert_eq!(watch.changes(), Vec::<String>::new());
     }
@@ -181,18 +149,18 @@ fn the_check_changes_nothing_and_stores_no_plan() {
 #[test]
 #[ignore = "slow"]
 fn a_recovery_uses_the_plan_of_the_check() {
-    let host = Host::recovered("set-aside");
-    edit(&host.last_segment("orders-1"), |bytes| {
+    let host = recovered("set-aside");
+    edit(&last_segment(&host, "orders-1"), |bytes| {
         bytes.extend_from_within(..70);
     });
     let log = host.path("krescue.log");
-    let mut terminal = host.dashboard(&["--log-file", log.to_str().unwrap()]);
+    let mut terminal = dashboard(&host, &["--log-file", log.to_str().unwrap()]);
     terminal.see("START WITH CARE");
     terminal.type_keys(":recover\r");
     // Esc in the progress dialog would stop the planning.
     terminal.see("d Details");
     terminal.cancel_dialog();
-    quit(terminal);
+    terminal.quit_with("q");
     // The engine logs each scan when it begins.
     let log = std::fs::read_to_string(log).unwrap();
     // The plan reads at most the damaged partition again.
@@ -236,7 +204,7 @@ fn the_check_stops_when_the_broker_starts_and_runs_again_when_it_stops() {
     terminal.see("The check was stopped before its end.");
     drop(lock);
     terminal.see("Scanning the partitions for damage");
-    quit(terminal);
+    terminal.quit_with("q");
 }
 
 #[test]
@@ -249,7 +217,7 @@ fn a_plan_for_one_partition_does_not_wait_for_the_check() {
     assert!(screen.contains("CHECKING"), "{screen}");
     terminal.type_keys(":stop\r");
     terminal.see("START WITH CARE");
-    quit(terminal);
+    terminal.quit_with("q");
 }
 
 #[test]
@@ -282,14 +250,14 @@ fn preflight_and_verify_can_be_run_from_the_screen() {
 #[test]
 #[ignore = "slow"]
 fn a_read_only_verify_withdraws_the_all_clear() {
-    let host = Host::recovered("set-aside");
+    let host = recovered("set-aside");
     // Only a verify reads a flushed segment of a partition without transactions.
     edit(&host.path("data1/clicks-1").join(file_name(6572, "log")), |bytes| bytes[100] ^= 1);
-    let mut terminal = host.dashboard(&["--read-only"]);
+    let mut terminal = dashboard(&host, &["--read-only"]);
     terminal.see("SAFE TO START");
     terminal.type_keys(":verify\r");
     terminal.see("START WITH CARE  clicks-1 is damaged");
-    quit(terminal);
+    terminal.quit_with("q");
 }
 
 #[test]

@@ -24,7 +24,7 @@ fn damaged(bases: &[i64]) -> MemoryDir {
     dir
 }
 
-fn ask(plan: &PartitionPlan) -> &LossDecision {
+pub(super) fn ask(plan: &PartitionPlan) -> &LossDecision {
     match &plan.verdict {
         Verdict::Ask(ask) => ask,
         verdict => panic!("{verdict:?} {:?}", plan.findings),

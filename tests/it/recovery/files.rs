@@ -8,7 +8,7 @@ use test_support::fixture::{BATCH, BatchSpec, indexes, segment};
 use test_support::memory_dir::MemoryDir;
 use test_support::memory_t4::{bytes_of, codes, inputs, log_name, open_transaction, run, t4, wrong_prefixes};
 
-fn name(base: i64, kind: FileKind) -> String {
+pub(super) fn name(base: i64, kind: FileKind) -> String {
     segment_file_name(Offset(base), kind)
 }
 

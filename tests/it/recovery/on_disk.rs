@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use serde_json::{Value, json};
 use test_support::apply::contents;
 use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, indexes, segment};
-use test_support::program::{RunOutput, run};
+use test_support::program::{RunOutput, plan_of, run};
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
 
@@ -31,10 +31,6 @@ fn looks(tree: &Tree, words: &[&str]) -> RunOutput {
     let ran = krescue(tree, words);
     assert_eq!(tree.fingerprint("d1"), before, "looking changes nothing");
     ran
-}
-
-fn plan_of(ran: &RunOutput) -> String {
-    ran.summary()["plan"].as_str().unwrap().to_owned()
 }
 
 #[track_caller]

@@ -8,10 +8,7 @@ use std::sync::Arc;
 use krescue::disk::Storage;
 use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, plan_undo};
 use krescue::log::FindingCode;
-use krescue::plan::{
-    Class, EvidenceSource, HandOver, LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryInputs, ReplicaEvidence,
-    Verdict,
-};
+use krescue::plan::{Class, EvidenceSource, HandOver, LossReason, OnLoss, RecoveryInputs, ReplicaEvidence, Verdict};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 use test_support::apply::{apply, contents, copy_tree, stored};
 use test_support::fixture::{BATCH, SEGMENT, Tree, segment};
@@ -21,6 +18,8 @@ use test_support::power_cut::{CUTS_ONE_IN, Files, RecordingStorage};
 use test_support::storage::StoppingStorage;
 use test_support::sweep;
 use test_support::volumes::fast_tempdir;
+
+use super::decisions::ask;
 
 fn evidence(isr: &[i32]) -> ReplicaEvidence {
     ReplicaEvidence {
@@ -42,13 +41,6 @@ fn flipped() -> MemoryDir {
     let mut dir = t4();
     bytes_of(&mut dir, &log_name(1000))[57_650] ^= 0xff;
     dir
-}
-
-fn ask(plan: &PartitionPlan) -> &LossDecision {
-    match &plan.verdict {
-        Verdict::Ask(ask) => ask,
-        verdict => panic!("{verdict:?} {:?}", plan.findings),
-    }
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use krescue::engine::{JobOutcome, PlanSpec, PlanStore, TruncationSpec, plan_undo};
-use krescue::format::file_name::{FileKind, segment_file_name};
+use krescue::format::file_name::FileKind;
 use krescue::log::FindingCode;
 use krescue::plan::{
     EvidenceSource, LogConfig, OnLoss, PartitionPlan, RecoveryInputs, ReplicaEvidence, StepAction, StopState,
@@ -18,9 +18,7 @@ use test_support::memory_dir::MemoryDir;
 use test_support::storage::StoppingStorage;
 use test_support::sweep;
 
-fn name(base: i64, kind: FileKind) -> String {
-    segment_file_name(Offset(base), kind)
-}
+use super::files::name;
 
 fn t4() -> MemoryDir {
     let mut files = BTreeMap::new();

@@ -3,10 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use tempfile::TempDir;
 use test_support::apply::contents;
 use test_support::golden_archive::unpack;
-use test_support::program::{RunOutput, run};
+use test_support::host::Host;
 
 const PACKED: &[u8] = include_bytes!("../../golden/tiered/3.9.1.tar.zst");
 const METADATA: &str = "data/__remote_log_metadata-0/00000000000000000000.log";
@@ -33,52 +32,27 @@ pub(crate) fn write_tiered_broker(home: &Path) -> PathBuf {
     config
 }
 
-struct Host(TempDir);
+fn tiered_host() -> Host {
+    let host = Host::empty().with_options("--config server.properties --kafka-version 3.9.1");
+    write_tiered_broker(host.home());
+    host
+}
 
-impl Host {
-    fn new() -> Self {
-        let home = tempfile::tempdir().unwrap();
-        write_tiered_broker(home.path());
-        Self(home)
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
-    }
-
-    fn edit(&self, name: &str, change: impl FnOnce(&mut Vec<u8>)) {
-        let mut bytes = fs::read(self.path(name)).unwrap();
-        change(&mut bytes);
-        fs::write(self.path(name), bytes).unwrap();
-    }
-
-    fn replace(&self, name: &str, old: &str, new: &str) {
-        let text = fs::read_to_string(self.path(name)).unwrap();
-        assert!(text.contains(old), "{text}");
-        fs::write(self.path(name), text.replace(old, new)).unwrap();
-    }
-
-    fn run(&self, command: &str) -> RunOutput {
-        let line = format!("--config server.properties --kafka-version 3.9.1 {command}");
-        run(self.0.path(), &line.split(' ').collect::<Vec<_>>())
-    }
-
-    /// Returns the reported upload state of `clicks-0`, and how many of its segments a cleanup offers.
-    fn uploaded(&self) -> (Option<i64>, u64) {
-        let segments = self.run("segments clicks-0 --json");
-        let offered = self.run(&format!("{FREE_ALL} --quarantine none"));
-        let mut lines = offered.kind("freeable").into_iter();
-        let line = lines.find(|line| line["dir_name"] == "clicks-0");
-        (
-            segments.kind("retention")[0]["uploaded_until"].as_i64(),
-            line.map_or(0, |line| line["segments_of"].as_u64().unwrap()),
-        )
-    }
+/// Returns the reported upload state of `clicks-0`, and how many of its segments a cleanup offers.
+fn uploaded(host: &Host) -> (Option<i64>, u64) {
+    let segments = host.run("segments clicks-0 --json");
+    let offered = host.run(&format!("{FREE_ALL} --quarantine none"));
+    let mut lines = offered.kind("freeable").into_iter();
+    let line = lines.find(|line| line["dir_name"] == "clicks-0");
+    (
+        segments.kind("retention")[0]["uploaded_until"].as_i64(),
+        line.map_or(0, |line| line["segments_of"].as_u64().unwrap()),
+    )
 }
 
 #[test]
 fn uploaded_segments_follow_the_local_limit() {
-    let ran = Host::new().run("segments clicks-0 --json").exits(0);
+    let ran = tiered_host().run("segments clicks-0 --json").exits(0);
     let log = &ran.kind("retention")[0];
     assert_eq!(log["uploaded_until"], 700);
     assert_eq!(log["retention_bytes"], 20_000);
@@ -89,7 +63,7 @@ fn uploaded_segments_follow_the_local_limit() {
 
 #[test]
 fn a_cleanup_deletes_uploaded_segments_and_changes_no_checkpoint() {
-    let host = Host::new();
+    let host = tiered_host();
     let before = contents(&host.path("data"));
     let command = "cleanup --past-retention clicks --json";
     let plan = host.run(command).exits(3);
@@ -104,12 +78,12 @@ fn a_cleanup_deletes_uploaded_segments_and_changes_no_checkpoint() {
     assert_eq!(contents(&host.path("data")), expected);
     let after = host.run("segments clicks-0 --json").exits(0);
     assert_eq!(after.kind("retention")[0]["log_start_offset"], 0);
-    assert_eq!(host.uploaded(), (Some(700), 1));
+    assert_eq!(uploaded(&host), (Some(700), 1));
 }
 
 #[test]
 fn a_recovery_keeps_the_snapshot_at_the_first_local_segment() {
-    let host = Host::new();
+    let host = tiered_host();
     host.run("cleanup --past-retention clicks --apply --yes-to-all").exits(0);
     fs::remove_file(host.path("data/.kafka_cleanshutdown")).unwrap();
     host.run("recover --apply --yes-to-all").exits(0);
@@ -120,7 +94,7 @@ fn a_recovery_keeps_the_snapshot_at_the_first_local_segment() {
 
 #[test]
 fn uploaded_segments_are_taken_before_valid_records_and_only_as_needed() {
-    let host = Host::new();
+    let host = tiered_host();
     let chosen = |size: &str| {
         let ran = host.run(&format!("cleanup --free {size} --on data --quarantine none --json"));
         let lines = ran.kind("freeable").into_iter();
@@ -134,53 +108,53 @@ fn uploaded_segments_are_taken_before_valid_records_and_only_as_needed() {
 
 #[test]
 fn an_unfinished_upload_does_not_count() {
-    let host = Host::new();
-    host.edit(METADATA, |bytes| bytes.truncate(3 * UPLOAD_BYTES + 175));
-    assert_eq!(host.uploaded(), (Some(300), 3));
+    let host = tiered_host();
+    host.edit(&host.path(METADATA), |bytes| bytes.truncate(3 * UPLOAD_BYTES + 175));
+    assert_eq!(uploaded(&host), (Some(300), 3));
 }
 
 #[test]
 fn an_upload_above_the_high_watermark_does_not_count() {
-    let host = Host::new();
+    let host = tiered_host();
     let checkpoint = "data/replication-offset-checkpoint";
     host.replace(checkpoint, "metadata 0 14", "metadata 0 5");
-    assert_eq!(host.uploaded(), (Some(200), 2));
+    assert_eq!(uploaded(&host), (Some(200), 2));
 }
 
 #[test]
 fn a_torn_tail_of_the_metadata_is_harmless() {
-    let host = Host::new();
-    host.edit(METADATA, |bytes| bytes.extend_from_within(..40));
-    assert_eq!(host.uploaded(), (Some(700), 7));
+    let host = tiered_host();
+    host.edit(&host.path(METADATA), |bytes| bytes.extend_from_within(..40));
+    assert_eq!(uploaded(&host), (Some(700), 7));
 }
 
 #[test]
 fn corrupt_metadata_proves_nothing() {
-    let host = Host::new();
-    host.edit(METADATA, |bytes| bytes[6 * UPLOAD_BYTES + 100] ^= 1);
-    assert_eq!(host.uploaded(), (None, 0));
+    let host = tiered_host();
+    host.edit(&host.path(METADATA), |bytes| bytes[6 * UPLOAD_BYTES + 100] ^= 1);
+    assert_eq!(uploaded(&host), (None, 0));
     let ran = host.run("segments --json").exits(3);
     assert_eq!(ran.finding("tiered_storage")["severity"], "warning");
 }
 
 #[test]
 fn a_replica_with_other_leader_epochs_is_not_the_uploaded_one() {
-    let host = Host::new();
+    let host = tiered_host();
     fs::write(host.path("data/clicks-0/leader-epoch-checkpoint"), "0\n2\n0 0\n1 450\n").unwrap();
-    assert_eq!(host.uploaded(), (Some(400), 4));
+    assert_eq!(uploaded(&host), (Some(400), 4));
 }
 
 #[test]
 fn the_uploads_of_an_earlier_topic_with_the_same_name_do_not_count() {
-    let host = Host::new();
+    let host = tiered_host();
     let other = "version: 0\ntopic_id: WJP-YmuvQ7ieid7KZyv-lA";
     fs::write(host.path("data/clicks-0/partition.metadata"), other).unwrap();
-    assert_eq!(host.uploaded(), (None, 0));
+    assert_eq!(uploaded(&host), (None, 0));
 }
 
 #[test]
 fn without_the_metadata_topic_nothing_is_offered() {
-    let host = Host::new();
+    let host = tiered_host();
     fs::remove_dir_all(host.path("data/__remote_log_metadata-0")).unwrap();
-    assert_eq!(host.uploaded(), (None, 0));
+    assert_eq!(uploaded(&host), (None, 0));
 }

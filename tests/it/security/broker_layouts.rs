@@ -8,7 +8,7 @@ use test_support::security::{PASSWORD, PROVIDERS, leaked, login_module};
 
 use super::broker_login::{inline_login, listener, logins, plain};
 use super::mock::MockBroker;
-use crate::launch::host::{Host, KAFKA, ROOT, log_dirs_in};
+use crate::launch::host::{Chroot, KAFKA, ROOT, log_dirs_in};
 
 const CONFIG: &str = "/opt/kafka/config/server.properties";
 const START: &str = "/opt/kafka/bin/kafka-server-start.sh /opt/kafka/config/server.properties";
@@ -16,8 +16,8 @@ const UNIT: &str = "/etc/systemd/system/kafka.service";
 const JAAS: &str = "-Djava.security.auth.login.config";
 const REPLICAS: [&str; 3] = ["--broker-login", "replicas", "--json"];
 
-fn enter() -> Option<(Host, MockBroker)> {
-    Some((Host::enter()?, MockBroker::start(None)))
+fn enter() -> Option<(Chroot, MockBroker)> {
+    Some((Chroot::enter()?, MockBroker::start(None)))
 }
 
 fn settings(mock: &MockBroker, login: &str) -> String {
@@ -25,7 +25,7 @@ fn settings(mock: &MockBroker, login: &str) -> String {
 }
 
 /// Makes the log dirs in `data`, of the cluster that the mock belongs to.
-fn format_log_dirs(host: &Host, data: &str) {
+fn format_log_dirs(host: &Chroot, data: &str) {
     for dir in log_dirs_in(data) {
         host.write(&format!("{dir}/meta.properties"), "version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n");
         chown(dir, Some(KAFKA), Some(KAFKA)).unwrap();

@@ -8,7 +8,7 @@ use test_support::security::{
     CLIENT_SECRET, MODULES, PASSWORD, PROVIDERS, TRUST, inline_pem, key_store, login, login_module,
 };
 
-use super::mock::{Host, MockBroker, TOKEN, tls, tls_with_key, token_endpoint};
+use super::mock::{ClientFolder, MockBroker, TOKEN, tls, tls_with_key, token_endpoint};
 
 const REPLICAS: &str = "--config server.properties replicas --json";
 const WITH_LOGIN: &str = "--config server.properties --broker-login replicas --json";
@@ -40,13 +40,13 @@ pub(super) fn plain(password: &str) -> [String; 1] {
 }
 
 /// Writes the broker's configuration, in which `@/` stands for the host's folder.
-fn configure(host: &Host, settings: &str) {
+fn configure(host: &ClientFolder, settings: &str) {
     let place = format!("{}/", host.folder.path().display());
     host.write("server.properties", format!("log.dirs=@/data\n{settings}").replace("@/", &place));
 }
 
-fn secured() -> (Host, MockBroker) {
-    let (host, mock) = (Host::new(), MockBroker::start(None));
+fn secured() -> (ClientFolder, MockBroker) {
+    let (host, mock) = (ClientFolder::new(), MockBroker::start(None));
     configure(&host, &(listener(&mock, "SASL_PLAINTEXT") + &inline_login(PASSWORD)));
     (host, mock)
 }
@@ -162,7 +162,7 @@ fn a_provider_reads_files_but_not_the_variables_of_krescue() {
 
 #[test]
 fn the_listeners_stores_override_the_general_ones() {
-    let (host, mock) = (Host::new(), MockBroker::start(Some(tls_with_key("cn", "server-cn.pem", true))));
+    let (host, mock) = (ClientFolder::new(), MockBroker::start(Some(tls_with_key("cn", "server-cn.pem", true))));
     let absolute = |settings: &str| settings.replace(".location=", ".location=@/");
     let prefixed = |settings: &str| absolute(settings).replace("ssl.key", "listener.name.internal.ssl.key");
     let general = [listener(&mock, "SSL"), absolute(TRUST), "ssl.client.auth=required\n".to_owned()].concat();
@@ -182,7 +182,7 @@ fn the_listeners_stores_override_the_general_ones() {
 
 #[test]
 fn the_advertised_name_is_checked_unless_the_broker_does_not_check_it() {
-    let (host, mock) = (Host::new(), MockBroker::start(Some(tls("wrong-san"))));
+    let (host, mock) = (ClientFolder::new(), MockBroker::start(Some(tls("wrong-san"))));
     let trust = TRUST.replace(".location=", ".location=@/");
     let settings = [listener(&mock, "SASL_SSL"), trust, inline_login(PASSWORD)].concat();
     configure(&host, &settings);

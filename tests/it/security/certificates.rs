@@ -2,7 +2,7 @@
 
 use test_support::security::TRUST;
 
-use super::mock::{Host, MockBroker, tls, tls_with_key};
+use super::mock::{ClientFolder, MockBroker, tls, tls_with_key};
 
 const VERSIONS: [&str; 2] = ["TLSv1.2", "TLSv1.3"];
 
@@ -12,7 +12,7 @@ fn settings(more: &str) -> String {
 
 #[track_caller]
 fn assert_refused(names: &[&str], more: &str, words: &str) {
-    let host = Host::new();
+    let host = ClientFolder::new();
     for name in names {
         let broker = MockBroker::start(Some(tls(name)));
         host.is_refused(&broker, &settings(more), 1, &["tls_failed", words]);
@@ -21,7 +21,7 @@ fn assert_refused(names: &[&str], more: &str, words: &str) {
 
 #[test]
 fn the_forms_that_java_accepts_are_accepted() {
-    let host = Host::new();
+    let host = ClientFolder::new();
     for name in ["san", "cn", "v1", "v1-chain", "self"] {
         let broker = MockBroker::start(Some(tls(name)));
         for version in VERSIONS {
@@ -40,7 +40,7 @@ fn a_wrong_host_is_refused() {
 fn a_common_name_does_not_cover_an_address() {
     let broker = MockBroker::start(Some(tls("cn")));
     let by_address = settings(&format!("bootstrap.servers=127.0.0.1:{}", broker.port));
-    Host::new().is_refused(&broker, &by_address, 1, &["not for 127.0.0.1"]);
+    ClientFolder::new().is_refused(&broker, &by_address, 1, &["not for 127.0.0.1"]);
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn a_trusted_certificate_that_is_no_authority_vouches_for_no_other() {
     for name in ["by-user", "v1-by-user"] {
         let broker = MockBroker::start(Some(tls(name)));
         let settings = format!("security.protocol=SSL\n{pinned}\n");
-        Host::new().is_refused(&broker, &settings, 1, &["tls_failed", "is not trusted"]);
+        ClientFolder::new().is_refused(&broker, &settings, 1, &["tls_failed", "is not trusted"]);
     }
 }
 
@@ -77,7 +77,7 @@ fn without_the_host_check_the_other_checks_stay() {
     let unchecked = "ssl.endpoint.identification.algorithm=";
     for name in ["wrong-san", "wrong-cn"] {
         let broker = MockBroker::start(Some(tls(name)));
-        Host::new().ask(&broker, &settings(unchecked)).exits(0);
+        ClientFolder::new().ask(&broker, &settings(unchecked)).exits(0);
     }
     assert_refused(&["untrusted", "v1-untrusted"], unchecked, "is not trusted");
     assert_refused(&["expired", "v1-expired"], unchecked, "expired");
@@ -85,7 +85,7 @@ fn without_the_host_check_the_other_checks_stay() {
 
 #[test]
 fn a_server_without_the_key_of_its_certificate_is_refused() {
-    let host = Host::new();
+    let host = ClientFolder::new();
     for name in ["san", "v1", "self"] {
         let broker = MockBroker::start(Some(tls_with_key(name, "client.pem", false)));
         for version in VERSIONS {

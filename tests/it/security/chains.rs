@@ -3,7 +3,7 @@
 use test_support::golden_archive::unpack;
 use test_support::sweep;
 
-use super::mock::{Host, MockBroker, tls_with_chain};
+use super::mock::{ClientFolder, MockBroker, tls_with_chain};
 
 /// A row for each chain: its name, `accepted` or `refused`, and Java's reason.
 const JAVA: &str = include_str!("../../golden/tls/java.tsv");
@@ -49,7 +49,7 @@ fn refusal(row: &str) -> Option<&'static str> {
 
 #[test]
 fn each_chain_gets_the_answer_of_java() {
-    let (host, files) = (Host::new(), unpack(include_bytes!("../../golden/tls/chains.tar.zst")));
+    let (host, files) = (ClientFolder::new(), unpack(include_bytes!("../../golden/tls/chains.tar.zst")));
     assert_eq!(files.len(), 2 * JAVA.lines().count() + 1);
     for (name, _) in UNSUPPORTED {
         assert!(JAVA.lines().any(|row| row == format!("{name}\taccepted")));

@@ -2,12 +2,12 @@
 
 use test_support::security::{CLIENT_SECRET, MODULES, PASSWORD, login, login_module, oauth};
 
-use super::mock::{Host, MockBroker, TOKEN, tls, token_endpoint};
+use super::mock::{ClientFolder, MockBroker, TOKEN, tls, token_endpoint};
 
 const PLAIN: &str = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n";
 
-fn host_with_jaas_file(text: &str) -> Host {
-    let mut host = Host::new();
+fn host_with_jaas_file(text: &str) -> ClientFolder {
+    let mut host = ClientFolder::new();
     host.write("jaas.conf", text);
     let options = "-Xmx1g -Djava.security.auth.login.config=jaas.conf";
     host.variables.push(("KAFKA_OPTS", options.to_owned()));
@@ -28,7 +28,7 @@ fn the_jaas_file_of_kafka_opts_is_used_unless_the_properties_have_a_login() {
 #[test]
 fn a_missing_or_broken_jaas_file_is_named() {
     let broker = MockBroker::start(None);
-    Host::new().is_refused(&broker, PLAIN, 2, &["sasl.jaas.config", "KAFKA_OPTS"]);
+    ClientFolder::new().is_refused(&broker, PLAIN, 2, &["sasl.jaas.config", "KAFKA_OPTS"]);
     let host = host_with_jaas_file("KafkaClient {\n M required password=\"open-secret;\n};");
     host.is_refused(&broker, PLAIN, 2, &["jaas.conf", "line 2"]);
     let host = host_with_jaas_file("KafkaServer { M required password=\"a-secret\"; };");
@@ -39,7 +39,7 @@ fn a_missing_or_broken_jaas_file_is_named() {
 fn one_token_from_the_endpoint_serves_all_connections() {
     let (broker, (url, forms)) = (MockBroker::start(None), token_endpoint(None));
     let options = "scope=\"read write\" extension_pool=\"p1\"";
-    Host::new().ask(&broker, &oauth(&url, CLIENT_SECRET, options)).exits(0);
+    ClientFolder::new().ask(&broker, &oauth(&url, CLIENT_SECRET, options)).exits(0);
     assert_eq!(*forms.lock().unwrap(), ["grant_type=client_credentials&scope=read+write"]);
     let logins = &broker.state().logins;
     assert!(logins.len() > 1);
@@ -48,7 +48,7 @@ fn one_token_from_the_endpoint_serves_all_connections() {
 
 #[test]
 fn the_settings_of_kafka_4_1_and_of_strimzi_get_a_token() {
-    let (host, (url, _)) = (Host::new(), token_endpoint(None));
+    let (host, (url, _)) = (ClientFolder::new(), token_endpoint(None));
     host.write("token", format!("{TOKEN}\n"));
     let start = format!(
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.login.read.timeout.ms=120000\n\
@@ -73,7 +73,7 @@ fn the_settings_of_kafka_4_1_and_of_strimzi_get_a_token() {
 
 #[test]
 fn the_endpoint_gets_the_secret_only_if_its_certificate_is_trusted() {
-    let (host, broker) = (Host::new(), MockBroker::start(None));
+    let (host, broker) = (ClientFolder::new(), MockBroker::start(None));
     let trust = "ssl.truststore.location=\"trust.jks\" ssl.truststore.password=\"store-secret\"";
     let (url, forms) = token_endpoint(Some(tls("untrusted")));
     host.is_refused(
@@ -91,18 +91,18 @@ fn the_endpoint_gets_the_secret_only_if_its_certificate_is_trusted() {
 fn a_wrong_client_secret_is_reported_and_not_repeated() {
     let (broker, (url, _)) = (MockBroker::start(None), token_endpoint(None));
     let words = ["login_failed", &url, "401", "invalid_client"];
-    Host::new().is_refused(&broker, &oauth(&url, "wrong-secret", ""), 1, &words);
+    ClientFolder::new().is_refused(&broker, &oauth(&url, "wrong-secret", ""), 1, &words);
 }
 
 #[test]
 fn a_java_login_handler_is_named() {
     let settings = oauth("file:token", CLIENT_SECRET, "") + "sasl.login.callback.handler.class=com.example.Handler";
-    Host::new().is_refused(&MockBroker::start(None), &settings, 2, &["com.example.Handler", "kafka-topics.sh"]);
+    ClientFolder::new().is_refused(&MockBroker::start(None), &settings, 2, &["com.example.Handler", "kafka-topics.sh"]);
 }
 
 #[test]
 fn incomplete_kerberos_settings_are_named() {
-    let (host, broker) = (Host::new(), MockBroker::start(None));
+    let (host, broker) = (ClientFolder::new(), MockBroker::start(None));
     for (options, cause) in [
         ("useTicketCache=true", "sasl.kerberos.service.name"),
         ("serviceName=kafka", "useKeyTab=true"),
@@ -119,7 +119,7 @@ fn incomplete_kerberos_settings_are_named() {
 /// An empty file of the library's name hides the real one from the dynamic loader.
 #[test]
 fn only_a_kerberos_login_needs_the_kerberos_library() {
-    let (mut host, broker) = (Host::new(), MockBroker::start(None));
+    let (mut host, broker) = (ClientFolder::new(), MockBroker::start(None));
     host.write("lib/libgssapi_krb5.so.2", "");
     host.write("krb5.conf", "[libdefaults]\ndns_lookup_kdc = false\n");
     let path = |name: &str| host.folder.path().join(name).display().to_string();

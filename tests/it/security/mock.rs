@@ -196,12 +196,12 @@ fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result
 }
 
 /// An operator's folder with all stores.
-pub(super) struct Host {
+pub(super) struct ClientFolder {
     pub(super) folder: TempDir,
     pub(super) variables: Vec<(&'static str, String)>,
 }
 
-impl Host {
+impl ClientFolder {
     pub(super) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         write_stores(folder.path());

@@ -2,10 +2,10 @@
 
 use test_support::security::{PASSWORD, PROVIDERS, login};
 
-use super::mock::{Host, MockBroker};
+use super::mock::{ClientFolder, MockBroker};
 
-fn host() -> Host {
-    let mut host = Host::new();
+fn host() -> ClientFolder {
+    let mut host = ClientFolder::new();
     host.write("values", format!("password={PASSWORD}\nwide=пароль-secret\ndirs=data\nsize=1048576\n"));
     host.write("mount/password", PASSWORD);
     host.variables.push(("PASSWORD", PASSWORD.to_owned()));

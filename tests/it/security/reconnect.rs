@@ -9,7 +9,7 @@ use krescue::format::properties::Properties;
 use krescue::terms::TopicPartition;
 use test_support::security::{PASSWORD, login};
 
-use super::mock::{Host, METADATA, MOVE, MockBroker};
+use super::mock::{ClientFolder, METADATA, MOVE, MockBroker};
 
 const TIMEOUT: Duration = Duration::from_mins(2);
 
@@ -89,6 +89,6 @@ fn the_request_timeout_may_be_longer_than_the_default() {
     let broker = MockBroker::start(None);
     broker.state().is_silent = true;
     let settings = "request.timeout.ms=5200\nsocket.connection.setup.timeout.ms=120000";
-    let err = Host::new().ask(&broker, settings).exits(1).err;
+    let err = ClientFolder::new().ask(&broker, settings).exits(1).err;
     assert!(err.contains("did not answer Metadata within 5200 ms"), "{err}");
 }

@@ -7,7 +7,7 @@ use test_support::random::Random;
 use test_support::sweep;
 
 use super::model::{next_offset, random_batch};
-use super::{APPLY, Host, MIB, edit, len_of};
+use super::{APPLY, MIB, TracedSegment, edit, len_of};
 
 /// Returns a segment with producers, transactions, leader epochs, gaps and unordered timestamps.
 fn random_segment(random: &mut Random) -> Vec<u8> {
@@ -26,7 +26,7 @@ fn random_segment(random: &mut Random) -> Vec<u8> {
 fn the_hash_the_findings_and_the_files_are_those_of_a_full_scan() {
     let mut partial_scans = 0;
     for seed in sweep::slice(0..8, 8) {
-        let (Some(host), Some(twin)) = (Host::new(), Host::new()) else {
+        let (Some(host), Some(twin)) = (TracedSegment::new(), TracedSegment::new()) else {
             return;
         };
         let mut random = Random::new(seed);

@@ -28,12 +28,12 @@ const GLOBAL: &str = "--log-dirs d1 --state-dir state --kafka-version 4.4.0 --no
 const APPLY: &str = "recover --apply --yes-to-all";
 
 /// A crashed broker whose only unflushed segment has about 10 MiB.
-struct Host {
+struct TracedSegment {
     tree: Tree,
     segment: PathBuf,
 }
 
-impl Host {
+impl TracedSegment {
     fn new() -> Option<Self> {
         if !can_trace() {
             return None;
@@ -126,7 +126,7 @@ fn edit(path: &Path) -> File {
 #[ignore = "slow"]
 fn a_check_a_plan_its_job_and_the_next_check_read_a_torn_segment_once() {
     for hand_over in ["none", "verify", "clean"] {
-        let Some(host) = Host::new() else { return };
+        let Some(host) = TracedSegment::new() else { return };
         let len = len_of(&host.segment);
         edit(&host.segment).set_len(len - 5000).unwrap();
         let apply = format!("{APPLY} --hand-over {hand_over}");
@@ -138,7 +138,7 @@ fn a_check_a_plan_its_job_and_the_next_check_read_a_torn_segment_once() {
 
 #[test]
 fn scan_verify_and_a_read_only_session_always_read() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     assert_eq!(host.passes("preflight --read-only"), 1);
     assert!(!host.folder().exists());
     let always = ["verify", "verify", "scan", "preflight --read-only"];
@@ -148,7 +148,7 @@ fn scan_verify_and_a_read_only_session_always_read() {
 
 #[test]
 fn a_killed_scan_continues_inside_its_segment() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let (before, killed) = host.run_with(&["-e", "inject=pread64:signal=KILL:when=38"], "preflight");
     let len = len_of(&host.segment);
     assert!((8 * MIB..len).contains(&before), "{before}: {killed:?}");
@@ -160,7 +160,7 @@ fn a_killed_scan_continues_inside_its_segment() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_stores_its_scan_and_uses_a_stored_one() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     for expected in [len_of(&host.segment), 0] {
         let command = test_host::for_terminal(&host.tracer(&["--seccomp-bpf"]));
         let mut terminal = test_support::terminal::Terminal::open(command, (200, 50));
@@ -174,7 +174,7 @@ fn the_dashboard_stores_its_scan_and_uses_a_stored_one() {
 
 #[test]
 fn the_repair_options_after_a_job_share_two_passes() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     host.tree.add_partition("d1", "u-0", 0);
     host.tree.write("d1/u-0/00000000000000000000.log", BatchSpec::new(0).encode());
     host.tree.edit(&host.segment, |bytes| {
@@ -189,7 +189,7 @@ fn the_repair_options_after_a_job_share_two_passes() {
 
 #[test]
 fn a_repair_that_loses_no_offset_does_not_go_back_to_an_open_transaction() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let mut batches = [13_000, 13_010, 13_020].map(|it| BatchSpec::new(it).encode());
     batches[1][500] ^= 1;
     fs::write(host.tree.t0(13_000, "log"), batches.concat()).unwrap();
@@ -203,7 +203,7 @@ fn a_repair_that_loses_no_offset_does_not_go_back_to_an_open_transaction() {
 #[test]
 fn the_segment_before_a_torn_snapshot_is_read_once() {
     for flushed in [3000, 13_000] {
-        let Some(host) = Host::new() else { return };
+        let Some(host) = TracedSegment::new() else { return };
         // A roll on a full volume leaves these empty, and no offset index.
         for suffix in ["log", "snapshot"] {
             fs::write(host.tree.t0(13_000, suffix), "").unwrap();

@@ -12,9 +12,9 @@ use test_support::namespace::needs_root;
 use test_support::program::{program, run, run_output};
 use test_support::test_host::program_as;
 
-use super::{APPLY, GLOBAL, Host, MIB, edit, len_of};
+use super::{APPLY, GLOBAL, MIB, TracedSegment, edit, len_of};
 
-impl Host {
+impl TracedSegment {
     /// Lets the service make one pass. Returns the length of the segment.
     pub(super) fn save_scan(&self) -> u64 {
         let mut command = program(&self.tree.path("."));
@@ -51,7 +51,7 @@ impl Host {
 
 #[test]
 fn each_command_says_what_it_skipped_and_like_kafka_skips_nothing() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let saved = host.save_scan();
     host.grow(13_000);
     for words in ["preflight", "recover"] {
@@ -67,7 +67,7 @@ fn each_command_says_what_it_skipped_and_like_kafka_skips_nothing() {
 #[test]
 #[ignore = "slow"]
 fn each_broken_condition_costs_a_scan() {
-    let changes: [fn(&Host, u64); 7] = [
+    let changes: [fn(&TracedSegment, u64); 7] = [
         |host, _| host.shell("cp -p d1/t-0/*3000.log copy && mv copy d1/t-0/*3000.log"),
         |host, _| fs::remove_file(host.tree.path("d1/t-0/partition.metadata")).unwrap(),
         |host, end| edit(&host.segment).set_len(end / 1000 * 999).unwrap(),
@@ -84,7 +84,7 @@ fn each_broken_condition_costs_a_scan() {
         },
     ];
     for (number, change) in changes.into_iter().enumerate() {
-        let Some(host) = Host::new() else { return };
+        let Some(host) = TracedSegment::new() else { return };
         let saved = host.save_scan();
         host.grow(13_000);
         change(&host, saved);
@@ -94,7 +94,7 @@ fn each_broken_condition_costs_a_scan() {
 
 #[test]
 fn a_wrong_producer_in_a_saved_scan_costs_a_scan_and_raises_no_alarm() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let write = |base, is_transactional: bool, at| {
         let mut batch = BatchSpec::new(base).encode();
         batch[22] |= u8::from(is_transactional) << 4;
@@ -119,7 +119,7 @@ fn a_wrong_producer_in_a_saved_scan_costs_a_scan_and_raises_no_alarm() {
 
 #[test]
 fn a_write_that_appends_nothing_is_found() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     host.save_scan();
     edit(&host.segment).write_all_at(b"damage", MIB).unwrap();
     assert!(host.finds_damage("preflight"));
@@ -129,7 +129,7 @@ fn a_write_that_appends_nothing_is_found() {
 #[ignore = "slow"]
 fn a_saved_scan_outlasts_a_remount_but_not_damage_that_a_full_scan_found() {
     for full_scan in ["scan", "verify", "recover --like-kafka"] {
-        let Some(host) = Host::on_image() else { return };
+        let Some(host) = TracedSegment::on_image() else { return };
         let saved = host.save_scan();
         host.shell("umount d1 && mount image d1");
         assert_eq!(host.skipped_by("preflight"), Some(saved));
@@ -145,7 +145,7 @@ fn a_saved_scan_outlasts_a_remount_but_not_damage_that_a_full_scan_found() {
 
 #[test]
 fn a_read_error_in_another_partition_makes_the_same_run_read_everything() {
-    let Some(mut host) = Host::new() else { return };
+    let Some(mut host) = TracedSegment::new() else { return };
     host.save_scan();
     host.tree.add_partition("d1", "u-0", 0);
     let failing = host.tree.path("d1/u-0/00000000000000000000.log");
@@ -160,7 +160,7 @@ fn a_read_error_in_another_partition_makes_the_same_run_read_everything() {
 
 #[test]
 fn a_broker_that_died_of_a_disk_error_is_read_in_full() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let saved = host.save_scan();
     let dir = host.tree.path("d1").display().to_string();
     host.tree.write("server.properties", format!("node.id=1\nlog.dirs={dir}\n"));
@@ -179,7 +179,7 @@ fn a_broker_that_died_of_a_disk_error_is_read_in_full() {
 
 #[test]
 fn a_remount_or_a_reboot_after_a_crash_warns_of_lost_writes_until_the_broker_runs() {
-    let Some(host) = Host::on_image() else { return };
+    let Some(host) = TracedSegment::on_image() else { return };
     let warns = || host.run("preflight").1.summary()["loss_account"]["unchecked"].to_string().contains("lost_writes");
     host.save_scan();
     assert!(!warns());
@@ -196,7 +196,7 @@ fn a_remount_or_a_reboot_after_a_crash_warns_of_lost_writes_until_the_broker_run
 
 #[test]
 fn root_uses_the_scan_of_another_user_only_for_the_segments_of_that_user() {
-    let Some(host) = needs_root().then(Host::new).flatten() else {
+    let Some(host) = needs_root().then(TracedSegment::new).flatten() else {
         return;
     };
     let saved = host.save_scan();
@@ -208,7 +208,7 @@ fn root_uses_the_scan_of_another_user_only_for_the_segments_of_that_user() {
 
 #[test]
 fn the_record_of_a_slow_partition_stays_within_a_page() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     edit(&host.segment).set_len(0).unwrap();
     for base in (3000..3300).step_by(10) {
         host.grow(base);
@@ -221,7 +221,7 @@ fn the_record_of_a_slow_partition_stays_within_a_page() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_skips_the_saved_bytes_and_scans_them_on_request() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     host.save_scan();
     edit(&host.segment).write_all_at(b"damage", MIB).unwrap();
     host.grow(13_000);
@@ -239,7 +239,7 @@ fn the_dashboard_skips_the_saved_bytes_and_scans_them_on_request() {
 #[ignore = "slow"]
 fn a_saved_scan_that_one_user_has_disproved_counts_for_no_other() {
     for (saver, checker, scanner) in [(65534, 0, 65534), (65534, 65534, 0), (0, 0, 65534)] {
-        let Some(host) = needs_root().then(Host::new).flatten() else {
+        let Some(host) = needs_root().then(TracedSegment::new).flatten() else {
             return;
         };
         host.hand_to_user();
@@ -259,7 +259,7 @@ fn a_saved_scan_that_one_user_has_disproved_counts_for_no_other() {
 #[ignore = "slow"]
 fn a_stored_scan_that_one_user_has_disproved_counts_for_no_other() {
     for (checker, scanner) in [(0, 65534), (65534, 0)] {
-        let Some(host) = Host::on_image() else { return };
+        let Some(host) = TracedSegment::on_image() else { return };
         host.hand_to_user();
         assert!(!host.user_finds_damage(checker, "preflight"));
         edit(&host.segment).sync_all().unwrap();
@@ -274,7 +274,7 @@ fn a_stored_scan_that_one_user_has_disproved_counts_for_no_other() {
 
 #[test]
 fn a_stored_scan_ends_with_the_saved_scan_that_it_continues() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let saved = host.save_scan();
     host.grow(13_000);
     assert_eq!(host.skipped_by("preflight"), Some(saved));
@@ -285,7 +285,7 @@ fn a_stored_scan_ends_with_the_saved_scan_that_it_continues() {
 #[test]
 #[ignore = "slow"]
 fn a_saved_scan_of_a_gigabyte_makes_recovery_the_next_step() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let advises_recovery = || {
         let saved = host.save_scan();
         let summary = host.run("preflight").1.summary();

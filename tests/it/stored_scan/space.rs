@@ -5,10 +5,10 @@ use std::fs;
 use test_support::namespace::{inside, mount_tmpfs};
 use test_support::volumes::remount_tmpfs;
 
-use super::{APPLY, Host, MIB, len_of};
+use super::{APPLY, MIB, TracedSegment, len_of};
 
-fn with_state_volume(size: &str) -> Option<Host> {
-    let host = inside().then(Host::new)??;
+fn with_state_volume(size: &str) -> Option<TracedSegment> {
+    let host = inside().then(TracedSegment::new)??;
     mount_tmpfs(&host.tree.path("state"), size);
     Some(host)
 }

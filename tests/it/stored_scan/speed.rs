@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use test_support::fixture::{BatchSpec, aborted_transaction};
 use test_support::program::run;
 
-use super::{APPLY, GLOBAL, Host, MIB, edit, len_of};
+use super::{APPLY, GLOBAL, MIB, TracedSegment, edit, len_of};
 
-impl Host {
+impl TracedSegment {
     fn saved_record(&self) -> PathBuf {
         let folder = self.tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
         let mut paths = fs::read_dir(folder).unwrap().map(|it| it.unwrap().path());
@@ -37,7 +37,7 @@ fn a_tail_that_every_repair_loses_is_cut_and_reported_without_a_decision() {
     let damages: [fn(&mut Vec<u8>); 5] =
         [|it| it.truncate(500), |it| it.truncate(30), |it| it.truncate(8), |it| it.truncate(6), |it| it[500..].fill(0)];
     for damage in damages {
-        let Some(host) = Host::new() else { return };
+        let Some(host) = TracedSegment::new() else { return };
         let saved = host.cut_power(damage);
         // The index can reach further than the segment. Retention asks for the age of a first segment.
         host.shell("rm d1/t-0/*[012]000.*");
@@ -57,7 +57,7 @@ fn a_tail_that_every_repair_loses_is_cut_and_reported_without_a_decision() {
 #[test]
 fn a_decision_for_such_a_tail_is_still_taken() {
     for choice in ["like-kafka", "cut-here"] {
-        let Some(host) = Host::new() else { return };
+        let Some(host) = TracedSegment::new() else { return };
         let saved = host.cut_power(|it| it.truncate(500));
         let ran = host.run(&format!("{APPLY} --decide t-0={choice}")).1;
         assert_eq!((ran.exit, len_of(&host.segment)), (0, saved), "{ran:?}");
@@ -78,7 +78,7 @@ fn a_batch_that_can_be_corrected_keeps_its_decision_and_its_reads_are_not_called
         },
     ];
     for damage in damages {
-        let Some(host) = Host::new() else { return };
+        let Some(host) = TracedSegment::new() else { return };
         let saved = host.cut_power(damage);
         for words in ["preflight", APPLY] {
             let (bytes, ran) = host.run(words);
@@ -108,7 +108,7 @@ fn many_transactions_are_read_once_and_take_little_state() {
         }
     }
     for has_prescan in [false, true] {
-        let Some(host) = Host::new() else { return };
+        let Some(host) = TracedSegment::new() else { return };
         fs::write(&host.segment, &log).unwrap();
         if has_prescan {
             let saved = host.save_scan();
@@ -121,7 +121,7 @@ fn many_transactions_are_read_once_and_take_little_state() {
 
 #[test]
 fn the_scan_of_another_release_is_used() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let saved = host.save_scan();
     host.tree.edit(&host.saved_record(), |bytes| {
         assert!(bytes[12..].starts_with(env!("CARGO_PKG_VERSION").as_bytes()));
@@ -140,7 +140,7 @@ fn the_scan_of_another_release_is_used() {
 #[test]
 #[ignore = "slow"]
 fn each_unused_scan_has_its_reason_in_text_and_json() {
-    type Change = fn(&Host);
+    type Change = fn(&TracedSegment);
     let cases: [(&str, &str, Change); 8] = [
         ("requested", "recover --like-kafka", |_| ()),
         ("read_only", "preflight --read-only", |_| ()),
@@ -154,7 +154,7 @@ fn each_unused_scan_has_its_reason_in_text_and_json() {
         }),
     ];
     for (reason, words, change) in cases {
-        let Some(host) = Host::new() else { return };
+        let Some(host) = TracedSegment::new() else { return };
         assert!(reasons(&host.run("recover --read-only").1.summary()).is_empty());
         host.save_scan();
         host.grow(13_000);
@@ -170,7 +170,7 @@ fn each_unused_scan_has_its_reason_in_text_and_json() {
 
 #[test]
 fn a_read_before_the_scan_is_not_called_skipped() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let saved = host.save_scan();
     host.tree.write("d1/t-0/leader-epoch-checkpoint", "x");
     let (bytes, ran) = host.run("preflight");

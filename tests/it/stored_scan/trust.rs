@@ -9,9 +9,9 @@ use test_support::apply::copy_tree;
 use test_support::namespace::{inside, mount, needs_root};
 use test_support::program::run_output;
 
-use super::{Host, MIB, edit, len_of};
+use super::{MIB, TracedSegment, edit, len_of};
 
-impl Host {
+impl TracedSegment {
     /// Overwrites bytes of the last batch, and keeps the length and the modification time.
     fn damage(&self) {
         let file = edit(&self.segment);
@@ -65,7 +65,7 @@ impl Host {
 
 #[test]
 fn a_write_that_keeps_the_length_and_the_modification_time_is_found() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     host.assert_scanned_once();
     host.damage();
     assert!(host.finds_damage("preflight"));
@@ -73,7 +73,7 @@ fn a_write_that_keeps_the_length_and_the_modification_time_is_found() {
 
 #[test]
 fn a_write_right_after_a_scan_is_found_with_whole_second_timestamps() {
-    let Some(host) = Host::on_image() else { return };
+    let Some(host) = TracedSegment::on_image() else { return };
     let intact = fs::read(&host.segment).unwrap();
     // After the first round, a second has just begun.
     for _ in 0..2 {
@@ -89,7 +89,7 @@ fn a_write_right_after_a_scan_is_found_with_whole_second_timestamps() {
 
 #[test]
 fn a_device_that_changed_while_it_was_unmounted_is_read_again() {
-    let Some(host) = Host::on_image() else { return };
+    let Some(host) = TracedSegment::on_image() else { return };
     host.assert_scanned_once();
     host.shell("umount d1");
     host.damage_image();
@@ -100,7 +100,7 @@ fn a_device_that_changed_while_it_was_unmounted_is_read_again() {
 
 #[test]
 fn silent_damage_that_a_verification_found_is_not_skipped() {
-    let Some(host) = Host::on_image() else { return };
+    let Some(host) = TracedSegment::on_image() else { return };
     host.assert_scanned_once();
     let apply = host.plan();
     let file = edit(&host.segment);
@@ -115,7 +115,7 @@ fn silent_damage_that_a_verification_found_is_not_skipped() {
 
 #[test]
 fn a_reboot_and_an_error_in_the_kernel_log_end_the_trust() {
-    let Some(host) = Host::on_image() else { return };
+    let Some(host) = TracedSegment::on_image() else { return };
     let show = |name: &str, text: &str, on: &str| {
         host.tree.write(name, text);
         mount(&["--bind", host.tree.path(name).to_str().unwrap()], Path::new(on));
@@ -131,7 +131,7 @@ fn a_reboot_and_an_error_in_the_kernel_log_end_the_trust() {
 
 #[test]
 fn a_read_error_discards_the_stored_scans() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     host.assert_scanned_once();
     host.run_with(&["-e", "inject=pread64:error=EIO"], "scan").1.finding("unreadable");
     host.assert_scanned_once();
@@ -139,7 +139,7 @@ fn a_read_error_discards_the_stored_scans() {
 
 #[test]
 fn a_record_of_another_version_or_of_other_index_settings_is_replaced() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     host.assert_scanned_once();
     host.tree.edit(&host.records()[0], |bytes| bytes[7] += 1);
     host.assert_scanned_once();
@@ -150,7 +150,7 @@ fn a_record_of_another_version_or_of_other_index_settings_is_replaced() {
 
 #[test]
 fn what_another_user_can_write_is_not_used() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let set_mode = |path: &Path, mode| fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
     host.assert_scanned_once();
     set_mode(&host.records()[0], 0o660);
@@ -169,7 +169,7 @@ fn what_another_user_can_write_is_not_used() {
 
 #[test]
 fn a_stored_plan_is_refused_after_a_write_that_keeps_the_modification_time() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let apply = host.plan();
     host.damage();
     host.assert_refused(&apply, "3000.log or its attributes changed");
@@ -177,7 +177,7 @@ fn a_stored_plan_is_refused_after_a_write_that_keeps_the_modification_time() {
 
 #[test]
 fn planning_again_renews_a_plan_whose_segment_is_still_intact() {
-    let Some(host) = Host::new() else { return };
+    let Some(host) = TracedSegment::new() else { return };
     let apply = host.plan();
     fs::set_permissions(&host.segment, Permissions::from_mode(0o640)).unwrap();
     host.assert_refused(&apply, "3000.log or its attributes changed");

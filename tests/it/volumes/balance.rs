@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use krescue::demo::{DemoTree, write_crashed};
 use krescue::engine::{JobOutcome, PlanStore};
 use serde_json::Value;
-use tempfile::TempDir;
 use test_support::apply::{apply, copy_tree};
+use test_support::host::Host;
 use test_support::namespace::{inside, mount_tmpfs};
-use test_support::program::{RunOutput, run};
+use test_support::program::RunOutput;
 use test_support::storage::StoppingStorage;
 
 const CHECKPOINTS: [&str; 4] = ["recovery-point", "replication", "log-start", "cleaner"];
@@ -39,57 +39,43 @@ pub(crate) fn write_uneven_broker(home: &Path, mounts: bool) -> DemoTree {
     broker
 }
 
-struct Host {
-    home: TempDir,
-    broker: DemoTree,
+fn uneven_host(mounts: bool) -> Host {
+    Host::demo(|home| write_uneven_broker(home, mounts)).with_options("--config server.properties")
 }
 
-impl Host {
-    fn new(mounts: bool) -> Self {
-        let home = tempfile::tempdir().unwrap();
-        let broker = write_uneven_broker(home.path(), mounts);
-        Self { home, broker }
+/// Returns the length of each file of all partitions, whichever log dir it is in, and the bytes of each segment.
+fn partition_files(host: &Host) -> BTreeMap<PathBuf, (u64, Option<Vec<u8>>)> {
+    let entries = |dir: &Path| fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
+    let mut files = BTreeMap::new();
+    for dir in &host.log_dirs {
+        for file in entries(dir).filter(|it| it.is_dir()).flat_map(|it| entries(&it)) {
+            // A copy leaves out the files that Kafka deletes at startup.
+            let suffix = file.extension().unwrap_or_default();
+            if suffix != "deleted" {
+                let bytes = (suffix == "log").then(|| fs::read(&file).unwrap());
+                let name = file.strip_prefix(dir).unwrap().to_owned();
+                files.insert(name, (file.metadata().unwrap().len(), bytes));
+            }
+        }
     }
+    files
+}
 
-    fn run(&self, command: &str) -> RunOutput {
-        let line = format!("--config server.properties {command}");
-        run(self.home.path(), &line.split(' ').collect::<Vec<_>>())
-    }
-
-    /// Returns the length of each file of all partitions, whichever log dir it is in, and the bytes of each segment.
-    fn partition_files(&self) -> BTreeMap<PathBuf, (u64, Option<Vec<u8>>)> {
-        let entries = |dir: &Path| fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
-        let mut files = BTreeMap::new();
-        for dir in &self.broker.log_dirs {
-            for file in entries(dir).filter(|it| it.is_dir()).flat_map(|it| entries(&it)) {
-                // A copy leaves out the files that Kafka deletes at startup.
-                let suffix = file.extension().unwrap_or_default();
-                if suffix != "deleted" {
-                    let bytes = (suffix == "log").then(|| fs::read(&file).unwrap());
-                    let name = file.strip_prefix(dir).unwrap().to_owned();
-                    files.insert(name, (file.metadata().unwrap().len(), bytes));
+/// Returns the checkpoint entries that are in the log dir of their partition.
+fn checkpoint_entries(host: &Host) -> BTreeSet<String> {
+    let mut entries = BTreeSet::new();
+    for dir in &host.log_dirs {
+        for name in CHECKPOINTS {
+            let text = fs::read_to_string(dir.join(format!("{name}-offset-checkpoint")));
+            for line in text.unwrap_or_default().lines().skip(2) {
+                let partition = line.rsplit_once(' ').unwrap().0.replace(' ', "-");
+                if dir.join(partition).is_dir() {
+                    entries.insert(format!("{name} {line}"));
                 }
             }
         }
-        files
     }
-
-    /// Returns the checkpoint entries that are in the log dir of their partition.
-    fn checkpoint_entries(&self) -> BTreeSet<String> {
-        let mut entries = BTreeSet::new();
-        for dir in &self.broker.log_dirs {
-            for name in CHECKPOINTS {
-                let text = fs::read_to_string(dir.join(format!("{name}-offset-checkpoint")));
-                for line in text.unwrap_or_default().lines().skip(2) {
-                    let partition = line.rsplit_once(' ').unwrap().0.replace(' ', "-");
-                    if dir.join(partition).is_dir() {
-                        entries.insert(format!("{name} {line}"));
-                    }
-                }
-            }
-        }
-        entries
-    }
+    entries
 }
 
 fn moves(ran: &RunOutput) -> Vec<Value> {
@@ -99,12 +85,12 @@ fn moves(ran: &RunOutput) -> Vec<Value> {
 
 /// Plans a balance, applies it by its hash with `apply_plan`, and checks the result.
 fn balances(host: &Host, apply_plan: impl Fn(&str)) {
-    let (files, entries) = (host.partition_files(), host.checkpoint_entries());
+    let (files, entries) = (partition_files(host), checkpoint_entries(host));
     let plan = host.run("balance --json").exits(3);
     let moved = moves(&plan);
     let sources: BTreeSet<_> = moved.iter().map(|it| it["dir"].as_str().unwrap()).collect();
     assert_eq!(sources.len(), 2, "{moved:?}");
-    assert!(!host.broker.log_dirs[2].join(moved[0]["dir_name"].as_str().unwrap()).exists());
+    assert!(!host.log_dirs[2].join(moved[0]["dir_name"].as_str().unwrap()).exists());
     let hash = plan.summary()["plan"].as_str().unwrap().to_owned();
     apply_plan(&hash);
     for line in &moved {
@@ -112,8 +98,8 @@ fn balances(host: &Host, apply_plan: impl Fn(&str)) {
         let name = line["dir_name"].as_str().unwrap();
         assert!(to.join(name).is_dir() && !from.join(name).exists(), "{line}");
     }
-    assert!(host.partition_files() == files, "the files of the partitions differ");
-    assert_eq!(host.checkpoint_entries(), entries);
+    assert!(partition_files(host) == files, "the files of the partitions differ");
+    assert_eq!(checkpoint_entries(host), entries);
     let again = host.run("balance --json").exits(0);
     for dir in again.kind("balance") {
         let [bytes, share] = ["bytes", "share"].map(|key| dir[key].as_u64().unwrap());
@@ -125,7 +111,7 @@ fn balances(host: &Host, apply_plan: impl Fn(&str)) {
 
 #[test]
 fn partitions_are_renamed_within_one_volume() {
-    let host = Host::new(false);
+    let host = uneven_host(false);
     balances(&host, |hash| {
         host.run(&format!("balance --apply --yes {hash}")).exits(0);
     });
@@ -136,8 +122,8 @@ fn copies_between_volumes_are_resumed_after_each_kill() {
     if !inside() {
         return;
     }
-    let host = Host::new(true);
-    let state = host.home.path().join("state/krescue");
+    let host = uneven_host(true);
+    let state = host.home().join("state/krescue");
     balances(&host, |hash| {
         let plan = PlanStore::new(&state).find(hash).unwrap();
         let mut kills = 0;
@@ -155,7 +141,7 @@ fn copies_between_volumes_are_resumed_after_each_kill() {
 
 #[test]
 fn move_does_not_apply_the_other_moves_of_a_balance() {
-    let host = Host::new(false);
+    let host = uneven_host(false);
     let plan = host.run("balance --json").exits(3);
     let (first, summary) = (moves(&plan).remove(0), plan.summary());
     let [name, to, hash] = [&first["dir_name"], &first["to_dir"], &summary["plan"]].map(|it| it.as_str().unwrap());
@@ -164,7 +150,7 @@ fn move_does_not_apply_the_other_moves_of_a_balance() {
 
 #[test]
 fn a_partition_that_cannot_be_moved_is_planned_around() {
-    let host = Host::new(false);
+    let host = uneven_host(false);
     let first = moves(&host.run("balance --json").exits(3)).remove(0);
     let [dir, name] = ["dir", "dir_name"].map(|key| first[key].as_str().unwrap());
     fs::write(Path::new(dir).join(name).join("00000000000000000000.log.swap"), "").unwrap();
@@ -176,8 +162,8 @@ fn a_partition_that_cannot_be_moved_is_planned_around() {
 
 #[test]
 fn nothing_is_moved_while_the_isr_is_unknown() {
-    let host = Host::new(false);
-    fs::remove_dir_all(host.broker.log_dirs[0].join("__cluster_metadata-0")).unwrap();
+    let host = uneven_host(false);
+    fs::remove_dir_all(host.log_dirs[0].join("__cluster_metadata-0")).unwrap();
     let ran = host.run("balance --json --apply --yes-to-all").exits(3);
     assert!(ran.kind("balance").iter().all(|it| it["bytes"] == it["bytes_after"]));
     assert!(ran.finding("volume")["text"].to_string().contains("ISR"));
@@ -188,9 +174,9 @@ fn nothing_is_moved_while_the_isr_is_unknown() {
 fn the_volumes_pane_plans_and_applies_a_balance() {
     use test_support::terminal::confirm;
 
-    let host = Host::new(false);
-    let config = host.broker.config.to_str().unwrap();
-    let mut terminal = test_support::program::open_terminal(&["--config", config], host.home.path(), (120, 40));
+    let host = uneven_host(false);
+    let config = host.path("server.properties").display().to_string();
+    let mut terminal = test_support::program::open_terminal(&["--config", &config], host.home(), (120, 40));
     terminal.see("DO NOT START");
     terminal.type_keys("4");
     terminal.see("LOG DIR");
@@ -205,8 +191,8 @@ fn the_volumes_pane_plans_and_applies_a_balance() {
 
 #[test]
 fn a_missing_log_dir_is_no_all_clear() {
-    let host = Host::new(false);
-    for dir in &host.broker.log_dirs[1..] {
+    let host = uneven_host(false);
+    for dir in &host.log_dirs[1..] {
         fs::remove_dir_all(dir).unwrap();
     }
     let ran = host.run("balance").exits(3);

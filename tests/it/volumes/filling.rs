@@ -2,15 +2,15 @@
 
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::ops::Deref;
 use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
-use tempfile::TempDir;
 use test_support::fixture::{set_modified, set_produced};
+use test_support::host::Host;
 use test_support::lock::hold_lock_as_broker;
 use test_support::namespace::{inside, mount_tmpfs};
-use test_support::program::{RunOutput, run};
+use test_support::program::run;
 
 use crate::live::scripted::Scripted;
 
@@ -19,34 +19,41 @@ const MIB: usize = 1 << 20;
 const FUTURE: &str = "a/d/bulk-0.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-future";
 
 /// A running broker with a log dir on each of the volumes `a` of 20 MiB and `b` of 100 MiB.
-struct Host {
-    home: TempDir,
+struct RunningBroker {
+    host: Host,
     locks: Vec<File>,
 }
 
-impl Host {
+impl Deref for RunningBroker {
+    type Target = Host;
+
+    fn deref(&self) -> &Host {
+        &self.host
+    }
+}
+
+impl RunningBroker {
     fn new(broker: &str, bulk: &str) -> Self {
-        let mut host = Self { home: tempfile::tempdir().unwrap(), locks: Vec::new() };
+        let host = Host::empty();
+        let mut locks = Vec::new();
         let dirs = [("a", "size=20m"), ("b", "size=100m")].map(|(name, size)| {
             mount_tmpfs(&host.path(name), size);
             let dir = host.path(name).join("d");
             fs::create_dir(&dir).unwrap();
             fs::write(dir.join("meta.properties"), "version=0\nbroker.id=1\n").unwrap();
-            host.locks.push(hold_lock_as_broker(&dir));
+            locks.push(hold_lock_as_broker(&dir));
             dir.display().to_string()
         });
         let config = format!("broker.id=1\nlog.dirs={}\nlog.segment.bytes={MIB}\n{broker}\n", dirs.join(","));
-        fs::write(host.path("server.properties"), config).unwrap();
-        fs::write(host.path("topics"), format!("bulk {bulk}\n")).unwrap();
-        host
+        host.write("server.properties", config);
+        host.write("topics", format!("bulk {bulk}\n"));
+        let [config, topics] = ["server.properties", "topics"].map(|it| host.path(it).display().to_string());
+        let options = ["--config", &config, "--topic-config", &topics, "--now", &NOW.to_string()];
+        Self { host: host.with_options(&options), locks }
     }
 
     fn plain() -> Self {
         Self::new("", "retention.ms=-1")
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.home.path().join(name)
     }
 
     /// Writes `count` segments of 1 MiB, one each `step` seconds until `idle` seconds ago.
@@ -58,13 +65,6 @@ impl Host {
             let at = Duration::from_secs(NOW - idle - (count - number) * step);
             file.set_modified(SystemTime::UNIX_EPOCH + at).unwrap();
         }
-    }
-
-    fn run(&self, command: &[&str]) -> RunOutput {
-        let [config, topics] = ["server.properties", "topics"].map(|it| self.path(it).display().to_string());
-        let now = NOW.to_string();
-        let options = ["--config", &config, "--topic-config", &topics, "--now", &now];
-        run(self.home.path(), &[&options[..], command].concat())
     }
 
     fn status(&self) -> Value {
@@ -82,7 +82,7 @@ impl Host {
 
     #[track_caller]
     fn assert_prints(&self, command: &str, text: &str) {
-        let out = self.run(&command.split(' ').collect::<Vec<_>>()).out;
+        let out = self.run(command).out;
         assert!(out.split_whitespace().collect::<Vec<_>>().join(" ").contains(text), "{out}");
     }
 }
@@ -92,7 +92,7 @@ fn a_red_volume_is_named_by_each_command_although_nothing_grows() {
     if !inside() {
         return;
     }
-    let mut host = Host::plain();
+    let mut host = RunningBroker::plain();
     host.log("a/d/bulk-0", 2, 64, 9_000);
     assert_eq!(host.status()["health"], "running");
     fs::write(host.path("a/java.hprof"), vec![1; 16 * MIB]).unwrap();
@@ -110,7 +110,7 @@ fn the_growing_topic_is_named_and_not_a_larger_one() {
     if !inside() {
         return;
     }
-    let host = Host::plain();
+    let host = RunningBroker::plain();
     host.log("a/d/orders-0", 6, 64, 200_000);
     host.log("a/d/bulk-0", 4, 64, 0);
     // The free 10 MiB last 640 s.
@@ -122,7 +122,7 @@ fn a_stopped_broker_keeps_the_rate_of_its_last_writes() {
     if !inside() {
         return;
     }
-    let mut host = Host::plain();
+    let mut host = RunningBroker::plain();
     host.log("a/d/bulk-0", 19, 64, 30_000);
     host.locks.clear();
     host.assert_prints("status", "Topic bulk grows by 16.0 KiB/s");
@@ -138,7 +138,7 @@ fn writes_that_retention_keeps_up_with_raise_no_alarm() {
         return;
     }
     for limit in ["retention.bytes=5242880", "retention.ms=300000", "cleanup.policy=compact"] {
-        let host = Host::new("", limit);
+        let host = RunningBroker::new("", limit);
         host.log("a/d/bulk-0", 5, 64, 0);
         assert_eq!(host.status()["health"], "running", "{limit}");
     }
@@ -149,7 +149,7 @@ fn size_limits_beyond_the_volume_are_reported() {
     if !inside() {
         return;
     }
-    let host = Host::new("", "retention.bytes=15728640");
+    let host = RunningBroker::new("", "retention.bytes=15728640");
     host.log("a/d/bulk-0", 3, 64, 0);
     host.log("a/d/bulk-1", 3, 64, 0);
     host.assert_filling("topic", &["add up to 30.0 MiB"]);
@@ -161,7 +161,7 @@ fn a_compacted_topic_without_a_cleaner_is_the_cause() {
     if !inside() {
         return;
     }
-    let host = Host::new("log.cleaner.enable=false", "cleanup.policy=compact");
+    let host = RunningBroker::new("log.cleaner.enable=false", "cleanup.policy=compact");
     host.log("a/d/bulk-0", 5, 64, 0);
     host.assert_filling("dead_cleaner", &["topic bulk"]);
 }
@@ -172,7 +172,7 @@ fn a_move_raises_the_alarm_only_if_it_will_not_fit() {
         return;
     }
     let moving = |mib| {
-        let host = Host::plain();
+        let host = RunningBroker::plain();
         host.log("b/d/bulk-0", mib, 64, 9_000);
         host.log(FUTURE, 5, 4, 0);
         host
@@ -188,13 +188,13 @@ fn a_load_that_the_file_times_do_not_show_is_measured() {
         return;
     }
     for (file, cause) in [("b/d/bulk-0/00000000000000000001.log", "topic"), ("b/gc.log", "other_files")] {
-        let host = Host::plain();
+        let host = RunningBroker::plain();
         host.log("b/d/bulk-0", 1, 0, 0);
         let mut file = File::options().create(true).append(true).open(host.path(file)).unwrap();
         let config = host.path("server.properties").display().to_string();
         let arguments = ["--config", &config, "volumes", "--json"];
         let line = std::thread::scope(|scope| {
-            let command = scope.spawn(|| run(host.home.path(), &arguments));
+            let command = scope.spawn(|| run(host.home(), &arguments));
             let (begun, mut written) = (std::time::Instant::now(), 0);
             while !command.is_finished() {
                 // 500 bytes for each ms, however late this thread wakes up.
@@ -215,7 +215,7 @@ fn a_move_that_fits_is_offered_although_its_destination_grows() {
     if !inside() {
         return;
     }
-    let host = Host::plain();
+    let host = RunningBroker::plain();
     host.log("a/d/orders-0", 18, 64, 9_000);
     host.log("b/d/bulk-0", 20, 16, 0);
     let dir = host.path("a/d").display().to_string();
@@ -229,7 +229,7 @@ fn a_red_volume_comes_before_one_that_lasts_half_an_hour() {
     if !inside() {
         return;
     }
-    let host = Host::plain();
+    let host = RunningBroker::plain();
     fs::write(host.path("a/java.hprof"), vec![1; 18 * MIB]).unwrap();
     host.log("b/d/bulk-0", 9, 20, 0);
     host.assert_filling("other_files", &["a/d is 91% full", "b/d will be full in 30 min"]);
@@ -240,7 +240,7 @@ fn a_paused_flood_is_limited_and_not_the_small_topic_that_still_grows() {
     if !inside() {
         return;
     }
-    let host = Host::plain();
+    let host = RunningBroker::plain();
     fs::write(host.path("topics"), "bulk retention.ms=-1\norders retention.ms=-1\n").unwrap();
     host.log("b/d/bulk-0", 95, 4, 120);
     host.log("b/d/orders-0", 3, 20, 0);
@@ -254,7 +254,7 @@ fn an_idle_volume_that_is_almost_full_needs_care() {
     if !inside() {
         return;
     }
-    let mut host = Host::plain();
+    let mut host = RunningBroker::plain();
     host.locks.clear();
     for (mib, warns) in [(95, false), (98, true)] {
         fs::write(host.path("b/filler"), vec![1; mib * MIB]).unwrap();
@@ -270,7 +270,7 @@ fn a_cleanup_and_a_recovery_do_not_lower_the_rate() {
     if !inside() {
         return;
     }
-    let mut host = Host::plain();
+    let mut host = RunningBroker::plain();
     host.locks.clear();
     // A cleanup has left two segments, which took 16 s each until the stop an hour ago.
     host.log("a/d/bulk-0", 2, 16, 3600);
@@ -298,7 +298,7 @@ fn a_flood_is_seen_right_after_a_cleanup_and_a_restart() {
     if !inside() {
         return;
     }
-    let host = Host::plain();
+    let host = RunningBroker::plain();
     host.log("a/d/bulk-0", 2, 16, 0);
     File::create(host.path("a/d/bulk-0/partition.metadata"))
         .unwrap()
@@ -321,7 +321,7 @@ fn a_flood_that_the_quota_has_paused_is_seen_in_its_only_segment() {
     if !inside() {
         return;
     }
-    let host = Host::plain();
+    let host = RunningBroker::plain();
     host.log("b/d/bulk-0", 1, 0, 30);
     // Kafka preallocates the index of the active segment.
     let index = [&((NOW - 94) * 1000).to_be_bytes()[..], &[0; 28]].concat();
@@ -385,7 +385,7 @@ fn a_faster_topic_that_had_stopped_writing_is_not_the_flood() {
     if !inside() {
         return;
     }
-    let mut host = Host::plain();
+    let mut host = RunningBroker::plain();
     host.log("a/d/orders-0", 5, 2, 300);
     host.log("a/d/bulk-0", 14, 8, 0);
     host.locks.clear();
@@ -393,8 +393,8 @@ fn a_faster_topic_that_had_stopped_writing_is_not_the_flood() {
 }
 
 /// Returns a host whose three topics keep 3 hours, and have filled 60 of 100 MiB in 100 minutes.
-fn growing() -> Host {
-    let host = Host::plain();
+fn growing() -> RunningBroker {
+    let host = RunningBroker::plain();
     let topics = [("orders", 30), ("clicks", 20), ("audit", 10)];
     for (topic, count) in topics {
         host.log(&format!("b/d/{topic}-0"), count, 6_000 / count, 0);
@@ -429,7 +429,7 @@ fn the_text_the_json_and_the_metrics_give_the_same_level() {
     if !inside() {
         return;
     }
-    let host = Host::new("", "retention.ms=3600000");
+    let host = RunningBroker::new("", "retention.ms=3600000");
     host.log("b/d/bulk-0", 30, 60, 0);
     // An hour and Kafka's delay of 6 minutes are 66 MiB, and the active segment adds up to one.
     let projection = host.run(&["volumes", "--json"]).kind("volume").remove(1)["projection"].take();
@@ -452,7 +452,7 @@ fn refetched_records_are_dated_by_their_own_times() {
         return;
     }
     for (step, health) in [(6, "disk_filling"), (43_200, "running")] {
-        let host = Host::plain();
+        let host = RunningBroker::plain();
         host.log("a/d/bulk-0", 10, 6, 0);
         for number in 1..=10 {
             let entry = [&((NOW - (10 - number) * step) * 1000).to_be_bytes()[..], &[0; 4]].concat();
@@ -467,7 +467,7 @@ fn a_change_of_the_rate_inside_the_active_segment_is_read_from_its_indexes() {
     if !inside() {
         return;
     }
-    let host = Host::plain();
+    let host = RunningBroker::plain();
     host.log("b/d/bulk-0", 1, 0, 0);
     // Each second had one batch: of 64 KiB for 10 minutes, and then of 8 KiB for 2 minutes.
     let (mut offsets, mut times, mut size) = (Vec::new(), Vec::new(), 0_u32);
@@ -490,7 +490,7 @@ fn a_mount_point_gives_the_same_plan_as_its_log_dir() {
     if !inside() {
         return;
     }
-    let mut host = Host::plain();
+    let mut host = RunningBroker::plain();
     host.locks.clear();
     mount_tmpfs(&host.path("c"), "size=1m");
     fs::create_dir(host.path("a/other")).unwrap();
@@ -523,7 +523,7 @@ fn new_writes_count_before_the_broker_opens_its_port() {
         return;
     }
     let address = stop_listening(std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-    let mut host = Host::new(&format!("listeners=PLAINTEXT://{address}"), "retention.ms=-1");
+    let mut host = RunningBroker::new(&format!("listeners=PLAINTEXT://{address}"), "retention.ms=-1");
     // These locks name no process, so its ports would be unknown.
     host.locks.clear();
     host.log("b/d/bulk-0", 2, 64, 0);
@@ -535,9 +535,9 @@ fn new_writes_count_before_the_broker_opens_its_port() {
     let _broker = FakeBroker::writing(&config, log.try_clone().unwrap());
     say(&log, BEGUN[0]);
     say(&log, STARTED);
-    let client = unreachable_cluster(host.home.path());
+    let client = unreachable_cluster(host.home());
     let words = ["--config", config.to_str().unwrap(), "--topic-config", "topics", "--command-config", &client];
-    let mut terminal = open_terminal(&words, host.home.path(), (160, 45));
+    let mut terminal = open_terminal(&words, host.home(), (160, 45));
     terminal.see("4 Volumes");
     terminal.type_keys("4");
     // At 1 MiB/s, the volume lasts 98 s. By the times of the files alone, it would last for hours.

@@ -21,12 +21,12 @@ use test_support::volumes::on_another_volume;
 pub(crate) const NOW: Timestamp = Timestamp(1_700_000_100_000);
 
 /// Log dirs `d1` and `d2`. With `apart`, `d2` is a symlink to another file system.
-pub(crate) struct Host {
+pub(crate) struct TwoLogDirs {
     home: tempfile::TempDir,
     other: tempfile::TempDir,
 }
 
-impl Host {
+impl TwoLogDirs {
     /// Creates `t-0` and `v-0` in `d1` and `u-0` in `d2`, each with checkpoint entries. `clean` marks a log dir as
     /// cleanly shut down. Returns `None` if there is no second file system.
     pub(crate) fn new(apart: bool, clean: [bool; 2]) -> Option<Self> {
@@ -123,7 +123,7 @@ fn line(text: &[u8], partition: &str) -> Option<i64> {
 }
 
 /// Checks that the move is complete.
-fn check_end(host: &Host, before: &[BTreeMap<PathBuf, Vec<u8>>; 2], what: &str) {
+fn check_end(host: &TwoLogDirs, before: &[BTreeMap<PathBuf, Vec<u8>>; 2], what: &str) {
     assert_eq!(host.log("d1"), None, "{what}");
     let log = host.log("d2").unwrap();
     let old = before[0].iter().filter_map(|(path, bytes)| {
@@ -154,7 +154,7 @@ fn check_end(host: &Host, before: &[BTreeMap<PathBuf, Vec<u8>>; 2], what: &str) 
 #[test]
 fn a_move_killed_at_any_change_keeps_the_log_complete_and_a_rerun_finishes_it() {
     for apart in [true, false] {
-        let Some(first) = Host::new(apart, [true, true]) else {
+        let Some(first) = TwoLogDirs::new(apart, [true, true]) else {
             return;
         };
         let before = first.all();
@@ -197,7 +197,7 @@ fn a_move_killed_at_any_change_keeps_the_log_complete_and_a_rerun_finishes_it() 
 
 #[test]
 fn a_copy_is_as_sparse_as_its_source_and_has_its_mode_and_time() {
-    let Some(host) = Host::new(true, [true, true]) else {
+    let Some(host) = TwoLogDirs::new(true, [true, true]) else {
         return;
     };
     let source = host.path("d1/t-0");
@@ -230,7 +230,7 @@ fn a_copy_is_as_sparse_as_its_source_and_has_its_mode_and_time() {
 
 #[test]
 fn a_corrupted_copy_is_discarded_and_the_source_is_kept() {
-    let Some(host) = Host::new(true, [true, true]) else {
+    let Some(host) = TwoLogDirs::new(true, [true, true]) else {
         return;
     };
     let before = host.all();
@@ -251,7 +251,7 @@ fn a_corrupted_copy_is_discarded_and_the_source_is_kept() {
 #[test]
 fn moving_an_unclean_log_into_a_clean_dir_removes_the_marker() {
     for (clean, gone) in [([false, true], true), ([true, true], false), ([true, false], false)] {
-        let Some(host) = Host::new(true, clean) else {
+        let Some(host) = TwoLogDirs::new(true, clean) else {
             return;
         };
         let plan = host.plan();
@@ -265,7 +265,7 @@ fn moving_an_unclean_log_into_a_clean_dir_removes_the_marker() {
 
 #[test]
 fn an_obstacle_refuses_the_move_and_is_named() {
-    type Spoil = fn(&Host);
+    type Spoil = fn(&TwoLogDirs);
     let cases: [(Spoil, &str); 6] = [
         (
             |host| std::fs::write(host.path("d1/t-0/00000000000000005000.log.swap"), "x").unwrap(),
@@ -288,7 +288,7 @@ fn an_obstacle_refuses_the_move_and_is_named() {
         ),
     ];
     for (spoil, want) in cases {
-        let Some(host) = Host::new(true, [true, true]) else {
+        let Some(host) = TwoLogDirs::new(true, [true, true]) else {
             return;
         };
         spoil(&host);

@@ -7,7 +7,7 @@
 //! | Processes | The process `TEST_HOST_PID`, and those that the test `TEST_HOST_NAME` started |
 //! | Ports | Loopback ports from `TEST_HOST_FIRST_PORT` on, which are those that the kernel assigns |
 //! | The kernel log | An empty one |
-//! | Host names | `localhost` |
+//! | VisibleHost names | `localhost` |
 //!
 //! This is no sandbox. It covers the calls of `std`, with which krescue searches a host, and not the direct system
 //! calls with which krescue opens a log dir that it was given.
@@ -54,7 +54,7 @@ unsafe extern "C" {
     fn memfd_create(name: *const c_char, flags: u32) -> c_int;
 }
 
-struct Host {
+struct VisibleHost {
     paths: Vec<PathBuf>,
     temp_dir: PathBuf,
     pid: c_int,
@@ -63,9 +63,9 @@ struct Host {
 }
 
 /// It is `None` in the shells and tools that a test starts, which see the whole machine.
-static HOST: LazyLock<Option<Host>> = LazyLock::new(|| {
+static HOST: LazyLock<Option<VisibleHost>> = LazyLock::new(|| {
     let program = std::env::current_exe().ok()?;
-    program.file_name()?.to_str()?.starts_with("krescue").then(|| Host {
+    program.file_name()?.to_str()?.starts_with("krescue").then(|| VisibleHost {
         paths: split_paths(&var_os("TEST_HOST_PATHS").unwrap()).collect(),
         temp_dir: var_os("TEST_HOST_TEMP_DIR").unwrap().into(),
         pid: var("TEST_HOST_PID").unwrap().parse().unwrap(),
@@ -77,7 +77,7 @@ static HOST: LazyLock<Option<Host>> = LazyLock::new(|| {
 /// The open listings of `/proc`.
 static PROCESS_LISTINGS: Mutex<Vec<usize>> = Mutex::new(Vec::new());
 
-impl Host {
+impl VisibleHost {
     fn has_path(&self, path: &Path) -> bool {
         let is_on_the_way = |visible: &Path| path.starts_with(visible) || visible.starts_with(path);
         // The control groups would name the service or the container in which the tests run.

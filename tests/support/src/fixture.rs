@@ -158,6 +158,19 @@ pub fn file_name(base: i64, suffix: &str) -> String {
     format!("{base:020}.{suffix}")
 }
 
+/// Returns the dir of a partition of the node in `folder`, whose log dirs are `data1` and `data2`.
+pub fn partition_dir(folder: &Path, name: &str) -> PathBuf {
+    let dirs = ["data1", "data2"].map(|dir| folder.join(dir).join(name));
+    dirs.into_iter().find(|dir| dir.is_dir()).unwrap()
+}
+
+/// Changes the bytes of a file.
+pub fn edit(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
+    let mut bytes = fs::read(path).unwrap();
+    change(&mut bytes);
+    fs::write(path, bytes).unwrap();
+}
+
 /// Returns the modification time of a file.
 pub fn modified(path: &Path) -> SystemTime {
     fs::metadata(path).unwrap().modified().unwrap()
@@ -221,6 +234,20 @@ impl Tree {
         tree
     }
 
+    /// Returns `T4` with a last batch that lacks 10 bytes.
+    pub fn t4_torn() -> Self {
+        let tree = Self::t4();
+        tree.tear_tail(10);
+        tree
+    }
+
+    /// Returns the unflushed `T4` with a corrupt batch in the middle of its second segment.
+    pub fn t4_corrupt() -> Self {
+        let tree = Self::t4_unflushed();
+        tree.edit(&tree.t0(1000, "log"), |bytes| bytes[57_650] ^= 0xff);
+        tree
+    }
+
     /// Adds an empty log dir; `number` makes its `directory.id`.
     pub fn add_log_dir(&self, dir: &str, number: u8) {
         fs::create_dir_all(self.path(dir)).unwrap();
@@ -248,6 +275,11 @@ impl Tree {
         self.write(&format!("{partition}/leader-epoch-checkpoint"), "0\n1\n0 0\n");
     }
 
+    /// Returns the folder that holds the log dirs.
+    pub fn home(&self) -> &Path {
+        self.tmp.path()
+    }
+
     /// Returns a path inside the folder that holds the log dirs.
     pub fn path(&self, relative: &str) -> PathBuf {
         self.tmp.path().join(relative)
@@ -266,9 +298,15 @@ impl Tree {
     /// Changes the bytes of a file of this tree, named by its full path.
     pub fn edit(&self, path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
         assert!(path.starts_with(self.tmp.path()));
-        let mut bytes = fs::read(path).unwrap();
-        change(&mut bytes);
-        fs::write(path, bytes).unwrap();
+        edit(path, change);
+    }
+
+    /// Replaces a text that a file must contain.
+    #[track_caller]
+    pub fn replace(&self, relative: &str, old: &str, new: &str) {
+        let text = fs::read_to_string(self.path(relative)).unwrap();
+        assert!(text.contains(old), "{text}");
+        self.write(relative, text.replace(old, new));
     }
 
     /// Tears the last batch of `t-0` by `bytes`, as a crash does in a write that was not yet acknowledged.

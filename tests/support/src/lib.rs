@@ -18,6 +18,7 @@
 
 pub mod alarms;
 pub mod apply;
+pub mod batch;
 pub mod bench;
 pub mod config_text;
 pub mod damage;
@@ -30,6 +31,7 @@ pub mod fixture;
 pub mod fuzz;
 pub mod golden_archive;
 pub mod growth;
+pub mod host;
 pub mod jobs;
 pub mod lock;
 pub mod memory_dir;

@@ -98,7 +98,7 @@ pub fn batch(offset: i64, epoch: i32, value: &[u8]) -> Vec<u8> {
     [&offset.to_be_bytes()[..], &length, &epoch.to_be_bytes(), &[2], &crc, &checked].concat()
 }
 
-fn compact(text: &str) -> Vec<u8> {
+pub fn compact(text: &str) -> Vec<u8> {
     [&[u8::try_from(text.len() + 1).unwrap()], text.as_bytes()].concat()
 }
 

@@ -81,6 +81,11 @@ pub fn run(home: &Path, arguments: &[&str]) -> RunOutput {
     run_output(output)
 }
 
+/// Runs a command line in `home`. It is split at each space.
+pub fn run_line(home: &Path, line: &str) -> RunOutput {
+    run(home, &line.split(' ').collect::<Vec<_>>())
+}
+
 /// Converts the output of a finished process, without the heartbeat, which depends on the load of the machine.
 pub fn run_output(output: Output) -> RunOutput {
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
@@ -89,4 +94,20 @@ pub fn run_output(output: Output) -> RunOutput {
         out: text(output.stdout),
         err: text(output.stderr).split_inclusive('\n').filter(|line| !line.starts_with("Working for ")).collect(),
     }
+}
+
+/// Returns the hash of the plan that a run made.
+pub fn plan_of(ran: &RunOutput) -> String {
+    ran.summary()["plan"].as_str().unwrap().to_owned()
+}
+
+/// Returns the JSON line of a partition.
+pub fn partition_of(ran: &RunOutput, name: &str) -> Value {
+    ran.kind("partition").into_iter().find(|line| line["dir_name"] == name).unwrap()
+}
+
+/// Returns the verdict and the reason of each segment.
+pub fn verdicts(ran: &RunOutput) -> Vec<String> {
+    let verdict = |line: &Value| ["verdict", "reason"].map(|key| line[key].as_str().unwrap()).join(" ");
+    ran.kind("segment").iter().map(verdict).collect()
 }

@@ -106,6 +106,13 @@ impl Terminal {
         Self::open(command, size)
     }
 
+    /// Types the keys that leave the program, and requires it to succeed.
+    #[track_caller]
+    pub fn quit_with(mut self, keys: &str) {
+        self.type_keys(keys);
+        assert!(self.end());
+    }
+
     pub fn type_keys(&mut self, keys: &str) {
         self.keys.write_all(keys.as_bytes()).unwrap();
         self.keys.flush().unwrap();

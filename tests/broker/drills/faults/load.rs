@@ -5,6 +5,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use test_support::fixture::set_modified;
 use test_support::real_kafka::batches::batches;
 
 use super::files::filled_segments;
@@ -343,8 +344,4 @@ impl Scene {
 #[expect(clippy::disallowed_methods, reason = "a real broker uses the wall clock")]
 fn set_age(file: &Path, age: Duration) {
     set_modified(file, SystemTime::now() - age);
-}
-
-fn set_modified(file: &Path, time: SystemTime) {
-    File::open(file).unwrap().set_modified(time).unwrap();
 }

@@ -22,7 +22,7 @@ const VOTERS_FIRST: &str = "Start the other voters first";
 const WAITS: &str = "The run waits for you.";
 
 /// A dashboard whose route was confirmed.
-struct Host {
+struct FollowedRoute {
     id: u32,
     terminal: Terminal,
     is_stopped: bool,
@@ -73,7 +73,7 @@ impl Shift<'_> {
         Terminal::open(command, (80, 24))
     }
 
-    fn confirm_route(&mut self, id: u32, mut terminal: Terminal) -> Result<Host, DeadEnd> {
+    fn confirm_route(&mut self, id: u32, mut terminal: Terminal) -> Result<FollowedRoute, DeadEnd> {
         let is_looping = self.scene.cluster.node(id).is_running();
         if is_looping && self.scene.is_late {
             terminal.see(CRASH_LOOP);
@@ -90,7 +90,14 @@ impl Shift<'_> {
         self.count_step(id, "confirm the route".to_owned())?;
         self.note_screen(&text_of(&screen));
         terminal.type_keys(&answer);
-        Ok(Host { id, terminal, is_stopped: !is_looping, is_started: false, is_finished: false, rows: Vec::new() })
+        Ok(FollowedRoute {
+            id,
+            terminal,
+            is_stopped: !is_looping,
+            is_started: false,
+            is_finished: false,
+            rows: Vec::new(),
+        })
     }
 
     /// Checks that the verdict and its step stay the same through a whole turn of the loop.
@@ -139,7 +146,7 @@ impl Shift<'_> {
         self.accounts.push(Account { occasion: Occasion::Plan, entries, warns_of_lost_writes: false, intact });
     }
 
-    fn attend(&mut self, host: &mut Host) -> Result<(), DeadEnd> {
+    fn attend(&mut self, host: &mut FollowedRoute) -> Result<(), DeadEnd> {
         let screen = host.terminal.current();
         let text = text_of(&screen);
         let rows: Vec<String> = screen.lines().filter(|it| it.contains(['✓', '▶'])).map(str::to_owned).collect();

@@ -48,7 +48,7 @@ fn each_recovery_is_fast_and_kafka_serves_the_same_4_4_0() {
     if !isolation::is_inside() {
         return isolation::run_current_test();
     }
-    let mut host = Host::create(&kafka);
+    let mut host = PowerCutBroker::create(&kafka);
     let first = number("KRESCUE_SEED", 1);
     let half_written: usize = (first..first + number("KRESCUE_ROUNDS", 20)).map(|seed| host.round(seed)).sum();
     eprintln!("{half_written} half-written batches below the high watermark in all");
@@ -71,7 +71,7 @@ fn write_new_boot_id(folder: &Path) -> PathBuf {
     file
 }
 
-struct Host {
+struct PowerCutBroker {
     folder: PathBuf,
     log_dir: PathBuf,
     volume: Volume,
@@ -79,7 +79,7 @@ struct Host {
     client: Admin,
 }
 
-impl Host {
+impl PowerCutBroker {
     fn create(kafka: &Arc<Kafka>) -> Self {
         let folder = work_folder("power-cuts");
         let mut bind = Command::new("mount");

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use test_support::fixture::edit;
 use test_support::real_kafka::random::Random;
 
 use super::node::Node;
@@ -167,12 +168,6 @@ fn combine(kind: Kind, targets: &[(Target, &[Harm])]) -> Vec<Case> {
         }));
     }
     cases
-}
-
-fn edit(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
-    let mut bytes = fs::read(path).unwrap();
-    change(&mut bytes);
-    fs::write(path, bytes).unwrap();
 }
 
 fn log_dir(node: &Node, random: &mut Random) -> PathBuf {

@@ -6,7 +6,7 @@ use test_support::golden_archive::unpack;
 use test_support::sweep;
 
 use super::watch::{outcome, watch_with};
-use crate::cli::last_stop::Host;
+use crate::cli::last_stop::StoppedBroker;
 
 const VERSIONS: [&str; 2] = ["3.9.1", "4.4.0"];
 /// Each fault, a part of Kafka's output that must be quoted, and a part of the step.
@@ -63,7 +63,7 @@ fn watch_quotes_each_cause_and_gives_its_step() {
 
 #[test]
 fn preflight_gives_the_same_step() {
-    let host = Host::new();
+    let host = StoppedBroker::new();
     for (fault, _, step) in sweep::slice(FAULTS, 5) {
         // A log that names other log dirs is another broker's.
         let log = real("4.4.0", fault).replace(&format!("/srv/{fault}"), host.path("data1").to_str().unwrap());

@@ -5,43 +5,31 @@ mod values;
 mod zookeeper;
 
 use std::fs;
-use std::path::PathBuf;
 
 use serde_json::Value;
-use test_support::program::{RunOutput, run};
+use test_support::host::Host;
+use test_support::program::RunOutput;
 
-/// The demo's crashed node, which is broker and controller, with listeners on ports that are always free.
-struct Node(tempfile::TempDir);
+const CONFIG_LINES: usize = 6;
 
-impl Node {
-    /// Appends `lines` to a valid configuration of [`Node::LINES`] lines.
-    fn with(lines: &str) -> Self {
-        let node = Self(tempfile::tempdir().unwrap());
-        krescue::demo::write_crashed(node.0.path()).unwrap();
-        let text = format!(
-            "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:0\n\
-             listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0\ncontroller.listener.names=CONTROLLER\n\
-             log.dirs={0}/data1,{0}/data2\n{1}\n",
-            node.0.path().display(),
-            lines.replace("{home}", node.0.path().to_str().unwrap())
-        );
-        fs::write(node.path("server.properties"), text).unwrap();
-        node
-    }
+/// Returns the demo's crashed node, which is broker and controller, with listeners on ports that are always free.
+/// `lines` follow a valid configuration of [`CONFIG_LINES`] lines.
+fn node_with(lines: &str) -> Host {
+    let node = Host::empty();
+    krescue::demo::write_crashed(node.home()).unwrap();
+    let text = format!(
+        "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:0\n\
+         listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0\ncontroller.listener.names=CONTROLLER\n\
+         log.dirs={0}/data1,{0}/data2\n{1}\n",
+        node.home().display(),
+        lines.replace("{home}", node.home().to_str().unwrap())
+    );
+    fs::write(node.path("server.properties"), text).unwrap();
+    node
+}
 
-    const LINES: usize = 6;
-
-    fn path(&self, relative: &str) -> PathBuf {
-        self.0.path().join(relative)
-    }
-
-    fn run(&self, words: &str) -> RunOutput {
-        run(self.0.path(), &words.split(' ').collect::<Vec<_>>())
-    }
-
-    fn preflight(&self, version: &str) -> RunOutput {
-        self.run(&format!("--config server.properties --kafka-version {version} preflight --structure --json"))
-    }
+fn preflight(node: &Host, version: &str) -> RunOutput {
+    node.run(&format!("--config server.properties --kafka-version {version} preflight --structure --json"))
 }
 
 /// Returns the findings about the configuration.

@@ -3,12 +3,13 @@
 use std::fs;
 
 use test_support::apply::contents;
+use test_support::host::Host;
 
-use super::{Node, text_of};
+use super::{node_with, preflight, text_of};
 
 /// Returns a node whose second log dir is `mount/NAME`, beside an empty `lost+found`.
-fn mounted(name: &str, lines: &str) -> Node {
-    let node = Node::with(lines);
+fn mounted(name: &str, lines: &str) -> Host {
+    let node = node_with(lines);
     fs::create_dir_all(node.path("mount/lost+found")).unwrap();
     let log_dir = node.path("mount").join(name);
     fs::create_dir_all(log_dir.parent().unwrap()).unwrap();
@@ -17,7 +18,7 @@ fn mounted(name: &str, lines: &str) -> Node {
 }
 
 #[track_caller]
-fn assert_suggests(node: &Node, words: &str, log_dir: &str) {
+fn assert_suggests(node: &Host, words: &str, log_dir: &str) {
     let ran = node.run(words);
     let said = format!("{}{}", ran.out, ran.err);
     assert_ne!(ran.exit, 0, "{said}");
@@ -55,7 +56,7 @@ fn scan_suggests_it_beside_a_log_dir_that_is_right() {
 #[test]
 fn a_mount_point_in_the_configuration_is_one_fatal_finding() {
     let node = mounted("kafka-log1", "log.dirs={home}/data1,{home}/mount");
-    let ran = node.preflight("4.4.0").exits(3);
+    let ran = preflight(&node, "4.4.0").exits(3);
     let mut findings = ran.kind("finding");
     findings.retain(|line| line["dir"] == node.path("mount").to_str().unwrap());
     assert_eq!(findings.len(), 1, "{findings:#?}");

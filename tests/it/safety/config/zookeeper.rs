@@ -4,7 +4,7 @@ use std::fs;
 
 use test_support::fake_zookeeper::FakeZooKeeper;
 use test_support::fixture::Tree;
-use test_support::program::{RunOutput, run};
+use test_support::program::run_line;
 
 use super::{config_findings, text_of};
 
@@ -26,15 +26,11 @@ fn broker() -> Tree {
     tree
 }
 
-fn krescue(tree: &Tree, words: &str) -> RunOutput {
-    run(&tree.path("."), &words.split(' ').collect::<Vec<_>>())
-}
-
 #[track_caller]
 fn assert_fix_writes_version_0(options: &str) {
     let tree = broker();
     tree.write("d1/meta.properties", "version=x\n");
-    krescue(&tree, &format!("{options} preflight --fix --apply --yes-to-all")).exits(0);
+    run_line(tree.home(), &format!("{options} preflight --fix --apply --yes-to-all")).exits(0);
     let written = fs::read_to_string(tree.path("d1/meta.properties")).unwrap();
     let mut lines: Vec<&str> = written.lines().filter(|line| !line.starts_with('#')).collect();
     lines.sort_unstable();
@@ -53,7 +49,7 @@ fn fix_writes_version_0_without_the_configuration() {
 
 #[test]
 fn a_healthy_broker_is_assumed_to_be_3_9_and_needs_no_metadata_log() {
-    let ran = krescue(&broker(), "--config server.properties preflight --structure --json").exits(0);
+    let ran = run_line(broker().home(), "--config server.properties preflight --structure --json").exits(0);
     assert_eq!(ran.kind("run")[0]["kafka_version"], "3.9.0");
     assert!(!ran.out.contains("__cluster_metadata"), "{}", ran.out);
 }
@@ -62,7 +58,7 @@ fn a_healthy_broker_is_assumed_to_be_3_9_and_needs_no_metadata_log() {
 fn a_file_of_version_1_is_fatal() {
     let tree = broker();
     tree.add_log_dir("d2", 2);
-    let ran = krescue(&tree, "--config server.properties preflight --structure --json").exits(3);
+    let ran = run_line(tree.home(), "--config server.properties preflight --structure --json").exits(3);
     let finding = ran.finding("meta_properties");
     assert_eq!(finding["severity"], "fatal");
     assert!(text_of(&finding).contains("version=1"), "{finding}");
@@ -73,13 +69,13 @@ fn files_that_cannot_be_fixed_get_no_advice_to_format() {
     let tree = broker();
     tree.write("d1/meta.properties", "version=x\n");
     tree.write("d2/meta.properties", "version=x\n");
-    let ran = krescue(&tree, "--config server.properties preflight --structure").exits(3);
+    let ran = run_line(tree.home(), "--config server.properties preflight --structure").exits(3);
     assert!(!ran.out.contains("kafka-storage"), "{}", ran.out);
 }
 
 #[test]
 fn a_failed_disk_gets_no_advice_about_formatting_or_the_metadata_log() {
-    let ran = krescue(&broker(), "--config server.properties preflight --failed d1").exits(3);
+    let ran = run_line(broker().home(), "--config server.properties preflight --failed d1").exits(3);
     for kraft_only in ["kafka-storage", "metadata.log.dir"] {
         assert!(!ran.out.contains(kraft_only), "{}", ran.out);
     }
@@ -88,7 +84,7 @@ fn a_failed_disk_gets_no_advice_about_formatting_or_the_metadata_log() {
 #[test]
 fn kafka_4_gets_the_advice_to_migrate_first() {
     let words = "--config server.properties --kafka-version 4.4.0 preflight --structure --json";
-    let findings = config_findings(&krescue(&broker(), words).exits(3));
+    let findings = config_findings(&run_line(broker().home(), words).exits(3));
     assert_eq!(findings.len(), 1, "{findings:#?}");
     assert!(text_of(&findings[0]).contains("Kafka 3.9 or older"));
 }

@@ -1,46 +1,48 @@
 //! After a clean stop of Kafka 4.x, a sole replica is in the ELR and its ISR is empty.
 
 use std::fs;
+use std::ops::Deref;
 
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use test_support::golden_archive::unpack;
-use test_support::program::{RunOutput, run};
-
-use super::host::verdicts;
+use test_support::host::Host;
+use test_support::program::verdicts;
 
 const NODE: &[u8] = include_bytes!("../../../golden/retention/node-4.4.0-clean.tar.zst");
 
 struct StoppedNode {
-    home: TempDir,
+    host: Host,
     /// What the broker reported just before it stopped.
     live: Value,
 }
 
+impl Deref for StoppedNode {
+    type Target = Host;
+
+    fn deref(&self) -> &Host {
+        &self.host
+    }
+}
+
 impl StoppedNode {
     fn new() -> Self {
-        let home = tempfile::tempdir().unwrap();
+        let host = Host::empty();
         let files = unpack(NODE);
         for (name, bytes) in &files {
             if name.ends_with('/') {
-                fs::create_dir_all(home.path().join(name)).unwrap();
+                fs::create_dir_all(host.path(name)).unwrap();
             } else {
-                fs::write(home.path().join(name), bytes).unwrap();
+                fs::write(host.path(name), bytes).unwrap();
             }
         }
-        let live = serde_json::from_slice(&files["live.json"]).unwrap();
-        Self { home, live }
-    }
-
-    fn run(&self, command: &str) -> RunOutput {
-        let now = &self.live["at_ms"];
-        let line = format!("--log-dirs data1,data2,data3 --kafka-version 4.4.0 --now {now} {command}");
-        run(self.home.path(), &line.split(' ').collect::<Vec<_>>())
+        let live: Value = serde_json::from_slice(&files["live.json"]).unwrap();
+        let options = format!("--log-dirs data1,data2,data3 --kafka-version 4.4.0 --now {}", live["at_ms"]);
+        Self { host: host.with_options(&options), live }
     }
 
     fn remove_high_watermark_checkpoints(&self) {
         for dir in ["data1", "data2", "data3"] {
-            let dir = self.home.path().join(dir);
+            let dir = self.path(dir);
             fs::remove_file(dir.join("replication-offset-checkpoint")).unwrap();
         }
     }
@@ -63,7 +65,7 @@ fn the_high_watermark_of_a_sole_replica_is_its_log_end() {
 #[test]
 fn a_stale_checkpoint_does_not_hold_expired_segments() {
     let node = StoppedNode::new();
-    let checkpoint = node.home.path().join("data3/replication-offset-checkpoint");
+    let checkpoint = node.path("data3/replication-offset-checkpoint");
     fs::write(checkpoint, "0\n1\nplain 0 0\n").unwrap();
     let ran = node.run("segments plain-0 --json --what-if retention.ms=1");
     assert_eq!(verdicts(&ran), ["delete time"; 3]);
@@ -79,7 +81,7 @@ fn truncate_treats_the_eligible_replica_as_the_last_copy() {
 #[test]
 fn the_eligible_replica_cannot_be_set_aside() {
     let node = StoppedNode::new();
-    let dir = node.home.path().join("data2");
+    let dir = node.path("data2");
     for name in [".kafka_cleanshutdown", "recovery-point-offset-checkpoint"] {
         fs::remove_file(dir.join(name)).unwrap();
     }

@@ -2,13 +2,13 @@
 
 use test_support::program::RunOutput;
 
-use super::host::{CONFIG, Host, PAST_RETENTION, topics_deleted_from};
+use super::host::{AgedBroker, CONFIG, PAST_RETENTION, topics_deleted_from};
 
 /// Longer than the age of the records, which is longer than the default.
 const NINETY_DAYS: i64 = 7_776_000_000;
 
 fn with_file(text: &str, command: &str) -> RunOutput {
-    let host = Host::without_metadata();
+    let host = AgedBroker::without_metadata();
     host.write("topics", text);
     host.run(&format!("{CONFIG} --topic-config topics"), command)
 }
@@ -99,7 +99,7 @@ fn an_empty_file_is_reported_and_vouches_for_nothing() {
 #[test]
 #[ignore = "slow"]
 fn every_command_reports_an_unused_line() {
-    let host = Host::new();
+    let host = AgedBroker::new();
     host.write("topics", "ordres retention.ms=-1\n");
     let commands = [
         "scan",

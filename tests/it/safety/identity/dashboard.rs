@@ -18,18 +18,13 @@ fn replicas_pane(cluster: &Scripted) -> Terminal {
     terminal
 }
 
-fn quit(mut terminal: Terminal) {
-    terminal.type_keys("q");
-    assert!(terminal.end());
-}
-
 #[test]
 fn the_dashboard_does_not_read_another_cluster() {
     let cluster = Scripted::start();
     cluster.script().cluster_id = OTHER_ID;
     let mut terminal = replicas_pane(&cluster);
     terminal.wait_for("both ids", |screen| screen.contains(OTHER_ID) && screen.contains(OUR_ID));
-    quit(terminal);
+    terminal.quit_with("q");
     assert_eq!(cluster.script().reads, 0);
 }
 
@@ -40,7 +35,7 @@ fn the_dashboard_and_its_recording_report_hidden_topics() {
     let mut terminal = replicas_pane(&cluster);
     let screen = terminal.see("UNKNOWN: ACLs hide 1 partition (t)");
     assert!(!screen.contains("all in sync"), "{screen}");
-    quit(terminal);
+    terminal.quit_with("q");
     let out = cluster.run("replay recording").out;
     assert!(out.contains("ACLs hide 1 partition (t)"), "{out}");
     assert!(!out.contains("all in sync"), "{out}");

@@ -11,7 +11,7 @@ use test_support::skip::skip;
 use test_support::test_host::{NOBODY, unprivileged_program};
 
 /// A broker with the log dirs `d1` and `d2`, of which some paths are closed to the user who runs krescue.
-struct Host {
+struct ClosedLogDirs {
     tree: Tree,
     closed: &'static [&'static str],
 }
@@ -24,7 +24,7 @@ fn set_mode(path: &Path, mode: u32) {
     fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
 }
 
-impl Host {
+impl ClosedLogDirs {
     fn with_closed(closed: &'static [&'static str]) -> Self {
         let tree = Tree::t4();
         tree.add_log_dir("d2", 2);
@@ -62,7 +62,7 @@ impl Host {
     }
 }
 
-impl Drop for Host {
+impl Drop for ClosedLogDirs {
     fn drop(&mut self) {
         for path in self.closed {
             set_mode(&self.tree.path(path), 0o755);
@@ -83,7 +83,7 @@ fn assert_unknown(status: &Value) {
 
 #[test]
 fn status_of_closed_log_dirs_is_unknown() {
-    let status = Host::with_closed(&["d1", "d2"]).status();
+    let status = ClosedLogDirs::with_closed(&["d1", "d2"]).status();
     assert_unknown(&status);
     assert_eq!(status["broker"], "unknown");
     assert_eq!(status["unreadable"].as_array().unwrap().len(), 2);
@@ -91,7 +91,7 @@ fn status_of_closed_log_dirs_is_unknown() {
 
 #[test]
 fn status_of_a_closed_partition_dir_is_unknown() {
-    let Some(host) = Host::of_another_user(&["d1/t-0"]) else {
+    let Some(host) = ClosedLogDirs::of_another_user(&["d1/t-0"]) else {
         return;
     };
     let status = host.status();
@@ -102,7 +102,7 @@ fn status_of_a_closed_partition_dir_is_unknown() {
 
 #[test]
 fn volumes_reports_a_closed_log_dir_as_unknown() {
-    let ran = Host::with_closed(&["d2"]).run("volumes --json").exits(3);
+    let ran = ClosedLogDirs::with_closed(&["d2"]).run("volumes --json").exits(3);
     assert_eq!(ran.kind("volume")[1]["state"], "unknown");
     assert_eq!(ran.kind("volume")[1]["kafka"], json!(null));
     assert_eq!(ran.finding("unreadable")["severity"], "warning");
@@ -110,7 +110,7 @@ fn volumes_reports_a_closed_log_dir_as_unknown() {
 
 #[test]
 fn status_in_text_names_no_fatal_finding() {
-    let out = Host::with_closed(&["d1", "d2"]).run("status").exits(3).out;
+    let out = ClosedLogDirs::with_closed(&["d1", "d2"]).run("status").exits(3).out;
     assert!(out.contains("[unreadable]"), "{out}");
     assert!(out.contains("as root or as the broker's user"), "{out}");
     assert!(!out.contains("Startup failures") && !out.contains("repair"), "{out}");
@@ -118,7 +118,7 @@ fn status_in_text_names_no_fatal_finding() {
 
 #[test]
 fn prometheus_leaves_out_what_is_unknown() {
-    let host = Host::with_closed(&["d1", "d2"]);
+    let host = ClosedLogDirs::with_closed(&["d1", "d2"]);
     host.run("status --prometheus out/k.prom").exits(3);
     let text = fs::read_to_string(host.tree.path("out/k.prom")).unwrap();
     assert!(!text.contains("crash_cost_bytes"), "{text}");
@@ -130,7 +130,7 @@ fn prometheus_leaves_out_what_is_unknown() {
 
 #[test]
 fn the_merged_table_shows_unknown_counts() {
-    let host = Host::with_closed(&["d1", "d2"]);
+    let host = ClosedLogDirs::with_closed(&["d1", "d2"]);
     host.tree.write("lines", host.status().to_string());
     let ran = run(&host.tree.path("."), &["status", "--merge", "lines"]);
     let out = ran.exits(3).out;
@@ -141,7 +141,7 @@ fn the_merged_table_shows_unknown_counts() {
 
 /// Fails unless `line` reports the closed paths as unreadable and nothing as fatal or lost.
 #[track_caller]
-fn assert_only_unknown(host: &Host, line: &str) {
+fn assert_only_unknown(host: &ClosedLogDirs, line: &str) {
     let ran = host.run(line).exits(3);
     assert_eq!(ran.finding("unreadable")["severity"], "warning");
     for finding in ran.kind("finding") {
@@ -151,35 +151,35 @@ fn assert_only_unknown(host: &Host, line: &str) {
 
 #[test]
 fn preflight_of_closed_log_dirs_is_unknown() {
-    assert_only_unknown(&Host::with_closed(&["d1", "d2"]), "preflight --json");
+    assert_only_unknown(&ClosedLogDirs::with_closed(&["d1", "d2"]), "preflight --json");
 }
 
 #[test]
 fn an_unknown_outcome_fails_at_the_level_loss() {
-    let host = Host::with_closed(&["d1", "d2"]);
+    let host = ClosedLogDirs::with_closed(&["d1", "d2"]);
     host.run("preflight --fail-on loss").exits(3);
-    if let Some(host) = Host::of_another_user(&["d1/t-0"]) {
+    if let Some(host) = ClosedLogDirs::of_another_user(&["d1/t-0"]) {
         host.run("preflight --structure --fail-on loss").exits(3);
     }
 }
 
 #[test]
 fn preflight_of_a_closed_partition_dir_is_unknown() {
-    if let Some(host) = Host::of_another_user(&["d1/t-0"]) {
+    if let Some(host) = ClosedLogDirs::of_another_user(&["d1/t-0"]) {
         assert_only_unknown(&host, "preflight --json");
     }
 }
 
 #[test]
 fn segments_of_a_closed_log_dir_are_unknown() {
-    if let Some(host) = Host::of_another_user(&["d2"]) {
+    if let Some(host) = ClosedLogDirs::of_another_user(&["d2"]) {
         assert_only_unknown(&host, "segments --json");
     }
 }
 
 #[test]
 fn segments_of_a_closed_partition_dir_are_unknown() {
-    if let Some(host) = Host::of_another_user(&["d1/t-0"]) {
+    if let Some(host) = ClosedLogDirs::of_another_user(&["d1/t-0"]) {
         assert_only_unknown(&host, "segments --json");
     }
 }
@@ -187,7 +187,7 @@ fn segments_of_a_closed_partition_dir_are_unknown() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_shows_a_closed_log_dir_as_unknown() {
-    let Some(host) = Host::of_another_user(&["d2"]) else {
+    let Some(host) = ClosedLogDirs::of_another_user(&["d2"]) else {
         return;
     };
     let mut command = test_support::test_host::for_terminal(&unprivileged_program(&host.tree.path(".")));
@@ -203,7 +203,7 @@ fn the_dashboard_shows_a_closed_log_dir_as_unknown() {
 
 #[test]
 fn a_dir_that_the_brokers_own_user_cannot_read_is_fatal() {
-    let Some(host) = Host::of_another_user(&["d1/t-0"]) else {
+    let Some(host) = ClosedLogDirs::of_another_user(&["d1/t-0"]) else {
         return;
     };
     std::os::unix::fs::chown(host.tree.path("d1/meta.properties"), Some(NOBODY), None).unwrap();
@@ -214,7 +214,7 @@ fn a_dir_that_the_brokers_own_user_cannot_read_is_fatal() {
 
 #[test]
 fn status_names_a_saved_change_that_cannot_be_read() {
-    let host = Host::with_closed(&[]);
+    let host = ClosedLogDirs::with_closed(&[]);
     fs::create_dir_all(host.tree.path("out/state/live/in-force")).unwrap();
     host.tree.write("out/state/live/in-force/x.json", "{");
     let changes = host.run("status --json").lines()[0]["in_force"].clone();

@@ -9,7 +9,7 @@ use serde_json::json;
 use test_support::fixture::{BATCH, BatchSpec, Tree, aborted_transaction};
 use test_support::program::run;
 
-use super::{Crashed, damage, first_line, run_on};
+use super::{damage, first_line, recovered_broker, run_on};
 
 /// Returns a crashed log with these segments, each given by its batches' base offsets. The first one names the segment.
 fn log_of(segments: &[&[i64]], recovery_point: i64) -> Tree {
@@ -174,8 +174,8 @@ fn transaction_markers_are_no_damage() {
 
 #[test]
 fn compacted_and_transactional_logs_of_a_real_broker_are_no_damage_without_any_settings() {
-    let broker = Crashed::recovered();
-    let home = broker.0.path();
+    let broker = recovered_broker();
+    let home = broker.home();
     fs::remove_dir_all(home.join("data1/__cluster_metadata-0")).unwrap();
     for dir in ["data1", "data2"] {
         fs::write(home.join(dir).join("cleaner-offset-checkpoint"), "0\n0\n").unwrap();

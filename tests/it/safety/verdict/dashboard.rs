@@ -1,17 +1,18 @@
 //! In the dashboard, only a scan or an applied plan changes the host's verdict and the partitions' numbers.
 
 use test_support::fake_broker::unreachable_cluster;
+use test_support::host::Host;
 use test_support::program::open_terminal;
 use test_support::terminal::{Terminal, confirm};
 
-use super::Crashed;
+use super::{crashed_broker, recover, recovered_broker};
 
 const LOSS: &str = "DO NOT START  Kafka would delete at least 208 records of payments-1 and orders-2";
 const PARTITIONS: [&str; 2] = ["payments-1 ", "notifications-0 "];
 
 /// Opens the dashboard and waits for the end of the automatic check.
-fn open(broker: &Crashed) -> Terminal {
-    let home = broker.0.path();
+fn open(broker: &Host) -> Terminal {
+    let home = broker.home();
     let path = |name: &str| home.join(name).display().to_string();
     let (config, state) = (path("server.properties"), path("state/krescue"));
     let client = unreachable_cluster(home);
@@ -57,7 +58,7 @@ fn host(screen: &str) -> Vec<String> {
     [verdict].into_iter().chain(rows).map(str::to_owned).collect()
 }
 
-fn assert_changes_nothing(broker: &Crashed, command: &str) {
+fn assert_changes_nothing(broker: &Host, command: &str) {
     let mut terminal = open(broker);
     let before = host(&recovery_pane(&mut terminal));
     assert!(before[0].starts_with(LOSS), "{before:#?}");
@@ -67,27 +68,27 @@ fn assert_changes_nothing(broker: &Crashed, command: &str) {
 
 #[test]
 fn a_plan_for_one_partition_changes_nothing() {
-    assert_changes_nothing(&Crashed::new(), "recover orders-0");
+    assert_changes_nothing(&crashed_broker(), "recover orders-0");
 }
 
 #[test]
 fn a_decision_that_is_not_applied_changes_nothing() {
-    assert_changes_nothing(&Crashed::new(), "keep payments-1");
+    assert_changes_nothing(&crashed_broker(), "keep payments-1");
 }
 
 #[test]
 fn a_truncation_preview_changes_nothing() {
-    assert_changes_nothing(&Crashed::new(), "truncate orders-1 to-offset 100");
+    assert_changes_nothing(&crashed_broker(), "truncate orders-1 to-offset 100");
 }
 
 #[test]
 fn a_cleanup_preview_changes_nothing() {
-    assert_changes_nothing(&Crashed::new(), "cleanup leftovers");
+    assert_changes_nothing(&crashed_broker(), "cleanup leftovers");
 }
 
 #[test]
 fn an_undo_preview_changes_nothing() {
-    let broker = Crashed::new();
+    let broker = crashed_broker();
     let apply = ["recover", "--partition", "orders-1", "--apply", "--yes-to-all", "--json"];
     let summary = broker.run(&apply).summary();
     let hash = summary["plan"].as_str().unwrap();
@@ -96,7 +97,7 @@ fn an_undo_preview_changes_nothing() {
 
 #[test]
 fn verifying_one_partition_changes_nothing() {
-    let broker = Crashed::new();
+    let broker = crashed_broker();
     let mut terminal = open(&broker);
     let before = host(&recovery_pane(&mut terminal));
     terminal.type_keys(":verify orders-0\r");
@@ -107,7 +108,7 @@ fn verifying_one_partition_changes_nothing() {
 #[test]
 #[ignore = "slow"]
 fn an_applied_cleanup_keeps_the_verdict() {
-    let broker = Crashed::new();
+    let broker = crashed_broker();
     let mut terminal = open(&broker);
     terminal.type_keys(":cleanup leftovers\r");
     terminal.see("w Enable changes");
@@ -121,9 +122,9 @@ fn an_applied_cleanup_keeps_the_verdict() {
 #[test]
 #[ignore = "slow"]
 fn a_scan_keeps_what_the_preflight_rules_found() {
-    let broker = Crashed::recovered();
+    let broker = recovered_broker();
     // Only a preflight rule reads this file.
-    let quorum = broker.0.path().join("data1/__cluster_metadata-0/quorum-state");
+    let quorum = broker.path("data1/__cluster_metadata-0/quorum-state");
     std::fs::write(quorum, "{").unwrap();
     let verdict = "DO NOT START  Kafka would fail to start";
     let mut terminal = open(&broker);
@@ -136,8 +137,8 @@ fn a_scan_keeps_what_the_preflight_rules_found() {
 
 #[test]
 fn a_batch_that_was_left_is_the_verdict_before_and_after_a_scan() {
-    let broker = Crashed::new();
-    broker.apply(&["--decide", "payments-1=leave"]);
+    let broker = crashed_broker();
+    recover(&broker, &["--decide", "payments-1=leave"]);
     let verdict = "START WITH CARE  payments-1 is damaged at offsets 333 to 334";
     let mut terminal = open(&broker);
     terminal.see(verdict);

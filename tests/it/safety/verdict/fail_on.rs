@@ -5,7 +5,7 @@ use test_support::lock::hold_lock;
 use test_support::program::RunOutput;
 
 use super::known_damage::left;
-use super::{Crashed, run_on};
+use super::{crashed_broker, recovered_broker, run_on};
 
 /// Returns the exit codes without the flag, with `loss` and with `warning`. The verdict must not depend on the flag.
 #[track_caller]
@@ -22,7 +22,7 @@ fn exits(verdict: &str, run: impl Fn(&[&str]) -> RunOutput) -> [i32; 3] {
 #[test]
 #[ignore = "slow"]
 fn data_loss_fails_at_every_level() {
-    let broker = Crashed::new();
+    let broker = crashed_broker();
     assert_eq!(exits("do_not_start", |it| broker.run(it)), [3, 3, 3]);
 }
 
@@ -48,7 +48,7 @@ fn damage_that_startup_leaves_alone_passes_at_the_level_loss() {
 
 #[test]
 fn a_host_without_problems_passes_at_every_level() {
-    let broker = Crashed::recovered();
+    let broker = recovered_broker();
     assert_eq!(exits("safe_to_start", |it| broker.run(it)), [0, 0, 0]);
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 use test_support::fixture::{BatchSpec, Tree, segment};
 
-use super::{Crashed, corrupt, damage, first_line, run_on};
+use super::{corrupt, crashed_broker, damage, first_line, recover, run_on};
 
 /// Returns a log whose batch at offset 1500 is corrupt, after `--decide t-0=leave` was applied.
 pub(super) fn left(hand_over: &str) -> Tree {
@@ -62,8 +62,8 @@ fn a_batch_that_was_left_stays_visible_under_a_clean_marker() {
 
 #[test]
 fn the_verdict_names_a_batch_that_was_left() {
-    let broker = Crashed::new();
-    broker.apply(&["--decide", "payments-1=leave"]);
+    let broker = crashed_broker();
+    recover(&broker, &["--decide", "payments-1=leave"]);
     let ran = broker.run(&["preflight"]).exits(3);
     let expected = "START WITH CARE: payments-1 is damaged at offsets 333 to 334.";
     assert!(first_line(&ran).starts_with(expected), "{}", ran.out);
@@ -170,7 +170,7 @@ fn a_record_that_does_not_parse_is_replaced_by_the_next_verify() {
 
 #[test]
 fn the_account_of_a_cleanup_has_the_cut_that_a_check_found() {
-    let broker = Crashed::new();
+    let broker = crashed_broker();
     let cuts = || {
         let summary = broker.run(&["cleanup", "--on", "data1", "--stale-files", "--json"]).summary();
         let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
@@ -179,6 +179,6 @@ fn the_account_of_a_cleanup_has_the_cut_that_a_check_found() {
     };
     broker.run(&["preflight"]).exits(3);
     assert_eq!(cuts(), [333]);
-    broker.apply(&["--decide", "payments-1=like-kafka"]);
+    recover(&broker, &["--decide", "payments-1=like-kafka"]);
     assert_eq!(cuts(), [0; 0]);
 }

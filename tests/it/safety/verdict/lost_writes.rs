@@ -1,5 +1,7 @@
 //! A power cut can take acknowledged records that no checkpoint shows.
 
+use std::fs;
+
 use test_support::fixture::SEGMENT;
 
 use super::*;

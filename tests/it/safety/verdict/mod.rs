@@ -12,55 +12,43 @@ mod report;
 mod status;
 mod text;
 
-use std::fs;
 use std::net::TcpListener;
 
 use krescue::demo::write_crashed;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 use test_support::fixture::{BATCH, Tree};
+use test_support::host::Host;
 use test_support::ports::stop_listening;
 use test_support::program::{RunOutput, run};
 
-/// The log dirs of a real broker that was killed, with a configuration.
+/// Returns the log dirs of a real broker that was killed, with a configuration.
 ///
 /// `payments-1` has a corrupt batch at offsets 333 to 334 and 205 valid records after it. The last batch of `orders-2` is
 /// corrupt, and the last batch of `notifications-0` is incomplete.
-struct Crashed(TempDir);
+fn crashed_broker() -> Host {
+    let host = Host::demo(|home| write_crashed(home).unwrap());
+    let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let [broker, controller] = listeners.map(stop_listening);
+    let config = format!(
+        "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@{controller}\n\
+         controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://{broker},CONTROLLER://{controller}\n\
+         log.dirs={0}/data1,{0}/data2\n",
+        host.home().display()
+    );
+    host.write("server.properties", config);
+    host.with_options("--config server.properties --kafka-version 4.4.0 --now 1796041076517")
+}
 
-impl Crashed {
-    fn new() -> Self {
-        let home = tempfile::tempdir().unwrap();
-        write_crashed(home.path()).unwrap();
-        let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-        let [broker, controller] = listeners.map(stop_listening);
-        let config = format!(
-            "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@{controller}\n\
-             controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://{broker},CONTROLLER://{controller}\n\
-             log.dirs={0}/data1,{0}/data2\n",
-            home.path().display()
-        );
-        fs::write(home.path().join("server.properties"), config).unwrap();
-        Self(home)
-    }
+/// Returns the broker after a recovery that truncates as Kafka does.
+fn recovered_broker() -> Host {
+    let broker = crashed_broker();
+    recover(&broker, &["--decide", "payments-1=like-kafka"]);
+    broker
+}
 
-    /// Returns the broker after a recovery that truncates as Kafka does.
-    fn recovered() -> Self {
-        let broker = Self::new();
-        broker.apply(&["--decide", "payments-1=like-kafka"]);
-        broker
-    }
-
-    fn apply(&self, options: &[&str]) {
-        let recover = ["recover", "--apply", "--yes-to-all"];
-        self.run(&[&recover, options].concat()).exits(0);
-    }
-
-    fn run(&self, arguments: &[&str]) -> RunOutput {
-        let common = ["--config", "server.properties", "--kafka-version", "4.4.0"];
-        let now = ["--now", "1796041076517"];
-        run(self.0.path(), &[&common[..], &now, arguments].concat())
-    }
+fn recover(broker: &Host, options: &[&str]) {
+    let recover = ["recover", "--apply", "--yes-to-all"];
+    broker.run(&[&recover, options].concat()).exits(0);
 }
 
 fn first_line(ran: &RunOutput) -> &str {

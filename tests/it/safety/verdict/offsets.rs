@@ -3,7 +3,7 @@
 use serde_json::json;
 use test_support::fixture::{BATCH, Tree};
 
-use super::{Crashed, corrupt, damage, run_on};
+use super::{corrupt, crashed_broker, damage, run_on};
 
 #[test]
 fn every_command_gives_the_offsets_in_json() {
@@ -18,7 +18,7 @@ fn every_command_gives_the_offsets_in_json() {
 #[test]
 #[ignore = "slow"]
 fn every_command_gives_the_offsets_in_text_and_never_zero_records() {
-    let broker = Crashed::new();
+    let broker = crashed_broker();
     for command in ["scan", "verify", "recover", "preflight"] {
         let out = broker.run(&[command]).exits(3).out;
         for text in ["offsets 333 to 334", "resume at offset 335", "batch at offset 247 ("] {

@@ -2,19 +2,19 @@
 
 use std::fs;
 
-use super::{Crashed, first_line};
+use super::{crashed_broker, first_line, recovered_broker};
 
 #[test]
 fn the_verdict_comes_first_and_names_the_largest_loss() {
-    let ran = Crashed::new().run(&["preflight"]).exits(3);
+    let ran = crashed_broker().run(&["preflight"]).exits(3);
     let expected = "DO NOT START: Kafka would delete at least 208 records of payments-1 and orders-2.";
     assert!(first_line(&ran).starts_with(expected), "{}", ran.out);
 }
 
 #[test]
 fn findings_are_ordered_worst_first() {
-    let broker = Crashed::new();
-    fs::create_dir(broker.0.path().join("data2/backup")).unwrap();
+    let broker = crashed_broker();
+    fs::create_dir(broker.path("data2/backup")).unwrap();
     let ran = broker.run(&["preflight", "--verbose"]).exits(3);
     let order = [
         "Startup failures (1)",
@@ -33,7 +33,7 @@ fn findings_are_ordered_worst_first() {
 
 #[test]
 fn harmless_notes_are_hidden_by_default() {
-    let ran = Crashed::new().run(&["preflight"]).exits(3);
+    let ran = crashed_broker().run(&["preflight"]).exits(3);
     for note in [".lock", "scheduled for deletion"] {
         assert!(!ran.out.contains(note), "{}", ran.out);
     }
@@ -41,7 +41,7 @@ fn harmless_notes_are_hidden_by_default() {
 
 #[test]
 fn verbose_shows_42_deleted_files_as_one_line() {
-    let ran = Crashed::new().run(&["preflight", "--verbose"]).exits(3);
+    let ran = crashed_broker().run(&["preflight", "--verbose"]).exits(3);
     let mut lines: Vec<&str> = ran.out.lines().collect();
     lines.retain(|line| line.contains("scheduled for deletion"));
     assert_eq!(lines.len(), 1, "{}", ran.out);
@@ -50,7 +50,7 @@ fn verbose_shows_42_deleted_files_as_one_line() {
 
 #[test]
 fn json_keeps_a_line_for_every_finding_and_adds_the_verdict() {
-    let ran = Crashed::new().run(&["preflight", "--json"]).exits(3);
+    let ran = crashed_broker().run(&["preflight", "--json"]).exits(3);
     assert_eq!(ran.lines()[0]["kind"], "run");
     let mut leftovers = ran.kind("finding");
     leftovers.retain(|line| line["code"] == "leftover" && line["rule"] == "log");
@@ -60,7 +60,7 @@ fn json_keeps_a_line_for_every_finding_and_adds_the_verdict() {
 
 #[test]
 fn a_fully_checked_host_without_problems_is_safe_to_start() {
-    let broker = Crashed::recovered();
+    let broker = recovered_broker();
     let ran = broker.run(&["preflight"]).exits(0);
     // This cluster has transactions, and only `verify` reads the flushed segments.
     let all_clear = "SAFE TO START: no problems in what Kafka reads at startup.";
@@ -72,15 +72,15 @@ fn a_fully_checked_host_without_problems_is_safe_to_start() {
 
 #[test]
 fn unread_batches_are_not_safe_to_start() {
-    let ran = Crashed::new().run(&["preflight", "--structure"]).exits(0);
+    let ran = crashed_broker().run(&["preflight", "--structure"]).exits(0);
     assert!(first_line(&ran).starts_with("START WITH CARE: "), "{ran:?}");
     assert!(ran.out.contains("Batches were not read"), "{}", ran.out);
 }
 
 #[test]
 fn fix_prints_the_verdict_before_the_plan() {
-    let broker = Crashed::recovered();
-    fs::create_dir(broker.0.path().join("data2/lost+found")).unwrap();
+    let broker = recovered_broker();
+    fs::create_dir(broker.path("data2/lost+found")).unwrap();
     let ran = broker.run(&["preflight", "--fix"]).exits(3);
     let verdict = first_line(&ran);
     assert!(verdict.starts_with("DO NOT START: "), "{}", ran.out);
@@ -90,14 +90,14 @@ fn fix_prints_the_verdict_before_the_plan() {
 
 #[test]
 fn stop_prints_its_verdict_first() {
-    let ran = Crashed::new().run(&["preflight", "--stop"]).exits(3);
+    let ran = crashed_broker().run(&["preflight", "--stop"]).exits(3);
     assert!(first_line(&ran).starts_with("DO NOT STOP"), "{}", ran.out);
 }
 
 #[test]
 fn a_name_with_control_characters_stays_text() {
-    let broker = Crashed::recovered();
-    fs::create_dir(broker.0.path().join("data1/x\x1b[2J\nSAFE TO START")).unwrap();
+    let broker = recovered_broker();
+    fs::create_dir(broker.path("data1/x\x1b[2J\nSAFE TO START")).unwrap();
     let ran = broker.run(&["preflight"]).exits(3);
     assert!(!ran.out.contains('\x1b'), "{ran:?}");
     assert!(!ran.out.contains("\nSAFE TO START"), "{ran:?}");

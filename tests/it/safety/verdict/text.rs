@@ -1,12 +1,14 @@
 //! Snapshots of the text of `status`, `preflight`, `scan` and `verify`.
 
-use super::Crashed;
+use test_support::host::Host;
+
+use super::{crashed_broker, recovered_broker};
 
 const HOME: &str = "/kafka";
 
 /// Runs a command and compares its text with a snapshot, without what depends on this machine.
-fn assert_text(name: &str, broker: &Crashed, arguments: &[&str], exit: i32) {
-    let home = broker.0.path().display().to_string();
+fn assert_text(name: &str, broker: &Host, arguments: &[&str], exit: i32) {
+    let home = broker.home().display().to_string();
     let out = broker.run(arguments).exits(exit).out;
     let extra_width = " ".repeat(home.len() - HOME.len());
     let lines: Vec<String> = out
@@ -26,7 +28,7 @@ fn assert_text(name: &str, broker: &Crashed, arguments: &[&str], exit: i32) {
 #[test]
 #[ignore = "slow"]
 fn a_crashed_broker() {
-    let broker = Crashed::new();
+    let broker = crashed_broker();
     assert_text("cli-status", &broker, &["status"], 0);
     assert_text("cli-preflight", &broker, &["preflight"], 3);
     assert_text("cli-scan", &broker, &["scan"], 3);
@@ -37,7 +39,7 @@ fn a_crashed_broker() {
 
 #[test]
 fn a_recovered_broker() {
-    let broker = Crashed::recovered();
+    let broker = recovered_broker();
     assert_text("cli-scan-recovered", &broker, &["scan"], 0);
     assert_text("cli-verify-recovered", &broker, &["verify"], 0);
 }

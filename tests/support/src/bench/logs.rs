@@ -4,8 +4,10 @@ use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::format::record_batch::encode_batch;
+use krescue::terms::Timestamp;
+
+use crate::batch::plain_header;
 
 /// The command that is measured.
 pub const RECOVER: &str = "recover --hand-over verify --quarantine none --apply --yes-to-all";
@@ -42,21 +44,7 @@ pub fn fill(dir: &Path, segments: usize, segment_bytes: usize, batch_bytes: usiz
                 noise ^= noise << 17;
                 chunk.copy_from_slice(&noise.to_be_bytes()[..chunk.len()]);
             }
-            let header = BatchHeader {
-                base_offset: Offset(offset),
-                batch_length: 0,
-                partition_leader_epoch: LeaderEpoch(0),
-                magic: 2,
-                crc: 0,
-                attributes: Attributes(0),
-                last_offset_delta: 0,
-                base_timestamp: Timestamp(1_700_000_000_000 + offset),
-                max_timestamp: Timestamp(1_700_000_000_000 + offset),
-                producer_id: ProducerId(-1),
-                producer_epoch: ProducerEpoch(-1),
-                base_sequence: -1,
-                records_count: 1,
-            };
+            let header = plain_header(offset, Timestamp(1_700_000_000_000 + offset), 1);
             file.write_all(&encode_batch(&header, &records)).unwrap();
         }
         file.flush().unwrap();

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 
 use krescue::format::file_name::{FileKind, PartitionFile, segment_file_name};
-use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
+use krescue::format::record_batch::{BatchHeader, encode_batch};
 use krescue::log::{ScanStop, SegmentLimits, SegmentScan, SegmentScanner};
 use krescue::plan::{LogConfig, OnLoss, RecoveryInputs, StopState};
 use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
+use crate::batch::plain_header;
 use crate::memory_dir::{MemoryDir, feed};
 
 const LIMITS: SegmentLimits = SegmentLimits { index_interval_bytes: 100, segment_index_bytes: 4096 };
@@ -64,19 +65,12 @@ fn batch(base: i64, producer: i64) -> Vec<u8> {
         records.extend([14, 0, delta * 2, delta * 2, 1, 2, delta, 0]);
     }
     let header = BatchHeader {
-        base_offset: Offset(base),
-        batch_length: 0,
         partition_leader_epoch: LeaderEpoch(i32::try_from(base / 40).unwrap()),
-        magic: 2,
-        crc: 0,
-        attributes: Attributes(0),
-        last_offset_delta: 2,
-        base_timestamp: Timestamp(1_700_000_000_000 + base),
         max_timestamp: Timestamp(1_700_000_000_002 + base),
         producer_id: ProducerId(producer),
         producer_epoch: ProducerEpoch(if producer < 0 { -1 } else { 0 }),
         base_sequence: if producer < 0 { -1 } else { i32::try_from(base).unwrap() },
-        records_count: 3,
+        ..plain_header(base, Timestamp(1_700_000_000_000 + base), 3)
     };
     encode_batch(&header, &records)
 }

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use krescue::format::group_record::partition_of_group;
 use krescue::format::mirror_record::{MirrorCheckpoint, OffsetSync};
@@ -13,6 +13,7 @@ use krescue::format::record_batch::{BatchHeader, HEADER_LEN, UncheckedBatch, enc
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, Uuid};
 
 use crate::REPOSITORY;
+use crate::fixture::partition_dir;
 
 /// The time of the added records, which are past the default retention of 7 days.
 const WRITTEN: Timestamp = Timestamp(1_700_000_000_000);
@@ -108,19 +109,13 @@ impl Shape {
                 checkpoints.push(MirrorCheckpoint { group, topic, partition, upstream, downstream, metadata }.encode());
             }
         }
-        let source = |name: &str| find(&folder.join("primary"), name);
+        let source = |name: &str| partition_dir(&folder.join("primary"), name);
         append(&source("mm2-offset-syncs.secondary.internal-0"), &syncs);
         for (number, commits) in commits.iter().enumerate() {
             append(&source(&format!("__consumer_offsets-{number}")), commits);
         }
-        append(&find(&folder.join("secondary"), "primary.checkpoints.internal-0"), &checkpoints);
+        append(&partition_dir(&folder.join("secondary"), "primary.checkpoints.internal-0"), &checkpoints);
     }
-}
-
-/// Returns the directory of a partition, in whichever log dir of `broker` it is.
-pub fn find(broker: &Path, name: &str) -> PathBuf {
-    let dirs = ["data1", "data2"].map(|dir| broker.join(dir).join(name));
-    dirs.into_iter().find(|dir| dir.is_dir()).unwrap()
 }
 
 pub fn write_partition(dir: &Path, topic_id: [u8; 16], segments: i32) {

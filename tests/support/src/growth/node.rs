@@ -9,7 +9,8 @@ use krescue::format::producer_snapshot;
 use krescue::format::record_batch::UncheckedBatch;
 use krescue::terms::{LeaderEpoch, Offset, Timestamp};
 
-use super::clusters::{Shape, batch, commit, find};
+use super::clusters::{Shape, batch, commit};
+use crate::fixture::partition_dir;
 
 const WRITTEN: Timestamp = Timestamp(1_700_000_100_000);
 
@@ -36,7 +37,7 @@ impl Node {
     }
 
     pub fn dir(&self, partition: &str) -> PathBuf {
-        find(&self.0, partition)
+        partition_dir(&self.0, partition)
     }
 
     pub fn configure(&self, line: &str) {

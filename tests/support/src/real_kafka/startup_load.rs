@@ -5,12 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::format::record_batch::encode_batch;
+use krescue::terms::Timestamp;
 
 use super::broker::Broker;
 use super::random::Random;
 use super::source::now_ms;
+use crate::batch::plain_header;
 
 /// The size of a batch in a large partition, in bytes.
 pub const BATCH: usize = 16 << 10;
@@ -115,20 +116,6 @@ pub fn write_logs(node: &Path, shape: Shape) -> u64 {
 }
 
 pub fn batch(base: i64, records: &[u8]) -> Vec<u8> {
-    let header = BatchHeader {
-        base_offset: Offset(base),
-        batch_length: 0,
-        partition_leader_epoch: LeaderEpoch(0),
-        magic: 2,
-        crc: 0,
-        attributes: Attributes(0),
-        last_offset_delta: 0,
-        base_timestamp: Timestamp(base),
-        max_timestamp: Timestamp(base),
-        producer_id: ProducerId(-1),
-        producer_epoch: ProducerEpoch(-1),
-        base_sequence: -1,
-        records_count: 1,
-    };
+    let header = plain_header(base, Timestamp(base), 1);
     encode_batch(&header, records)
 }

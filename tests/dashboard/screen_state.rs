@@ -1,0 +1,28 @@
+//! Reads what a session shows and asks for.
+
+use super::session::Session;
+use crate::app::state::Overlay;
+use crate::dashboard::effect::AppEffect;
+
+pub(super) fn is_confirming(session: &Session) -> bool {
+    matches!(session.state.view.top(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some())
+}
+
+/// Returns the effects so far, without the polling of the cluster that a change of pane starts or stops.
+pub(super) fn requests(session: &mut Session) -> Vec<AppEffect> {
+    let mut effects = session.take_acts();
+    effects.retain(|effect| !matches!(effect, AppEffect::WatchCluster(_)));
+    effects
+}
+
+/// Returns the first line of the pane that contains `text`. The header above the pane is skipped.
+pub(super) fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
+    let mut lines = screen.lines().filter(|line| line.starts_with('│'));
+    let line = lines.find(|line| line.contains(text));
+    line.unwrap_or_else(|| panic!("no line has {text}:\n{screen}"))
+}
+
+pub(super) fn selected(session: &mut Session) -> String {
+    session.state.refresh();
+    session.state.selected_log().unwrap().dir_name.clone()
+}
