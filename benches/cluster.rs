@@ -9,25 +9,13 @@
     reason = "a bench prints, and fails by panicking"
 )]
 
-#[expect(dead_code, reason = "shared with the tests")]
-#[path = "../tests/it/growth/clusters.rs"]
-mod clusters;
-#[expect(dead_code, reason = "shared with the tests")]
-#[path = "../tests/it/support/lock.rs"]
-mod lock;
-#[path = "../tests/it/support/screen_text.rs"]
-mod screen_text;
-#[expect(dead_code, reason = "shared with the tests")]
-#[path = "../tests/it/support/terminal.rs"]
-mod terminal;
-#[path = "../tests/it/growth/wide_cluster.rs"]
-mod wide_cluster;
-
 use std::time::{Duration, Instant};
 
 use portable_pty::CommandBuilder;
-use terminal::Terminal;
-use wide_cluster::{Layout, METADATA, WideCluster};
+use test_support::bench::peak_memory_kib;
+use test_support::growth::wide_cluster::{Layout, METADATA, WideCluster};
+use test_support::lock;
+use test_support::terminal::Terminal;
 
 /// Long enough to include the requests that the dashboard repeats once a minute, twice.
 const IDLE: Duration = Duration::from_secs(130);
@@ -74,10 +62,4 @@ fn measure(layout: Layout) {
     println!("  requests for the metadata of all topics: {whole}");
     terminal.type_keys("q");
     terminal.end();
-}
-
-fn peak_memory_kib(pid: u32) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
-    let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap();
-    line.split_whitespace().nth(1).unwrap().parse().unwrap()
 }

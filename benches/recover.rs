@@ -9,32 +9,16 @@
 //!
 //! A cgroup throttles a loop device, whose counters give the bytes read. For a cold cache, the files' contents are
 //! evicted before each step.
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::print_stdout,
-    clippy::indexing_slicing,
-    reason = "a bench prints, and fails by panicking"
-)]
-
-#[path = "recover/logs.rs"]
-mod logs;
-#[path = "recover/node.rs"]
-mod node;
-#[path = "recover/slow_disk.rs"]
-mod slow_disk;
-#[expect(dead_code, unused_imports, reason = "the broker tests use the rest")]
-#[path = "../tests/broker/support/mod.rs"]
-mod support;
+#![expect(clippy::unwrap_used, clippy::panic, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
 
 use std::fs::File;
 use std::path::Path;
 use std::time::Duration;
 
-use logs::{RECOVER, fill, forget, median};
-use node::{Node, in_folder, krescue, partition_dirs};
-use slow_disk::SlowDisk;
-use support::kafka::run;
+use test_support::bench::logs::{RECOVER, fill, forget, median};
+use test_support::bench::node::{Node, in_folder, krescue, partition_dirs};
+use test_support::bench::slow_disk::SlowDisk;
+use test_support::real_kafka::kafka::run;
 
 /// The default number of runs of each program.
 const ROUNDS: usize = 3;
@@ -139,18 +123,18 @@ fn main() {
         in_folder(shape.name, |folder| {
             let size = 2 * shape.bytes() + (2 << 30);
             let disk = shape.rate.map(|rate| SlowDisk::mount(folder, size, rate));
-            Host::create(shape, folder, disk.as_ref()).compare(rounds);
+            CrashedBroker::create(shape, folder, disk.as_ref()).compare(rounds);
         });
     }
 }
 
 /// A crashed broker.
-struct Host<'a> {
+struct CrashedBroker<'a> {
     shape: Shape,
     node: Node<'a>,
 }
 
-impl<'a> Host<'a> {
+impl<'a> CrashedBroker<'a> {
     fn create(shape: Shape, folder: &'a Path, disk: Option<&'a SlowDisk>) -> Self {
         let (mut node, mut broker) = Node::start(folder, shape.partitions, shape.threads);
         (node.cold, node.disk) = (shape.cold, disk);

@@ -11,15 +11,15 @@ use std::time::{Duration, Instant};
 
 use krescue::disk::{LockState, lock_state, users_in};
 use serde_json::Value;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::{Kafka, tool};
+use test_support::real_kafka::krescue::{Answer, watch_command};
+use test_support::real_kafka::source::SETTINGS;
 
 use crate::reference_loader::work_folder;
 use crate::relocating::{done, krescue};
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::kafka::{Kafka, tool};
-use crate::support::krescue::{Answer, watch_command};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::source::SETTINGS;
 
 const DIRS: [&str; 2] = ["data1", "data2"];
 const PARTITIONS: usize = 6;
@@ -68,7 +68,7 @@ fn full_disks(version: &str) {
     broker.kill();
     save(&node, &folder.join("killed"));
 
-    let mut host = Host { version, broker, shell, node };
+    let mut host = FullBroker { version, broker, shell, node };
     host.killed(&folder.join("killed"));
     host.stopped(&folder.join("clean"));
     drop(host);
@@ -79,14 +79,14 @@ fn full_disks(version: &str) {
     );
 }
 
-struct Host<'a> {
+struct FullBroker<'a> {
     version: &'a str,
     broker: Broker,
     shell: Admin,
     node: PathBuf,
 }
 
-impl Host<'_> {
+impl FullBroker<'_> {
     /// A killed broker fails to start if either log dir is full.
     fn killed(&mut self, saved: &Path) {
         self.restore(saved);

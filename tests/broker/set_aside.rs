@@ -5,17 +5,19 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Instant;
+
+use test_support::fixture::partition_dir;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::checkpoint::RECOVERY_POINT;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::now_ms;
 
 use crate::cluster_recovery::{batches, boot, bootstrap, lines, replicas, seat};
 use crate::reference_loader::work_folder;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::checkpoint::RECOVERY_POINT;
-use crate::support::kafka::Kafka;
-use crate::support::krescue::Target;
-use crate::support::process::Process;
-use crate::support::source::now_ms;
 
 #[test]
 fn a_quarantined_replica_is_refetched_3_9_1() {
@@ -128,11 +130,6 @@ fn set_aside(broker: &Broker, bootstrap: &str, version: &str, name: &str) -> u64
     let left: Vec<_> = left.map(|entry| entry.unwrap().file_name()).collect();
     assert_eq!(left, ["partition.metadata"]);
     line.unwrap()["lost_bytes"].as_u64().unwrap()
-}
-
-fn partition_dir(folder: &Path, name: &str) -> PathBuf {
-    let dirs = ["data1", "data2"].map(|dir| folder.join(dir).join(name));
-    dirs.into_iter().find(|dir| dir.is_dir()).unwrap()
 }
 
 /// Waits until the producer has written more records.

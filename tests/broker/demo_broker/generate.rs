@@ -11,17 +11,18 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use serde_json::json;
+use test_support::fixture::partition_dir;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::pack::pack;
+use test_support::real_kafka::source::now_ms;
+use test_support::real_kafka::{isolation, tree};
 
 use super::answers::{LOG_DIRS, Recorder};
 use crate::demo::hurt;
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::batches::batches;
-use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
-use crate::support::kafka::{Kafka, run};
-use crate::support::pack::pack;
-use crate::support::source::now_ms;
-use crate::support::{isolation, tree};
 
 pub(super) const VERSION: &str = "4.4.0";
 const SETTINGS: [&str; 5] = [
@@ -296,12 +297,6 @@ fn backdate_segments(log_dir: &Path) {
             }
         }
     }
-}
-
-/// Returns the directory of a partition, in whichever log dir of `broker` it is.
-pub(super) fn partition_dir(broker: &Path, name: &str) -> PathBuf {
-    let dirs = ["data1", "data2"].map(|dir| broker.join(dir).join(name));
-    dirs.into_iter().find(|dir| dir.is_dir()).unwrap()
 }
 
 /// Returns the `.log` files of a partition, oldest first.

@@ -3,11 +3,12 @@
 use std::fs;
 use std::sync::Arc;
 
-use super::{Host, has_problem, problems, watch_startup};
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::zookeeper::ZooKeeper;
+
+use super::{NodeFolder, has_problem, problems, watch_startup};
 use crate::reference_loader::work_folder;
-use crate::support::broker::Broker;
-use crate::support::kafka::Kafka;
-use crate::support::zookeeper::ZooKeeper;
 
 #[test]
 fn zookeeper_failures_are_predicted_and_explained_2_8_2() {
@@ -26,7 +27,7 @@ fn failures(version: &str) {
     let zookeeper = ZooKeeper::start(&kafka, &folder.join("zookeeper"));
     let with =
         |connect: &str, settings: &[&str]| Broker::in_zookeeper_mode(Arc::clone(&kafka), &node, 1, connect, settings);
-    let host = Host::new(&node, version);
+    let host = NodeFolder::new(&node, version);
     let connect = zookeeper.connect("kafka");
     let mut broker = with(&connect, &[]);
     broker.start();
@@ -46,7 +47,7 @@ fn failures(version: &str) {
 
 /// Checks that `preflight` has only the problem `code`, that the startup fails, and that `watch` advises `next`.
 #[track_caller]
-fn fails(host: Host<'_>, broker: &mut Broker, code: &str, next: &str) {
+fn fails(host: NodeFolder<'_>, broker: &mut Broker, code: &str, next: &str) {
     let preflight = host.exits("preflight", 3);
     let found = problems(&preflight.lines);
     assert!(found.len() == 1 && has_problem(&preflight, code), "{found:#?}");

@@ -4,16 +4,17 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use super::{Host, of_kind};
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
+use test_support::real_kafka::compare::{SnapshotOrder, differences};
+use test_support::real_kafka::damage::common;
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::multiply::{Plan, multiply};
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree;
+
+use super::{NodeFolder, of_kind};
 use crate::recovery_equivalence::number;
-use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::compare::{SnapshotOrder, differences};
-use crate::support::damage::common;
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::multiply::{Plan, multiply};
-use crate::support::process::Process;
-use crate::support::source::Source;
-use crate::support::tree;
 
 /// The minimum number of partitions that both sides must have recovered.
 const COMPARED: usize = 200;
@@ -41,7 +42,7 @@ pub(super) fn compare_recoveries(source: &Source, folder: &Path, uses_zookeeper:
     }
     // krescue gets no --topic-config: the index settings must come from ZooKeeper or the metadata log.
     let recover = "recover --like-kafka --hand-over none --quarantine none --apply --yes-to-all";
-    let answer = Host::new(&krescue, version).run(recover);
+    let answer = NodeFolder::new(&krescue, version).run(recover);
     assert!(matches!(answer.exit, 0 | 3), "{}", answer.tail());
     let mut wrong = Vec::new();
     for (partition, done) in &damaged {
@@ -63,7 +64,7 @@ pub(super) fn compare_recoveries(source: &Source, folder: &Path, uses_zookeeper:
 
 /// Returns the partitions in `folder` that get `verdict` in a recovery plan, each as `dir/partition`.
 fn with_verdict(folder: &Path, version: &str, verdict: &str) -> BTreeSet<String> {
-    let plan = Host::new(folder, version).run("recover --like-kafka --quarantine none");
+    let plan = NodeFolder::new(folder, version).run("recover --like-kafka --quarantine none");
     let partitions = of_kind(&plan.lines, "partition").into_iter();
     let path = |line: &serde_json::Value| {
         let dir = Path::new(line["dir"].as_str().unwrap()).file_name().unwrap();

@@ -9,24 +9,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
-use krescue::disk::DiskAction;
 use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here};
 use krescue::terms::Timestamp;
 use serde_json::Value;
 
-use crate::faults::{Fault, FaultyStorage};
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::batches::batches;
-use crate::support::broker::Broker;
-use crate::support::checkpoint::{self, Offsets, RECOVERY_POINT};
-use crate::support::compare::{differences_after_interruption, is_compared};
-use crate::support::isolation;
-use crate::support::kafka::{Kafka, run};
-use crate::support::krescue::Target;
-use crate::support::loader::{Loaded, Node, load};
-use crate::support::source::Source;
-use crate::support::tree::{self, Tree};
 
 #[test]
 fn each_state_starts_or_is_finished_first_3_9_1() {
@@ -65,6 +52,18 @@ enum Also {
 }
 
 use Also::{Corrupt, Flushed, Gap, Later, NoIndex};
+use test_support::faults::{Fault, FaultyStorage};
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::broker::Broker;
+use test_support::real_kafka::checkpoint::{self, Offsets, RECOVERY_POINT};
+use test_support::real_kafka::compare::{differences_after_interruption, is_compared};
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::{Kafka, run};
+use test_support::real_kafka::krescue::Target;
+use test_support::real_kafka::loader::{Loaded, Node, load};
+use test_support::real_kafka::source::Source;
+use test_support::real_kafka::tree::{self, Tree};
 
 const CASES: [&[Also]; 8] = [
     &[],
@@ -88,7 +87,7 @@ struct State {
 }
 
 /// A stopped node with the partition `one-0`.
-struct Host {
+struct StoppedNode {
     source: Arc<Source>,
     folder: PathBuf,
     /// The log dirs as the broker left them.
@@ -106,8 +105,11 @@ fn each_state(version: &str) {
         return assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"));
     }
     let work = work_folder(&format!("splits-{version}"));
-    let host =
-        Host { source: Source::committed(version, "splits"), folder: work.join("node"), saved: work.join("saved") };
+    let host = StoppedNode {
+        source: Source::committed(version, "splits"),
+        folder: work.join("node"),
+        saved: work.join("saved"),
+    };
     let mut broker = Broker::create(Arc::clone(&kafka), &host.folder, &SETTINGS);
     create_topic(&kafka, &mut broker, "one", 1);
     tree::copy(&host.folder, &host.saved);
@@ -156,7 +158,7 @@ fn create_topic(kafka: &Kafka, broker: &mut Broker, topic: &str, partitions: usi
     }
 }
 
-impl Host {
+impl StoppedNode {
     fn target(&self) -> Target<'_> {
         Target { folder: &self.folder, version: &self.source.kafka.version, now: self.source.now }
     }

@@ -3,13 +3,14 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 
+use test_support::fake_broker::FakeBroker;
+use test_support::program::{RunOutput, run, run_output};
+
 use super::layouts::{
     KAFKA, PREFIXES, STRIMZI, events_of, with_encoding, with_json, with_pattern, with_prefix, with_wrapper,
 };
+use super::server_log::logs;
 use super::{piped, with_open_pipe};
-use crate::server_log::logs;
-use crate::support::fake_broker::FakeBroker;
-use crate::support::program::{RunOutput, run, run_output};
 
 const FROM_PIPE: [&str; 4] = ["watch", "--log", "-", "--json"];
 
@@ -94,7 +95,7 @@ fn gzip_data_that_is_cut_off_is_not_a_killed_broker() {
 
 #[test]
 fn volumes_says_that_it_cannot_use_a_log() {
-    let broker = super::Broker::new();
+    let broker = super::crashed_broker();
     broker.write("diary", "Dear diary,\n");
     for (name, cause) in [("diary", "no line has a timestamp"), ("missing", "No such file")] {
         let ran = broker.run(&["volumes", "--log", name]);

@@ -2,10 +2,13 @@
 
 use std::fs;
 
-use super::fixtures::{CLIENT_SECRET, MODULES, PASSWORD, PROVIDERS, TRUST, inline_pem, key_store, login, login_module};
-use super::mock::{Host, MockBroker, TOKEN, tls, tls_with_key, token_endpoint};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::RunOutput;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::program::RunOutput;
+use test_support::security::{
+    CLIENT_SECRET, MODULES, PASSWORD, PROVIDERS, TRUST, inline_pem, key_store, login, login_module,
+};
+
+use super::mock::{ClientFolder, MockBroker, TOKEN, tls, tls_with_key, token_endpoint};
 
 const REPLICAS: &str = "--config server.properties replicas --json";
 const WITH_LOGIN: &str = "--config server.properties --broker-login replicas --json";
@@ -37,13 +40,13 @@ pub(super) fn plain(password: &str) -> [String; 1] {
 }
 
 /// Writes the broker's configuration, in which `@/` stands for the host's folder.
-fn configure(host: &Host, settings: &str) {
+fn configure(host: &ClientFolder, settings: &str) {
     let place = format!("{}/", host.folder.path().display());
     host.write("server.properties", format!("log.dirs=@/data\n{settings}").replace("@/", &place));
 }
 
-fn secured() -> (Host, MockBroker) {
-    let (host, mock) = (Host::new(), MockBroker::start(None));
+fn secured() -> (ClientFolder, MockBroker) {
+    let (host, mock) = (ClientFolder::new(), MockBroker::start(None));
     configure(&host, &(listener(&mock, "SASL_PLAINTEXT") + &inline_login(PASSWORD)));
     (host, mock)
 }
@@ -159,7 +162,7 @@ fn a_provider_reads_files_but_not_the_variables_of_krescue() {
 
 #[test]
 fn the_listeners_stores_override_the_general_ones() {
-    let (host, mock) = (Host::new(), MockBroker::start(Some(tls_with_key("cn", "server-cn.pem", true))));
+    let (host, mock) = (ClientFolder::new(), MockBroker::start(Some(tls_with_key("cn", "server-cn.pem", true))));
     let absolute = |settings: &str| settings.replace(".location=", ".location=@/");
     let prefixed = |settings: &str| absolute(settings).replace("ssl.key", "listener.name.internal.ssl.key");
     let general = [listener(&mock, "SSL"), absolute(TRUST), "ssl.client.auth=required\n".to_owned()].concat();
@@ -179,7 +182,7 @@ fn the_listeners_stores_override_the_general_ones() {
 
 #[test]
 fn the_advertised_name_is_checked_unless_the_broker_does_not_check_it() {
-    let (host, mock) = (Host::new(), MockBroker::start(Some(tls("wrong-san"))));
+    let (host, mock) = (ClientFolder::new(), MockBroker::start(Some(tls("wrong-san"))));
     let trust = TRUST.replace(".location=", ".location=@/");
     let settings = [listener(&mock, "SASL_SSL"), trust, inline_login(PASSWORD)].concat();
     configure(&host, &settings);
@@ -211,7 +214,7 @@ fn the_dashboard_keeps_its_offer_until_the_login_can_be_read() {
     let settings = [PROVIDERS, &listener(&mock, "SASL_PLAINTEXT"), &inline_login("${dir:@/mount:password}")].concat();
     configure(&host, &settings);
     let words = ["--config", "server.properties"];
-    let mut terminal = crate::support::program::open_terminal(&words, host.folder.path(), (120, 30));
+    let mut terminal = test_support::program::open_terminal(&words, host.folder.path(), (120, 30));
     terminal.see("READ-ONLY");
     terminal.type_keys("5");
     terminal.see("Press L");

@@ -7,15 +7,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 
 use tempfile::TempDir;
+use test_support::program::{RunOutput, program, run_output};
+use test_support::security::{leaked, stores, token_response, write_stores};
 use tokio_rustls::rustls::crypto::ring::sign::any_supported_type;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned};
-
-use super::fixtures::{leaked, stores, token_response, write_stores};
-use crate::support::program::{RunOutput, program, run_output};
 
 pub(super) const METADATA: i16 = 3;
 const SASL_HANDSHAKE: i16 = 17;
@@ -197,12 +196,12 @@ fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result
 }
 
 /// An operator's folder with all stores.
-pub(super) struct Host {
+pub(super) struct ClientFolder {
     pub(super) folder: TempDir,
     pub(super) variables: Vec<(&'static str, String)>,
 }
 
-impl Host {
+impl ClientFolder {
     pub(super) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         write_stores(folder.path());

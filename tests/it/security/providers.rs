@@ -1,10 +1,11 @@
 //! Config providers in the properties of clients, brokers and MirrorMaker 2.
 
-use super::fixtures::{PASSWORD, PROVIDERS, login};
-use super::mock::{Host, MockBroker};
+use test_support::security::{PASSWORD, PROVIDERS, login};
 
-fn host() -> Host {
-    let mut host = Host::new();
+use super::mock::{ClientFolder, MockBroker};
+
+fn host() -> ClientFolder {
+    let mut host = ClientFolder::new();
     host.write("values", format!("password={PASSWORD}\nwide=пароль-secret\ndirs=data\nsize=1048576\n"));
     host.write("mount/password", PASSWORD);
     host.variables.push(("PASSWORD", PASSWORD.to_owned()));

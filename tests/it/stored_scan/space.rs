@@ -2,12 +2,13 @@
 
 use std::fs;
 
-use super::{APPLY, Host, MIB, len_of};
-use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::volumes::remount_tmpfs;
+use test_support::namespace::{inside, mount_tmpfs};
+use test_support::volumes::remount_tmpfs;
 
-fn with_state_volume(size: &str) -> Option<Host> {
-    let host = inside().then(Host::new)??;
+use super::{APPLY, MIB, TracedSegment, len_of};
+
+fn with_state_volume(size: &str) -> Option<TracedSegment> {
+    let host = inside().then(TracedSegment::new)??;
     mount_tmpfs(&host.tree.path("state"), size);
     Some(host)
 }

@@ -15,19 +15,19 @@ use std::sync::Arc;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use test_support::real_kafka::admin::Admin;
+use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
+use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::{JvmExtras, Kafka, run};
+use test_support::real_kafka::krescue::{Answer, binary};
+use test_support::real_kafka::process::Process;
+use test_support::real_kafka::random::Random;
 
 use super::faults::Volume;
 use super::intact::{HIGH_WATERMARKS, checkpoint};
 use crate::broker_operations::eventually;
 use crate::recovery_equivalence::number;
 use crate::reference_loader::work_folder;
-use crate::support::admin::Admin;
-use crate::support::broker::{Broker, STARTUP_TIMEOUT};
-use crate::support::isolation;
-use crate::support::kafka::{JvmExtras, Kafka, run};
-use crate::support::krescue::{Answer, binary};
-use crate::support::process::Process;
-use crate::support::random::Random;
 use survey::{Survey, unflushed_segments};
 
 const VERSION: &str = "4.4.0";
@@ -48,7 +48,7 @@ fn each_recovery_is_fast_and_kafka_serves_the_same_4_4_0() {
     if !isolation::is_inside() {
         return isolation::run_current_test();
     }
-    let mut host = Host::create(&kafka);
+    let mut host = PowerCutBroker::create(&kafka);
     let first = number("KRESCUE_SEED", 1);
     let half_written: usize = (first..first + number("KRESCUE_ROUNDS", 20)).map(|seed| host.round(seed)).sum();
     eprintln!("{half_written} half-written batches below the high watermark in all");
@@ -71,7 +71,7 @@ fn write_new_boot_id(folder: &Path) -> PathBuf {
     file
 }
 
-struct Host {
+struct PowerCutBroker {
     folder: PathBuf,
     log_dir: PathBuf,
     volume: Volume,
@@ -79,7 +79,7 @@ struct Host {
     client: Admin,
 }
 
-impl Host {
+impl PowerCutBroker {
     fn create(kafka: &Arc<Kafka>) -> Self {
         let folder = work_folder("power-cuts");
         let mut bind = Command::new("mount");

@@ -3,9 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use test_support::fixture::edit;
+use test_support::real_kafka::random::Random;
+
 use super::node::Node;
 use super::{Case, Kind};
-use crate::support::random::Random;
 
 const METADATA: &str = "data1/__cluster_metadata-0";
 
@@ -166,12 +168,6 @@ fn combine(kind: Kind, targets: &[(Target, &[Harm])]) -> Vec<Case> {
         }));
     }
     cases
-}
-
-fn edit(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
-    let mut bytes = fs::read(path).unwrap();
-    change(&mut bytes);
-    fs::write(path, bytes).unwrap();
 }
 
 fn log_dir(node: &Node, random: &mut Random) -> PathBuf {

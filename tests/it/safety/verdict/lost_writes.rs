@@ -1,7 +1,10 @@
 //! A power cut can take acknowledged records that no checkpoint shows.
 
+use std::fs;
+
+use test_support::fixture::SEGMENT;
+
 use super::*;
-use crate::support::fixture::SEGMENT;
 
 fn warns(tree: &Tree, arguments: &[&str]) -> bool {
     let summary = run_on(tree, &[arguments, &["--json"]].concat()).summary();

@@ -1,0 +1,12 @@
+//! The metadata log of real nodes, and its repair. `tests/broker/metadata_repair/` starts Kafka on the results.
+
+mod backups;
+mod copies;
+mod image;
+mod inputs;
+mod interrupted;
+mod mistakes;
+pub(crate) mod node;
+mod refusals;
+mod repairs;
+mod settings;
