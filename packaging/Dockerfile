@@ -7,6 +7,8 @@ FROM ${BASE}
 
 RUN --mount=type=bind,target=/release \
 	install -m 755 "/release/krescue-$(uname -m)" /usr/bin/krescue \
+	&& mkdir -p /usr/share/doc/krescue \
+	&& tar -xzf "/release/krescue-licenses-$(uname -m).tar.gz" -C /usr/share/doc/krescue \
 	&& krescue --version
 
 # The manifest of `krescue rescue-pod` replaces this user with the broker's.

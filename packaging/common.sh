@@ -17,6 +17,31 @@ require() {
   command -v "$1" >/dev/null || fail "$1 is missing. On Debian, run: apt-get install $2"
 }
 
+# Prints Debian's name for the architecture $1.
+debian_architecture() {
+  case $1 in
+    x86_64) echo amd64 ;;
+    aarch64) echo arm64 ;;
+    *) fail "the architecture '$1' is not supported. krescue is built for x86_64 and aarch64." ;;
+  esac
+}
+
+# Prints the folder in which cargo builds the profile $1.
+profile_folder() {
+  if [ "$1" = dev ]; then echo debug; else echo "$1"; fi
+}
+
+# Prints the time of all packaged files. With fixed file times, the same binary gives the same packages.
+source_date() {
+  echo "${SOURCE_DATE_EPOCH:-$(git -C "$repository" log -1 --format=%ct 2>/dev/null || date +%s)}"
+}
+
+# Prints the Debian package of the static glibc that the C compiler $1 links.
+glibc_package() {
+  require dpkg-query dpkg
+  dpkg-query --search "$(realpath "$("$1" -print-file-name=libc.a)")" | sed 's/: .*//'
+}
+
 # Installs the PyPI packages of packaging/$1.txt into a virtual environment, and puts that on the PATH.
 use_python_tools() {
   local list=$repository/packaging/$1.txt tools=$target_dir/tools/$1

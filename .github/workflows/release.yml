@@ -1,4 +1,5 @@
-# Builds and checks the release files for x86-64 and arm64. A tag such as v1.2.3 attaches them to a draft release.
+# Runs the checks of every change, and builds and checks the release files for x86-64 and arm64.
+# A tag such as v1.2.3 attaches them to a draft release.
 name: Release
 
 on:
@@ -10,6 +11,9 @@ permissions:
   contents: read
 
 jobs:
+  checks:
+    uses: ./.github/workflows/checks.yml
+
   build:
     strategy:
       fail-fast: false
@@ -18,7 +22,7 @@ jobs:
           - { arch: x86_64, runner: ubuntu-24.04 }
           - { arch: aarch64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
@@ -26,16 +30,18 @@ jobs:
       - name: Install the tools
         run: |
           sudo apt-get update -q
-          sudo apt-get install -qy --no-install-recommends binutils jq python3-venv rpm zstd
+          sudo apt-get install -qy --no-install-recommends binutils jq libc6-dev python3-venv rpm zstd
           rustup toolchain install stable --profile minimal --no-self-update
           rustup default stable
       - name: Build the release files
         run: packaging/build
+      - name: Add the source of the static binary's glibc
+        run: packaging/glibc-source target/release-files
       - name: Compare the version with the tag
         if: github.ref_type == 'tag'
         run: test "$("target/release-files/krescue-$(uname -m)" --version)" = "krescue ${GITHUB_REF_NAME#v}"
       - name: Install the .deb and recover a crashed broker
-        run: sudo packaging/check target/release-files
+        run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" packaging/check target/release-files
       - name: Build and run the container image
         run: |
           docker build --file packaging/Dockerfile --tag krescue target/release-files
@@ -50,7 +56,7 @@ jobs:
 
   release:
     if: github.ref_type == 'tag'
-    needs: build
+    needs: [checks, build]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

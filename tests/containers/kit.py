@@ -132,6 +132,7 @@ def krescue_image(tag="krescue:test"):
     """Builds packaging/Dockerfile over the local base image, makes the result available to pods, and returns its tag."""
     with tempfile.TemporaryDirectory() as files:
         shutil.copy(shutil.which("krescue"), f"{files}/krescue-{ARCH}")
+        run("tar", "-czf", f"{files}/krescue-licenses-{ARCH}.tar.gz", "-C", REPOSITORY, "LICENSE")
         dockerfile = REPOSITORY / "packaging/Dockerfile"
         run("env", "DOCKER_BUILDKIT=1", "docker", "build", "--build-arg", "BASE=base:1", "--file", dockerfile, "--tag", tag, files)
     if os.environ["CONTAINER_ENGINE"] == "kubernetes":
