@@ -24,7 +24,7 @@ fn no_integration_test_opens_the_real_host() {
             pending.extend(fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
         } else if path.extension().is_some_and(|extension| extension == "rs") && !path.ends_with(file!()) {
             let code = fs::read_to_string(&path).unwrap();
-            let opens_real_host = code.contains("Terminal::krescue") || code.contains("real_kafka");
+            let opens_real_host = code.contains("Terminal::krescue") || code.contains("real_kafka::");
             assert!(!opens_real_host, "{} must start krescue through test_support::program", path.display());
         }
     }

@@ -22,7 +22,10 @@ fn run_child(ci: &str) -> Output {
 fn a_skip_is_printed_although_output_is_captured() {
     let output = run_child("false");
     assert!(output.status.success(), "{output:?}");
-    assert_eq!(String::from_utf8_lossy(&output.stderr), "SKIPPED skips::child_that_skips: needs a second moon\n");
+    assert_eq!(
+        String::from_utf8_lossy(&output.stderr),
+        "SKIPPED harness::skips::child_that_skips: needs a second moon\n"
+    );
 }
 
 #[test]
