@@ -216,7 +216,7 @@ fn a_state_dir_that_fills_up_at_any_call_loses_nothing() {
         assert!(work.files() == before, "{what}: another end");
     }
     println!("{told} faults are told of, in {calls} and {undo_calls} calls");
-    assert!(told > sweep::share(10, 6), "{told}");
+    sweep::assert_enough(told > sweep::share(10, 6), format_args!("{told}"));
 }
 
 #[test]
@@ -391,5 +391,5 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
             break;
         }
     }
-    assert!(told > sweep::share(40, 4), "{told}");
+    sweep::assert_enough(told > sweep::share(40, 4), format_args!("{told}"));
 }

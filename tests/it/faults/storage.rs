@@ -170,7 +170,7 @@ fn a_fault_during_planning_skips_the_log_or_does_not_affect_the_result() {
         }
         assert!(work.contents() == before, "a plan changed something");
     }
-    assert!(left_alone > sweep::share(20, 5));
+    sweep::assert_enough(left_alone > sweep::share(20, 5), format_args!("{left_alone}"));
 }
 
 #[test]

@@ -21,3 +21,19 @@ fn an_exhaustive_run_has_every_case() {
     assert!(sweep::slice(0..31, 10).eq(0..31));
     assert_eq!(sweep::share(31, 10), 31);
 }
+
+#[test]
+fn a_slice_that_misses_the_rare_cases_is_followed_by_the_whole_sweep() {
+    let rare = sweep::slice(0..100, 100).filter(|case| case % 50 == 0).count();
+    sweep::assert_enough(rare == 2, format_args!("{rare}"));
+}
+
+#[test]
+fn a_sweep_without_the_rare_cases_fails() {
+    if is_alone() {
+        return sweep::assert_enough(false, format_args!("none"));
+    }
+    let failure = std::panic::catch_unwind(|| sweep::assert_enough(false, format_args!("none"))).unwrap_err();
+    let message = failure.downcast_ref::<String>().unwrap();
+    assert!(message.contains("the whole sweep has met too few of its cases: none"), "{message}");
+}

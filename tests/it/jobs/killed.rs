@@ -148,8 +148,11 @@ fn a_job_killed_at_any_moment_can_be_resumed_or_undone() {
             assert_same(&undisturbed.now(), &undisturbed.want, &what);
         }
     }
-    assert!(in_between >= sweep::share(5, 7), "only {in_between} kills met a tree between the two");
-    assert!(taken_back >= sweep::share(3, 7), "only {taken_back} were taken back");
+    sweep::assert_enough(
+        in_between >= sweep::share(5, 7),
+        format_args!("only {in_between} kills met a tree between the two"),
+    );
+    sweep::assert_enough(taken_back >= sweep::share(3, 7), format_args!("only {taken_back} were taken back"));
 }
 
 /// Reads up to the first progress line, which comes after 10 seconds, and checks its fields.

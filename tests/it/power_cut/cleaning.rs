@@ -246,7 +246,7 @@ fn a_power_cut_during_a_cleanup_leaves_an_intact_log() {
             }
         });
         assert!(failures.is_empty(), "{cuts}\n{}", failures.join("\n"));
-        assert!(cuts > sweep::share(20, CUTS_ONE_IN), "{cuts}");
+        sweep::assert_enough(cuts > sweep::share(20, CUTS_ONE_IN), format_args!("{cuts}"));
     }
 }
 
@@ -300,5 +300,5 @@ fn no_power_cut_during_the_deletion_of_an_active_segment_lowers_the_end() {
         cuts += 1;
         assert_eq!(end_offset(&files, "d1/t-0"), 4000, "{cut}");
     });
-    assert!(cuts > sweep::share(20, CUTS_ONE_IN), "{cuts}");
+    sweep::assert_enough(cuts > sweep::share(20, CUTS_ONE_IN), format_args!("{cuts}"));
 }

@@ -311,7 +311,7 @@ fn a_power_cut_anywhere_ends_as_planned_or_as_before() {
     }
     println!("{booted} trees booted");
     assert!(failures.is_empty(), "{} of {booted}\n{}", failures.len(), failures.join("\n"));
-    assert!(booted > sweep::share(1000, CUTS_ONE_IN));
+    sweep::assert_enough(booted > sweep::share(1000, CUTS_ONE_IN), format_args!("{booted}"));
 }
 
 /// Each log is randomly damaged one to three times.
@@ -346,7 +346,7 @@ fn a_power_cut_with_random_damage_ends_as_planned_or_as_before() {
     }
     println!("{booted} trees booted");
     assert!(failures.is_empty(), "{} of {booted}\n{}", failures.len(), failures.join("\n"));
-    assert!(booted > sweep::share(20 * seeds.count(), CUTS_ONE_IN));
+    sweep::assert_enough(booted > sweep::share(20 * seeds.count(), CUTS_ONE_IN), format_args!("{booted}"));
 }
 
 /// Damages one file and returns a description of the damage.

@@ -68,7 +68,7 @@ fn a_power_cut_during_a_move_leaves_a_complete_log_that_startup_finds() {
             }
         });
         assert!(failures.is_empty(), "{cuts}\n{}", failures.join("\n"));
-        assert!(cuts > sweep::share(100, CUTS_ONE_IN), "{cuts}");
+        sweep::assert_enough(cuts > sweep::share(100, CUTS_ONE_IN), format_args!("{cuts}"));
         let all = [(true, false), (true, true), (false, true)];
         assert!(!sweep::is_exhaustive() || all.iter().all(|state| seen.contains_key(state)), "{seen:?}");
     }

@@ -212,7 +212,10 @@ fn everywhere(name: &str, tree: &Tree, spec: &dyn Fn(&ResumeCase) -> PlanSpec) -
         drive.failures.join("\n")
     );
     let counts = &drive.counts;
-    assert!(counts.trees > sweep::share(30, CUTS_ONE_IN) && counts.undone > sweep::share(3, CUTS_ONE_IN), "{counts:?}");
+    sweep::assert_enough(
+        counts.trees > sweep::share(30, CUTS_ONE_IN) && counts.undone > sweep::share(3, CUTS_ONE_IN),
+        format_args!("{counts:?}"),
+    );
     // Every apply resumes by its hash, and can be undone once it has changed something.
     let taken_back = counts.undone + counts.untouched;
     assert_eq!((counts.by_hash, taken_back), (counts.trees, counts.trees), "{counts:?}");

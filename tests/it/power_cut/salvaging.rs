@@ -49,6 +49,6 @@ fn a_power_cut_during_a_salvage_leaves_whole_segments_with_fitting_indexes() {
             }
             assert!(kept(&files) >= least, "{cut}");
         });
-        assert!(trees > sweep::share(30, CUTS_ONE_IN), "{trees}");
+        sweep::assert_enough(trees > sweep::share(30, CUTS_ONE_IN), format_args!("{trees}"));
     }
 }

@@ -73,7 +73,7 @@ fn a_power_cut_during_a_truncation_leaves_no_hole_and_keeps_all_below_the_target
     }
     println!("{booted} trees booted");
     assert!(failures.is_empty(), "{} of {booted}\n{}", failures.len(), failures.join("\n"));
-    assert!(booted > sweep::share(500, CUTS_ONE_IN));
+    sweep::assert_enough(booted > sweep::share(500, CUTS_ONE_IN), format_args!("{booted}"));
 }
 
 /// Returns the `.log` files after a startup, in order.

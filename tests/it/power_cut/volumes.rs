@@ -114,5 +114,5 @@ fn a_power_cut_on_two_volumes_leaves_each_as_planned_or_as_before() {
         });
     }
     assert!(failures.is_empty(), "{cuts}\n{}", failures.join("\n"));
-    assert!(cuts > sweep::share(200, CUTS_ONE_IN), "{cuts}");
+    sweep::assert_enough(cuts > sweep::share(200, CUTS_ONE_IN), format_args!("{cuts}"));
 }

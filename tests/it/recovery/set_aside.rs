@@ -297,7 +297,7 @@ fn a_power_cut_anywhere_leaves_a_prefix_of_the_log_and_quarantines_the_rest() {
             assert!(there, "{cut}: {} is lost", path.display());
         }
     });
-    assert!(cuts > sweep::share(50, CUTS_ONE_IN), "{cuts}");
+    sweep::assert_enough(cuts > sweep::share(50, CUTS_ONE_IN), format_args!("{cuts}"));
 }
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";

@@ -65,5 +65,5 @@ fn the_hash_the_findings_and_the_files_are_those_of_a_full_scan() {
         });
         assert!(stored == fresh, "seed {seed}");
     }
-    assert!(partial_scans >= sweep::share(8, 8), "{partial_scans}");
+    sweep::assert_enough(partial_scans >= sweep::share(8, 8), format_args!("{partial_scans}"));
 }

@@ -95,5 +95,5 @@ fn no_record_changes_a_verdict_or_makes_the_service_fail() {
         node.pass();
         node.service = None;
     }
-    assert!(runs_that_skipped > runs / 2, "{runs_that_skipped}");
+    sweep::assert_enough(runs_that_skipped > runs / 2, format_args!("{runs_that_skipped} of {runs}"));
 }

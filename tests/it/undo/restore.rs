@@ -235,7 +235,7 @@ fn every_golden_case_can_be_undone() {
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
-    assert!(undone > sweep::share(40, 6), "{undone}");
+    sweep::assert_enough(undone > sweep::share(40, 6), format_args!("{undone}"));
 }
 
 /// Returns the spec that truncates a cleanly stopped `T4` to an offset in its third segment.

@@ -3,8 +3,11 @@
 //! `cargo test` runs a slice of each sweep, and `KRESCUE_SEED` selects another one. `KRESCUE_SWEEPS=all` runs every case.
 
 use std::cell::RefCell;
+use std::fmt::Arguments;
 use std::ops::Range;
+use std::process::Command;
 
+use super::namespace::run_again;
 use super::random::Random;
 
 thread_local! {
@@ -34,6 +37,20 @@ pub fn slice<T>(cases: impl IntoIterator<Item = T>, one_in: usize) -> impl Itera
 /// Scales a count of the whole sweep to a [`slice`] of it.
 pub fn share(count: usize, one_in: usize) -> usize {
     if is_exhaustive() { count } else { count / one_in }
+}
+
+/// Checks that a sweep has met enough of the cases that it is for, such as faults that end a command.
+///
+/// Only the whole sweep can fail this check. A slice may miss those cases by chance, so the calling test then runs
+/// again with every case.
+#[track_caller]
+pub fn assert_enough(is_enough: bool, counts: Arguments<'_>) {
+    if is_enough {
+        return;
+    }
+    assert!(!is_exhaustive(), "the whole sweep has met too few of its cases: {counts}");
+    println!("the slice has met too few of its cases ({counts}), so the whole sweep runs");
+    run_again(Command::new(std::env::current_exe().unwrap()).env("KRESCUE_SWEEPS", "all"));
 }
 
 /// Returns the seeds of a random sweep, or their [`share`]. `KRESCUE_SEED` sets the first, and `KRESCUE_ROUNDS` their number.
