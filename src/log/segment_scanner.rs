@@ -197,7 +197,9 @@ impl SegmentScanner {
     /// them.
     fn feed_interleaved(&mut self, window: &[u8], at: &mut usize) {
         while let Some(batches) = split_several(window.get(*at..).unwrap_or_default(), self.len - self.position) {
-            let computed = crc32c_each(batches.map(covered));
+            // A size-optimized build would not inline `map`.
+            let [a, b, c, d] = batches;
+            let computed = crc32c_each([covered(a), covered(b), covered(c), covered(d)]);
             for (batch, computed) in batches.into_iter().zip(computed) {
                 let Some(header) = BatchHeader::decode(batch) else {
                     return;

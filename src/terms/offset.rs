@@ -14,6 +14,7 @@ impl Offset {
     pub const ZERO: Self = Self(0);
 
     /// Adds `delta`, wrapping on overflow as Java's `long` does.
+    #[inline]
     #[must_use]
     pub fn plus(self, delta: i64) -> Self {
         Self(self.0.wrapping_add(delta))

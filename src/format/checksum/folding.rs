@@ -6,7 +6,7 @@
 
 use std::arch::x86_64::{
     __m256i, _mm_crc32_u64, _mm256_castsi256_si128, _mm256_clmulepi64_epi128, _mm256_extracti128_si256,
-    _mm256_set_epi64x, _mm256_xor_si256,
+    _mm256_loadu_si256, _mm256_set_epi64x, _mm256_xor_si256,
 };
 
 use super::lanes::{LANES, WORD, finish, interleaved, word};
@@ -40,15 +40,13 @@ pub(super) fn crc32c_x4(pieces: [&[u8]; LANES]) -> [u32; LANES] {
     let [mut sum_a, mut sum_b] = [u64::from(u32::MAX); 2];
     let mut sum_c = _mm256_xor_si256(block(first_c), start);
     let mut sum_d = _mm256_xor_si256(block(first_d), start);
-    let mut blocks = 0;
-    for (((a, b), c), d) in a.iter().zip(b).zip(c).zip(d) {
-        sum_c = fold(sum_c, c);
-        sum_d = fold(sum_d, d);
-        for (a, b) in a.as_chunks::<WORD>().0.iter().zip(b.as_chunks::<WORD>().0) {
-            sum_a = _mm_crc32_u64(sum_a, word(*a));
-            sum_b = _mm_crc32_u64(sum_b, word(*b));
-        }
-        blocks += 1;
+    let blocks = a.len().min(b.len()).min(c.len()).min(d.len());
+    #[expect(clippy::indexing_slicing, reason = "the index is below the shortest length")]
+    for index in 0..blocks {
+        sum_c = fold(sum_c, &c[index]);
+        sum_d = fold(sum_d, &d[index]);
+        sum_a = add_block(sum_a, &a[index]);
+        sum_b = add_block(sum_b, &b[index]);
     }
     for c in c.get(blocks..).unwrap_or_default() {
         sum_c = fold(sum_c, c);
@@ -63,6 +61,17 @@ pub(super) fn crc32c_x4(pieces: [&[u8]; LANES]) -> [u32; LANES] {
         finish(reduce(sum_c), rest_c),
         finish(reduce(sum_d), rest_d),
     ]
+}
+
+/// Adds a block with the CRC instruction.
+#[inline]
+#[target_feature(enable = "sse4.2")]
+fn add_block(sum: u64, next: &[u8; BLOCK]) -> u64 {
+    let [first, second, third, fourth] = next.as_chunks::<WORD>().0 else {
+        unreachable!("a block has four words");
+    };
+    let sum = _mm_crc32_u64(_mm_crc32_u64(sum, word(*first)), word(*second));
+    _mm_crc32_u64(_mm_crc32_u64(sum, word(*third)), word(*fourth))
 }
 
 #[inline]
@@ -86,12 +95,11 @@ fn reduce(sum: __m256i) -> u64 {
 #[inline]
 #[target_feature(enable = "avx2")]
 fn block(bytes: &[u8; BLOCK]) -> __m256i {
-    let mut words = [0; BLOCK / WORD];
-    for (to, from) in words.iter_mut().zip(bytes.as_chunks::<WORD>().0) {
-        *to = word(*from).cast_signed();
+    #[expect(unsafe_code, reason = "a size-optimized build does not merge four safe loads into one")]
+    // SAFETY: the load reads 32 bytes, which `bytes` has, and needs no alignment.
+    unsafe {
+        _mm256_loadu_si256(bytes.as_ptr().cast())
     }
-    let [a, b, c, d] = words;
-    _mm256_set_epi64x(d, c, b, a)
 }
 
 /// Returns the constants that shift the two halves of a 128-bit lane by `bits` bits.

@@ -55,19 +55,20 @@ pub fn crc32c_each(pieces: [&[u8]; LANES]) -> [u32; LANES] {
 pub(super) fn interleaved(pieces: [&[u8]; LANES]) -> [u32; LANES] {
     use std::arch::x86_64::_mm_crc32_u64;
 
-    // Unrolled by hand: `map` and `zip` on arrays are compiled without SSE 4.2 and would not be inlined.
+    // Unrolled by hand: `map` and `zip` are compiled without SSE 4.2, and a size-optimized build does not inline them.
     let [of_a, of_b, of_c, of_d] = pieces;
     let (a, b) = (of_a.as_chunks::<WORD>().0, of_b.as_chunks::<WORD>().0);
     let (c, d) = (of_c.as_chunks::<WORD>().0, of_d.as_chunks::<WORD>().0);
     let [mut sum_a, mut sum_b, mut sum_c, mut sum_d] = [u64::from(u32::MAX); LANES];
-    let mut done = 0;
-    for (((a, b), c), d) in a.iter().zip(b).zip(c).zip(d) {
-        sum_a = _mm_crc32_u64(sum_a, word(*a));
-        sum_b = _mm_crc32_u64(sum_b, word(*b));
-        sum_c = _mm_crc32_u64(sum_c, word(*c));
-        sum_d = _mm_crc32_u64(sum_d, word(*d));
-        done += WORD;
+    let words = a.len().min(b.len()).min(c.len()).min(d.len());
+    #[expect(clippy::indexing_slicing, reason = "the index is below the shortest length")]
+    for index in 0..words {
+        sum_a = _mm_crc32_u64(sum_a, word(a[index]));
+        sum_b = _mm_crc32_u64(sum_b, word(b[index]));
+        sum_c = _mm_crc32_u64(sum_c, word(c[index]));
+        sum_d = _mm_crc32_u64(sum_d, word(d[index]));
     }
+    let done = WORD * words;
     [
         finish(sum_a, of_a.get(done..).unwrap_or_default()),
         finish(sum_b, of_b.get(done..).unwrap_or_default()),

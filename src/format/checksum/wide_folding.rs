@@ -7,12 +7,12 @@
 use std::arch::x86_64::{
     __m128i, __m512i, _mm_crc32_u64, _mm_cvtsi128_si64, _mm_extract_epi64, _mm_xor_si128, _mm256_castsi256_si128,
     _mm256_extracti128_si256, _mm256_xor_si256, _mm512_castsi512_si256, _mm512_clmulepi64_epi128,
-    _mm512_extracti64x4_epi64, _mm512_maskz_mov_epi8, _mm512_maskz_mov_epi64, _mm512_set_epi64,
+    _mm512_extracti64x4_epi64, _mm512_loadu_si512, _mm512_maskz_mov_epi8, _mm512_maskz_mov_epi64, _mm512_set_epi64,
     _mm512_ternarylogic_epi64, _mm512_xor_si512,
 };
 
 use super::folding::shift_constants;
-use super::lanes::{LANES, WORD, interleaved, word};
+use super::lanes::{LANES, interleaved};
 
 /// The bytes consumed by one fold.
 const BLOCK: usize = 64;
@@ -45,15 +45,14 @@ pub(super) fn crc32c_x4(pieces: [&[u8]; LANES]) -> [u32; LANES] {
     else {
         return interleaved(pieces);
     };
-    let mut done = 0;
-    for (((a, b), c), d) in a.iter().zip(b).zip(c).zip(d) {
-        sum_a = fold(sum_a, OVER_BLOCK, a);
-        sum_b = fold(sum_b, OVER_BLOCK, b);
-        sum_c = fold(sum_c, OVER_BLOCK, c);
-        sum_d = fold(sum_d, OVER_BLOCK, d);
-        done += 1;
+    let done = a.len().min(b.len()).min(c.len()).min(d.len());
+    #[expect(clippy::indexing_slicing, reason = "the index is below the shortest length")]
+    for index in 0..done {
+        sum_a = fold(sum_a, OVER_BLOCK, &a[index]);
+        sum_b = fold(sum_b, OVER_BLOCK, &b[index]);
+        sum_c = fold(sum_c, OVER_BLOCK, &c[index]);
+        sum_d = fold(sum_d, OVER_BLOCK, &d[index]);
     }
-    // Unrolled by hand: a closure is compiled without these target features and would not be inlined.
     for a in a.get(done..).unwrap_or_default() {
         sum_a = fold(sum_a, OVER_BLOCK, a);
     }
@@ -117,11 +116,11 @@ fn reduce(sum: __m512i) -> u32 {
 #[inline]
 #[target_feature(enable = "avx512f")]
 fn block(bytes: &[u8; BLOCK]) -> __m512i {
-    let mut words = [0; BLOCK / WORD];
-    for (to, from) in words.iter_mut().zip(bytes.as_chunks::<WORD>().0) {
-        *to = word(*from).cast_signed();
+    #[expect(unsafe_code, reason = "a size-optimized build does not merge eight safe loads into one")]
+    // SAFETY: the load reads 64 bytes, which `bytes` has, and needs no alignment.
+    unsafe {
+        _mm512_loadu_si512(bytes.as_ptr().cast())
     }
-    _mm512_set_epi64(words[7], words[6], words[5], words[4], words[3], words[2], words[1], words[0])
 }
 
 const fn over_bytes() -> [[i64; 2]; BLOCK] {
