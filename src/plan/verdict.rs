@@ -14,7 +14,7 @@ pub enum Class {
     A,
     /// The same data that Kafka would delete. The operator types the partition, or the number of partitions.
     B,
-    /// Data loss: valid records are deleted. The operator types the host and the bytes.
+    /// Data loss: valid records are deleted. The operator types a phrase that names the loss.
     C,
 }
 

@@ -3,7 +3,7 @@
 //! ```toml
 //! read_only = true                      # nothing may be changed
 //! forbid_yes_to_all = true              # each plan must be shown, then confirmed by its hash or at the prompt
-//! forbid_like_kafka = true              # never delete valid records, even where Kafka would
+//! forbid_like_kafka = true              # never repair a partition by deleting what Kafka would
 //! forbid_record_view = true             # the dashboard neither shows nor exports records
 //! forbid_start_stop = true              # the dashboard neither starts nor stops the broker
 //! forbid_broker_login = true            # krescue never connects with the broker's own login
