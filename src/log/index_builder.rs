@@ -80,7 +80,8 @@ impl IndexBuilder {
     }
 
     /// Indexes the batch at `position`. The caller has checked that its last offset fits the segment.
-    #[inline]
+    #[expect(clippy::inline_always, reason = "it runs for each batch, and a size-optimized build would call it")]
+    #[inline(always)]
     pub(crate) fn on_batch(
         &mut self,
         position: u64,

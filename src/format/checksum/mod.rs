@@ -38,7 +38,8 @@ pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
 }
 
 /// Returns the length in bytes up to which [`crc32c_each`] is faster than checking the buffers one by one.
-#[inline]
+#[expect(clippy::inline_always, reason = "it runs for each batch, and a size-optimized build would call it")]
+#[inline(always)]
 pub fn side_by_side_up_to() -> usize {
     match (wide::is_supported(), lanes::uses_avx512()) {
         (true, true) => 4 << 10,
