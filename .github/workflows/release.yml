@@ -54,9 +54,20 @@ jobs:
           path: target/release-files/
           if-no-files-found: error
 
+  # An Apple processor cross-compiles for x86-64 nodes in the same way. The profile `dev` only saves time.
+  docker-build:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: docker build --file packaging/static.Dockerfile --build-arg PROFILE=dev --output target/release-files .
+      - run: readelf --file-header target/release-files/krescue-static-x86_64 | grep X86-64
+
   release:
     if: github.ref_type == 'tag'
-    needs: [checks, build]
+    needs: [checks, build, docker-build]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
