@@ -1,4 +1,5 @@
 //! The build script. It stops a build for another system than Linux, before anything else is compiled.
+#![expect(clippy::print_stdout, reason = "cargo reads the output of a build script")]
 
 fn main() {
     println!("cargo::rerun-if-changed=packaging/platform.rs");

@@ -45,8 +45,14 @@ pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
 }
 
 fn has_lost(what: &str, entries: &[&LossEntry]) -> String {
-    let accepted = if entries.iter().all(|entry| entry.accepted) { ", and that loss was accepted" } else { "" };
-    format!("this broker has lost {what}{accepted}")
+    if !entries.iter().all(|entry| entry.accepted) {
+        return format!("this broker has lost {what}");
+    }
+    // The plan that deleted the records has counted them all. The files now show only a lower bound, which would be a
+    // second number for the same loss.
+    let is_bound = matches!(Count::total(entries.iter().copied()), Count::AtLeast(_));
+    let what = if is_bound { format!("records of {}", brief_partitions(entries)) } else { what.to_owned() };
+    format!("this broker has lost {what}, and that loss was accepted")
 }
 
 /// Describes a truncation to the leader. One that stays above the high watermark is routine, and allows the start.
@@ -70,13 +76,7 @@ pub(crate) fn outranked_text(account: &LossAccount) -> String {
 
 /// Sums up entries without their offsets.
 fn brief(entries: &[&LossEntry]) -> String {
-    /// A longer list of names gives way to their number.
-    const MAX_LENGTH: usize = 60;
-    let names: BTreeSet<_> = entries.iter().map(|it| &it.partition).collect();
-    let partitions = match partitions_of(entries) {
-        list if names.len() == 1 || list.len() <= MAX_LENGTH => list,
-        _ => text::plural(names.len() as u64, "partition", "partitions"),
-    };
+    let partitions = brief_partitions(entries);
     let total = Count::total(entries.iter().copied());
     let all = |state| entries.iter().all(|it| it.state == state);
     let amount = total_text(entries);
@@ -92,10 +92,33 @@ fn brief(entries: &[&LossEntry]) -> String {
     }
 }
 
+fn brief_partitions(entries: &[&LossEntry]) -> String {
+    /// A longer list of names gives way to their number.
+    const MAX_LENGTH: usize = 60;
+    let names: BTreeSet<_> = entries.iter().map(|it| &it.partition).collect();
+    match partitions_of(entries) {
+        list if names.len() == 1 || list.len() <= MAX_LENGTH => list,
+        _ => text::plural(names.len() as u64, "partition", "partitions"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::terms::Offset;
+
+    #[test]
+    fn an_accepted_loss_is_counted_only_if_its_count_is_exact() {
+        let text = |count, accepted| {
+            let entry = LossEntry::new("t-0", (Some(Offset(5)), None), Cause::AlreadyLost, RecordState::Missing);
+            let mut account = LossAccount::default();
+            account.merge([LossEntry { count, accepted, ..entry }]);
+            outlook(&account, None).concat()
+        };
+        assert_eq!(text(Count::AtLeast(7), false), "this broker has lost at least 7 records of t-0");
+        assert_eq!(text(Count::AtLeast(7), true), "this broker has lost records of t-0, and that loss was accepted");
+        assert_eq!(text(Count::Exact(7), true), "this broker has lost 7 records of t-0, and that loss was accepted");
+    }
 
     #[test]
     fn only_a_truncation_above_the_high_watermark_is_called_usual() {

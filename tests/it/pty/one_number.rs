@@ -101,6 +101,7 @@ fn every_screen_gives_the_cut_one_count() {
     terminal.see("w Enable changes");
     confirm(&mut terminal);
     assert_counts_the_cut(&terminal.see_wrapped("Press U to undo"));
+    assert_counts_the_cut(&terminal.see_wrapped("that loss was accepted"));
 }
 
 #[test]
