@@ -265,7 +265,7 @@ impl StoppedNode {
         fs::write(job.join("spec.json"), serde_json::to_vec(&spec).unwrap()).unwrap();
         let (dir, mut last, mut seen) = (dir.to_owned(), listing(dir), 0);
         let storage = FaultyStorage::new(move |call| {
-            use DiskAction::{List, Open, Read, Stat};
+            use krescue::disk::DiskAction::{List, Open, Read, Stat};
             if matches!(call.action, List | Open | Read | Stat) {
                 return Fault::None;
             }
