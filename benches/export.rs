@@ -1,7 +1,7 @@
 //! Measures `export` on uncompressed segments, beside `kafka-dump-log.sh --print-data-log` on the same file.
 //!
 //! `cargo bench --features real-kafka --bench export [-- MIB]`. Each segment has `MIB` MiB, 512 by default. The variable
-//! `KRESCUE` names another binary to measure. The page cache is warm, and the output goes to `/dev/null`.
+//! `KRESCUE_BINARY` names another binary to measure. The page cache is warm, and the output goes to `/dev/null`.
 #![expect(
     clippy::unwrap_used,
     clippy::print_stdout,
@@ -27,7 +27,7 @@ const BATCH_BYTES: usize = 16 << 10;
 
 fn main() {
     let mib = std::env::args().find_map(|word| word.parse::<u32>().ok()).unwrap_or(512);
-    let binary = std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = std::env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let kafka = Kafka::resolve("4.4.0");
     // The tests' JVMs run without the optimizing compiler, which Kafka's script does use.
     let optimizing = JvmExtras { options: vec!["-XX:TieredStopAtLevel=4".to_owned()], ..JvmExtras::default() };

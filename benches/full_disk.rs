@@ -1,6 +1,6 @@
 //! Measures what an operator waits for on a full disk: the verdict, a small plan on a busy disk, and a large cleanup.
 //!
-//! `cargo bench --bench full_disk [-- status|busy|cleanup...]`. `KRESCUE` names another binary, and `KRESCUE_BENCH_DIR`
+//! `cargo bench --bench full_disk [-- status|busy|cleanup...]`. `KRESCUE_BINARY` names another binary, and `KRESCUE_BENCH_DIR`
 //! the folder, else the system's temporary one. It must be on a real disk. `status` needs a running broker of production
 //! size, whose `server.properties` is `KRESCUE_BENCH_CONFIG`. Nothing is asserted, because a shared machine may be busy.
 #![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
@@ -27,7 +27,7 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
 fn main() {
     let words: Vec<String> = env::args().skip(1).filter(|it| it != "--bench").collect();
     let is_wanted = |part: &str| words.is_empty() || words.iter().any(|word| word == part);
-    let binary = env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let binary = std::path::absolute(binary).unwrap();
     if is_wanted("status") {
         status(&binary);

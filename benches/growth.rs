@@ -1,7 +1,7 @@
 //! Measures how the CPU time and the peak memory of each command grow with ten times the segments, partitions, topics or
 //! consumer groups.
 //!
-//! `cargo bench --bench growth [-- WORD...]`. Words select the shapes, such as `segments`. `KRESCUE` names another binary,
+//! `cargo bench --bench growth [-- WORD...]`. Words select the shapes, such as `segments`. `KRESCUE_BINARY` names another binary,
 //! `KRESCUE_BENCH_SIZE` the larger size (20,000), and `KRESCUE_BENCH_DIR` the folder, else the system's temporary one. A
 //! command that changes nothing runs `KRESCUE_BENCH_ROUNDS` times (3), and its lowest time counts. Nothing is asserted,
 //! because a shared machine may be busy: a row that misses a goal is marked.
@@ -116,7 +116,7 @@ fn measure(folder: &Path, words: &str) -> Cost {
 
 /// Runs one command and prints its [`Cost`].
 fn run(folder: &Path, words: &str) {
-    let binary = env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let binary = std::path::absolute(binary).unwrap();
     // A job's process can outlive the command, and counts only once it has been waited for.
     nix::sys::prctl::set_child_subreaper(true).unwrap();

@@ -1,7 +1,7 @@
 //! Compares krescue with the machine's limit: `recover` with the fastest plain read of the same files, and the commands
 //! that inspect 10,000 partitions with `find`. The dashboard's verdict is compared with `preflight`.
 //!
-//! `cargo bench --bench limit [-- warm|cold|inspect]`. `cold` drops the page cache, which needs root. `KRESCUE` names
+//! `cargo bench --bench limit [-- warm|cold|inspect]`. `cold` drops the page cache, which needs root. `KRESCUE_BINARY` names
 //! another binary, and `KRESCUE_BENCH_DIR` the folder, else the system's temporary one. With `KRESCUE_BENCH_KEEP`, the
 //! files stay for a profiler. The two sides run in turns, and each row is the turn with the median ratio. Nothing is
 //! asserted, because a shared machine may be busy.
@@ -63,7 +63,7 @@ fn new_folder() -> TempDir {
 }
 
 fn binary() -> PathBuf {
-    let binary = env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     std::path::absolute(binary).unwrap()
 }
 

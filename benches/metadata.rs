@@ -1,7 +1,7 @@
 //! `krescue metadata rebuild --apply` on a node with 10,000 partitions, warm. The goal is under 10 s and 256 MiB.
 //!
 //! `cargo bench --bench metadata [-- PARTITIONS]`. The folder is `KRESCUE_BENCH_DIR`, else the system's temporary one.
-//! `KRESCUE` names another binary. The bench needs `python3`. It checks the result but asserts no time.
+//! `KRESCUE_BINARY` names another binary. The bench needs `python3`. It checks the result but asserts no time.
 #![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a bench prints, and fails by panicking")]
 
 use std::fs;
@@ -24,7 +24,7 @@ fn main() {
     let partitions = std::env::args().find_map(|word| word.parse().ok());
     let partitions = partitions.unwrap_or(10_000_usize);
     let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
-    let binary = std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = std::env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let folder = tempfile::tempdir_in(parent).unwrap();
     let folder = folder.path();
     write_node(folder, partitions);

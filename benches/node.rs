@@ -1,6 +1,6 @@
 //! The time, bytes, opens and listings of each command on a crashed node of 2,000 partitions, with a cold cache.
 //!
-//! `cargo bench --bench node [-- PARTITIONS]` needs root and `strace`. `KRESCUE` names another binary, and
+//! `cargo bench --bench node [-- PARTITIONS]` needs root and `strace`. `KRESCUE_BINARY` names another binary, and
 //! `KRESCUE_BENCH_DIR` the folder, else the system's temporary one. Each partition has 30 segments. One has 16.5 GiB,
 //! one 59 MiB, and the commits 256 MiB. The others hold one record in each segment, so that the node fits in 2 GiB.
 //! Each command runs once for its time, and once more under `strace` for its counts. Nothing is asserted.
@@ -22,7 +22,7 @@ const MIB: u64 = 1 << 20;
 
 fn main() {
     let partitions = env::args().find_map(|it| it.parse().ok()).unwrap_or(2_000);
-    let binary = env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let binary = std::path::absolute(binary).unwrap();
     let parent = env::var_os("KRESCUE_BENCH_DIR").map_or_else(env::temp_dir, PathBuf::from);
     let temp = tempfile::tempdir_in(parent).unwrap();

@@ -1,7 +1,7 @@
 //! Compares krescue with a real broker's log loading on the same log dirs, in alternating runs.
 //!
 //! `cargo bench --bench recover [-- NAME.. ROUNDS SIZE]`, such as `-- throttled fast 1 1024MiB`. `SIZE` replaces the
-//! unflushed bytes of each host. Below 1 GiB, no step is a recovery. `KRESCUE` names another binary. The benchmark needs
+//! unflushed bytes of each host. Below 1 GiB, no step is a recovery. `KRESCUE_BINARY` names another binary. The benchmark needs
 //! root, what the broker tests need, and 9 GiB below the target folder.
 //!
 //! The broker's time comes from its line `Loaded N logs in T ms`, and krescue's is the wall-clock time of its commands.

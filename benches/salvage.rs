@@ -4,7 +4,7 @@
 //! Also `krescue evacuate --apply` on a healthy log dir, against `cp -a` and `sync`. The goal is at most 1.3 times as long.
 //!
 //! `cargo bench --bench salvage [-- MIB]`. The folder is `KRESCUE_BENCH_DIR`, else the system's temporary one, and the
-//! binary is `KRESCUE` if that is set. The bench prints medians. It checks the exit codes but asserts no time.
+//! binary is `KRESCUE_BINARY` if that is set. The bench prints medians. It checks the exit codes but asserts no time.
 #![expect(
     clippy::unwrap_used,
     clippy::print_stdout,
@@ -190,7 +190,7 @@ fn salvage(folder: &Path, words: &[&str], exit: i32) -> (Duration, u64) {
 
 /// Returns the time and the peak memory in KiB. Needs `python3`.
 fn krescue(folder: &Path, words: &[&str], exit: i32) -> (Duration, u64) {
-    let binary = std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = std::env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let mut command = Command::new("python3");
     command.args(["-c", PEAK_MEMORY]).arg(binary).current_dir(folder).stdin(Stdio::null());
     command.args(["--state-dir", "state"]);

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `KRESCUE_BENCH_MIB` | The size of the log, 2048 by default. The 5 million keys shrink with it. |
 //! | `KRESCUE_ROUNDS` | The number of runs of each side, 3 by default. The run with the median ratio is printed. |
-//! | `KRESCUE` | Another binary to measure |
+//! | `KRESCUE_BINARY` | Another binary to measure |
 //! | `KRESCUE_BENCH_DIR` | Where the logs are written |
 //!
 //! The records are uncompressed, with values of 100 bytes, and the page cache is warm. krescue's time is that of the whole
@@ -106,7 +106,7 @@ fn measure(kafka: &Arc<Kafka>, source: &Path, node: &Path, keys: u64) -> Round {
 
     copy(source, node);
     let properties = Broker::at(Arc::clone(kafka), node, &[]).properties();
-    let binary = env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
+    let binary = env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let mut command = Command::new("python3");
     command.args(["-c", PEAK_MEMORY]).arg(binary).stdin(Stdio::null());
     command.arg("--config").arg(properties).args(["--kafka-version", VERSION, "--state-dir"]).arg(node.join("state"));

@@ -139,7 +139,7 @@ pub fn partition_dirs(folder: &Path) -> Vec<PathBuf> {
 }
 
 pub fn krescue(words: &[String]) -> Command {
-    let mut command = Command::new(std::env::var_os("KRESCUE").unwrap_or_else(binary));
+    let mut command = Command::new(binary());
     command.args(words);
     command
 }
