@@ -1,7 +1,7 @@
 //! `segments` predicts what one retention check of Kafka deletes from generated logs. Base offsets, reasons, timestamp
 //! sources and log start offsets must all match.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
@@ -55,7 +55,8 @@ fn a_cleanup_deletes_what_kafka_would_4_4_0() {
 }
 
 /// Lets krescue delete the expired segments, then runs a retention check in Kafka's own log manager. Kafka must delete
-/// only active segments, and each log must start where it would have without krescue.
+/// only active segments, and each log must start where it would have without krescue. The exception is a segment that
+/// Kafka dates by its modification time although a record has not expired: the cleanup must stop exactly there.
 fn cleaned(version: &str) {
     let kafka = Kafka::resolve(version);
     let folder = work_folder(&format!("retaining-cleaned-{version}"));
@@ -63,10 +64,10 @@ fn cleaned(version: &str) {
     let now = written.duration_since(SystemTime::UNIX_EPOCH).unwrap();
     let now = i64::try_from(now.as_millis()).unwrap();
     let [kafkas, ours] = ["kafkas", "ours"].map(|side| folder.join(side));
-    for side in [&kafkas, &ours] {
+    let [unexpired, _] = [&kafkas, &ours].map(|side| {
         fs::create_dir_all(side).unwrap();
-        generate(side, &kafka, now, &mut Random::new(number("KRESCUE_SEED", 1)));
-    }
+        generate(side, &kafka, now, &mut Random::new(number("KRESCUE_SEED", 1)))
+    });
     let expected = by_kafka(&kafkas, &kafka, now);
     let output = Command::new(env!("CARGO_BIN_EXE_krescue"))
         .env_remove("XDG_STATE_HOME")
@@ -110,7 +111,12 @@ fn cleaned(version: &str) {
         let left = &left[name];
         let all_went = expected.deleted.last();
         let only_active = left.deleted.is_empty() || left.deleted.last() == all_went && left.deleted.len() == 1;
-        if left.log_start != expected.log_start || !only_active {
+        let first_misdated = expected.deleted.iter().position(|line| {
+            let base = line.strip_suffix(" time file");
+            base.is_some_and(|base| unexpired.contains(&(name.clone(), base.parse().unwrap())))
+        });
+        let is_right = first_misdated.map_or(only_active, |first| left.deleted == expected.deleted[first..]);
+        if left.log_start != expected.log_start || !is_right {
             wrong.push(format!("{name}: without krescue {expected:?}, behind it {left:?}"));
         }
     }
@@ -163,8 +169,10 @@ fn rounds(version: &str) {
     assert!(logs >= 60 && deleted > 60, "{logs} {deleted}");
 }
 
-/// Writes a node of generated logs into `folder`.
-fn generate(folder: &Path, kafka: &Kafka, now: i64, random: &mut Random) {
+/// Writes a node of generated logs into `folder`. Returns the partition and base offset of each segment with a record
+/// that is within `retention.ms`.
+fn generate(folder: &Path, kafka: &Kafka, now: i64, random: &mut Random) -> BTreeSet<(String, i64)> {
+    let mut unexpired = BTreeSet::new();
     let (mut topics, mut starts, mut marks, mut cleaned) = Default::default();
     for dir in ["data1", "data2"] {
         fs::create_dir_all(folder.join(dir)).unwrap();
@@ -174,7 +182,12 @@ fn generate(folder: &Path, kafka: &Kafka, now: i64, random: &mut Random) {
     for number in 0..LOGS {
         let dir = if number % 3 == 0 { "data2" } else { "data1" };
         let log = Log::generate(&folder.join(dir), &format!("t{number}"), now, random);
-        log.describe(kafka, random, &mut topics);
+        let retention_ms = log.describe(kafka, random, &mut topics);
+        for (base, newest) in log.bases.iter().zip(&log.newest) {
+            if now - newest <= retention_ms {
+                unexpired.insert((format!("t{number}-0"), *base));
+            }
+        }
         for (lines, offset) in [(&mut starts, log.start), (&mut marks, Some(log.mark))] {
             let lines: &mut BTreeMap<&str, Vec<String>> = lines;
             if let Some(offset) = offset {
@@ -212,12 +225,15 @@ fn generate(folder: &Path, kafka: &Kafka, now: i64, random: &mut Random) {
         folder.display()
     );
     fs::write(folder.join("server.properties"), properties).unwrap();
+    unexpired
 }
 
 /// A generated log.
 struct Log {
     topic: String,
     bases: Vec<i64>,
+    /// The largest timestamp of each segment.
+    newest: Vec<i64>,
     bytes: usize,
     oldest: usize,
     start: Option<i64>,
@@ -233,13 +249,14 @@ impl Log {
         fs::write(dir.join("leader-epoch-checkpoint"), "0\n1\n0 0\n").unwrap();
         let count = random.between(1, 7);
         let mut offset = 0;
-        let (mut bases, mut bytes, mut oldest) = (Vec::new(), 0, 0);
+        let (mut bases, mut newest, mut bytes, mut oldest) = (Vec::new(), Vec::new(), 0, 0);
         for number in 0..count {
             let is_empty = number + 1 == count && random.one_in(4);
             let batches = if is_empty { 0 } else { random.between(1, 4) };
             let segment = Segment::generate(offset, batches, now, random);
             segment.write(&dir, now, random);
             bases.push(offset);
+            newest.push(segment.largest);
             offset = segment.end;
             bytes += segment.log.len();
             if number == 0 {
@@ -253,6 +270,7 @@ impl Log {
         Self {
             topic: topic.to_owned(),
             bases,
+            newest,
             bytes,
             oldest,
             start: random.one_in(4).then(|| inside(random)),
@@ -261,8 +279,8 @@ impl Log {
         }
     }
 
-    /// Adds the topic's settings, in the format of the loader's file.
-    fn describe(&self, kafka: &Kafka, random: &mut Random, topics: &mut String) {
+    /// Adds the topic's settings, in the format of the loader's file. Returns its `retention.ms`.
+    fn describe(&self, kafka: &Kafka, random: &mut Random, topics: &mut String) -> i64 {
         let with_empty = ["delete", "delete", "delete", "compact", "compact,delete", ""];
         // An empty policy is taken from 4.2 on.
         let known = if kafka.version.starts_with("4.4") { 6 } else { 5 };
@@ -273,6 +291,7 @@ impl Log {
         let half = i64::try_from(random.between(0, self.bytes)).unwrap();
         let bytes = *random.pick(&[-1, -1, -7, 0, sum, sum + 1, sum - oldest, sum - oldest + 1, half]);
         let _ = writeln!(topics, "{} cleanup.policy={policy} retention.ms={ms} retention.bytes={bytes}", self.topic);
+        ms
     }
 }
 
