@@ -54,7 +54,8 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
     plan_on_screen(&mut terminal, "Next: start", "truncate orders-0 --to-offset 100");
     confirm(&mut terminal);
     terminal.see("Truncated orders-0");
-    terminal.see("Next: start");
+    terminal.see("START WITH CARE");
+    terminal.see("group rdkafka has committed offset 250");
     assert_eq!(cuts(&krescue(kafka, &broker, "groups --json").exits(3)), expected);
 
     broker.start();

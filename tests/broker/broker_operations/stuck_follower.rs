@@ -75,8 +75,8 @@ fn stuck(kafka: &Arc<Kafka>, folder: &Path) {
     let text = krescue(kafka, follower, "replicas").exits(3).out;
     eprintln!("{text}");
     assert!(text.contains("krescue salvage orders-") && !text.contains("restarts the fetcher"));
-    let (_, verify) = text.split_once("krescue verify ").unwrap();
-    let verified = krescue(kafka, leader, &format!("verify {}", verify.lines().next().unwrap()));
+    let (_, verify) = text.split_once("`krescue verify ").unwrap();
+    let verified = krescue(kafka, leader, &format!("verify {}", verify.split_once('`').unwrap().0));
     eprintln!("{}", verified.exits(3).out);
 
     brokers[0].stop();
