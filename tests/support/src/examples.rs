@@ -8,7 +8,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use regex::{Captures, Regex};
+use regex::Regex;
 
 use crate::REPOSITORY;
 
@@ -25,9 +25,6 @@ static VARYING: LazyLock<Regex> = LazyLock::new(|| {
     ];
     Regex::new(&patterns.join("|")).unwrap()
 });
-
-/// Kafka lists its brokers in any order.
-static BROKER_LIST: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"brokers (\d+(, \d+)+)").unwrap());
 
 pub struct Example<'a> {
     /// The command, without its comment.
@@ -68,11 +65,6 @@ pub fn commands_under(name: &str, heading: &str) -> Vec<(usize, String)> {
 
 fn comparable(line: &str) -> String {
     let line = VARYING.replace_all(line, " ~");
-    let line = BROKER_LIST.replace_all(&line, |found: &Captures<'_>| {
-        let mut ids: Vec<&str> = found[1].split(", ").collect();
-        ids.sort_unstable();
-        format!("brokers {}", ids.join(", "))
-    });
     line.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
