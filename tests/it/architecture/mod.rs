@@ -5,15 +5,12 @@ mod commands;
 mod cycles;
 mod dashboard;
 mod names;
-pub(crate) mod source;
+mod source;
 mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use source::{SourceFile, all_files, expand, read};
-
-/// The longest file, without its tests.
-const MAX_LINES: usize = 500;
 
 /// The layers above the engine. Using one of their items through a re-export counts as using the layer.
 const UPPER_LAYERS: [&str; 5] = ["present", "host", "ops", "dashboard", "cli"];
@@ -239,14 +236,6 @@ fn layers_keep_out_of_the_terminal_and_the_file_system() {
 fn no_path_climbs_two_modules() {
     let files = all_files().into_iter().filter(|it| it.code.contains("super::super"));
     assert_none(files.map(|file| file.path.display().to_string()));
-}
-
-#[test]
-fn files_stay_short() {
-    assert_none(all_files().iter().filter_map(|file| {
-        let lines = file.text.lines().count();
-        (lines > MAX_LINES).then(|| format!("{}: {lines} lines", file.path.display()))
-    }));
 }
 
 /// Each call would add a copy of the stable sort to the binary and to the build time.

@@ -4,19 +4,19 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// A path without its leading `crate`, such as `["plan", "Step"]`.
-pub(crate) type ItemPath = Vec<String>;
+pub(super) type ItemPath = Vec<String>;
 
-pub(crate) struct SourceFile {
+pub(super) struct SourceFile {
     /// The path below `src`.
     pub(super) path: PathBuf,
     /// The text up to the test module.
     pub(super) text: String,
     /// The same text without comments and help pages.
-    pub(crate) code: String,
+    pub(super) code: String,
 }
 
 impl SourceFile {
-    pub(crate) fn new(path: impl Into<PathBuf>, text: &str) -> Self {
+    pub(super) fn new(path: impl Into<PathBuf>, text: &str) -> Self {
         let text = without_tests(text).to_owned();
         let mut is_help = false;
         let lines = text.lines().map(|line| {
@@ -29,7 +29,7 @@ impl SourceFile {
     }
 
     /// Returns the module's path, whose first part is its layer. It is empty for `lib.rs` and `main.rs`.
-    pub(crate) fn module(&self) -> ItemPath {
+    pub(super) fn module(&self) -> ItemPath {
         let path = self.path.with_extension("");
         let parts = path.iter().map(|part| part.to_str().unwrap().to_owned());
         parts.filter(|part| !matches!(part.as_str(), "mod" | "lib" | "main")).collect()
@@ -85,10 +85,10 @@ impl SourceFile {
 
 /// One item of a `use` tree.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Import {
-    pub(crate) target: ItemPath,
+pub(super) struct Import {
+    pub(super) target: ItemPath,
     /// The name under which it is imported.
-    pub(crate) name: String,
+    pub(super) name: String,
 }
 
 fn is_name_char(c: char) -> bool {
@@ -107,7 +107,7 @@ fn take(text: &mut &str, token: &str) -> bool {
 }
 
 /// Consumes one path or `use` tree from the start of `text`.
-pub(crate) fn expand(prefix: &[String], text: &mut &str) -> Vec<Import> {
+pub(super) fn expand(prefix: &[String], text: &mut &str) -> Vec<Import> {
     if take(text, "{") {
         let mut imports = Vec::new();
         while !take(text, "}") {
@@ -145,7 +145,7 @@ fn source_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src")
 }
 
-pub(crate) fn all_files() -> Vec<SourceFile> {
+pub(super) fn all_files() -> Vec<SourceFile> {
     let mut files = Vec::new();
     let mut dirs = vec![source_dir()];
     while let Some(dir) = dirs.pop() {
