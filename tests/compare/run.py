@@ -1,89 +1,125 @@
 #!/usr/bin/env python3
-"""Records what a binary prints for the demos and the fixtures: JSON, text, exit codes and plan hashes.
+"""Compares what two builds of krescue print for the demos and the fixtures: JSON, text, help, exit codes and plan hashes.
 
-Record before and after a change that must keep the behavior, and compare the two folders with `diff -ru`.
-It needs root, because the hosts are in their own mount, network and PID namespaces.
+  tests/compare/run.py                    today's build against the commit in tests/compare/base
+  tests/compare/run.py 4f241081           today's build against that commit
+  tests/compare/run.py ./old ./new        two binaries
+  tests/compare/run.py --hosts 'help|^full'
+
+It prints a unified diff, and exits with 0 if there is no difference, 1 if there is one, and 2 if it failed.
+Times, rates and krescue's version are ignored. The recordings and the builds of commits stay in target/compare.
+It needs root, because each build runs in its own mount, network and PID namespaces.
 """
 
 import argparse
-import fcntl
-import json
 import os
-import re
+import shutil
 import subprocess
 import sys
+import tempfile
+import time
 from pathlib import Path
+from typing import NoReturn
 
-from hosts import Host, damaged_partitions, hosts
-
-# The paths in the output, and so the plan hashes, are the same in every run.
-WORK = Path("/mnt")
-
-# PARTITION, TOPIC and LOG_DIR stand for one of the host's. The second `status` finds the plans of the commands before it.
-JSON_COMMANDS = [
-    "status", "preflight", "preflight --structure", "preflight --stop", "preflight --fix", "scan", "scan --structure",
-    "verify", "recover", "recover --like-kafka", "accept-loss", "salvage PARTITION", "truncate PARTITION --to-high-watermark",
-    "evacuate LOG_DIR", "balance", "volumes", "segments TOPIC", "cleanup --free 1MiB --on LOG_DIR",
-    "cleanup --stale-files", "metadata check", "metadata repair", "groups", "replicas", "status",
-]  # fmt: skip
-TEXT_COMMANDS = ["status", "preflight", "recover", "volumes"]
-PARTITION_COMMANDS = ["preflight", "scan", "recover"]
-
-# The fields and the words that follow the machine's clock, or the hosts that ran before.
-CLOCK_FIELD = re.compile(r"at|seconds|free_inodes")
-CLOCK_TEXT = re.compile(r"\b[\d.]+ (ms|s|min|h|d|days?)( \d+ (s|min|h))?\b|[\d.]+ \w*B/s|\d{4}-\d\d-\d\d[T ][\d:.]+|(?<=process )\d+")
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
+OUTPUT = TARGET / "compare"
 
 
-def steady(value: object) -> object:
-    if isinstance(value, dict):
-        return {key: "CLOCK" if CLOCK_FIELD.fullmatch(key) else steady(it) for key, it in value.items()}
-    return [steady(it) for it in value] if isinstance(value, list) else value
+def report(message: str) -> None:
+    print(f"compare: {message}", file=sys.stderr, flush=True)
 
 
-def run(binary: Path, host: Host, command: str) -> str:
-    partition = host.partition()
-    names = {"PARTITION": partition, "TOPIC": partition.rpartition("-")[0], "LOG_DIR": str(host.log_dirs[0])}
-    arguments = [names.get(word, word) for word in command.split()]
-    done = subprocess.run(
-        ["krescue", *host.options, "--threads", "1", *arguments],
-        executable=binary, stdin=subprocess.DEVNULL, capture_output=True, text=True, env={"TZ": "UTC"}, timeout=120,
-    )  # fmt: skip
-    lines = done.stdout.splitlines()
-    if "--json" in arguments:
-        lines = [json.dumps(steady(json.loads(line))) for line in lines if not line.startswith('{"type":"progress"')]
-    text = CLOCK_TEXT.sub("CLOCK", "\n".join([*lines, done.stderr]))
-    return f"$ {command}\nexit code {done.returncode}\n{text}\n"
+def fail(message: str) -> NoReturn:
+    report(message)
+    sys.exit(2)
 
 
-def record(binary: Path, host: Host, commands: list[str], results: Path) -> None:
-    locks = [open(folder / ".lock", "a") for folder in host.log_dirs if host.is_running]
-    for lock in locks:
-        fcntl.lockf(lock, fcntl.LOCK_EX)
-    text = "".join(run(binary, host, command) for command in commands)
-    (results / host.name.replace("/", "_")).write_text(text)
+def base_commit() -> str:
+    return next(line for line in (HERE / "base").read_text().splitlines() if line and not line.startswith("#"))
+
+
+def cargo_build(source: Path, target: Path) -> Path:
+    subprocess.run(["cargo", "build", "--locked", "--bin", "krescue", "--target-dir", target], cwd=source, check=True)
+    return target / "debug/krescue"
+
+
+def copy_dependencies(target: Path) -> None:
+    """Copies the built dependencies. In a shared target folder, cargo would take one build of krescue for the other."""
+    for folder, pattern in [(".fingerprint", "*"), ("build", "*"), ("deps", "lib*"), ("deps", "*.d")]:
+        paths = [path for path in (TARGET / "debug" / folder).glob(pattern) if "krescue" not in path.name]
+        (target / "debug" / folder).mkdir(parents=True, exist_ok=True)
+        if paths:
+            subprocess.run(["cp", "-a", "--reflink=auto", *paths, target / "debug" / folder], check=True)
+
+
+def build_commit(name: str) -> Path:
+    lookup = ["git", "rev-parse", "--verify", "--quiet", f"{name}^{{commit}}"]
+    commit = subprocess.run(lookup, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False).stdout.strip()
+    if not commit:
+        fail(f"{name} is neither a file nor a commit. In a shallow clone, run: git fetch --unshallow")
+    binary = OUTPUT / f"krescue-{commit}"
+    if not binary.exists():
+        report(f"building {name}")
+        # Inside the repository, cargo would add today's .cargo/config.toml to that of the commit.
+        with tempfile.TemporaryDirectory() as source, tempfile.TemporaryDirectory(dir=OUTPUT) as target:
+            archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
+            subprocess.run(["tar", "-xC", source], input=archive, check=True)
+            copy_dependencies(Path(target))
+            cargo_build(Path(source), Path(target)).rename(binary)
+    return binary
+
+
+def binary_of(name: str | None) -> Path:
+    if name is None:
+        return cargo_build(ROOT, TARGET)
+    return Path(name).resolve() if Path(name).is_file() else build_commit(name)
+
+
+def start_recording(binary: Path, results: Path, hosts: str) -> subprocess.Popen[bytes]:
+    shutil.rmtree(results, ignore_errors=True)
+    results.mkdir()
+    unshare = ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
+    return subprocess.Popen([*unshare, sys.executable, "-B", HERE / "record.py", binary, results, hosts])
+
+
+def compare(old: str, new: str | None, hosts: str) -> int:
+    OUTPUT.mkdir(parents=True, exist_ok=True)
+    # Today's build comes first, so that the build of a commit finds the dependencies.
+    binaries = {"new": binary_of(new), "old": binary_of(old)}
+    began = time.monotonic()
+    recorders = [start_recording(binary, OUTPUT / side, hosts) for side, binary in binaries.items()]
+    try:
+        if any(recorder.wait() for recorder in recorders):
+            fail("a recording failed")
+    finally:
+        for recorder in recorders:
+            recorder.kill()
+    recorded = list((OUTPUT / "new").iterdir())
+    if not recorded:
+        fail(f"no host has a name that matches '{hosts}'")
+    # Each hunk is headed by its command.
+    diff = ["diff", "--recursive", "--unified=1", "--new-file", r"--show-function-line=^\$ ", "old", "new"]
+    status = subprocess.run(diff, cwd=OUTPUT, check=False).returncode
+    commands = sum(path.read_text().count("\nexit code ") for path in recorded)
+    result = "the output differs from" if status else "no difference from"
+    report(f"{result} {old} ({commands} commands on {len(recorded)} hosts, {time.monotonic() - began:.0f} s)")
+    return status
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binary", type=Path)
-    parser.add_argument("results", type=Path, help="the folder that gets one file for each host")
-    parser.add_argument("names", nargs="?", default="", help="a pattern for the names of the hosts")
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("old", nargs="?", default=base_commit(), help="a commit or a binary (default: %(default)s)")
+    parser.add_argument("new", nargs="?", help="a commit or a binary (default: a build of the working tree)")
+    parser.add_argument("--hosts", default="", metavar="PATTERN", help="only the matching hosts of hosts.py, help and usage")
     args = parser.parse_args()
-    if os.getpid() != 1:
-        os.execvp("unshare", ["unshare", "-mnpf", "--kill-child", "--mount-proc", sys.executable, "-B", *sys.argv])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=4g", "none", WORK], check=True)
-    args.results.mkdir(parents=True, exist_ok=True)
-    whole = [f"{it} --json" for it in JSON_COMMANDS] + TEXT_COMMANDS
-    short = [f"{it} --json" for it in PARTITION_COMMANDS]
-    work = [(it, whole) for it in hosts(WORK)] + [(it, short) for it in damaged_partitions(WORK)]
-    for number, (host, commands) in enumerate(work):
-        if re.search(args.names, host.name):
-            # A state dir of its own keeps one host's plans from changing the free space of the next.
-            state_dir = Path(f"{host.folder}.state")
-            state_dir.mkdir()
-            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1g,mode=700", f"state{number}", state_dir], check=True)
-            record(args.binary.resolve(), host, commands, args.results)
+    if os.geteuid() != 0:
+        fail("the namespaces need root. Run this script as root.")
+    try:
+        sys.exit(compare(args.old, args.new, args.hosts))
+    except (subprocess.CalledProcessError, OSError) as error:
+        fail(str(error))
 
 
 if __name__ == "__main__":
