@@ -260,6 +260,8 @@ fn cluster() -> ClusterFacts {
         took_ms: 80,
         requests: 24,
         found_by: "--bootstrap".to_owned(),
+        is_from_demo: false,
+        is_partial: false,
         node_id: Some(3),
         brokers: vec![(1, None), (2, None)],
         rows: ReplicaMeter::new().take(&sample),

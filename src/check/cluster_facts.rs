@@ -3,7 +3,7 @@
 use crate::observe::cluster::{BrokerVolume, InSyncIn, Quorum, ReplicaRow};
 use crate::plan::TruncationForecast;
 use crate::terms::{Timestamp, TopicPartition};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One sample of the cluster.
@@ -17,6 +17,12 @@ pub struct ClusterFacts {
     pub requests: u64,
     /// The origin of the bootstrap list.
     pub found_by: String,
+    /// Whether a demo answered this sample.
+    #[serde(skip)]
+    pub is_from_demo: bool,
+    /// Whether the cluster has more partitions than `rows`.
+    #[serde(skip)]
+    pub is_partial: bool,
     /// The id of this host's broker.
     pub node_id: Option<i32>,
     /// The brokers that the cluster lists, each with its error if it did not answer.
@@ -43,22 +49,21 @@ impl ClusterFacts {
     /// The end of `found_by` in a partial sample. Recordings store it, so it must not change.
     const PARTIAL: &'static str = ", without the other brokers' partitions";
 
-    /// Checks whether a demo answered this sample. A recording holds that only in `found_by`.
-    pub(crate) fn is_from_demo(&self) -> bool {
-        self.found_by.trim_end_matches(Self::PARTIAL) == Self::FROM_DEMO
+    /// Reads a sample from a recording, which has `is_from_demo` and `is_partial` only in `found_by`.
+    pub(crate) fn read_recorded<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<Self>, D::Error> {
+        let mut facts = Box::<Self>::deserialize(deserializer)?;
+        facts.is_from_demo = facts.found_by.trim_end_matches(Self::PARTIAL) == Self::FROM_DEMO;
+        facts.is_partial = facts.found_by.ends_with(Self::PARTIAL);
+        Ok(facts)
     }
 
     /// Notes that partitions were left out because they do not concern this host's broker.
     pub(crate) fn mark_partial(&mut self) {
+        self.is_partial = true;
         self.found_by.push_str(Self::PARTIAL);
         for volume in self.volumes.iter_mut().filter(|it| Some(it.broker) != self.node_id) {
             volume.kafka = None;
         }
-    }
-
-    /// Checks whether the cluster has more partitions than `rows`. A recording holds that only in `found_by`.
-    pub(crate) fn is_partial(&self) -> bool {
-        self.found_by.ends_with(Self::PARTIAL)
     }
 
     /// Returns the rows that the verdict reads. Every sample has them, whichever view is open.
@@ -157,4 +162,23 @@ pub struct ClusterTotals {
     pub only_here: u64,
     /// The seconds until the last replica is in sync, or `None` if one of them has no estimate.
     pub in_sync_in: Option<u64>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_recorded_sample_names_its_kind_in_its_origin() {
+        for (found_by, expected) in [
+            ("--bootstrap", (false, false)),
+            ("--bootstrap, without the other brokers' partitions", (false, true)),
+            ("the simulated brokers of a demo", (true, false)),
+            ("the simulated brokers of a demo, without the other brokers' partitions", (true, true)),
+        ] {
+            let recorded = serde_json::json!({"at": 6, "took_ms": 1, "requests": 9, "found_by": found_by, "brokers": [], "rows": []});
+            let facts = ClusterFacts::read_recorded(recorded).unwrap();
+            assert_eq!((facts.is_from_demo, facts.is_partial), expected, "{found_by}");
+        }
+    }
 }

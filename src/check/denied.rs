@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{Problem, ProblemKind};
-use crate::terms::{IoFailure, lead_in, rights};
+use crate::terms::{FileError, IoFailure, lead_in, rights};
 
 /// What krescue's user may not read.
 #[derive(Debug, Clone, Default)]
@@ -27,20 +27,21 @@ impl Denials {
 
     /// Returns `finding`, or a warning that the state is unknown if only krescue's own permissions have caused it.
     pub(crate) fn judged(&self, finding: Finding) -> Finding {
-        if finding.severity > Severity::Warning && self.explains(&finding) {
-            return unknown(IoFailure::message_of_stored(&finding.text), 0);
+        let is_explained = finding.severity > Severity::Warning && self.explains(&finding);
+        match finding.error() {
+            Some(error) if is_explained => unknown(&error.message, 0),
+            _ => finding,
         }
-        finding
     }
 
     /// Returns the "permission denied" error that `problem` reports, or the one that it follows from.
     fn cause<'a>(&'a self, problem: &'a Problem) -> Option<&'a str> {
         // The owner rule compares modes with the broker's user, so its result holds for anyone who runs krescue.
-        if problem.kind() == ProblemKind::Permissions || problem.finding.code == FindingCode::WrongOwner {
+        if problem.kind == ProblemKind::Permissions || problem.finding.code == FindingCode::WrongOwner {
             return None;
         }
         if self.explains(&problem.finding) {
-            return Some(IoFailure::message_of_stored(&problem.finding.text));
+            return Some(&problem.finding.error()?.message);
         }
         let path = problem.dir.as_ref().zip(problem.partition.as_ref()).map(|(dir, name)| dir.join(name));
         let metadata_log = self.metadata_log.as_ref().filter(|_| problem.finding.code == FindingCode::StrayPartition);
@@ -58,13 +59,13 @@ impl Denials {
             false
         });
         for (dir, errors) in errors {
-            let is_reported = problems.iter().any(|it| it.kind() == ProblemKind::Permissions && it.dir == dir);
+            let is_reported = problems.iter().any(|it| it.kind == ProblemKind::Permissions && it.dir == dir);
             let Some(first) = errors.first().filter(|_| !is_reported) else {
                 continue;
             };
             let problem = Problem::of_finding(&unknown(first, errors.len() - 1), dir.as_deref());
             let worse = problems.iter().take_while(|it| it.finding.severity > Severity::Warning).count();
-            problems.insert(worse, Problem { rule: ProblemKind::Permissions.name(), ..problem });
+            problems.insert(worse, Problem { kind: ProblemKind::Permissions, ..problem });
         }
     }
 }
@@ -74,6 +75,7 @@ fn unknown(error: &str, others: usize) -> Finding {
         0 => String::new(),
         count => format!(", and {count} more"),
     };
-    let text = format!("{}{error}{others}", lead_in::DENIED_READ);
-    Finding::new(FindingCode::Unreadable, Severity::Warning, text).next(rights::access_advice())
+    let error = FileError { message: format!("{}{error}", lead_in::DENIED_READ), failure: Some(IoFailure::DENIED) };
+    let finding = Finding::new(FindingCode::Unreadable, Severity::Warning, format!("{error}{others}"));
+    finding.caused_by(Some(&error)).next(rights::access_advice())
 }

@@ -43,7 +43,7 @@ impl ComparedGap<'_> {
             },
         };
         let problem = Problem::of_finding(&finding, Some(self.log_dir)).partition(self.dir_name);
-        Some(Problem { rule: ProblemKind::RemovedMiddle.name(), ..problem })
+        Some(Problem { kind: ProblemKind::RemovedMiddle, ..problem })
     }
 
     /// Returns the records that the replica is proved to lack.

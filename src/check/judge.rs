@@ -140,6 +140,7 @@ fn settle(mut problem: Problem, origin: Origin, evidence: &Evidence) -> Problem 
         Some(Excuse::Refetched | Excuse::NotAtStartup) => finding.severity = Severity::Warning,
         Some(Excuse::Formatted) => {
             finding.severity = Severity::Warning;
+            finding.cause = None;
             "The log dir is empty, and the container's entry script will format it.".clone_into(&mut finding.text);
             "If it should have data, the container has the wrong volume.".clone_into(&mut finding.next);
         }

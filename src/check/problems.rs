@@ -85,7 +85,7 @@ pub(super) fn failing_disks(problems: &[Problem], evidence: &Evidence) -> Vec<Pr
     let mut dirs: BTreeSet<&Path> = failures.filter_map(|it| it.dir.as_deref()).collect();
     dirs.extend(evidence.failing_dirs.iter().map(PathBuf::as_path));
     let names_disk = |it: &&Problem| {
-        it.finding.code == FindingCode::FailedDisk || it.kind() == ProblemKind::Evacuation && it.partition.is_none()
+        it.finding.code == FindingCode::FailedDisk || it.kind == ProblemKind::Evacuation && it.partition.is_none()
     };
     for named in problems.iter().filter(names_disk) {
         dirs.retain(|dir| Some(*dir) != named.dir.as_deref());
@@ -97,7 +97,7 @@ pub(super) fn failing_disks(problems: &[Problem], evidence: &Evidence) -> Vec<Pr
             CommandLine::evacuate().dir(dir).to(Placeholder::Dir)
         );
         let problem = Problem::new(FindingCode::FailedDisk, StartupEffect::FailsLater, text);
-        Problem { rule: "failed_disk", ..problem.severity(Severity::Warning).dir(dir).next(next) }
+        Problem { kind: ProblemKind::Other("failed_disk"), ..problem.severity(Severity::Warning).dir(dir).next(next) }
     };
     dirs.into_iter().map(warning).collect()
 }
@@ -134,7 +134,7 @@ impl DiskDamage {
     pub(crate) fn of(problems: &[Problem]) -> Option<Self> {
         let mut damaged = problems.iter().filter_map(|it| it.partition.as_deref().zip(it.finding.damage));
         let Some((name, damage)) = damaged.next() else {
-            let short = problems.iter().find(|it| it.kind() == ProblemKind::RemovedHead)?;
+            let short = problems.iter().find(|it| it.kind == ProblemKind::RemovedHead)?;
             return short.partition.clone().map(Self::RemovedHead);
         };
         Some(Self::Records { partition: name.to_owned(), damage, more: damaged.count() })

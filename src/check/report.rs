@@ -142,7 +142,7 @@ impl HostReport {
 
     /// Checks whether the running broker has taken the log dir `dir` offline.
     pub(crate) fn is_offline(&self, dir: &Path) -> bool {
-        self.problems.iter().any(|it| it.kind() == ProblemKind::Offline && it.dir.as_deref() == Some(dir))
+        self.problems.iter().any(|it| it.kind == ProblemKind::Offline && it.dir.as_deref() == Some(dir))
     }
 
     /// Returns a log dir whose volume lacks space.

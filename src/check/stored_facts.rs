@@ -35,6 +35,8 @@ impl ClusterFacts {
             took_ms: 0,
             requests: 0,
             found_by: "the metadata log on disk".to_owned(),
+            is_from_demo: false,
+            is_partial: false,
             node_id,
             brokers: unfenced.map(|(id, _)| (id, None)).collect(),
             rows,

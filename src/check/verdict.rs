@@ -71,7 +71,7 @@ impl Impact {
             Severity::Loss => Self::DataLoss,
             _ if is_unreadable(problem)
                 || finding.code == FindingCode::NotLookedAt
-                || problem.kind() == ProblemKind::ConfigUnchecked =>
+                || problem.kind == ProblemKind::ConfigUnchecked =>
             {
                 Self::Unchecked
             }
@@ -178,7 +178,7 @@ impl Assessment {
         };
         let with = |impact| by_impact.get(&impact).map_or(&[][..], Vec::as_slice);
         let (damage, warnings, unchecked) = (with(Impact::Damage), with(Impact::Warning), with(Impact::Unchecked));
-        let warning = |kind| warnings.iter().copied().find(|it| it.kind() == kind);
+        let warning = |kind| warnings.iter().copied().find(|it| it.kind == kind);
         let main = (with(Impact::Fatal).first().map(|it| (StartCause::Failure, *it)))
             .or_else(|| worst_loss(with(Impact::DataLoss)))
             .or_else(|| Some((StartCause::Unreadable, unchecked.iter().copied().find(|it| is_unreadable(it))?)))
@@ -191,7 +191,7 @@ impl Assessment {
             .or_else(|| Some((StartCause::Refill, warning(ProblemKind::Refills)?)))
             .or_else(|| Some((StartCause::LastStop, warning(ProblemKind::LastStop)?)))
             .or_else(|| {
-                let note = with(Impact::Note).iter().find(|it| it.kind() == ProblemKind::NewDisk)?;
+                let note = with(Impact::Note).iter().find(|it| it.kind == ProblemKind::NewDisk)?;
                 (verdict == StartVerdict::SafeToStart).then_some((StartCause::NewDisk, *note))
             });
         if let Some((cause, problem)) = main {

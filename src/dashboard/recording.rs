@@ -137,6 +137,8 @@ mod tests {
             took_ms: 1,
             requests: 9,
             found_by: "--bootstrap".to_owned(),
+            is_from_demo: false,
+            is_partial: false,
             node_id: Some(3),
             brokers: vec![(1, None), (2, Some("it does not answer".to_owned()))],
             rows: Vec::new(),

@@ -4,7 +4,7 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::terms::{IoFailure, Position};
+use crate::terms::{FileError, IoFailure, Position};
 
 /// The file operation that failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -106,19 +106,19 @@ impl DiskError {
         self.source.kind() == io::ErrorKind::NotFound
     }
 
-    fn failure(&self) -> Option<IoFailure> {
-        let hang = self.is_hang().then_some(IoFailure::Hang);
-        hang.or(self.source.raw_os_error().map(IoFailure::Errno))
+    /// Returns the error as a value that can be cloned and stored.
+    pub(crate) fn file_error(&self) -> FileError {
+        FileError { message: self.message(), failure: IoFailure::of(&self.source) }
     }
 
     /// Checks whether the disk could not read a part of a file.
     pub(crate) fn is_bad_sector(&self) -> bool {
-        self.action == DiskAction::Read && self.failure() == Some(IoFailure::BAD_SECTOR)
+        self.action == DiskAction::Read && IoFailure::of(&self.source) == Some(IoFailure::BAD_SECTOR)
     }
 
     /// Checks whether the disk hangs, cannot read, or has a corrupt file system.
     pub(crate) fn is_disk_failure(&self) -> bool {
-        self.failure().is_some_and(IoFailure::is_disk_failure)
+        IoFailure::of(&self.source).is_some_and(IoFailure::is_disk_failure)
     }
 
     /// Checks whether the volume or the quota has no block or no inode left.

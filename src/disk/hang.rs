@@ -18,7 +18,7 @@ use super::error::{DiskAction, DiskError};
 use super::volume::Volume;
 use super::{direct, watchdog};
 use crate::format::file_name::META_PROPERTIES;
-use crate::terms::DISK_HANGS;
+use crate::terms::{DISK_HANGS, FileError, IoFailure};
 
 /// Waits are counted in ticks, so that a suspended process does not blame the disk.
 pub(super) const TICK: Duration = Duration::from_secs(1);
@@ -281,6 +281,17 @@ pub(crate) fn spawn_without_signals(name: &str, run: impl FnOnce() + Send + 'sta
 pub(crate) fn has_stuck_call() -> bool {
     let stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
     stuck.iter().any(|it| it.running.strong_count() > 0)
+}
+
+impl IoFailure {
+    /// Returns `None` if `error` is neither an errno nor a hang, and wraps no [`FileError`] that is one.
+    pub(crate) fn of(error: &io::Error) -> Option<Self> {
+        match error.get_ref() {
+            Some(cause) if cause.is::<Hang>() => Some(Self::Hang),
+            Some(cause) => cause.downcast_ref::<FileError>()?.failure,
+            None => error.raw_os_error().map(Self::Errno),
+        }
+    }
 }
 
 impl DiskError {

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use crate::disk::DiskError;
+use crate::terms::FileError;
 
 /// An error of a job, a plan or the state dir. A damaged partition is reported as a finding instead.
 #[derive(Debug, thiserror::Error)]
@@ -86,6 +87,12 @@ pub enum EngineError {
         /// The log dir that contains it.
         log_dir: PathBuf,
     },
+}
+
+impl From<EngineError> for FileError {
+    fn from(error: EngineError) -> Self {
+        if let EngineError::Disk(error) = error { error.file_error() } else { Self::other(error.sentence()) }
+    }
 }
 
 impl EngineError {

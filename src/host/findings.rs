@@ -6,6 +6,7 @@ use super::Host;
 use crate::context::error::subfolder_advice;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::settings::SettingsError;
+use crate::terms::{FileError, IoFailure};
 
 impl Host {
     /// Returns the findings of opening the host, each with its log dir if it has one.
@@ -14,8 +15,8 @@ impl Host {
             if let Some((dir, finding)) = subfolder_finding(error) {
                 return (Some(dir), finding);
             }
-            let (dir, text) = broken_dir(error);
-            let finding = Finding::new(FindingCode::LogDir, Severity::Fatal, text).next(
+            let (dir, error) = broken_dir(error);
+            let finding = Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error).next(
                 "Mount or repair the log dir, or remove it from log.dirs. The other log dirs \
                      are still inspected.",
             );
@@ -37,8 +38,8 @@ impl Host {
     }
 }
 
-/// Returns the log dir that an error is about, and the error's text.
-pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, String) {
+/// Returns the log dir that an error is about, and the error with its advice.
+pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, FileError) {
     let dir = match error {
         SettingsError::LogDirMissing { path, .. }
         | SettingsError::LogDirDangling { path, .. }
@@ -48,15 +49,16 @@ pub(crate) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, String) {
         | SettingsError::LogDirIsPartition { path, .. } => Some(path.clone()),
         _ => None,
     };
-    let text = match std::error::Error::source(error) {
+    let source = std::error::Error::source(error);
+    let text = match source {
         Some(cause) => format!("{error}: {cause}"),
         None => error.to_string(),
     };
-    let text = match subfolder_advice(error) {
+    let message = match subfolder_advice(error) {
         Some(advice) => format!("{text}. {advice}"),
         None => text,
     };
-    (dir, text)
+    (dir, FileError { message, failure: source.and_then(|cause| IoFailure::of(cause.downcast_ref()?)) })
 }
 
 /// Returns the directory and the finding if `error` is about a directory that has the log dir inside it.

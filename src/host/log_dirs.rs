@@ -60,7 +60,7 @@ impl Host {
     /// Returns the error for the topics or partitions `what`, which were not found.
     pub(crate) fn not_found(&self, what: &str) -> OpError {
         match self.broken.first() {
-            Some(error) => not_readable(what, &broken_dir(error).1),
+            Some(error) => not_readable(what, &broken_dir(error).1.message),
             None => self.candidate.not_found(what),
         }
     }

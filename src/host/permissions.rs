@@ -11,8 +11,8 @@ use crate::disk::unless_hung;
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::{Candidate, Host};
 use crate::log::FindingCode;
-use crate::plan::preflight::{DirState, LogDirFacts, METADATA_LOG_DIR, Problem, SmallFile, StartupFacts};
-use crate::terms::IoFailure;
+use crate::plan::preflight::{LogDirFacts, METADATA_LOG_DIR, Problem, SmallFile, StartupFacts};
+use crate::terms::{FileError, IoFailure};
 
 impl Candidate {
     /// Returns whether krescue runs as the owner of the broker's `meta.properties`. Kafka then meets the same errors.
@@ -37,7 +37,7 @@ impl Candidate {
 impl Host {
     /// Returns the log dirs in which this user may not read the dir itself, a partition dir or a small file.
     pub(crate) fn unreadable_dirs(&self, facts: &StartupFacts) -> Vec<PathBuf> {
-        let is_denied = |dir| read_errors(dir).any(|it| IoFailure::of_stored(it) == Some(IoFailure::DENIED));
+        let is_denied = |dir| read_errors(dir).any(|error| error.failure == Some(IoFailure::DENIED));
         let dirs = facts.dirs.iter();
         let dirs = dirs.filter(|&dir| is_denied(dir) && !self.candidate.runs_as_broker_user());
         dirs.map(|dir| dir.path.clone()).collect()
@@ -67,18 +67,11 @@ pub(crate) fn add_denials<'a>(denials: &mut Denials, partitions: impl Iterator<I
     denials.partitions.extend(paths.into_iter().filter_map(|path| Some((path.clone(), listing_denied(&path)?))));
 }
 
-fn read_errors(dir: &LogDirFacts) -> impl Iterator<Item = &String> {
-    let own = match &dir.state {
-        DirState::Unreadable(error) => Some(error),
-        _ => None,
-    };
+fn read_errors(dir: &LogDirFacts) -> impl Iterator<Item = &FileError> {
     let checkpoints = dir.checkpoints.iter().map(|checkpoint| &checkpoint.file);
-    let files = checkpoints.chain([&dir.meta]).filter_map(|file| match file {
-        SmallFile::Unreadable(error) => Some(error),
-        _ => None,
-    });
+    let files = checkpoints.chain([&dir.meta]).filter_map(SmallFile::error);
     let partitions = dir.partitions.iter().filter_map(|log| log.unreadable.as_ref());
-    own.into_iter().chain(files).chain(partitions)
+    dir.state.error().into_iter().chain(files).chain(partitions)
 }
 
 fn listing_denied(dir: &Path) -> Option<String> {

@@ -1,8 +1,11 @@
 //! Findings: problems in a partition or a log dir, each with a location, a severity and a next step.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::terms::{IoFailure, Offset, Position};
+use crate::terms::{FileError, IoFailure, Offset, Position};
+
+/// The start of the text of each finding that refuses a salvage.
+const SALVAGE_REFUSED: &str = "Salvage is not possible: ";
 
 /// The severity of a finding, in ascending order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -213,7 +216,7 @@ pub enum FindingCode {
 }
 
 /// One problem or observation about a partition or a log dir.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {
     /// The kind of finding.
     pub code: FindingCode,
@@ -234,17 +237,92 @@ pub struct Finding {
     /// The next step for the operator; empty if none is needed.
     pub next: String,
     /// The offsets that a corrupt batch covered; `None` for any other finding.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub damage: Option<super::Damage>,
+    #[serde(skip)]
+    pub(crate) cause: Option<Box<FindingCause>>,
+}
+
+/// What the text of a finding reports, where other code decides by that.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum FindingCause {
+    File(FileError),
+    /// Why a salvage is refused, in lower case and without a final period.
+    SalvageRefused(String),
+}
+
+/// A finding in a plan, a job or a recording, which has its cause only in its text.
+#[derive(Deserialize)]
+#[serde(remote = "Finding")]
+struct StoredFinding {
+    code: FindingCode,
+    severity: Severity,
+    file: Option<String>,
+    position: Option<Position>,
+    offset: Option<Offset>,
+    lost_bytes: u64,
+    lost_records: Option<u64>,
+    text: String,
+    next: String,
+    #[serde(default)]
+    damage: Option<super::Damage>,
+    #[serde(skip)]
+    cause: Option<Box<FindingCause>>,
+}
+
+impl<'de> Deserialize<'de> for Finding {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        use FindingCode::{DecisionRefused, IndexCorrupt, LogDir, MetaProperties, NotLookedAt, Unreadable};
+        let finding = StoredFinding::deserialize(deserializer)?;
+        let cause = match finding.code {
+            // The text of any other finding can start with a file's name.
+            Unreadable | LogDir | MetaProperties | NotLookedAt | IndexCorrupt => {
+                FileError::of_stored(&finding.text).map(FindingCause::File)
+            }
+            DecisionRefused => {
+                let cause = finding.text.strip_prefix(SALVAGE_REFUSED);
+                cause.map(|cause| FindingCause::SalvageRefused(cause.trim_end_matches('.').to_owned()))
+            }
+            _ => None,
+        };
+        Ok(Self { cause: cause.map(Box::new), ..finding })
+    }
 }
 
 impl Finding {
+    /// Creates a finding whose text is the message of `error`.
+    pub(crate) fn of_error(code: FindingCode, severity: Severity, error: &FileError) -> Self {
+        Self::new(code, severity, &error.message).caused_by(Some(error))
+    }
+
+    /// Sets the error that the text starts with.
+    pub(crate) fn caused_by(self, error: Option<&FileError>) -> Self {
+        let error = error.filter(|error| error.failure.is_some());
+        Self { cause: error.cloned().map(FindingCause::File).map(Box::new), ..self }
+    }
+
     /// Returns the file operation that has failed, if the finding reports one.
+    pub(crate) fn error(&self) -> Option<&FileError> {
+        if let FindingCause::File(error) = self.cause.as_deref()? { Some(error) } else { None }
+    }
+
     pub(crate) fn failure(&self) -> Option<IoFailure> {
-        use FindingCode::{IndexCorrupt, LogDir, MetaProperties, NotLookedAt, Unreadable};
-        // The text of any other finding can start with a file's name.
-        let codes = [Unreadable, LogDir, MetaProperties, NotLookedAt, IndexCorrupt];
-        codes.contains(&self.code).then(|| IoFailure::of_stored(&self.text))?
+        self.error()?.failure
+    }
+
+    pub(crate) fn of_salvage_refusal(cause: &str) -> Self {
+        let finding = Self::new(FindingCode::DecisionRefused, Severity::Warning, format!("{SALVAGE_REFUSED}{cause}."));
+        let cause = FindingCause::SalvageRefused(cause.trim_end_matches('.').to_owned());
+        Self { cause: Some(Box::new(cause)), ..finding }
+    }
+
+    /// Returns why a salvage is refused, or `None` if this finding is about something else.
+    pub(crate) fn salvage_refusal(&self) -> Option<&str> {
+        if let FindingCause::SalvageRefused(cause) = self.cause.as_deref()? { Some(cause) } else { None }
+    }
+
+    pub(crate) fn refuses_salvage(&self) -> bool {
+        self.salvage_refusal().is_some()
     }
 
     /// Returns what is wrong, without its consequences. A finding is stored with one text, which begins with that.
@@ -265,6 +343,7 @@ impl Finding {
             text: text.into(),
             next: String::new(),
             damage: None,
+            cause: None,
         }
     }
 
@@ -314,5 +393,39 @@ impl FindingCode {
     /// Returns the code as JSON spells it.
     pub(crate) fn name(self) -> String {
         serde_json::to_string(&self).unwrap_or_default().trim_matches('"').to_owned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const REFUSAL: &str = "Salvage is not possible: no lost offset is left for the marker of the transaction of \
+                           producer 7 from offset 40.";
+    const CAUSE: &str = "no lost offset is left for the marker of the transaction of producer 7 from offset 40";
+
+    fn stored(code: FindingCode, text: &str) -> Finding {
+        serde_json::from_value(serde_json::to_value(Finding::new(code, Severity::Warning, text)).unwrap()).unwrap()
+    }
+
+    #[test]
+    fn a_stored_refusal_is_read_and_written_unchanged() {
+        let refusal = stored(FindingCode::DecisionRefused, REFUSAL);
+        assert_eq!(refusal.salvage_refusal(), Some(CAUSE));
+        assert_eq!(Finding::of_salvage_refusal(CAUSE), refusal);
+        assert!(!stored(FindingCode::DecisionTaken, REFUSAL).refuses_salvage());
+        assert!(!stored(FindingCode::DecisionRefused, CAUSE).refuses_salvage());
+    }
+
+    #[test]
+    fn a_stored_error_is_read_unless_the_text_can_start_with_a_name() {
+        let message = "cannot open /d/t-0: Permission denied (os error 13)";
+        let denied = FileError { message: message.to_owned(), failure: Some(IoFailure::DENIED) };
+        for error in [&denied, &FileError::other("cannot open /d/t-0: not a regular file")] {
+            let finding = Finding::of_error(FindingCode::Unreadable, Severity::Warning, error);
+            assert_eq!(stored(FindingCode::Unreadable, &error.message), finding);
+        }
+        assert_eq!(stored(FindingCode::LogDir, &format!("{message}. Kafka will exit.")).error(), Some(&denied));
+        assert_eq!(stored(FindingCode::ForeignName, message).failure(), None);
     }
 }

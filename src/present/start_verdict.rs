@@ -30,7 +30,7 @@ pub(crate) fn start_headline(report: &HostReport) -> String {
 /// records is from the loss account of a start.
 pub(crate) fn start_statements(assessment: &Assessment, loss: &LossAccount) -> Vec<String> {
     let (problem, is_forbidden) = (assessment.problem.as_ref(), assessment.verdict == StartVerdict::DoNotStart);
-    let kind = problem.map(Problem::kind);
+    let kind = problem.map(|problem| problem.kind);
     if is_forbidden && kind == Some(ProblemKind::RemovedHead) {
         return super::leaders::spreading_statements(loss).into();
     }
@@ -89,9 +89,9 @@ pub(crate) fn cause_statements(assessment: &Assessment) -> Vec<String> {
 /// Describes what startup does about a fatal problem.
 pub(crate) fn failure_text(problem: &Problem) -> &'static str {
     match problem.at_boot {
-        _ if problem.kind() == ProblemKind::Unit => "the systemd unit would fail to start",
-        _ if problem.kind() == ProblemKind::HalfSplit => "Kafka's recovery could go wrong",
-        _ if problem.kind() == ProblemKind::UnfinishedCompaction => "an unfinished compaction blocks the start",
+        _ if problem.kind == ProblemKind::Unit => "the systemd unit would fail to start",
+        _ if problem.kind == ProblemKind::HalfSplit => "Kafka's recovery could go wrong",
+        _ if problem.kind == ProblemKind::UnfinishedCompaction => "an unfinished compaction blocks the start",
         StartupEffect::EmptiesSegments => "Kafka would empty segments",
         StartupEffect::DirOffline => "Kafka would take a log dir offline",
         StartupEffect::MarksStray => "Kafka would discard partitions as stray",

@@ -20,7 +20,7 @@ impl HostReport {
     }
 
     pub(crate) fn of_kind(&self, kind: ProblemKind) -> Option<&Problem> {
-        self.problems_and_skipped().find(|problem| problem.kind() == kind)
+        self.problems_and_skipped().find(|problem| problem.kind == kind)
     }
 
     /// Returns the problem of a volume that is too full for the start.
@@ -34,7 +34,7 @@ impl HostReport {
 
     /// Returns the problem of an evacuation that has begun.
     pub(crate) fn evacuation(&self) -> Option<&Problem> {
-        self.problems.iter().find(|problem| problem.kind() == ProblemKind::Evacuation && problem.partition.is_none())
+        self.problems.iter().find(|problem| problem.kind == ProblemKind::Evacuation && problem.partition.is_none())
     }
 
     pub(crate) fn read_only_volume(&self) -> Option<&Problem> {
@@ -76,7 +76,7 @@ impl HostReport {
     }
 
     pub(crate) fn gap_at_end(&self) -> Option<&Problem> {
-        self.blocking().find(|problem| problem.kind() == ProblemKind::GapAtEnd)
+        self.blocking().find(|problem| problem.kind == ProblemKind::GapAtEnd)
     }
 
     /// Returns the worst problem that a recovery settles. Among warnings, that is damage that Kafka would refetch.
@@ -98,7 +98,7 @@ impl HostReport {
     /// Returns the problem of a replica that lacks records, if its finding says what to try.
     pub(super) fn lack_of_records(&self) -> Option<&Problem> {
         let kinds = [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle, ProblemKind::OldDisk];
-        self.problems.iter().find(|problem| kinds.contains(&problem.kind()) && !problem.finding.next.is_empty())
+        self.problems.iter().find(|problem| kinds.contains(&problem.kind) && !problem.finding.next.is_empty())
     }
 
     pub(super) fn has_unread_batches(&self) -> bool {

@@ -81,7 +81,7 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
     if report.harmful_indexes().next().is_some() {
         all.push(after_scan(Repair::RebuildIndexes, FindingCode::IndexCorrupt));
     }
-    if report.problems.iter().any(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle].contains(&it.kind())) {
+    if report.problems.iter().any(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle].contains(&it.kind)) {
         all.push(Candidate::Plan(Repair::Refetch));
     }
     if report.gap_at_end().is_some() {

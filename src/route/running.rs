@@ -98,7 +98,7 @@ fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         return restart(space, dir, steps);
     }
     if full.is_none() {
-        let offline = report.serious().find(|problem| problem.kind() == ProblemKind::Offline);
+        let offline = report.serious().find(|problem| problem.kind == ProblemKind::Offline);
         if let Some(dir) = offline.and_then(|problem| problem.dir.as_deref()) {
             return restart(space, dir, steps);
         }

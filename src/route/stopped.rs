@@ -109,7 +109,7 @@ fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         return end_with(steps, NextStep::fix(guard));
     }
     // Any other change would keep the interrupted job from being resumed.
-    if let Some(split) = report.problems.iter().find(|problem| problem.kind() == ProblemKind::HalfSplit) {
+    if let Some(split) = report.problems.iter().find(|problem| problem.kind == ProblemKind::HalfSplit) {
         return end_with(steps, follow_advice(split).about(split.finding.code));
     }
     if report.unreadable_files().next().is_some() {
@@ -218,7 +218,7 @@ fn last_step(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<NextStep> {
     }
     // A plan before the start may remove the cause of the last failure. The check after it shows that.
     let has_plan = steps.iter().any(|step| step.makes_room() || matches!(step, Step::Repair(_)));
-    if let Some(failure) = report.serious().find(|problem| problem.kind() == ProblemKind::LastStop)
+    if let Some(failure) = report.serious().find(|problem| problem.kind == ProblemKind::LastStop)
         && !has_plan
     {
         let step = if report.has_unread_batches() {
@@ -248,20 +248,20 @@ fn risk_of_start(facts: Facts<'_>, steps: &[Step]) -> Option<NextStep> {
         return Some(follow_advice(job).about(job.finding.code));
     }
     if let Some(problem) = report.cleaner_needs.iter().find_map(|need| cleaner_warning(facts, need, steps)) {
-        return Some(NextStep::fix(&problem).with_code(problem.kind().name()));
+        return Some(NextStep::fix(&problem).with_code(&problem.kind.name()));
     }
     if let Some(problem) = report.of_kind(ProblemKind::FirstLeader) {
         return Some(NextStep::fix(problem));
     }
     let problem = report.of_kind(ProblemKind::LastCopy).or_else(|| report.unsafe_first_start())?;
-    Some(follow_advice(problem).with_code(problem.kind().name()))
+    Some(follow_advice(problem).with_code(&problem.kind.name()))
 }
 
 /// Returns the warning that will remain after `steps`, if they leave the log cleaner too little room.
 fn cleaner_warning(facts: Facts<'_>, need: &CleanerNeed, steps: &[Step]) -> Option<Problem> {
     let gained = room::gain_of(facts.space, steps, &need.dir);
     if gained == 0 {
-        let is_about_it = |it: &&Problem| it.kind() == ProblemKind::CleanerCopy && it.dir.as_ref() == Some(&need.dir);
+        let is_about_it = |it: &&Problem| it.kind == ProblemKind::CleanerCopy && it.dir.as_ref() == Some(&need.dir);
         return facts.report.problems.iter().find(is_about_it).cloned();
     }
     let text = "After the cleanup, Kafka's log cleaner still lacks the room for its copy.";
@@ -271,8 +271,8 @@ fn cleaner_warning(facts: Facts<'_>, need: &CleanerNeed, steps: &[Step]) -> Opti
 /// Returns what the operator should try about a replica that lacks records.
 pub(super) fn find_lost_records(report: &HostReport) -> Option<NextStep> {
     let problem = report.lack_of_records()?;
-    let is_old_disk = problem.kind() == ProblemKind::OldDisk;
-    Some(NextStep::fix(problem).with_code(if is_old_disk { problem.kind().name() } else { NextStep::OTHER_REPLICAS }))
+    let code = if problem.kind == ProblemKind::OldDisk { &problem.kind.name() } else { NextStep::OTHER_REPLICAS };
+    Some(NextStep::fix(problem).with_code(code))
 }
 
 fn follow_advice(problem: &Problem) -> NextStep {

@@ -1,16 +1,7 @@
-//! The kinds of failed file operations that change a verdict.
-//!
-//! `Finding`, `DirProblem`, `DirState` and `SmallFile` are released and stored, and have no field for an errno. They
-//! carry it at a fixed place in their text, which only this module reads:
-//!
-//! ```text
-//! [LEAD-IN]cannot ACTION PATH: DESCRIPTION (os error ERRNO)[. SENTENCES WITHOUT A PATH OR A COLON]
-//! ```
-//!
-//! Only the part after the last colon is read, which no path reaches. A finding that can start with a file's name is
-//! ruled out by its code.
+//! Failed file operations, and the kinds of them that change a verdict.
 
 use nix::libc::{EACCES, EBADMSG, EIO, ENOENT, EUCLEAN};
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// How the message of a call that got no answer begins its cause.
 pub(crate) const DISK_HANGS: &str = "the disk hangs";
@@ -37,32 +28,57 @@ impl IoFailure {
 
     pub(crate) const NOT_FOUND: Self = Self::Errno(ENOENT);
 
-    /// Returns the failure that the text of a released type carries.
-    pub(crate) fn of_stored(text: &str) -> Option<Self> {
-        Self::decode(text).map(|it| it.0)
-    }
-
-    /// Returns such a text up to the end of its error, without the sentences that follow it.
-    pub(crate) fn message_of_stored(text: &str) -> &str {
-        Self::decode(text).map_or(text, |it| it.1)
-    }
-
     /// Checks whether the disk hangs, cannot read, or has a corrupt file system.
     pub(crate) fn is_disk_failure(self) -> bool {
         matches!(self, Self::Hang | Self::Errno(EIO | EBADMSG | EUCLEAN))
     }
+}
 
-    /// Returns the failure that `text` carries, and `text` up to the end of the error.
-    fn decode(text: &str) -> Option<(Self, &str)> {
+/// A file operation that failed. Only its message is stored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, thiserror::Error)]
+#[serde(transparent)]
+#[error("{message}")]
+pub struct FileError {
+    /// The operation, the path and the cause in one line.
+    pub message: String,
+    /// `None` if the cause is neither an errno nor a hang.
+    #[serde(skip)]
+    pub(crate) failure: Option<IoFailure>,
+}
+
+impl FileError {
+    /// Returns an error that no system call has reported.
+    pub(crate) fn other(message: impl Into<String>) -> Self {
+        Self { message: message.into(), failure: None }
+    }
+
+    /// Puts a [`lead_in`] before the message.
+    pub(crate) fn after(&self, lead_in: &str) -> Self {
+        Self { message: format!("{lead_in}{self}"), failure: self.failure }
+    }
+
+    /// Reads the error at the start of a stored text. Only the part after the last colon counts, which no path reaches.
+    ///
+    /// ```text
+    /// [LEAD-IN]cannot ACTION PATH: DESCRIPTION (os error ERRNO)[. SENTENCES WITHOUT A PATH OR A COLON]
+    /// ```
+    pub(crate) fn of_stored(text: &str) -> Option<Self> {
         let lead_ins = [lead_in::METADATA_UNCHECKED, lead_in::INDEX, lead_in::DENIED_READ];
-        let error = lead_ins.iter().find_map(|it| text.strip_prefix(it));
+        let error = lead_ins.iter().find_map(|lead_in| text.strip_prefix(lead_in));
         let error = error.unwrap_or(text).strip_prefix("cannot ")?;
         let (cause, rest) = error.rsplit_once(": ")?.1.split_once(')')?;
         let failure = match cause.split_once(" (").filter(|_| !rest.contains('/'))? {
-            (DISK_HANGS, _) => Self::Hang,
-            (_, errno) => Self::Errno(errno.strip_prefix("os error ")?.parse().ok()?),
+            (DISK_HANGS, _) => IoFailure::Hang,
+            (_, errno) => IoFailure::Errno(errno.strip_prefix("os error ")?.parse().ok()?),
         };
-        Some((failure, text.strip_suffix(rest)?))
+        Some(Self { message: text.strip_suffix(rest)?.to_owned(), failure: Some(failure) })
+    }
+}
+
+impl<'de> Deserialize<'de> for FileError {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let message = String::deserialize(deserializer)?;
+        Ok(Self { failure: Self::of_stored(&message).and_then(|error| error.failure), message })
     }
 }
 
@@ -89,11 +105,14 @@ mod tests {
                 for (before, after) in [("", ""), (lead_in::INDEX, ". Kafka will exit.")] {
                     let error = format!("{before}cannot list /d/{name}: {cause}");
                     let text = format!("{error}{after}");
-                    assert_eq!(IoFailure::decode(&text), failure.zip(Some(&*error)));
+                    let error = FileError { message: error, failure: *failure };
+                    assert_eq!(FileError::of_stored(&text).as_ref(), failure.map(|_| &error));
+                    assert_eq!(serde_json::to_value(&error).unwrap(), error.message);
+                    assert_eq!(serde_json::from_value::<FileError>(error.to_string().into()).unwrap(), error);
                 }
             }
             for text in [format!("/d/{name}. It exits."), format!("{name}/t-0")] {
-                assert_eq!(IoFailure::decode(&text), None, "{text}");
+                assert_eq!(FileError::of_stored(&text), None, "{text}");
             }
         }
     }

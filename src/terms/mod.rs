@@ -35,7 +35,7 @@ pub(crate) mod shell;
 mod timestamp;
 
 pub(crate) use command_line::{CommandLine, GlobalOptions, Placeholder};
-pub(crate) use io_failure::{DISK_HANGS, IoFailure, lead_in};
+pub(crate) use io_failure::{DISK_HANGS, FileError, IoFailure, lead_in};
 pub(crate) use isr_exits::IsrExits;
 pub(crate) use order::Order;
 pub(crate) use recurrence::Recurrence;

@@ -132,7 +132,7 @@ fn problems(view: View<'_>, budgets: &[VolumeBudget]) -> Vec<Problem> {
     let mut problems = Vec::new();
     for budget in budgets.iter().filter(|budget| budget.startup > 0) {
         let warning = |kind: ProblemKind, code| Problem {
-            rule: kind.name(),
+            kind,
             ..Problem::new(code, StartupEffect::Nothing, "").severity(Severity::Warning).dir(&budget.dirs[0])
         };
         if budget.free < budget.startup {

@@ -165,7 +165,7 @@ impl Known<'_> {
     }
 
     pub(super) fn state(self, dir: &DirSample) -> DirState {
-        if self.reports(dir, |it| it.kind() == ProblemKind::Offline) == Some(true) {
+        if self.reports(dir, |it| it.kind == ProblemKind::Offline) == Some(true) {
             DirState::Offline
         } else {
             dir.state

@@ -288,7 +288,7 @@ fn write_report(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError>
     if run.json {
         run.note(&printable(&headline))?;
 
-        listed.retain(|it| it.kind() == ProblemKind::Log || !checked.by_rules.contains(it));
+        listed.retain(|it| it.kind == ProblemKind::Log || !checked.by_rules.contains(it));
         return write_json(run, None, &listed);
     }
     listed.extend_from_slice(&report.skipped);

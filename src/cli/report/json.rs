@@ -145,7 +145,7 @@ impl Report for JsonReport<'_> {
         let finding = finding_line(problem.dir.as_deref(), problem.partition.as_deref(), &problem.finding);
         self.line(&Line::Problem(Box::new(ProblemLine {
             finding,
-            rule: problem.rule,
+            rule: problem.kind,
             at_boot: problem.at_boot,
             line: problem.line,
             fix: !problem.fixes.is_empty(),

@@ -10,7 +10,7 @@ use crate::check::step::NextStep;
 use crate::check::verdict::StartVerdict;
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::LossAccount;
-use crate::plan::preflight::StartupEffect;
+use crate::plan::preflight::{ProblemKind, StartupEffect};
 use crate::plan::saved_scan::SavedScanUse;
 use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
 use crate::present::diagnosis::DiagnosisFields;
@@ -156,7 +156,7 @@ pub(crate) struct ProblemLine<'a> {
     #[serde(flatten)]
     pub(crate) finding: FindingLine<'a>,
     /// The rule that found it.
-    pub(crate) rule: &'static str,
+    pub(crate) rule: ProblemKind,
     /// What this Kafka version does about the problem at startup.
     pub(crate) at_boot: StartupEffect,
     /// The file's line, from 1.

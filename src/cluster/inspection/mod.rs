@@ -160,14 +160,6 @@ pub(crate) struct LogInspection {
     pub(crate) replayed: Replayed,
 }
 
-/// Why a metadata log could not be read.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ReadFailure {
-    pub(crate) message: String,
-    /// Whether the device failed. Kafka would get the same error, whichever user it runs as.
-    pub(crate) is_device_error: bool,
-}
-
 impl LogInspection {
     /// Returns the end offset of the newest snapshot, or 0 without one.
     pub(crate) fn snapshot_end(&self) -> Offset {

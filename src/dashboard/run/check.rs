@@ -259,7 +259,7 @@ impl Dashboard {
 
     /// Shows the problems that the rows of the partitions do not show, and counts them if the operator asked for them.
     fn list_problems(&mut self, problems: &[Problem]) {
-        let is_listed = |it: &&Problem| it.kind() != ProblemKind::Log && it.finding.severity > Severity::Routine;
+        let is_listed = |it: &&Problem| it.kind != ProblemKind::Log && it.finding.severity > Severity::Routine;
         let problems: Vec<_> = problems.iter().filter(is_listed).cloned().collect();
         if std::mem::take(&mut self.check.is_requested) {
             let count = |severity| problems.iter().filter(|it| it.finding.severity == severity).count() as u64;

@@ -152,7 +152,7 @@ impl StartText {
             it.unchecked.contains(&Unchecked::LostWrites) || it.entries.iter().any(LossEntry::is_data_loss)
         });
         let problem = report.assessment.problem.as_ref();
-        let shown = match problem.map(|it| (it.kind(), Impact::of(it))) {
+        let shown = match problem.map(|it| (it.kind, Impact::of(it))) {
             Some((_, Impact::Fatal)) if problem.and_then(named_cause).is_some() => 1,
             Some((ProblemKind::Log, Impact::DataLoss)) => 1,
             Some((_, Impact::Fatal | Impact::DataLoss)) => 2,
@@ -179,7 +179,7 @@ fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
         && logs.start_loss().is_some_and(|it| it.entries.iter().any(LossEntry::is_data_loss));
     let is_refetched = |name: &String| logs.start_loss().is_some_and(|it| it.refetched_partitions().contains(name));
     let text = finding_sentence(problem.finding.statement());
-    match (problem.kind(), Impact::of(problem), place(problem)) {
+    match (problem.kind, Impact::of(problem), place(problem)) {
         (ProblemKind::Log, Impact::DataLoss | Impact::Damage, _) | (ProblemKind::LastStop, ..) => None,
         (_, Impact::DataLoss, _) if is_in_account => None,
         (ProblemKind::Log, Impact::Warning, _) if problem.partition.as_ref().is_some_and(is_refetched) => None,
@@ -198,7 +198,7 @@ fn startup_cost(logs: &Logs) -> Option<String> {
 fn filled_volume(report: &HostReport) -> Option<String> {
     let volume = report.filled_volume()?;
     let mut cause = report.assessment.problem.iter();
-    let refills = cause.any(|it| it.kind() == ProblemKind::Refills && it.dir.iter().any(|dir| volume.holds(dir)));
+    let refills = cause.any(|it| it.kind == ProblemKind::Refills && it.dir.iter().any(|dir| volume.holds(dir)));
     if refills && volume.fastest().is_some() {
         return None;
     }
@@ -211,7 +211,7 @@ fn filled_volume(report: &HostReport) -> Option<String> {
 fn second_problem(report: &HostReport) -> Option<String> {
     let first = report.assessment.problem.as_ref()?;
     let second = report.problems.iter().find(|it| {
-        Impact::of(it) == Impact::Fatal && it.kind() != ProblemKind::Log && it.finding.code != first.finding.code
+        Impact::of(it) == Impact::Fatal && it.kind != ProblemKind::Log && it.finding.code != first.finding.code
     })?;
     let place = place(second).map_or_else(String::new, |place| format!(" in {place}"));
     Some(format!("Also{place}: {}", gist(&second.finding)))

@@ -141,8 +141,7 @@ impl<'a> PartitionApply<'a> {
                     // A file that this plan creates was already read during planning.
                     if !made.contains(step.file.as_str()) {
                         let path = self.dir.join(name);
-                        recheck_corruption(shared.storage, self.plan, &step.file, &path, *to)
-                            .map_err(ApplyFailure::Failed)?;
+                        recheck_corruption(shared.storage, self.plan, &step.file, &path, *to)?;
                     }
                     self.back_up(shared, number, name, *to, *from)?;
                 }
@@ -239,7 +238,10 @@ impl<'a> PartitionApply<'a> {
     pub(in crate::engine) fn execute(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
         let storage = shared.storage;
         if self.audit_record.is_empty() {
-            self.check(storage).map_err(|error| ApplyFailure::Failed(error.message()))?;
+            self.check(storage).map_err(|error| match error {
+                StampError::Disk(error) => error.file_error().into(),
+                other => ApplyFailure::Failed(other.message()),
+            })?;
         }
         for (number, step) in self.stages.last().cloned().unwrap_or_default() {
             if shared.context.is_cancelled() {

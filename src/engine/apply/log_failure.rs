@@ -2,7 +2,7 @@
 
 use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;
-use crate::terms::CommandLine;
+use crate::terms::{CommandLine, FileError, IoFailure};
 
 /// The reason why a partition's steps were not all applied.
 #[derive(Debug)]
@@ -13,6 +13,8 @@ pub(in crate::engine) enum ApplyFailure {
     Damaged(String),
     /// An operation failed. The message names the file.
     Failed(String),
+    /// An operation failed because of the disk.
+    DiskFailed(String),
 }
 
 impl ApplyFailure {
@@ -25,15 +27,21 @@ impl ApplyFailure {
     }
 }
 
+impl From<FileError> for ApplyFailure {
+    fn from(FileError { message, failure }: FileError) -> Self {
+        if failure.is_some_and(IoFailure::is_disk_failure) { Self::DiskFailed(message) } else { Self::Failed(message) }
+    }
+}
+
 impl From<DiskError> for ApplyFailure {
     fn from(error: DiskError) -> Self {
         let is_read = matches!(error.action, DiskAction::Read | DiskAction::List | DiskAction::Open);
         if is_read && error.is_disk_failure() {
             let advice =
                 format!("If the disk is failing, {} copies its log dir around the errors", CommandLine::evacuate());
-            return Self::Failed(format!("{}. {advice}", error.message()));
+            return Self::DiskFailed(format!("{}. {advice}", error.message()));
         }
-        Self::Failed(error.message())
+        error.file_error().into()
     }
 }
 
@@ -41,7 +49,7 @@ impl From<EngineError> for ApplyFailure {
     fn from(error: EngineError) -> Self {
         match error {
             EngineError::StateDamaged { .. } => Self::Damaged(error.sentence()),
-            _ => Self::Failed(error.sentence()),
+            _ => FileError::from(error).into(),
         }
     }
 }

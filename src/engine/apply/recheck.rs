@@ -10,6 +10,7 @@ use crate::format::checksum::{crc32_append, crc32c_append};
 use crate::format::{legacy_message, record_batch};
 use crate::log::{Finding, FindingCode};
 use crate::plan::PartitionPlan;
+use crate::terms::FileError;
 
 /// Bytes that are read at once.
 const WINDOW: usize = 1 << 20;
@@ -22,7 +23,7 @@ pub(in crate::engine) fn recheck_corruption(
     name: &str,
     path: &Path,
     position: u64,
-) -> Result<(), String> {
+) -> Result<(), FileError> {
     let is_of_cut = |finding: &Finding| {
         finding.file.as_deref() == Some(name)
             && finding.position.is_some_and(|at| at.0 == position)
@@ -33,13 +34,13 @@ pub(in crate::engine) fn recheck_corruption(
     }
     let read = |source| DiskError::new(DiskAction::Read, path, source).at(position);
     let is_good = storage.open(path).and_then(|log| valid_batch_at(log.as_ref(), position).map_err(read));
-    if is_good.map_err(|error| error.message())? {
-        return Err(format!(
+    if is_good.map_err(|error| error.file_error())? {
+        return Err(FileError::other(format!(
             "{}: the batch at byte {position} was corrupt when the plan was made but is valid \
              now. The disk, cable or memory may be faulty: check the kernel log, then create a \
              new plan",
             path.display(),
-        ));
+        )));
     }
     Ok(())
 }

@@ -67,7 +67,7 @@ pub(in crate::engine) fn copy_out(
         return Ok(());
     }
     let copied = copy_and_compare(shared, source, &stat, &temp, &count);
-    if matches!(copied, Err(ApplyFailure::Failed(_))) {
+    if matches!(copied, Err(ApplyFailure::Failed(_) | ApplyFailure::DiskFailed(_))) {
         // An incomplete copy is useless; a rerun starts it again.
         let _ = storage.remove(&temp);
     }

@@ -190,7 +190,11 @@ impl<'a> ApplyJob<'a> {
                 JobOutcome::Refused { cause: format!("nothing was changed: {cause}") }
             }
             Err(ApplyFailure::Damaged(cause) | ApplyFailure::Failed(cause)) => {
-                discard_after_job(self.state_dir, self.plan(), &cause);
+                discard_after_job(self.state_dir, &[]);
+                JobOutcome::Failed { cause }
+            }
+            Err(ApplyFailure::DiskFailed(cause)) => {
+                discard_after_job(self.state_dir, &self.plan().log_dirs);
                 JobOutcome::Failed { cause }
             }
         }

@@ -12,7 +12,7 @@ use crate::engine::read::gaps::{WithGaps, read_through};
 use crate::engine::read::log_reader::LogReader;
 use crate::format::file_name::{FileKind, META_PROPERTIES, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::{PartitionPlan, Verdict};
+use crate::plan::PartitionPlan;
 use crate::terms::{CommandLine, IoFailure};
 
 /// Checks whether Kafka or krescue can rebuild a file from the segments.
@@ -35,15 +35,15 @@ pub(super) fn check_indexes(storage: &dyn Storage, target: &LogTarget, plan: &mu
         let Some(error) = read_through(storage, &path).err().filter(DiskError::is_bad_sector) else {
             continue;
         };
-        let text = error.message();
+        let error = error.file_error();
         plan.findings.retain(|it| {
-            let is_same = it.file.as_ref().map_or(it.text == text, |file| file == name);
+            let is_same = it.file.as_ref().map_or(it.text == error.message, |file| file == name);
             !is_same || !matches!(it.code, FindingCode::Unreadable | FindingCode::IndexCorrupt)
         });
         let partition = &target.dir_name;
         let next =
             format!("With the broker stopped, run {} to rebuild it.", CommandLine::verify().fix().partition(partition));
-        let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, text);
+        let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &error);
         plan.findings.push(finding.file(name).next(next));
     }
 }
@@ -68,9 +68,7 @@ pub(super) fn salvage_with_gaps(
     let storage = match WithGaps::of(driver.reader.storage, &target.path(), &files) {
         Ok(Some(storage)) => storage,
         Ok(None) => return plan_salvage(driver, &spec, damage, buffer),
-        Err(error) => {
-            return Ok(target.untouched(Verdict::Unreadable { cause: error.message() }));
-        }
+        Err(error) => return Ok(damage.give_up(target, error.file_error())),
     };
     let reader = LogReader { storage: &storage, scans: None, ..*driver.reader };
     // Earlier scans saw zeros in the gaps, which can be in any segment.

@@ -161,10 +161,10 @@ fn settle(
             .next("Move the directory out of the log dir.");
         return Some((Verdict::Refused { cause }, Some(finding)));
     }
-    let cause = facts.unreadable.clone()?;
-    let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, cause.clone())
+    let error = facts.unreadable.as_ref()?;
+    let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, error)
         .next("Run krescue as a user who can read the log dir's checkpoints.");
-    Some((Verdict::Unreadable { cause }, Some(finding)))
+    Some((Verdict::Unreadable { cause: error.to_string() }, Some(finding)))
 }
 
 fn duplicate(spec: &PlanSpec, target: &LogTarget, others: &[(usize, String)]) -> (Verdict, Option<Finding>) {

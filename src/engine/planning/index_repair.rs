@@ -27,7 +27,7 @@ use crate::plan::{
     Content, EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, SegmentSummary, Step,
     StepAction, Verdict,
 };
-use crate::terms::{CommandLine, Offset, Order};
+use crate::terms::{CommandLine, FileError, Offset, Order};
 
 /// The offset index is removed first, because only its absence makes Kafka scan the segment.
 const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
@@ -79,7 +79,7 @@ pub fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Result<Dra
                 target.take_listing(None, listed);
                 plan = plan_rebuild(&reader, &target, &files)?;
             }
-            Err(error) => plan.findings.push(unreadable(error.message())),
+            Err(error) => plan.findings.push(unreadable(&error.file_error())),
         }
         contents.keep(&mut plan);
         add(target.dir_index, plan);
@@ -111,7 +111,7 @@ pub fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Result<Dra
 fn read_dir(storage: &dyn Storage, path: &Path) -> DirReading {
     match DirFacts::read(storage, path) {
         Ok(facts) => DirReading::Facts(Box::new(facts)),
-        Err(error) => DirReading::Failed(Finding::new(FindingCode::LogDir, Severity::Fatal, error.message())),
+        Err(error) => DirReading::Failed(Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.file_error())),
     }
 }
 
@@ -130,8 +130,8 @@ fn skipped_plan(dir_name: String, plan: &PartitionPlan) -> PartitionPlan {
     PartitionPlan::of(dir_name, plan.topic_partition.clone(), nothing())
 }
 
-fn unreadable(cause: String) -> Finding {
-    Finding::new(FindingCode::Unreadable, Severity::Fatal, cause)
+fn unreadable(cause: &FileError) -> Finding {
+    Finding::of_error(FindingCode::Unreadable, Severity::Fatal, cause)
 }
 
 /// Returns the names of a partition's indexes to rebuild.
@@ -178,7 +178,7 @@ fn plan_rebuild(
             Ok(found) => found,
             Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
             Err(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause)) => {
-                plan.findings.push(unreadable(cause));
+                plan.findings.push(unreadable(&cause));
                 continue;
             }
         };

@@ -14,9 +14,9 @@ use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::engine::read::segment_file::SegmentFile;
 use crate::engine::{EngineError, JobEvent};
 use crate::log::{Finding, FindingCode, OffsetIndexSearch, Replayed, ScanStop, SegmentScan, Severity, may_correct};
+use crate::plan::PartitionPlan;
 use crate::plan::recovery::{Need, Recovery, ReplayRequest, ScanRequest};
 use crate::plan::salvage::{Part, Salvage};
-use crate::plan::{PartitionPlan, Verdict};
 use crate::terms::limits;
 
 /// Plans one partition.
@@ -50,7 +50,7 @@ impl LogDriver<'_> {
             Ok(plan) => plan,
             Err(failure) => {
                 let cause = damage.add_failure(failure, None)?;
-                return Ok(self.target.untouched(Verdict::Unreadable { cause }));
+                return Ok(damage.give_up(self.target, cause));
             }
         };
         if self.reading == Reading::Everything {
@@ -117,7 +117,7 @@ impl LogDriver<'_> {
                 Err(failure) => {
                     let file = &request.log.file;
                     let cause = damage.add_failure(failure, Some(file))?;
-                    let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, cause);
+                    let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &cause);
                     plan.findings.push(finding.file(file.clone()));
                 }
             }

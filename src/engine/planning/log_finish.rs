@@ -8,17 +8,22 @@ use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, OffsetGap, Severity};
 use crate::plan::loss::has_lost_tail;
 use crate::plan::{EntryKind, PartitionPlan, Verdict};
-use crate::terms::Order;
+use crate::terms::{FileError, Order};
 
-/// Completes a partition's plan.
-pub(in crate::engine) fn finish(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &mut PartitionPlan) {
+/// Completes a partition's plan. `error` is the cause of a [`Verdict::Unreadable`].
+pub(in crate::engine) fn finish(
+    storage: &dyn Storage,
+    spec: &PlanSpec,
+    target: &LogTarget,
+    error: Option<&FileError>,
+    plan: &mut PartitionPlan,
+) {
     if let Verdict::Unreadable { cause } = &plan.verdict {
         let known = plan.findings.iter().any(|finding| finding.code == FindingCode::Unreadable);
         if !known {
-            plan.findings.push(Finding::new(FindingCode::Unreadable, Severity::Fatal, cause.clone()).next(
-                "Fix the cause before you start the broker: Kafka 4.x would empty the \
-                     affected segment.",
-            ));
+            let next = "Fix the cause before you start the broker: Kafka 4.x would empty the affected segment.";
+            let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, cause).caused_by(error);
+            plan.findings.push(finding.next(next));
         }
     }
     if spec.uses_zookeeper {

@@ -21,6 +21,7 @@ use crate::engine::store::damage_store::DamageStore;
 use crate::engine::{EngineError, JobEvent, LogState};
 use crate::log::FindingCode;
 use crate::plan::{OnLoss, PartitionPlan, Verdict, verify_segments};
+use crate::terms::FileError;
 
 pub(super) struct LogPlanner<'a> {
     pub(super) spec: &'a PlanSpec,
@@ -39,7 +40,7 @@ impl LogPlanner<'_> {
     pub(super) fn plan(
         &self,
         target: &mut LogTarget,
-        failure: Option<&String>,
+        failure: Option<&FileError>,
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, EngineError> {
         let _span = tracing::trace_span!(target: "engine", "partition", dir = ?target.path()).entered();
@@ -64,7 +65,7 @@ impl LogPlanner<'_> {
             }
             let cache = self.cache.of(target);
             let mut plan = match failure.cloned() {
-                Some(cause) => target.untouched(Verdict::Unreadable { cause }),
+                Some(cause) => damage.give_up(target, cause),
                 None if reads_batches => self.read(target, &cache, &mut damage, buffer)?,
                 None => plan_structure(target),
             };
@@ -74,7 +75,7 @@ impl LogPlanner<'_> {
             {
                 continue;
             }
-            finish(self.reader.storage, self.spec, target, &mut plan);
+            finish(self.reader.storage, self.spec, target, damage.unreadable.as_ref(), &mut plan);
             let is_outdated = may_change
                 && (reads_batches || !plan.findings.is_empty())
                 && drop_outdated(target, &mut plan, &mut damage, &mut earlier);

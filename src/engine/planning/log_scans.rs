@@ -13,7 +13,7 @@ use crate::engine::job::worker_pool::WorkerPool;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::log::SegmentScan;
 use crate::plan::recovery::ScanRequest;
-use crate::terms::Offset;
+use crate::terms::{FileError, Offset};
 
 /// The work queue for planning: partition indexes, and scans that any worker may run.
 pub(in crate::engine) type PlanPool = WorkerPool<usize, Arc<ScanTask>>;
@@ -59,7 +59,7 @@ impl ScanTask {
         // A scan that panics must not leave its driver waiting.
         let mut guard = ResultGuard {
             task: self,
-            result: Some(Err(ReadFailure::Unreadable("the scan of a segment crashed".to_owned()))),
+            result: Some(Err(ReadFailure::Unreadable(FileError::other("the scan of a segment crashed")))),
         };
         let unknown = AtomicU64::new(0);
         let counters = reader.context.dir(self.dir_index);
@@ -108,7 +108,7 @@ impl<'a> ScansAhead<'a> {
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
         let Some((first, later)) = requests.split_first() else {
-            return Err(ReadFailure::Unreadable("empty request (a bug in krescue)".to_owned()));
+            return Err(ReadFailure::Unreadable(FileError::other("empty request (a bug in krescue)")));
         };
         self.queue_later(later);
         let driver = self.driver;

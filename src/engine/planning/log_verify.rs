@@ -233,6 +233,7 @@ fn index_findings(
     [FileKind::Index, FileKind::TimeIndex].into_iter().filter_map(move |kind| {
         let name = segment_file_name(scan.base_offset, kind);
         let path = target.path().join(&name);
+        let mut cause = None;
         let problem = match read_whole(reader.storage, &path, limits::INDEX.bytes()) {
             Ok(bytes) if kind == FileKind::Index => {
                 let bytes = entries(&bytes, is_active, offset_index::ENTRY_LEN);
@@ -247,23 +248,19 @@ fn index_findings(
                 time_index_problem(entries(&bytes, is_active, time_index::ENTRY_LEN), scan)
             }
             Err(error) if error.is_not_found() => return None,
-            Err(error) => Some((0, error.message())),
+            Err(error) => {
+                cause = Some(error.file_error().after(lead_in::INDEX));
+                Some((0, error.message()))
+            }
         };
         let (position, text) = problem?;
-        Some(
-            Finding::new(
-                FindingCode::IndexCorrupt,
-                Severity::Warning,
-                format!("{}{text}. Kafka does not check it at startup.", lead_in::INDEX),
-            )
-            .file(name)
-            .at(Position(position))
-            .next(format!(
-                "Stop the broker and run {} to rebuild it. Kafka also \
-                     rebuilds a missing index at startup.",
-                CommandLine::verify().fix()
-            )),
-        )
+        let text = format!("{}{text}. Kafka does not check it at startup.", lead_in::INDEX);
+        let next = format!(
+            "Stop the broker and run {} to rebuild it. Kafka also rebuilds a missing index at startup.",
+            CommandLine::verify().fix()
+        );
+        let finding = Finding::new(FindingCode::IndexCorrupt, Severity::Warning, text).caused_by(cause.as_ref());
+        Some(finding.file(name).at(Position(position)).next(next))
     })
 }
 

@@ -242,7 +242,7 @@ impl MovePlanner<'_> {
             let mut findings = dir.findings.iter();
             let bad = findings
                 .find(|finding| matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable));
-            let cause = dir.unreadable.clone();
+            let cause = dir.unreadable.as_ref().map(ToString::to_string);
             let cause = cause.or_else(|| bad.map(|finding| finding.text.clone()))?;
             Some(format!("{}. Repair it first with {}", cause.trim_end_matches('.'), CommandLine::preflight().fix()))
         })

@@ -34,6 +34,7 @@ use crate::engine::{EngineError, JobEvent, Phase};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{LogDirPlan, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StopState};
+use crate::terms::FileError;
 
 /// Builds the plan for `spec`.
 pub(in crate::engine) fn run(
@@ -150,21 +151,22 @@ impl ScanJob<'_> {
                 );
                 DirReading::Facts(Box::new(facts))
             }
-            Err(error) => DirReading::Failed(Finding::new(FindingCode::LogDir, Severity::Fatal, error.message()).next(
-                "Check that the volume is mounted and that krescue has permission to read \
-                         it.",
-            )),
+            Err(error) => {
+                let finding = Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.file_error());
+                let next = "Check that the volume is mounted and that krescue has permission to read it.";
+                DirReading::Failed(finding.next(next))
+            }
         }
     }
 
-    /// Lists each target's directory. Returns an error message or `None` for each target, in order.
+    /// Lists each target's directory. Returns an error or `None` for each target, in order.
     fn list(
         &self,
         targets: &mut [LogTarget],
         volumes: &Volumes,
         reusable: &Reusable<'_>,
-    ) -> Result<Vec<Option<String>>, EngineError> {
-        let slots: Vec<Mutex<(&mut LogTarget, Option<String>)>> =
+    ) -> Result<Vec<Option<FileError>>, EngineError> {
+        let slots: Vec<Mutex<(&mut LogTarget, Option<FileError>)>> =
             targets.iter_mut().map(|target| Mutex::new((target, None))).collect();
         let pool = volumes.worker_pool::<()>(slots.iter().map(|slot| (lock(slot).0.dir_index, Reads::Small)));
         self.with_workers(volumes, &pool, |_| {
@@ -190,7 +192,7 @@ impl ScanJob<'_> {
                         Err(error) if self.is_live() && has_left(slot.0, &error) => {
                             slot.0.has_left = true;
                         }
-                        Err(error) => slot.1 = Some(error.message()),
+                        Err(error) => slot.1 = Some(error.file_error()),
                     }
                 }
             }
@@ -227,7 +229,7 @@ impl ScanJob<'_> {
     fn plan(
         &self,
         targets: &mut [LogTarget],
-        failures: &[Option<String>],
+        failures: &[Option<FileError>],
         volumes: &Volumes,
         contents: &Contents,
         reusable: &Reusable<'_>,

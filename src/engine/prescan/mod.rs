@@ -75,7 +75,7 @@ impl PassDir {
         let mut dir = Self { path: path.to_owned(), ..Self::default() };
         match DirFacts::read(&RealStorage, path) {
             Err(error) => dir.failure = Some(PassFailure::Unreadable(error.message())),
-            Ok(DirFacts { unreadable: Some(cause), .. }) => dir.failure = Some(PassFailure::Unreadable(cause)),
+            Ok(DirFacts { unreadable: Some(cause), .. }) => dir.failure = Some(PassFailure::Unreadable(cause.message)),
             Ok(facts)
                 if !facts.listing.has_meta_properties()
                     && facts.listing.sub_dirs().all(|it| it.parsed.partition().is_none()) =>

@@ -16,7 +16,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{ACCEPTED_LOSSES, AcceptedLosses};
 use crate::plan::preflight::StartupUser;
 use crate::plan::{FileStamp, StopState};
-use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition, limits};
+use crate::terms::{CommandLine, FileError, Offset, Timestamp, TopicPartition, limits};
 
 /// The top-level files whose stamps a plan records.
 pub(in crate::engine) const STAMPED: [&str; 7] = [
@@ -55,7 +55,7 @@ pub(in crate::engine) struct DirFacts {
     /// Whether a malformed checkpoint takes the dir offline after its logs are loaded.
     pub(in crate::engine) checkpoint_io_error: bool,
     /// The read error of a checkpoint that recovery depends on. If it is set, no partition here can be planned.
-    pub(in crate::engine) unreadable: Option<String>,
+    pub(in crate::engine) unreadable: Option<FileError>,
     pub(in crate::engine) findings: Vec<Finding>,
     /// The stamps of the files in [`STAMPED`] that exist.
     pub(in crate::engine) stamps: Vec<FileStamp>,
@@ -216,7 +216,7 @@ impl DirFacts {
                 failure: error.failure(),
             }),
             Err(error) if error.is_not_found() => Ok(OffsetCheckpoint::default()),
-            Err(error) => Err(Problem::Unreadable(error.message())),
+            Err(error) => Err(Problem::Unreadable(error.file_error())),
         }
     }
 
@@ -292,7 +292,7 @@ fn invalid_dir_advice(storage: &dyn Storage, dir: &Path) -> &'static str {
 /// The reason why a checkpoint is unusable.
 enum Problem {
     Malformed { text: String, failure: CheckpointFailure },
-    Unreadable(String),
+    Unreadable(FileError),
 }
 
 impl Problem {
@@ -306,7 +306,7 @@ impl Problem {
                 let effect = if self.takes_offline() { if_io } else { if_number };
                 Finding::new(FindingCode::CheckpointMalformed, Severity::Fatal, format!("{text}. {effect}.")).file(name)
             }
-            Self::Unreadable(cause) => Finding::new(FindingCode::Unreadable, Severity::Fatal, cause.clone()).file(name),
+            Self::Unreadable(cause) => Finding::of_error(FindingCode::Unreadable, Severity::Fatal, cause).file(name),
         }
     }
 }

@@ -16,7 +16,7 @@ use crate::log::{
     SegmentScan, SegmentScanner, Split, SplitWalk, Walked,
 };
 use crate::plan::recovery::{CutRequest, LogPart, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
-use crate::terms::limits;
+use crate::terms::{FileError, limits};
 
 /// Bytes that are compared at once.
 const COMPARE_WINDOW: usize = 64 << 10;
@@ -30,9 +30,9 @@ pub(in crate::engine) enum ReadFailure {
     /// The job was cancelled, or the result is no longer needed.
     Cancelled,
     /// The file could not be read. The message has the file, the position and the cause.
-    Unreadable(String),
+    Unreadable(FileError),
     /// The disk could not read a part of a segment, which a salvage can skip. The message is as for `Unreadable`.
-    BadSector(String),
+    BadSector(FileError),
 }
 
 impl From<DiskError> for ReadFailure {
@@ -40,9 +40,9 @@ impl From<DiskError> for ReadFailure {
         let name = error.path.file_name().and_then(|name| name.to_str());
         let is_segment = name.is_some_and(|name| PartitionFile::parse(name).is_log());
         if is_segment && error.source.raw_os_error() == Some(nix::libc::EIO) {
-            Self::BadSector(error.message())
+            Self::BadSector(error.file_error())
         } else {
-            Self::Unreadable(error.message())
+            Self::Unreadable(error.file_error())
         }
     }
 }
@@ -256,10 +256,10 @@ impl LogReader<'_> {
             let given = window.len();
             let feed = parser.feed(window);
             if bytes.shrank() && !self.is_live {
-                return Err(ReadFailure::Unreadable(format!(
+                return Err(ReadFailure::Unreadable(FileError::other(format!(
                     "{} shrank from {len} bytes during the scan: another process is changing it",
                     path.display()
-                )));
+                ))));
             }
             match feed {
                 Feed::Done => return Ok(()),
@@ -267,11 +267,11 @@ impl LogReader<'_> {
                     // A parser may switch phases without advancing, but only a few times.
                     stalls = if parser.position().0 == position && more <= given { stalls + 1 } else { 0 };
                     if stalls > MAX_STALLS {
-                        return Err(ReadFailure::Unreadable(format!(
+                        return Err(ReadFailure::Unreadable(FileError::other(format!(
                             "{}: no progress at byte {} (a bug in krescue)",
                             path.display(),
                             log.start + position
-                        )));
+                        ))));
                     }
                     needed = more;
                 }

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use super::dir_facts::read_whole;
 use super::startup_facts::small;
-use crate::cluster::inspection::{BOOTSTRAP_FILE, LogInspection, ReadFailure, ReadableRecords, inspect};
+use crate::cluster::inspection::{BOOTSTRAP_FILE, LogInspection, ReadableRecords, inspect};
 use crate::cluster::{FoldedDir, FollowedDir, MetadataImage, fold_dir};
 use crate::disk::RealStorage;
 use crate::disk::{DiskAction, DiskError, EntryKind, ReadAt, Storage};
 use crate::plan::preflight::SmallFile;
-use crate::terms::{Offset, limits};
+use crate::terms::{FileError, Offset, limits};
 
 /// Replays `dir`, a node's `__cluster_metadata-0`, into an image; `None` if it has no metadata.
 ///
@@ -50,7 +50,7 @@ pub(crate) struct InspectedDir {
     /// The directory that was read.
     pub(crate) path: PathBuf,
     /// What was found, or why the directory could not be read.
-    pub(crate) result: Result<Arc<LogInspection>, ReadFailure>,
+    pub(crate) result: Result<Arc<LogInspection>, FileError>,
 }
 
 /// Inspects `dir` for damage, and also returns what [`read_metadata_dir`] would return.
@@ -64,13 +64,7 @@ pub(crate) fn inspect_metadata_dir(
     let inspected = with_files(storage, dir, |files| inspect(files, reader(storage, dir)));
     let (result, folded) = match inspected {
         Ok((inspection, folded)) => (Ok(Arc::new(inspection)), folded),
-        Err(error) => {
-            let failure = ReadFailure {
-                message: error.message(),
-                is_device_error: error.source.raw_os_error() == Some(rustix::io::Errno::IO.raw_os_error()),
-            };
-            (Err(failure), None)
-        }
+        Err(error) => (Err(error.file_error()), None),
     };
     let folded = match folded {
         Some(folded) => Ok(Some(folded)),

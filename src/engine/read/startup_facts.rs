@@ -26,7 +26,7 @@ use crate::plan::preflight::{
     Access, CheckpointFacts, DirState, EntryFacts, LockFacts, LogDirFacts, PartitionFacts, SmallFile, VolumeBacking,
     VolumeFacts, needs_log_epochs,
 };
-use crate::terms::{LeaderEpoch, Offset, limits};
+use crate::terms::{FileError, LeaderEpoch, Offset, limits};
 
 /// How much of a segment is read at once when its headers are walked.
 const WINDOW: usize = 256 << 10;
@@ -97,10 +97,8 @@ impl StartupReader<'_> {
             let readers = readers.into_iter().zip(&dirs);
             readers
                 .map(|(reader, (path, has_logs))| {
-                    reader.join().unwrap_or_else(|_| {
-                        let why = "it could not be read".to_owned();
-                        empty(path, *has_logs, DirState::Unreadable(why))
-                    })
+                    let crashed = || DirState::Unreadable(FileError::other("it could not be read"));
+                    reader.join().unwrap_or_else(|_| empty(path, *has_logs, crashed()))
                 })
                 .collect()
         })
@@ -129,14 +127,14 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
         Ok(stat) if stat.kind == EntryKind::Dir => stat,
         Ok(_) => return empty(path, has_logs, DirState::NotADir),
         Err(error) if error.is_not_found() => return empty(path, has_logs, DirState::Missing),
-        Err(error) => return empty(path, has_logs, DirState::Unreadable(error.message())),
+        Err(error) => return empty(path, has_logs, DirState::Unreadable(error.file_error())),
     };
     let listed = match storage.list(path) {
         Ok(listed) => listed,
         Err(error) => {
             return LogDirFacts {
                 access: access(&stat),
-                ..empty(path, has_logs, DirState::Unreadable(error.message()))
+                ..empty(path, has_logs, DirState::Unreadable(error.file_error()))
             };
         }
     };
@@ -277,7 +275,7 @@ fn read_partition(
             };
         }
         Err(error) => {
-            facts.unreadable = Some(error.message());
+            facts.unreadable = Some(error.file_error());
             return facts;
         }
     }
@@ -337,7 +335,7 @@ pub(super) fn small(storage: &dyn Storage, path: &Path, limit: u64) -> SmallFile
     match read_whole(storage, path, limit) {
         Ok(bytes) => SmallFile::Bytes(bytes),
         Err(error) if error.is_not_found() => SmallFile::Missing,
-        Err(error) => SmallFile::Unreadable(error.message()),
+        Err(error) => SmallFile::Unreadable(error.file_error()),
     }
 }
 

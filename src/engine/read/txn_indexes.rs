@@ -165,7 +165,7 @@ fn may_lack_indexes(log_dir: &Path, dir_name: &str) -> Problem {
         "A transaction index on this broker is missing, and krescue has not checked whether {dir_name} has lost any."
     );
     let problem = not_checked(text).dir(log_dir).partition(dir_name);
-    Problem { rule: ProblemKind::TxnIndexesUnread.name(), ..problem }
+    Problem { kind: ProblemKind::TxnIndexesUnread, ..problem }
 }
 
 /// Drops the suspects whose indexes a recovery has just rebuilt, so that their segments are not read a second time.

@@ -314,12 +314,9 @@ impl<'a> LogRead<'a> {
         let stat = group.time_index?;
         let path = self.path(group.base_offset, FileKind::TimeIndex);
         if !stat.len.is_multiple_of(time_index::ENTRY_LEN as u64) {
-            self.finding(
-                FindingCode::IndexCorrupt,
-                &path,
-                "the size is not a multiple of 12 bytes, so Kafka takes the last complete entry \
-                 as the segment's largest timestamp",
-            );
+            let text = "the size is not a multiple of 12 bytes, so Kafka takes the last complete entry \
+                        as the segment's largest timestamp";
+            self.add_finding(&path, Finding::new(FindingCode::IndexCorrupt, Severity::Warning, text));
         }
         let file = match self.files.storage.open(&path) {
             Ok(file) => file,
@@ -398,13 +395,13 @@ impl<'a> LogRead<'a> {
     /// Adds a finding for an unreadable file, unless a running broker has just deleted it.
     pub(super) fn unreadable<T>(&mut self, path: &Path, error: &DiskError) -> Option<T> {
         if !(error.is_not_found() && self.files.is_live) {
-            self.finding(FindingCode::Unreadable, path, &error.message());
+            self.add_finding(path, Finding::of_error(FindingCode::Unreadable, Severity::Warning, &error.file_error()));
         }
         None
     }
 
-    fn finding(&mut self, code: FindingCode, path: &Path, text: &str) {
+    fn add_finding(&mut self, path: &Path, finding: Finding) {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        self.findings.push(Finding::new(code, Severity::Warning, text).file(name));
+        self.findings.push(finding.file(name));
     }
 }

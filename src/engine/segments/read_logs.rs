@@ -105,7 +105,7 @@ pub(crate) fn read_retention_with_times<'a>(
         match DirFacts::read(storage, path) {
             Ok(facts) => dirs.push(facts),
             Err(error) => {
-                let finding = Finding::new(FindingCode::LogDir, Severity::Fatal, error.message());
+                let finding = Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error.file_error());
                 reading.findings.push((path.clone(), finding));
             }
         }
@@ -173,8 +173,8 @@ pub(crate) fn read_retention_with_times<'a>(
             Err(error) if is_live && error.is_not_found() => {}
             Err(error) => {
                 if let Some(target) = targets.get(number) {
-                    let finding =
-                        Finding::new(FindingCode::Unreadable, Severity::Fatal, error.message()).file(&target.dir_name);
+                    let finding = Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &error.file_error())
+                        .file(&target.dir_name);
                     reading.findings.push((target.log_dir.clone(), finding));
                 }
             }

@@ -9,6 +9,7 @@ use super::plan_store::{PlanStore, Staging};
 use crate::engine::read::patched::ContentLookup;
 use crate::log::RebuiltIndex;
 use crate::plan::{Content, PartitionPlan, StepAction};
+use crate::terms::FileError;
 
 /// Bytes of contents that a plan may hold in memory.
 const BUDGET: u64 = 24 << 20;
@@ -89,7 +90,7 @@ impl Contents {
             }
             let staging = staging.lock().unwrap_or_else(PoisonError::into_inner);
             let pack = &staging.as_ref().ok_or(io::ErrorKind::NotFound)?.pack;
-            pack.unchecked_bytes(content).map_err(|error| io::Error::other(error.sentence()))
+            pack.unchecked_bytes(content).map_err(|error| io::Error::other(FileError::from(error)))
         })
     }
 

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use crate::disk::pool_of;
-use crate::disk::{DiskError, EntryKind, Listed, LockState, Storage, Volume, lock_state, tree_usage};
+use crate::disk::{EntryKind, Listed, LockState, Storage, Volume, lock_state, tree_usage};
 use crate::engine::job::volumes::Volumes;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::segments::offset_gaps;
@@ -20,7 +20,7 @@ use crate::format::file_name::{
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{GapSearch, Usage, UsageKind};
 use crate::plan::volumes::{DirUsage, FileUsage, ForeignEntry, LogUsage, SegmentTimes, Written};
-use crate::terms::{Order, Timestamp, TopicPartition, limits};
+use crate::terms::{FileError, Order, Timestamp, TopicPartition, limits};
 
 /// Kafka's top-level files in a log dir. Each may also exist with a `.tmp` suffix.
 const OWN_FILES: [&str; 8] = [
@@ -58,7 +58,7 @@ pub enum SurveyEvent {
         /// The index of the log dir.
         dir: usize,
         /// Why the log dir cannot be listed.
-        cause: String,
+        cause: FileError,
     },
 }
 
@@ -84,7 +84,7 @@ pub fn survey(
                 emit(SurveyEvent::Begun { dir, usage: own, logs: count });
                 logs.extend(found.into_iter().map(|entry| (dir, entry)));
             }
-            Err(error) => emit(SurveyEvent::Failed { dir, cause: error.message() }),
+            Err(error) => emit(SurveyEvent::Failed { dir, cause: error.file_error() }),
         }
     }
     let is_free = |dir: &PathBuf| matches!(lock_state(dir), Ok(LockState::Free));
@@ -142,7 +142,7 @@ pub fn survey_all(storage: &dyn Storage, dirs: &[PathBuf], now: Timestamp) -> Ve
         }
         SurveyEvent::Failed { dir, cause } => {
             if let Some(slot) = found.get_mut(dir) {
-                *slot = Err(cause);
+                *slot = Err(cause.message);
             }
         }
     });
@@ -212,7 +212,7 @@ fn measure_dir(
         }
         // A live broker removes dirs while they are listed.
         Err(error) if error.is_not_found() => {}
-        Err(error) => log.error = Some(DiskError::message(&error)),
+        Err(error) => log.error = Some(error.file_error()),
     }
     log
 }

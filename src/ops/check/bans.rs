@@ -62,7 +62,7 @@ impl Bans {
                 continue;
             };
             // The rules find the other fatal problems during the startup too.
-            let is_in_batches = problem.kind() == ProblemKind::Log || name == METADATA_LOG_DIR;
+            let is_in_batches = problem.kind == ProblemKind::Log || name == METADATA_LOG_DIR;
             let impact = Impact::of(problem);
             if impact == Impact::DataLoss || impact == Impact::Fatal && is_in_batches {
                 problems.entry(name).or_default().push(problem.clone());

@@ -28,7 +28,7 @@ pub(super) fn add_series(host: &Host, stop: &mut LastStop, problems: &mut [Probl
         _ => unit.and_then(is_restart_pending),
     };
     stop.series.is_restarting = by_engine.or_else(by_manager).or_else(by_rhythm) == Some(true);
-    let problem = problems.iter_mut().find(|it| it.kind() == ProblemKind::LastStop);
+    let problem = problems.iter_mut().find(|it| it.kind == ProblemKind::LastStop);
     let Some(problem) = problem.filter(|_| stop.series.failed.len() > 1) else {
         return;
     };

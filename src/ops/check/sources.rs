@@ -21,7 +21,7 @@ use crate::terms::{CommandLine, TopicPartition, rights};
 pub(super) fn start_sources(host: &Host, reading: Reading, facts: &CheckFacts) -> CheckSources {
     let startup = host.startup();
     // A source whose own rule has reported it as unchecked needs no second entry.
-    let is_reported = |kind| facts.by_rules.iter().chain(&facts.compared).any(|problem| problem.kind() == kind);
+    let is_reported = |kind| facts.by_rules.iter().chain(&facts.compared).any(|problem| problem.kind == kind);
     let configuration =
         if is_reported(ProblemKind::ConfigUnchecked) { SourceState::Read } else { host.configuration_state() };
     let needs_leaders = reading != Reading::Structure
@@ -49,7 +49,7 @@ fn batches(host: &Host, reading: Reading) -> SourceState {
         _ => format!("Run {preflight} while the broker is stopped."),
     };
     let unread = not_checked("Batches were not read, so it is unknown whether Kafka would truncate a partition.");
-    SourceState::Missing(Box::new(Problem { rule: ProblemKind::BatchesUnread.name(), ..unread.next(next) }))
+    SourceState::Missing(Box::new(Problem { kind: ProblemKind::BatchesUnread, ..unread.next(next) }))
 }
 
 fn service(host: &Host) -> SourceState {

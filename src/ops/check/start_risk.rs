@@ -44,7 +44,7 @@ pub(super) fn start_risk(host: &Host, report: &HostReport) -> Option<StartRisk> 
     let is_doubt = |it: &Problem| {
         Impact::of(it) <= Impact::Damage
             || is_unreadable(it)
-            || matches!(it.kind(), ProblemKind::UnfinishedJob | ProblemKind::LastStop | ProblemKind::Blocks)
+            || matches!(it.kind, ProblemKind::UnfinishedJob | ProblemKind::LastStop | ProblemKind::Blocks)
     };
     (missing.problems.is_empty() && !report.problems.iter().any(is_doubt)).then_some(StartRisk::Nothing)
 }

@@ -75,7 +75,7 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
             .dir(pressure.dirs.first()?)
             .severity(Severity::Warning)
             .next(next);
-        Some(Problem { rule: ProblemKind::Refills.name(), ..problem })
+        Some(Problem { kind: ProblemKind::Refills, ..problem })
     };
     filling.filter_map(problem).collect()
 }

@@ -121,7 +121,7 @@ pub(crate) fn offline_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem
             .dir(&dir.path)
             .severity(Severity::Warning)
             .next("Remove the cause, then restart the broker when preflight --stop allows it.");
-        Some(Problem { rule: ProblemKind::Offline.name(), ..problem })
+        Some(Problem { kind: ProblemKind::Offline, ..problem })
     };
     let is_offline = |dir: &&LogDirFacts| host.offline_dirs().any(|it| *it == dir.path);
     let dirs = facts.dirs.iter().filter(is_offline);

@@ -43,5 +43,5 @@ pub(crate) fn copy_back(context: &Context, host: &Host, loss: &LossAccount) -> O
     let commands = commands.into_values().collect::<Vec<_>>().join(" && ");
     let next = format!("Copy the saved segments back, give them to the broker's user, and check again: {commands}");
     let problem = Problem::new(FindingCode::ManualStep, StartupEffect::Nothing, text);
-    Some((Problem { rule: ProblemKind::CopyBack.name(), ..problem.severity(Severity::Warning).next(next) }, partitions))
+    Some((Problem { kind: ProblemKind::CopyBack, ..problem.severity(Severity::Warning).next(next) }, partitions))
 }

@@ -19,7 +19,7 @@ use crate::format::partition_metadata::PartitionMetadata;
 use crate::host::Host;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::present::cleanup::request::CleanupAsk;
 use crate::present::deleted::{Copies, DeletedTopics, RemovedSegments};
 use crate::terms::{CommandLine, Uuid, shell};
@@ -59,7 +59,7 @@ pub(crate) fn removed_before_stop(context: &Context, host: &Host) -> Option<Prob
     let found = removed_segments(context, host, host.topics().image.as_deref())?.diagnosis();
     let problem =
         Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, &found.reason).next(found.step_text());
-    (found.harm == Harm::Loss).then(|| Problem { rule: "stop", ..problem.severity(Severity::Loss) })
+    (found.harm == Harm::Loss).then(|| Problem { kind: ProblemKind::Other("stop"), ..problem.severity(Severity::Loss) })
 }
 
 /// Finds the segments that the running broker serves although they have no name.

@@ -16,7 +16,7 @@ use crate::host::{Candidate, Host, Identity, topic_settings};
 use crate::log::{FindingCode, Severity};
 use crate::ops::clock;
 use crate::ops::startup::container_exit::{out_of_memory, unexplained_restarts};
-use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, plural};
 use crate::settings::{BrokerConfig, Source, Sourced};
 use crate::terms::{Order, Timestamp, TopicPartition, shell};
@@ -59,7 +59,7 @@ pub(super) fn records_left_behind(facts: &RunningFacts<'_>) -> Option<Diagnosis>
 pub(crate) fn left_behind_warning(host: &Host, startup: &StartupFacts) -> Option<Problem> {
     let (text, step) = describe_left_volumes(host, startup.image.as_ref()?)?;
     let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text);
-    Some(Problem { rule: "volume_left_behind", ..problem.severity(Severity::Warning).next(step) })
+    Some(Problem { kind: ProblemKind::Other("volume_left_behind"), ..problem.severity(Severity::Warning).next(step) })
 }
 
 /// Returns the description of all volumes that earlier containers have left, and the way back to the largest.

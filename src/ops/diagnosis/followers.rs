@@ -14,7 +14,7 @@ use crate::observe::server_log::{FailedFetches, Symptoms};
 use crate::ops::Context;
 use crate::ops::offline::planning_options;
 use crate::ops::startup::catch_up::metadata_dir;
-use crate::plan::preflight::{Problem, StartupEffect, min_isr_of};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, min_isr_of};
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replication;
 use crate::present::text::plural;
@@ -155,6 +155,9 @@ pub(crate) fn flapping_before_stop(context: &Context, host: &Host, min_isr: Opti
         let (found, partitions) = (replication::flapping(*id, stalls), plural(count, "partition", "partitions"));
         let text = format!("{} Without this broker, {partitions} would refuse writes each time.", found.reason);
         let problem = Problem::new(FindingCode::BelowMinIsr, StartupEffect::Nothing, text);
-        Some(Problem { rule: "stop", ..problem.severity(Severity::Warning).next(found.step_text()) })
+        Some(Problem {
+            kind: ProblemKind::Other("stop"),
+            ..problem.severity(Severity::Warning).next(found.step_text())
+        })
     })
 }

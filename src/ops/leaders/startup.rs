@@ -232,7 +232,7 @@ fn problem(kind: ProblemKind, severity: Severity, (text, next): (String, String)
         _ => FindingCode::OtherReplicas,
     };
     let problem = Problem::new(code, StartupEffect::Nothing, text);
-    Problem { rule: kind.name(), ..problem.severity(severity).next(next) }
+    Problem { kind, ..problem.severity(severity).next(next) }
 }
 
 impl Broker<'_> {
@@ -368,11 +368,11 @@ impl Broker<'_> {
                 _ => unknown.push(it),
             }
         }
-        let report = |all: &[&Leaderless], rule, severity, words: fn(&str, &str) -> (String, String)| {
+        let report = |all: &[&Leaderless], kind, severity, words: fn(&str, &str) -> (String, String)| {
             let names: Vec<_> = all.iter().map(|it| it.partition.to_string()).collect();
             let others = all.iter().flat_map(|it| it.others.iter().copied());
             let others = leaders::brokers(others.collect::<BTreeSet<_>>());
-            (!all.is_empty()).then(|| problem(rule, severity, words(&leaders::names(&names), &others)))
+            (!all.is_empty()).then(|| problem(kind, severity, words(&leaders::names(&names), &others)))
         };
         let problems = [
             report(&empty, ProblemKind::FirstLeader, Severity::Loss, leaders::empty_leader),
@@ -385,7 +385,7 @@ impl Broker<'_> {
 
 /// Returns the election for the partitions in which a running replica is better than this broker's, if there are any.
 pub(crate) fn election_for(problems: &[Problem]) -> Option<ClusterRequest> {
-    let outranked = problems.iter().filter(|it| it.kind() == ProblemKind::Outranked);
+    let outranked = problems.iter().filter(|it| it.kind == ProblemKind::Outranked);
     let partitions = outranked.filter_map(|it| parse_partition(it.partition.as_ref()?).ok());
     let partitions: Vec<_> = partitions.collect();
     (!partitions.is_empty()).then_some(ClusterRequest::Elect(partitions))

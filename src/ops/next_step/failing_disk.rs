@@ -82,7 +82,7 @@ impl Advisor<'_> {
             }
         }
         // A finding says more than a refusal, unless it is about a copy that an evacuation has made.
-        let refused = refused.filter(|_| problem.kind() == ProblemKind::Evacuation);
+        let refused = refused.filter(|_| problem.kind == ProblemKind::Evacuation);
         Some(refused.unwrap_or_else(|| NextStep::fix(problem)).into())
     }
 }

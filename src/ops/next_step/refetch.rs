@@ -17,7 +17,7 @@ impl Advisor<'_> {
         let cluster = self.host.cluster()?;
         let blocking = found.report.problems.iter().filter(|it| it.finding.severity >= Severity::Loss);
         let (removed, others): (Vec<_>, Vec<_>) =
-            blocking.partition(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle].contains(&it.kind()));
+            blocking.partition(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle].contains(&it.kind));
         let partitions = removed.iter().filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
         let partitions: BTreeSet<_> = partitions.filter(|it| cluster.proof(it).is_some()).collect();
         partitions.first()?;

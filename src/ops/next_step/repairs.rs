@@ -171,7 +171,7 @@ impl Advisor<'_> {
     fn verify_txn_indexes(&self, report: &HostReport) -> NextStep {
         let code = FindingCode::IndexCorrupt;
         let is_affected =
-            |problem: &&Problem| problem.kind() == ProblemKind::TxnIndexesUnread || problem.finding.code == code;
+            |problem: &&Problem| problem.kind == ProblemKind::TxnIndexesUnread || problem.finding.code == code;
         let partitions = partitions_of(report.problems.iter().filter(is_affected));
         let step = self.step(Request::RebuildIndexes(partitions, BTreeSet::new()));
         NextStep::from(HostStep::VerifyTransactionIndexes(step.request.command_line(&step.context).apply())).about(code)

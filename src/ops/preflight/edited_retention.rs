@@ -8,14 +8,14 @@ use crate::host::Host;
 use crate::host::config_edits::ConfigEdits;
 use crate::log::{FindingCode, Severity};
 use crate::ops::retention::EffectiveConfig;
-use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupEffect, StartupFacts};
+use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::present::text::{bytes, topic_list};
 use crate::terms::CommandLine;
 
 pub(super) fn problem(host: &Host, facts: &StartupFacts) -> Option<Problem> {
     let path = host.candidate.broker.path.as_ref()?.display();
     let warning = |text: String| Problem {
-        rule: "stop",
+        kind: ProblemKind::Other("stop"),
         ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text).severity(Severity::Warning)
     };
     let (edits, running) = match host.config_edits() {

@@ -46,7 +46,7 @@ pub(crate) fn run_rules(host: &Host, facts: &StartupFacts) -> CheckFacts {
         problems.splice(0..0, [second_broker(how)].into_iter().chain(offline_problems(host, facts)));
     }
     let accepted = problems.iter().any(can_accept).then(|| Acceptances::read(facts).evidence(facts));
-    let has_evacuation = problems.iter().any(|it| it.kind() == ProblemKind::Evacuation);
+    let has_evacuation = problems.iter().any(|it| it.kind == ProblemKind::Evacuation);
     let sources = if has_evacuation { evacuated(facts) } else { Vec::new() };
     let evidence = Evidence {
         denials: host.denials(&problems),

@@ -36,7 +36,7 @@ pub(crate) fn half_splits(context: &Context, host: &Host) -> Option<Vec<Problem>
     if half.is_empty() && !is_replanned {
         let text = "The last job did not finish.";
         let mut problem = Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
-        problem.rule = ProblemKind::UnfinishedJob.name();
+        problem.kind = ProblemKind::UnfinishedJob;
         return Some(vec![problem.next(format!("Finish the job: {resume}"))]);
     }
     let problems = half.into_iter().map(|(dir, name)| {
@@ -47,7 +47,7 @@ pub(crate) fn half_splits(context: &Context, host: &Host) -> Option<Vec<Problem>
             .dir(dir)
             .partition(name)
             .next(format!("Finish the job: {resume}"));
-        Problem { rule: ProblemKind::HalfSplit.name(), ..problem }
+        Problem { kind: ProblemKind::HalfSplit, ..problem }
     });
     Some(problems.collect())
 }

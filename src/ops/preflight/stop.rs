@@ -109,6 +109,7 @@ fn failing_restart(host: &Host, next_startup: &[Problem]) -> Option<StopObjectio
         return None;
     }
     let mut problem = next_startup.iter().find(|problem| fails_next_startup(problem))?.clone();
+    problem.finding.cause = None;
     problem.finding.text =
         format!("The next startup needs a repair first. {}", finding_sentence(&problem.finding.text));
     Some(StopObjection { verdict: StopVerdict::WithCare, problem: problem.severity(Severity::Warning) })

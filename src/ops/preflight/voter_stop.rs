@@ -8,7 +8,9 @@ use crate::log::{FindingCode, Severity};
 use crate::ops::cluster::connection::lacks_controller_login;
 use crate::ops::diagnosis::quorum::ask_through_broker;
 use crate::ops::quorum::VoterClients;
-use crate::plan::preflight::{Problem, SourceState, StartupEffect, StopObjection, StopVerdict, not_checked};
+use crate::plan::preflight::{
+    Problem, ProblemKind, SourceState, StartupEffect, StopObjection, StopVerdict, not_checked,
+};
 use crate::present::text::plural;
 
 /// Returns what speaks against the stop, and whether the other controllers were checked.
@@ -57,7 +59,8 @@ pub(super) fn check(host: &Host) -> (Option<StopObjection>, SourceState) {
 
 pub(super) fn objection(verdict: StopVerdict, text: String, next: String) -> StopObjection {
     let problem = Problem::new(FindingCode::ControllerAway, StartupEffect::Nothing, text);
-    StopObjection { verdict, problem: Problem { rule: "stop", ..problem.severity(Severity::Warning).next(next) } }
+    let problem = Problem { kind: ProblemKind::Other("stop"), ..problem.severity(Severity::Warning).next(next) };
+    StopObjection { verdict, problem }
 }
 
 fn stop_effect(host: &Host) -> StopEffect {

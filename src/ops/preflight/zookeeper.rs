@@ -4,7 +4,7 @@ use crate::client::zookeeper::{Ensemble, ZooKeeperError};
 use crate::host::Host;
 use crate::host::zookeeper::ZooKeeperOutcome;
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::terms::CommandLine;
 
 /// The default of `zookeeper.session.timeout.ms`.
@@ -57,7 +57,7 @@ pub(super) fn zookeeper_problem(host: &Host) -> Option<Problem> {
             still_registered(host, id)
         }
     };
-    Some(Problem { rule: "zookeeper", ..problem })
+    Some(Problem { kind: ProblemKind::Other("zookeeper"), ..problem })
 }
 
 fn still_registered(host: &Host, id: i32) -> Problem {

@@ -3,7 +3,7 @@
 use crate::host::Host;
 use crate::host::launch::{Removal, RemovedDir, Storage};
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::present::service::ServiceAction;
 use crate::terms::shell;
 
@@ -41,7 +41,10 @@ pub(crate) fn problems(host: &Host) -> Vec<Problem> {
 }
 
 fn problem(severity: Severity, text: String) -> Problem {
-    Problem { rule: "stop", ..Problem::new(FindingCode::Volume, StartupEffect::Nothing, text).severity(severity) }
+    Problem {
+        kind: ProblemKind::Other("stop"),
+        ..Problem::new(FindingCode::Volume, StartupEffect::Nothing, text).severity(severity)
+    }
 }
 
 fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {

@@ -38,7 +38,7 @@ pub(super) fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems
     stop.at = Some(run.exit.at.rfc3339());
     stop.source = Some(format!("{}'s state of the container {}", run.engine.name(), run.container));
     let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, &text).severity(Severity::Warning);
-    stop.problem = Some(Problem { rule: ProblemKind::LastStop.name(), ..problem.next(&next) });
+    stop.problem = Some(Problem { kind: ProblemKind::LastStop, ..problem.next(&next) });
     // The restart of a broker that has served for long is no loop that the operator must end.
     stop.next = (run.was_short() || !run.is_start_pending).then_some(next);
     stop.brief = Some(text.clone());

@@ -39,7 +39,7 @@ use crate::present::status::{
     KnownDamage, PreflightCounts, ShutdownState, Status, StatusLogDir, StatusMetadata, segment_bytes,
 };
 use crate::present::{account, admin, startup};
-use crate::terms::{CommandLine, Timestamp};
+use crate::terms::{CommandLine, FileError, Timestamp};
 
 /// Whether the end of each partition is read. Only `status --merge` needs it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -181,7 +181,7 @@ fn log_dirs(host: &Host, listing: &RecoveryPlan, unreadable: &[PathBuf]) -> Vec<
         if unreadable.contains(&dir.path) { totals.without_sizes() } else { totals }
     });
     let broken = host.broken.iter().map(|error| {
-        let (dir, cause) = broken_dir(error);
+        let (dir, FileError { message: cause, .. }) = broken_dir(error);
         StatusLogDir {
             dir: dir.map_or_else(String::new, |dir| dir.display().to_string()),
             state: ShutdownState::Unreadable,

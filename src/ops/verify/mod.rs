@@ -296,9 +296,8 @@ pub(crate) fn plan_index_repair(
 /// Returns the log dirs whose partitions are unknown, each with the reason.
 fn unread_dirs(host: &Host, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
     let broken = host.broken.iter().map(|error| {
-        let (dir, text) = broken_dir(error);
-        let finding = Finding::new(FindingCode::LogDir, Severity::Fatal, text);
-        (dir.unwrap_or_default(), finding)
+        let (dir, error) = broken_dir(error);
+        (dir.unwrap_or_default(), Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error))
     });
     let empty = listing.log_dirs.iter().filter(|it| it.partitions.is_empty());
     let failed = empty.filter_map(|dir| {

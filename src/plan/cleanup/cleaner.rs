@@ -65,7 +65,7 @@ impl CleanerNeed {
         );
         let problem =
             Problem::new(FindingCode::SpaceStillMissing, StartupEffect::FailsLater, text).severity(Severity::Warning);
-        Problem { rule: ProblemKind::CleanerCopy.name(), ..problem.dir(&self.dir).next(next) }
+        Problem { kind: ProblemKind::CleanerCopy, ..problem.dir(&self.dir).next(next) }
     }
 }
 

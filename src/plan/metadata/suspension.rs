@@ -17,7 +17,7 @@ use crate::format::file_name::PartitionFile;
 use crate::format::metadata_record::encode;
 use crate::format::quantity::counted;
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{PartitionFacts, Problem, StartupEffect};
+use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind, StartupEffect};
 use crate::terms::Uuid;
 
 const MARKER: &str = "krescue.retention.off";
@@ -108,5 +108,5 @@ pub(crate) fn retention_reminder(image: &MetadataImage) -> Option<Problem> {
         markers.join(",")
     );
     let problem = Problem::new(FindingCode::RetentionSuspended, StartupEffect::Nothing, text);
-    Some(Problem { rule: "retention_off", ..problem.severity(Severity::Warning).next(next) })
+    Some(Problem { kind: ProblemKind::Other("retention_off"), ..problem.severity(Severity::Warning).next(next) })
 }

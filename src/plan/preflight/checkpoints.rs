@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::facts::{CheckpointFacts, LogDirFacts, SmallFile, StartupFacts};
-use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
+use super::problem::{Fix, Problem, StartupEffect, effect_text, offline, unreadable};
 use super::salvage::salvage;
 use crate::format::checkpoint::{CheckpointError, CheckpointFailure};
 use crate::format::file_name::{
@@ -23,11 +23,7 @@ pub(super) fn checkpoints(facts: &StartupFacts) -> Vec<Problem> {
             match &checkpoint.file {
                 SmallFile::Missing => {}
                 SmallFile::Unreadable(cause) => {
-                    let at_boot = offline(facts, &dir.path);
-                    let text = format!("{cause}. {}.", effect_text(at_boot));
-                    problems.push(
-                        Problem::new(FindingCode::Unreadable, at_boot, text).dir(&dir.path).file(checkpoint.name),
-                    );
+                    problems.push(unreadable(facts, &dir.path, cause).file(checkpoint.name));
                 }
                 SmallFile::Bytes(bytes) => {
                     if let Err(error) = OffsetCheckpoint::parse(bytes) {

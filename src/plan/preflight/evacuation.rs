@@ -71,7 +71,7 @@ fn progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evac
 
 /// Gives the step for each evacuated log dir in the broker's own paths, which a rule does not know.
 pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, problems: &mut [Problem]) {
-    for problem in problems.iter_mut().filter(|it| it.kind() == ProblemKind::Evacuation && it.partition.is_none()) {
+    for problem in problems.iter_mut().filter(|it| it.kind == ProblemKind::Evacuation && it.partition.is_none()) {
         let sources = evacuated(facts);
         if let Some(found) = sources.iter().find(|it| Some(&it.source.path) == problem.dir.as_ref()) {
             problem.finding = still_in_use(facts, found, view).finding;

@@ -11,7 +11,7 @@ use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::GapSearch;
 use crate::plan::EntryKind;
-use crate::terms::{KafkaVersion, Offset, Order, Timestamp, Uuid};
+use crate::terms::{FileError, KafkaVersion, Offset, Order, Timestamp, Uuid};
 
 /// Everything that Kafka's startup depends on. An unknown fact is `None`, and the rules that need it are skipped.
 #[derive(Debug, Clone)]
@@ -139,7 +139,7 @@ pub enum SmallFile {
     /// The file's contents.
     Bytes(Vec<u8>),
     /// The file cannot be read, for this reason.
-    Unreadable(String),
+    Unreadable(FileError),
 }
 
 impl SmallFile {
@@ -149,6 +149,10 @@ impl SmallFile {
             Self::Bytes(bytes) => Some(bytes),
             _ => None,
         }
+    }
+
+    pub(crate) fn error(&self) -> Option<&FileError> {
+        if let Self::Unreadable(error) = self { Some(error) } else { None }
     }
 }
 
@@ -181,7 +185,13 @@ pub enum DirState {
     /// The path is not a directory.
     NotADir,
     /// The directory cannot be listed, for this reason.
-    Unreadable(String),
+    Unreadable(FileError),
+}
+
+impl DirState {
+    pub(crate) fn error(&self) -> Option<&FileError> {
+        if let Self::Unreadable(error) = self { Some(error) } else { None }
+    }
 }
 
 /// The state of a log dir's `.lock`.
@@ -281,7 +291,7 @@ pub struct PartitionFacts {
     /// Owner and mode of the dir.
     pub access: Access,
     /// The error, if the directory cannot be listed.
-    pub unreadable: Option<String>,
+    pub unreadable: Option<FileError>,
     /// The entries, sorted by name.
     pub entries: Vec<EntryFacts>,
     /// The partition's `partition.metadata` file.

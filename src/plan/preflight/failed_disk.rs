@@ -8,6 +8,7 @@ use super::BrokerView;
 use super::access::chown_owner;
 use super::facts::{LogDirFacts, StartupFacts};
 use super::identity::format_command;
+use super::kind::ProblemKind;
 use super::problem::{Problem, StartupEffect, effect_text, offline};
 use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::{counted, size_text};
@@ -77,7 +78,7 @@ pub(crate) fn check_failed_in(facts: &StartupFacts, path: &Path, view: &BrokerVi
     problems.push(replacement(facts, failed, view));
     problems.extend(recreated_partitions(facts, failed, lost.as_deref()));
     for problem in &mut problems {
-        problem.rule = "failed_disk";
+        problem.kind = ProblemKind::Other("failed_disk");
     }
     Ok(problems)
 }

@@ -6,7 +6,6 @@ use std::path::Path;
 use super::access::unwritable;
 use super::facts::{DirState, LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
 use super::lost_identity::KnownIds;
-use super::metadata_log::MetadataLogFacts;
 use super::problem::{Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesError};
@@ -20,13 +19,8 @@ pub(super) fn parsed(dir: &LogDirFacts) -> Option<MetaProperties> {
     MetaProperties::parse(dir.meta.bytes()?).ok()
 }
 
-/// Reports each `meta.properties` that Kafka rejects.
-pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
-    meta_properties_with(&KnownIds { facts, metadata: &MetadataLogFacts::default(), traces: &[] })
-}
-
-/// Works like [`meta_properties`], and also restores a file from ids outside the log dirs.
-pub(super) fn meta_properties_with(ids: &KnownIds<'_>) -> Vec<Problem> {
+/// Reports each `meta.properties` that Kafka rejects. Its fix may restore the file from ids outside the log dirs.
+pub(super) fn meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
     let facts = ids.facts;
     let mut problems = Vec::new();
     for dir in facts.dirs.iter().filter(|dir| dir.state == DirState::Listed) {
@@ -52,10 +46,7 @@ pub(super) fn meta_properties_with(ids: &KnownIds<'_>) -> Vec<Problem> {
                 Err(error) => (off, format!("{}: {error}. {}.", path.display(), effect_text(off))),
             },
         };
-        let line = match &dir.meta {
-            SmallFile::Bytes(bytes) => line_of(bytes),
-            _ => None,
-        };
+        let line = dir.meta.bytes().and_then(line_of);
         // A dedicated controller has only the metadata log.
         let holds_logs =
             dir.logs().next().is_some() || dir.has_logs && dir.partitions.iter().any(PartitionFacts::is_metadata_log);
@@ -90,6 +81,7 @@ pub(super) fn meta_properties_with(ids: &KnownIds<'_>) -> Vec<Problem> {
         };
         problems.push(
             Problem::new(FindingCode::MetaProperties, at_boot, text)
+                .caused_by(dir.meta.error())
                 .dir(&dir.path)
                 .file(META_PROPERTIES)
                 .line(line)

@@ -1,13 +1,17 @@
-//! The kinds of problem that other code decides by. A released [`Problem`] carries its kind as the name of its rule.
+//! The kinds of problem that other code decides by.
 
 use std::path::Path;
+
+use serde::Serialize;
 
 use super::Problem;
 use crate::log::{Finding, Severity};
 use crate::plan::preflight::StartupEffect;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ProblemKind {
+/// The rule that found a problem. The JSON names are stable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ProblemKind {
     /// A finding of a scan.
     Log,
     /// Files that krescue's user may not read.
@@ -35,6 +39,7 @@ pub(crate) enum ProblemKind {
     /// The cause of the last failure may remain.
     LastStop,
     /// The unit needs a change before the start. The next check sees whether it was made.
+    #[serde(rename = "systemd_unit")]
     Unit,
     /// The running broker has taken a log dir offline.
     Offline,
@@ -57,89 +62,36 @@ pub(crate) enum ProblemKind {
     /// It is unknown who becomes leader.
     LeaderUnknown,
     /// This broker would become leader, although a running replica is better.
+    #[serde(rename = "better_replica")]
     Outranked,
-    /// Any other rule. Its code and its severity say all about it.
-    Other,
+    /// Any other rule, with its name for JSON. The code and the severity say all about the problem.
+    #[serde(untagged)]
+    Other(&'static str),
 }
 
 impl ProblemKind {
-    const NAMED: [Self; 25] = [
-        Self::Log,
-        Self::Permissions,
-        Self::BatchesUnread,
-        Self::TxnIndexesUnread,
-        Self::ConfigUnchecked,
-        Self::HalfSplit,
-        Self::UnfinishedJob,
-        Self::UnfinishedCompaction,
-        Self::Blocks,
-        Self::Refills,
-        Self::CleanerCopy,
-        Self::NewDisk,
-        Self::LastStop,
-        Self::Unit,
-        Self::Offline,
-        Self::Evacuation,
-        Self::OldDisk,
-        Self::RemovedHead,
-        Self::RemovedMiddle,
-        Self::CopyBack,
-        Self::GapAtEnd,
-        Self::LastCopy,
-        Self::FirstLeader,
-        Self::LeaderUnknown,
-        Self::Outranked,
-    ];
-
-    /// Returns the `rule` in JSON, which is a contract.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Log => "log",
-            Self::Permissions => "permissions",
-            Self::BatchesUnread => "batches_unread",
-            Self::TxnIndexesUnread => "txn_indexes_unread",
-            Self::ConfigUnchecked => "config_unchecked",
-            Self::HalfSplit => "half_split",
-            Self::UnfinishedJob => "unfinished_job",
-            Self::UnfinishedCompaction => "unfinished_compaction",
-            Self::Blocks => "blocks",
-            Self::Refills => "refills",
-            Self::CleanerCopy => "cleaner_copy",
-            Self::NewDisk => "new_disk",
-            Self::LastStop => "last_stop",
-            Self::Unit => "systemd_unit",
-            Self::Offline => "offline",
-            Self::Evacuation => "evacuation",
-            Self::OldDisk => "old_disk",
-            Self::RemovedHead => "removed_head",
-            Self::RemovedMiddle => "removed_middle",
-            Self::CopyBack => "copy_back",
-            Self::GapAtEnd => "gap_at_end",
-            Self::LastCopy => "last_copy",
-            Self::FirstLeader => "first_leader",
-            Self::LeaderUnknown => "leader_unknown",
-            Self::Outranked => "better_replica",
-            Self::Other => "",
-        }
+    /// Returns the kind as JSON spells it.
+    pub(crate) fn name(self) -> String {
+        serde_json::to_string(&self).unwrap_or_default().trim_matches('"').to_owned()
     }
 }
 
 impl Problem {
-    pub(crate) fn kind(&self) -> ProblemKind {
-        ProblemKind::NAMED.into_iter().find(|kind| kind.name() == self.rule).unwrap_or(ProblemKind::Other)
-    }
-
     /// Wraps the finding of a scan. Without a log dir, it is about the host.
     pub(crate) fn of_finding(finding: &Finding, log_dir: Option<&Path>) -> Self {
         let at_boot = if finding.severity == Severity::Fatal { StartupEffect::Exits } else { StartupEffect::Nothing };
-        Self {
-            rule: ProblemKind::Log.name(),
-            dir: log_dir.map(Path::to_owned),
-            partition: None,
-            finding: finding.clone(),
-            line: None,
-            at_boot,
-            fixes: Vec::new(),
-        }
+        let problem = Self::new(finding.code, at_boot, "");
+        Self { kind: ProblemKind::Log, dir: log_dir.map(Path::to_owned), finding: finding.clone(), ..problem }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ProblemKind::{Other, Outranked, TxnIndexesUnread, Unit};
+
+    #[test]
+    fn a_kind_is_spelled_as_its_rule() {
+        let names = [TxnIndexesUnread, Unit, Outranked, Other("stop"), Other("")].map(super::ProblemKind::name);
+        assert_eq!(names, ["txn_indexes_unread", "systemd_unit", "better_replica", "stop", ""]);
     }
 }

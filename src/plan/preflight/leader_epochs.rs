@@ -2,7 +2,7 @@
 
 use super::checkpoints::line_of;
 use super::facts::{LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
-use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
+use super::problem::{Fix, Problem, StartupEffect, effect_text, offline, unreadable};
 use crate::format::checkpoint::{CheckpointError, CheckpointFailure};
 use crate::format::file_name::LEADER_EPOCH_CHECKPOINT;
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
@@ -20,7 +20,7 @@ pub fn needs_log_epochs(epochs: &SmallFile) -> bool {
     match epochs {
         SmallFile::Missing => false,
         SmallFile::Bytes(bytes) => leader_epoch_checkpoint::parse(bytes).is_err(),
-        SmallFile::Unreadable(cause) => IoFailure::of_stored(cause) == Some(IoFailure::BAD_SECTOR),
+        SmallFile::Unreadable(cause) => cause.failure == Some(IoFailure::BAD_SECTOR),
     }
 }
 
@@ -32,14 +32,10 @@ pub(super) fn leader_epochs(facts: &StartupFacts) -> Vec<Problem> {
             match &log.epochs {
                 SmallFile::Missing => {}
                 SmallFile::Unreadable(cause) => {
-                    let at_boot = offline(facts, &dir.path);
-                    let text = format!("{cause}. {}.", effect_text(at_boot));
-                    let problem = Problem::new(FindingCode::Unreadable, at_boot, text)
-                        .dir(&dir.path)
-                        .partition(&log.dir_name)
-                        .file(LEADER_EPOCH_CHECKPOINT);
+                    let problem =
+                        unreadable(facts, &dir.path, cause).partition(&log.dir_name).file(LEADER_EPOCH_CHECKPOINT);
                     let file = log.entries.iter().find(|it| it.name == LEADER_EPOCH_CHECKPOINT);
-                    problems.push(match file.filter(|_| IoFailure::of_stored(cause) == Some(IoFailure::BAD_SECTOR)) {
+                    problems.push(match file.filter(|_| cause.failure == Some(IoFailure::BAD_SECTOR)) {
                         Some(file) => with_rebuild(problem, log, (&[], file.len), "has a bad sector"),
                         None => problem,
                     });

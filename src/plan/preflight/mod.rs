@@ -1,7 +1,7 @@
 //! Predicts what Kafka will reject, truncate, delete or mark as stray at its next startup, from file names, sizes and
 //! small files.
 //!
-//! [`RULES`] is ordered by harm: first what makes Kafka 4.x empty segments, then what makes it exit, then what takes a
+//! The rules are ordered by harm: first what makes Kafka 4.x empty segments, then what makes it exit, then what takes a
 //! log dir offline, then what fails later. Rules are pure functions. `engine`, `observe` and `settings` gather their
 //! facts.
 
@@ -62,8 +62,8 @@ pub(crate) use metadata_log::{
 };
 pub(crate) use obstacles::startup_obstacles;
 pub(crate) use partitions::is_index_lost;
-pub use problem::{Fix, Problem, Rule, StartupEffect};
-pub use rules::{RULES, check_startup};
+pub use problem::{Fix, Problem, StartupEffect};
+pub use rules::check_startup;
 pub(crate) use rules::{check_startup_with, metadata_log_problems};
 pub(crate) use sources::{CheckSource, CheckSources, SourceState, not_checked, out_of_reach_text};
 pub(crate) use space::{SpaceNeed, freed_threshold, is_exhausted, log_need, missing_inodes, most_needed};

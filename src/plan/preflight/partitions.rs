@@ -1,7 +1,7 @@
 //! Checks the files in partition directories.
 
 use super::facts::{LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
-use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
+use super::problem::{Fix, Problem, StartupEffect, effect_text, offline, unreadable};
 use crate::format::file_name::{DirName, FileKind, PARTITION_METADATA, PartitionFile, SWAP_SUFFIX, segment_file_name};
 use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::{PartitionMetadata, PartitionMetadataError};
@@ -22,7 +22,7 @@ pub(super) fn partition_metadata(facts: &StartupFacts) -> Vec<Problem> {
         for log in dir.logs() {
             let (at_boot, text) = match &log.metadata {
                 SmallFile::Missing => continue,
-                SmallFile::Unreadable(cause) => (offline(facts, &dir.path), cause.clone()),
+                SmallFile::Unreadable(cause) => (offline(facts, &dir.path), cause.to_string()),
                 SmallFile::Bytes(bytes) => match PartitionMetadata::parse(bytes) {
                     Ok(_) => continue,
                     Err(error) if error.is_fatal() => (StartupEffect::Exits, error.to_string()),
@@ -143,12 +143,7 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                 problems.push(problem.dir(&dir.path).partition(&log.dir_name).file(file));
             }
             if let Some(cause) = &log.unreadable {
-                let at_boot = offline(facts, &dir.path);
-                problems.push(
-                    Problem::new(FindingCode::Unreadable, at_boot, format!("{cause}. {}.", effect_text(at_boot)))
-                        .dir(&dir.path)
-                        .partition(&log.dir_name),
-                );
+                problems.push(unreadable(facts, &dir.path, cause).partition(&log.dir_name));
             }
         }
     }

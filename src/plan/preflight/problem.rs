@@ -5,8 +5,10 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use super::facts::StartupFacts;
+use super::kind::ProblemKind;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{Repair, Step};
+use crate::terms::FileError;
 
 /// The effect of a problem on Kafka's startup. The JSON names are stable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
@@ -59,7 +61,7 @@ pub enum Fix {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     /// The rule that found it.
-    pub rule: &'static str,
+    pub kind: ProblemKind,
     /// The log dir; `None` for the host.
     pub dir: Option<PathBuf>,
     /// The partition dir's name; `None` for the log dir itself.
@@ -78,7 +80,7 @@ impl Problem {
     /// Returns a host-level problem with the default severity of `at_boot`.
     pub fn new(code: FindingCode, at_boot: StartupEffect, text: impl Into<String>) -> Self {
         Self {
-            rule: "",
+            kind: ProblemKind::Other(""),
             dir: None,
             partition: None,
             finding: Finding::new(code, at_boot.severity(), text),
@@ -86,6 +88,11 @@ impl Problem {
             at_boot,
             fixes: Vec::new(),
         }
+    }
+
+    /// Sets the error that the text starts with.
+    pub(super) fn caused_by(self, error: Option<&FileError>) -> Self {
+        Self { finding: self.finding.caused_by(error), ..self }
     }
 
     /// Sets the log dir.
@@ -145,24 +152,16 @@ impl Problem {
     }
 }
 
-/// A named preflight check.
-#[derive(Clone, Copy)]
-pub struct Rule {
-    /// The name, for tests and for the report.
-    pub name: &'static str,
-    /// Returns the rule's problems, or none if a required fact is unknown.
-    pub check: fn(&StartupFacts) -> Vec<Problem>,
-}
-
-impl std::fmt::Debug for Rule {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(self.name)
-    }
-}
-
 /// Returns the effect of a failure of `dir`: Kafka exits, or continues without the dir.
 pub(super) fn offline(facts: &StartupFacts, dir: &Path) -> StartupEffect {
     if facts.exits_on_failure_of(dir) { StartupEffect::Exits } else { StartupEffect::DirOffline }
+}
+
+/// Returns the problem of a file that Kafka cannot read, which makes its log dir `dir` fail.
+pub(super) fn unreadable(facts: &StartupFacts, dir: &Path, error: &FileError) -> Problem {
+    let at_boot = offline(facts, dir);
+    let text = format!("{error}. {}.", effect_text(at_boot));
+    Problem::new(FindingCode::Unreadable, at_boot, text).caused_by(Some(error)).dir(dir)
 }
 
 /// Returns the clause that describes an effect on startup.

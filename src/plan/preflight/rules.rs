@@ -1,54 +1,17 @@
-//! The table of preflight rules, and the functions that run them.
+//! Runs the preflight rules.
 
 use super::facts::StartupFacts;
 use super::lost_identity::{ClusterIdTrace, KnownIds};
 use super::metadata_log::{MetadataLogFacts, check_metadata_log};
-use super::problem::{Problem, Rule};
+use super::problem::Problem;
 use super::{
-    access, checkpoints, duplicates, evacuation, identity, leader_epochs, limits, metadata_log, names, partitions,
-    ports, space, stray, volumes,
+    access, checkpoints, duplicates, evacuation, identity, leader_epochs, limits, names, partitions, ports, space,
+    volumes,
 };
 use crate::plan::preflight::{ProblemKind, SpaceNeed};
 use crate::terms::Order;
 
-const METADATA_LOG: &str = "metadata_log";
-const META_PROPERTIES: &str = "meta_properties";
-const STRAY: &str = "stray";
-
-/// All rules, in reporting order.
-pub const RULES: &[Rule] = &[
-    Rule { name: ProblemKind::Evacuation.name(), check: evacuation::evacuation },
-    Rule { name: ProblemKind::UnfinishedCompaction.name(), check: names::compaction_guards },
-    Rule { name: "inodes", check: space::inodes },
-    Rule { name: ProblemKind::Blocks.name(), check: space::blocks },
-    Rule { name: "owner", check: access::owner },
-    Rule { name: "open_files", check: limits::open_files },
-    Rule { name: "map_count", check: limits::map_count },
-    Rule { name: "heap", check: limits::heap },
-    Rule { name: "not_a_file", check: names::not_a_file },
-    Rule { name: "lock", check: volumes::lock },
-    Rule { name: "mounts", check: volumes::mounts },
-    Rule { name: "log_dir", check: volumes::log_dir },
-    Rule { name: "read_only", check: volumes::read_only },
-    Rule { name: META_PROPERTIES, check: identity::meta_properties },
-    Rule { name: "ids", check: identity::ids },
-    Rule { name: METADATA_LOG, check: metadata_log::metadata_log },
-    Rule { name: "dir_names", check: names::dir_names },
-    Rule { name: "file_names", check: names::file_names },
-    Rule { name: "twice", check: duplicates::duplicate_partitions },
-    Rule { name: "leader_epochs", check: leader_epochs::leader_epochs },
-    Rule { name: "partition_metadata", check: partitions::partition_metadata },
-    Rule { name: "segments", check: partitions::segments },
-    Rule { name: "checkpoints", check: checkpoints::checkpoints },
-    Rule { name: "ports", check: ports::ports },
-    Rule { name: "controllers", check: ports::controllers },
-    Rule { name: STRAY, check: stray::stray },
-    Rule { name: "indexes", check: partitions::indexes },
-    Rule { name: "leftovers", check: partitions::leftovers },
-    Rule { name: "volumes", check: volumes::advice },
-];
-
-/// Returns the problems of all rules, worst first. Ties keep the order of [`RULES`].
+/// Returns the problems of all rules, worst first. Ties keep the order of the rules.
 ///
 /// `facts` holds no batches, so the segments and snapshots of the metadata log are not checked.
 /// The `preflight` command checks them too.
@@ -70,18 +33,42 @@ pub(crate) fn check_startup_with(
     needs: &[SpaceNeed],
     traces: &[ClusterIdTrace],
 ) -> Vec<Problem> {
-    let mut checked = check_metadata_log(facts, metadata);
-    let mut problems: Vec<Problem> = Vec::new();
-    for rule in RULES {
-        let found = match rule.name {
-            METADATA_LOG => std::mem::take(&mut checked.problems),
-            META_PROPERTIES => identity::meta_properties_with(&KnownIds { facts, metadata, traces }),
-            STRAY => std::mem::take(&mut checked.strays),
-            name if name == ProblemKind::Blocks.name() => needs.iter().filter_map(|it| it.problem(facts)).collect(),
-            _ => (rule.check)(facts),
-        };
-        let found = found.into_iter();
-        problems.extend(found.map(|problem| Problem { rule: rule.name, ..problem }));
+    use ProblemKind::{Blocks, Evacuation, Other, UnfinishedCompaction};
+    let checked = check_metadata_log(facts, metadata);
+    let by_rule = [
+        (Evacuation, evacuation::evacuation(facts)),
+        (UnfinishedCompaction, names::compaction_guards(facts)),
+        (Other("inodes"), space::inodes(facts)),
+        (Blocks, needs.iter().filter_map(|need| need.problem(facts)).collect()),
+        (Other("owner"), access::owner(facts)),
+        (Other("open_files"), limits::open_files(facts)),
+        (Other("map_count"), limits::map_count(facts)),
+        (Other("heap"), limits::heap(facts)),
+        (Other("not_a_file"), names::not_a_file(facts)),
+        (Other("lock"), volumes::lock(facts)),
+        (Other("mounts"), volumes::mounts(facts)),
+        (Other("log_dir"), volumes::log_dir(facts)),
+        (Other("read_only"), volumes::read_only(facts)),
+        (Other("meta_properties"), identity::meta_properties(&KnownIds { facts, metadata, traces })),
+        (Other("ids"), identity::ids(facts)),
+        (Other("metadata_log"), checked.problems),
+        (Other("dir_names"), names::dir_names(facts)),
+        (Other("file_names"), names::file_names(facts)),
+        (Other("twice"), duplicates::duplicate_partitions(facts)),
+        (Other("leader_epochs"), leader_epochs::leader_epochs(facts)),
+        (Other("partition_metadata"), partitions::partition_metadata(facts)),
+        (Other("segments"), partitions::segments(facts)),
+        (Other("checkpoints"), checkpoints::checkpoints(facts)),
+        (Other("ports"), ports::ports(facts)),
+        (Other("controllers"), ports::controllers(facts)),
+        (Other("stray"), checked.strays),
+        (Other("indexes"), partitions::indexes(facts)),
+        (Other("leftovers"), partitions::leftovers(facts)),
+        (Other("volumes"), volumes::advice(facts)),
+    ];
+    let mut problems = Vec::new();
+    for (kind, found) in by_rule {
+        problems.extend(found.into_iter().map(|problem| Problem { kind, ..problem }));
     }
     problems.order_by_key(|problem| std::cmp::Reverse((problem.finding.severity, problem.at_boot)));
     problems

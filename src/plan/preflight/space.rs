@@ -334,7 +334,7 @@ impl SpaceNeed {
         }
         let problem = Problem::new(FindingCode::NoSpace, at_boot, text);
         let problem = if has_failed { problem.severity(Severity::Fatal) } else { problem };
-        Some(Problem { rule: ProblemKind::Blocks.name(), ..problem.dir(self.dirs.first()?).next(next) })
+        Some(Problem { kind: ProblemKind::Blocks, ..problem.dir(self.dirs.first()?).next(next) })
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::{LogDirFacts, StartupFacts};
+use super::kind::ProblemKind;
 use super::problem::{Problem, StartupEffect};
 use super::startup_time::{ASSUMED_RATES, dir_reads, estimate_startup_time};
 use crate::cluster::MetadataImage;
@@ -108,7 +109,7 @@ pub(crate) fn unknown_isr(why: &str) -> Problem {
 }
 
 fn stop_problem(code: FindingCode, severity: Severity, text: String) -> Problem {
-    Problem { rule: "stop", ..Problem::new(code, StartupEffect::Nothing, text).severity(severity) }
+    Problem { kind: ProblemKind::Other("stop"), ..Problem::new(code, StartupEffect::Nothing, text).severity(severity) }
 }
 
 fn grace(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {

@@ -17,12 +17,6 @@ use crate::terms::{CommandLine, KafkaVersion, TopicPartition, Uuid};
 /// From this release, a log without a topic id is marked as stray and no longer fails the startup.
 pub(crate) const MISSING_ID_IS_STRAY: KafkaVersion = KafkaVersion::new(3, 7, 1);
 
-/// Reports each directory that Kafka will rename to `-stray`, according to this host's metadata log. A log without a
-/// topic id is stray regardless of the metadata.
-pub(super) fn stray(facts: &StartupFacts) -> Vec<Problem> {
-    stray_except(facts, facts.image.as_deref(), &|_| false, &|_| false)
-}
-
 /// Returns the topic id of a partition dir whose topic or partition `image` does not have.
 pub(super) fn unknown_topic_id(image: &MetadataImage, log: &PartitionFacts) -> Option<Uuid> {
     let DirName::Normal(partition) = &log.parsed else {
@@ -36,7 +30,8 @@ pub(super) fn unknown_topic_id(image: &MetadataImage, log: &PartitionFacts) -> O
     is_unknown.then_some(topic_id)
 }
 
-/// Returns the dirs that are stray according to `image`, except those for which `skip` is true.
+/// Returns the dirs that are stray according to `image`, except those for which `skip` is true. A log without a topic
+/// id is stray regardless of the metadata.
 pub(super) fn stray_except(
     facts: &StartupFacts,
     image: Option<&MetadataImage>,

@@ -130,7 +130,8 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
                 ),
             ),
         };
-        problems.push(Problem::new(FindingCode::LogDir, at_boot, text).dir(&dir.path).next(next));
+        let problem = Problem::new(FindingCode::LogDir, at_boot, text).caused_by(dir.state.error());
+        problems.push(problem.dir(&dir.path).next(next));
     }
     problems
 }

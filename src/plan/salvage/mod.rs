@@ -9,7 +9,6 @@ mod donor;
 mod fill;
 mod findings;
 mod markers;
-mod refusal;
 mod rules;
 mod steps;
 mod transactions;

@@ -1,7 +1,6 @@
 //! The cases in which salvage refuses rather than guesses.
 
 use super::findings::{brokers_text, runs_text};
-use super::refusal;
 use crate::format::compression::Compression;
 use crate::format::quantity::size_text;
 use crate::log::{Corrected, Correction, DamagedRange, Defect, Finding, SegmentSource, valid_at};
@@ -72,7 +71,7 @@ impl Refusal {
         Finding {
             offset: self.transaction,
             position: self.ambiguous,
-            ..refusal::finding(&self.cause).next(next.unwrap_or(&self.next))
+            ..Finding::of_salvage_refusal(&self.cause).next(next.unwrap_or(&self.next))
         }
     }
 

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::format::file_name::PartitionFile;
 use crate::log::{GapSearch, Usage, UsageByKind, UsageKind};
-use crate::terms::{CommandLine, Timestamp};
+use crate::terms::{CommandLine, FileError, Timestamp};
 
 /// A file system that allocates this many bytes more than a segment has will take them back.
 pub(crate) const MIN_PREALLOCATED: u64 = 64 << 10;
@@ -44,7 +44,7 @@ pub struct LogUsage {
     /// Whether it is on another volume than its log dir, through a mount or a link.
     pub elsewhere: bool,
     /// The error, if it could not be inspected.
-    pub error: Option<String>,
+    pub error: Option<FileError>,
     /// The offset gaps between segments. Compacted logs and logs of a running broker are not searched.
     pub gaps: GapSearch,
 }
@@ -188,7 +188,7 @@ pub enum DirProblem {
     /// The dir cannot be accessed.
     Missing {
         /// Why the dir cannot be accessed.
-        cause: String,
+        cause: FileError,
     },
     /// A mount point in `/etc/fstab` is not mounted.
     NotMounted {

@@ -222,9 +222,8 @@ impl VolumeReport {
         }
         for log in &row.facts.usage.logs {
             if let Some(error) = &log.error {
-                findings.push(
-                    Finding::new(FindingCode::Unreadable, Severity::Warning, error.clone()).file(log.name.clone()),
-                );
+                findings
+                    .push(Finding::of_error(FindingCode::Unreadable, Severity::Warning, error).file(log.name.clone()));
             }
             let gaps = log.gaps.findings().into_iter();
             findings.extend(gaps.map(|finding| finding.file(log.name.clone())));
@@ -372,12 +371,11 @@ fn place(rows: &mut [VolumeRow]) {
 fn problem(problem: &DirProblem) -> Finding {
     let dir = |severity, text: String| Finding::new(FindingCode::LogDir, severity, text);
     match problem {
-        DirProblem::Missing { cause } if IoFailure::of_stored(cause) == Some(IoFailure::DENIED) => {
-            Finding::new(FindingCode::Unreadable, Severity::Warning, cause.clone()).next(rights::access_advice())
+        DirProblem::Missing { cause } if cause.failure == Some(IoFailure::DENIED) => {
+            Finding::of_error(FindingCode::Unreadable, Severity::Warning, cause).next(rights::access_advice())
         }
-        DirProblem::Missing { cause } => {
-            dir(Severity::Fatal, cause.clone()).next("Mount or repair the volume, or remove the dir from log.dirs.")
-        }
+        DirProblem::Missing { cause } => Finding::of_error(FindingCode::LogDir, Severity::Fatal, cause)
+            .next("Mount or repair the volume, or remove the dir from log.dirs."),
         DirProblem::NotMounted { mount_point } => {
             dir(Severity::Fatal, format!("{} is in /etc/fstab but is not mounted.", mount_point.display()))
                 .next(format!("mount {}", shell::quote(mount_point)))
@@ -451,7 +449,7 @@ mod tests {
     /// Each state has a finding. With several problems, the worst sets the state and all are reported.
     #[test]
     fn the_worst_problem_sets_the_state() {
-        let missing = || DirProblem::Missing { cause: "no such dir".to_owned() };
+        let missing = || DirProblem::Missing { cause: crate::terms::FileError::other("no such dir") };
         let not_mounted = || DirProblem::NotMounted { mount_point: "/var/lib/k2".into() };
         let failing = || DirProblem::Failing { errors: 3, last: "sector 8 of sdb".to_owned() };
         let offline =

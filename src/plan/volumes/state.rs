@@ -44,7 +44,7 @@ impl DirState {
 
     pub(super) fn of(problems: &[DirProblem]) -> Self {
         let state = |problem: &DirProblem| match problem {
-            DirProblem::Missing { cause } if IoFailure::of_stored(cause) == Some(IoFailure::DENIED) => Self::Unknown,
+            DirProblem::Missing { cause } if cause.failure == Some(IoFailure::DENIED) => Self::Unknown,
             DirProblem::Missing { .. } => Self::Missing,
             DirProblem::NotMounted { .. } => Self::NotMounted,
             DirProblem::Offline { .. } => Self::Offline,

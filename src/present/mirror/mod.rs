@@ -17,9 +17,6 @@ use crate::mirror::{
 };
 use crate::terms::{KafkaVersion, Timestamp};
 
-/// The end of a line of [`MirrorState::sources`] about a cluster that could not be reached.
-const UNREACHED: &str = ": no broker answers";
-
 /// A flow counts as stalled when its newest heartbeat is this old, in ms. Heartbeats are written every few seconds.
 const STALLED_MS: i64 = 300_000;
 
@@ -34,6 +31,8 @@ pub struct MirrorState {
     pub silent: usize,
     /// The origins of the facts, one line each.
     pub sources: Vec<String>,
+    /// The lines of `sources` about clusters that could not be reached.
+    pub unreached: Vec<String>,
     /// The options of `krescue mirror` that read the same facts.
     pub words: Vec<String>,
     /// The aliases of the clusters that were named by an address.
@@ -81,11 +80,6 @@ impl MirrorFlow {
 }
 
 impl MirrorState {
-    /// Returns the lines of `sources` about clusters that could not be reached.
-    pub(crate) fn unreached(&self) -> impl Iterator<Item = &String> {
-        self.sources.iter().filter(|it| it.ends_with(UNREACHED))
-    }
-
     /// Returns the time of the last heartbeat of a flow that had stalled when it was read.
     pub(crate) fn stalled_since(&self, flow: &MirrorFlow) -> Option<Timestamp> {
         let status = &flow.status;
@@ -103,8 +97,7 @@ impl MirrorState {
                 .iter()
                 .map(move |source| format!("{alias}: {} on {}", source.places.join(", "), source.host))
         });
-        let unreached = facts.unreached.keys();
-        let unreached = unreached.map(|alias| format!("{alias}{UNREACHED}"));
+        let unreached: Vec<_> = facts.unreached.keys().map(|alias| format!("{alias}: no broker answers")).collect();
         let read = facts.clusters.values().flat_map(|it| &it.sources);
         Self {
             flows: flows
@@ -119,7 +112,8 @@ impl MirrorState {
                 .collect(),
             silent: found.silent.len(),
             lints: merge_repeated(found.lints),
-            sources: unreached.chain(sources).collect(),
+            sources: unreached.iter().cloned().chain(sources).collect(),
+            unreached,
             words: vec![],
             living: vec![],
             read_at: read.map(|source| source.read_at).min(),

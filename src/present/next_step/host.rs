@@ -60,7 +60,7 @@ fn fix_text(problem: &Problem) -> String {
         (next, Some(name)) => format!("For {name}: {next}"),
         (next, None) => next.to_owned(),
     };
-    let ends_with_command = [ProblemKind::Unit, ProblemKind::CopyBack].contains(&problem.kind());
+    let ends_with_command = [ProblemKind::Unit, ProblemKind::CopyBack].contains(&problem.kind);
     if ends_with_command { text } else { with_period(&text) }
 }
 

@@ -96,7 +96,7 @@ pub enum Fact {
     /// The result of a verify.
     Verified(Verified),
     /// A sample of the running cluster.
-    Cluster(Box<ClusterFacts>),
+    Cluster(#[serde(deserialize_with = "ClusterFacts::read_recorded")] Box<ClusterFacts>),
     /// No broker of the cluster responded.
     ClusterLost {
         /// The error of the last request.

@@ -228,6 +228,8 @@ impl ReplicaReport {
             took_ms: self.sample.took_ms,
             requests: self.sample.requests,
             found_by,
+            is_from_demo: false,
+            is_partial: false,
             node_id: self.node_id,
             brokers: brokers.map(|(id, it)| (*id, it.failure.clone())).collect(),
             rows: self.rows,

@@ -53,7 +53,7 @@ impl LastStop {
         let may_remain = matches!(now, CauseNow::Unknown | CauseNow::Heap(..) | CauseNow::Config(_));
         let next = may_remain.then(|| next(run, &source));
         let problem = next.as_ref().map(|next| Problem {
-            rule: ProblemKind::LastStop.name(),
+            kind: ProblemKind::LastStop,
             ..Problem::new(code(run), StartupEffect::Nothing, &text).severity(Severity::Warning).next(next)
         });
         let is_error = matches!(run.end, RunEnd::Error(_));
@@ -132,7 +132,7 @@ impl LastStop {
         self.source = Some(source);
         self.text = format!("{}{change}", problem.finding.text);
         // The banner quotes a problem of another rule itself.
-        self.brief = (!remains || problem.kind() == ProblemKind::LastStop).then(|| self.text.clone());
+        self.brief = (!remains || problem.kind == ProblemKind::LastStop).then(|| self.text.clone());
         self.exception = None;
         self.next = remains.then(|| problem.finding.next.clone());
         self.problem = remains.then(|| problem.clone());

@@ -13,13 +13,13 @@ use crate::terms::shell;
 /// The shortest timeout that is advised, in seconds.
 const MIN_TIMEOUT_S: u64 = 600;
 
-fn warning(rule: &'static str, code: FindingCode, text: String) -> Problem {
+fn warning(kind: ProblemKind, code: FindingCode, text: String) -> Problem {
     let problem = Problem::new(code, StartupEffect::Nothing, text);
-    Problem { rule, ..problem.severity(Severity::Warning) }
+    Problem { kind, ..problem.severity(Severity::Warning) }
 }
 
 fn fatal(text: String) -> Problem {
-    Problem { rule: ProblemKind::Unit.name(), ..Problem::new(FindingCode::HostAdvice, StartupEffect::Exits, text) }
+    Problem { kind: ProblemKind::Unit, ..Problem::new(FindingCode::HostAdvice, StartupEffect::Exits, text) }
 }
 
 /// Reports a missing `EnvironmentFile=`. `provider` is a unit that may create it during the start.
@@ -27,7 +27,7 @@ pub(crate) fn missing_file(unit: &str, file: &Path, provider: Option<&str>) -> P
     let (file, name) = (shell::quote(file), shell::quote(unit));
     let text = format!("The EnvironmentFile {file} of {unit} does not exist.");
     match provider {
-        Some(other) => warning("systemd_environment", FindingCode::HostAdvice, text)
+        Some(other) => warning(ProblemKind::Other("systemd_environment"), FindingCode::HostAdvice, text)
             .next(format!("Restore it, unless {other} creates it.")),
         None => fatal(text).next(format!("Restore {file}, or remove it from the unit: systemctl edit --full {name}")),
     }
@@ -48,24 +48,22 @@ pub(crate) fn dependency(unit: &str, other: &str, fault: DependencyFault) -> Pro
         }
         DependencyFault::Failed => fatal(text("failed to start"))
             .next(format!("{repair} systemctl reset-failed {name} && systemctl start {name}")),
-        DependencyFault::MayFail => {
-            warning(ProblemKind::Unit.name(), FindingCode::HostAdvice, text("failed the last time"))
-                .next(format!("{repair} systemctl start {name}"))
-        }
+        DependencyFault::MayFail => warning(ProblemKind::Unit, FindingCode::HostAdvice, text("failed the last time"))
+            .next(format!("{repair} systemctl start {name}")),
     }
 }
 
 /// Reports a reached start limit. It needs no step of its own, because the start command resets it.
 pub(crate) fn start_limit(unit: &str) -> Problem {
     let text = format!("The unit {unit} has reached its start limit, so systemd no longer restarts it.");
-    warning("systemd_start_limit", FindingCode::HostAdvice, text)
+    warning(ProblemKind::Other("systemd_start_limit"), FindingCode::HostAdvice, text)
         .next(format!("Run systemctl reset-failed {} before the start.", shell::quote(unit)))
 }
 
 /// Reports a timeout of which only the unit's state is known.
 pub(crate) fn unexplained_timeout(unit: &str) -> Problem {
     let text = format!("A timeout of systemd ended {unit}, and krescue cannot read in the journal which one.");
-    warning(ProblemKind::LastStop.name(), FindingCode::HostAdvice, text)
+    warning(ProblemKind::LastStop, FindingCode::HostAdvice, text)
         .next(format!("Run systemctl status {} as root, and fix what timed out.", shell::quote(unit)))
 }
 
@@ -78,14 +76,14 @@ pub(crate) fn timed_out(unit: &str, timeout: UnitTimeout, zone: &TimeZone) -> Pr
         TimedPhase::StartPre => {
             let text =
                 format!("The last start failed at {at}: an ExecStartPre command of {unit} timed out after {waited}.");
-            warning(ProblemKind::LastStop.name(), FindingCode::HostAdvice, text).next(format!(
+            warning(ProblemKind::LastStop, FindingCode::HostAdvice, text).next(format!(
                 "Fix what ExecStartPre waits for, or set TimeoutStartSec={longer} with systemctl edit {name}."
             ))
         }
         TimedPhase::Stop => {
             let text =
                 format!("The shutdown exceeded TimeoutStopSec after {waited}, so systemd killed the broker at {at}.");
-            warning(ProblemKind::Unit.name(), FindingCode::StopTooSlow, text).next(format!(
+            warning(ProblemKind::Unit, FindingCode::StopTooSlow, text).next(format!(
                 "Set TimeoutStopSec={longer} under [Service], so that the next stop is clean: systemctl edit {name}"
             ))
         }

@@ -133,6 +133,8 @@ pub(super) fn facts() -> ClusterFacts {
         took_ms: 81,
         requests: 24,
         found_by: "listener PLAINTEXT of /etc/kafka/server.properties".to_owned(),
+        is_from_demo: false,
+        is_partial: false,
         node_id: Some(3),
         brokers: vec![(1, None), (2, None)],
         rows,

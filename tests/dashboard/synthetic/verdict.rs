@@ -99,6 +99,8 @@ fn sample_with_min_isr(session: &mut Session, alive: &[i32], isr: &[i32], min_is
         took_ms: 1,
         requests: 1,
         found_by: "--bootstrap".to_owned(),
+        is_from_demo: false,
+        is_partial: false,
         node_id: Some(3),
         brokers: alive.iter().map(|id| (*id, None)).collect(),
         rows: ReplicaMeter::new().take(&sample),
@@ -235,7 +237,8 @@ fn the_header_has_short_names_and_its_details_have_the_whole_ones() {
 #[test]
 fn a_permission_error_of_another_user_is_unknown_and_not_fatal() {
     let text = "cannot open /data/audit-0/0.log: Permission denied (os error 13)";
-    let session = checked(scan_with("audit-0", Finding::new(FindingCode::Unreadable, Severity::Fatal, text)));
+    let error = crate::terms::FileError::of_stored(text).unwrap();
+    let session = checked(scan_with("audit-0", Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &error)));
     assert!(verdict(&session).starts_with("START WITH CARE: The outcome is unknown"));
 }
 
@@ -329,7 +332,7 @@ fn a_killed_undo_outlasts_the_check() {
     let step = "Finish the job: krescue undo 7f3a91c2";
     let unfinished = Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, "The last job did not finish.");
     let mut session = listed();
-    begin_check(&mut session, vec![Problem { rule: ProblemKind::UnfinishedJob.name(), ..unfinished.next(step) }]);
+    begin_check(&mut session, vec![Problem { kind: ProblemKind::UnfinishedJob, ..unfinished.next(step) }]);
     session.event(AppEvent::JobKilled(KilledJob {
         job: "job-1".to_owned(),
         act: Some(PlanKind::Recover),

@@ -27,15 +27,12 @@ const TYPED_TEXT: &[&str] = &["dashboard/panes/replicas/state/table.rs", "dashbo
 /// The one reader of each sentence or keyword that a stored file or public type holds in place of a value.
 const STORED_SENTENCES: &[&str] = &[
     "check/cluster_facts.rs",
-    "dashboard/state/logs/row.rs",
     "compat/live_apply.rs",
     "log/finding.rs",
     "plan/admin/later_loss.rs",
-    "plan/salvage/refusal.rs",
     "plan/version_source.rs",
     "present/admin/next_check.rs",
     "present/metadata.rs",
-    "present/mirror/mod.rs",
     "terms/io_failure.rs",
     "dashboard/kit/view/theme.rs",
 ];

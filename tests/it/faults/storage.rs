@@ -289,7 +289,7 @@ fn an_io_error_in_a_survey_is_reported_for_the_affected_dir() {
     let storage = bad_sectors(|call| call.action == DiskAction::List && call.path.ends_with("t-0"));
     let usage = look(&storage).unwrap();
     let of = |name: &str| usage.logs.iter().find(|log| log.name == name).unwrap();
-    assert!(of("t-0").error.as_ref().unwrap().contains("Input/output error"));
+    assert!(of("t-0").error.as_ref().unwrap().message.contains("Input/output error"));
     assert_eq!((of("t-0").segments, of("u-0").segments), (0, 2));
     assert_eq!(of("u-0").error, None);
     let storage = bad_sectors(|call| call.action == DiskAction::List && call.path.ends_with("d1"));

@@ -14,7 +14,7 @@ pub fn is_in_front(state: &State) -> bool {
 
 /// Returns the rows that match the filter, and the position of the cursor among them.
 pub fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
-    let facts = state.shown().cluster.facts.iter().filter(|it| !it.is_partial());
+    let facts = state.shown().cluster.facts.iter().filter(|it| !it.is_partial);
     let passes = |it: &&BrokerVolume| {
         let broker = format!("broker {}", it.broker);
         let texts = [broker.as_str(), it.dir.as_str(), state_word(it)];

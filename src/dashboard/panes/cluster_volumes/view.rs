@@ -121,7 +121,7 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
 fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
     let cluster = &state.shown().cluster;
     let mut prose = Prose::default();
-    let complete = cluster.facts.as_ref().filter(|it| !it.is_partial());
+    let complete = cluster.facts.as_ref().filter(|it| !it.is_partial);
     let missing = complete.map(crate::present::replicas::facts::ClusterFacts::without_volumes);
     match (&cluster.lost, missing) {
         (Some(_), _) if state.view.dialogs.broker_login.offer() == LoginOffer::Connection => {

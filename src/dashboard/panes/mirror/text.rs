@@ -172,7 +172,7 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
             let now = world.clock.unwrap_or(state.now);
             let stalled = world.stalled_since(flow).map(|since| age(since, now));
             let mut notes = flow_notes(flow, figures, stalled);
-            let unreached = world.unreached();
+            let unreached = world.unreached.iter();
             notes.extend(unreached.map(|it| Tone::Warn.note(format!("Cluster {it}."))));
             (flow.name.to_string(), notes)
         }

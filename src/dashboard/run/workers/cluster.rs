@@ -182,6 +182,7 @@ impl Sampler {
             DataOrigin::Demo => ClusterFacts::FROM_DEMO.to_owned(),
             DataOrigin::Broker => live.found_by.clone(),
         };
-        Ok(report.into_facts(found_by, features))
+        let (facts, hidden) = report.into_facts(found_by, features);
+        Ok((ClusterFacts { is_from_demo: self.context.whose == DataOrigin::Demo, ..facts }, hidden))
     }
 }

@@ -101,7 +101,7 @@ impl RuleDigest {
                 it.finding.severity,
                 it.dir.clone(),
                 // The problems of a unit share their code.
-                if it.kind() == ProblemKind::Unit { Some(it.finding.text.clone()) } else { it.partition.clone() },
+                if it.kind == ProblemKind::Unit { Some(it.finding.text.clone()) } else { it.partition.clone() },
             )
         };
         Self { problems: serious.map(key).collect(), last_stop: run.last_stop }

@@ -173,7 +173,7 @@ impl Logs {
     /// Keeps the `verdict` of a complete report for the time of the next check.
     pub(crate) fn hold_verdict(&mut self, verdict: HostVerdict) {
         if let Some(report) = self.report().filter(|it| it.stage == Stage::Complete) {
-            let needs_scan = report.assessment.problem.as_ref().is_some_and(|it| it.kind() == ProblemKind::Log);
+            let needs_scan = report.assessment.problem.as_ref().is_some_and(|it| it.kind == ProblemKind::Log);
             self.results.check.held = Some(HeldVerdict { verdict, needs_scan });
         }
     }

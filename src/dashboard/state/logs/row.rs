@@ -176,27 +176,6 @@ impl LogRow {
         }
     }
 
-    /// Returns the urgency of its keyword; 0 is the most urgent.
-    pub fn rank(&self) -> u8 {
-        match self.word() {
-            "ASK" => 0,
-            "REFUSED" => 1,
-            "UNREADABLE" => 2,
-            "LOST" | "EMPTIED" | "FAILED" | "STRAY" | "RE-CREATED" => 3,
-            "ASK: left" => 4,
-            "applying" => 5,
-            "scanning" => 6,
-            "would cut" | "would keep" | "set aside" => 7,
-            "cut" | "kept" | "aside" => 8,
-            "rebuild" | "take back" => 9,
-            "waiting" => 10,
-            "not read" | "read" => 11,
-            "left" | "done" => 12,
-            "skipped" => 14,
-            _ => 13,
-        }
-    }
-
     /// Returns the first of its most severe findings.
     pub fn worst(&self) -> Option<&Finding> {
         self.findings.iter().reduce(|worst, finding| if finding.severity > worst.severity { finding } else { worst })

@@ -151,7 +151,7 @@ fn checkpoint_findings(source: &DirFacts) -> Vec<Finding> {
     let is_bad = |it: &&Finding| matches!(it.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable);
     let files = source.findings.iter().filter(is_bad);
     let files = files.filter_map(|it| Some(format!("{} is unusable", it.file.as_ref()?)));
-    let causes = files.chain(source.unreadable.clone());
+    let causes = files.chain(source.unreadable.iter().map(ToString::to_string));
     let finding = |cause| {
         let text = format!(
             "The copies get no entries from one checkpoint: {cause}. Startup may take longer, and records below a log \

@@ -43,7 +43,7 @@ impl ScannedDamage {
                     findings.extend(found.wrong_txn_indexes.into_iter().map(txn_index_finding));
                     ranges = found.ranges;
                 }
-                Err(cause) => findings.push(Finding::new(FindingCode::Unreadable, Severity::Fatal, cause)),
+                Err(cause) => findings.push(Finding::of_error(FindingCode::Unreadable, Severity::Fatal, &cause)),
             }
         }
         if reader.is_live && !(findings.is_empty() && ranges.is_empty()) {

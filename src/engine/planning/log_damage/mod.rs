@@ -19,8 +19,8 @@ use crate::format::checksum::crc32c_append;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::log::{Damage, DamageCause, DamagedPlace, Finding, FindingCode, SegmentScan, Severity, Surroundings};
 use crate::plan::recovery::ScanRequest;
-use crate::plan::{FileStamp, PartitionPlan};
-use crate::terms::{CommandLine, Offset};
+use crate::plan::{FileStamp, PartitionPlan, Verdict};
+use crate::terms::{CommandLine, FileError, Offset};
 
 /// How many bytes of a damaged place identify it.
 const MAX_CHECKSUMMED: u64 = 16 << 20;
@@ -57,6 +57,8 @@ pub(in crate::engine) struct ScannedDamage {
     readings: BTreeMap<(Offset, u64), String>,
     /// The [`Finding::file`] of each finding that reports a bad sector.
     bad_sectors: Vec<Option<String>>,
+    /// The error behind a [`Verdict::Unreadable`], which has only its message.
+    pub(super) unreadable: Option<FileError>,
 }
 
 impl ScannedDamage {
@@ -87,12 +89,17 @@ impl ScannedDamage {
         reported.chain(gaps).chain(self.suspect).min()
     }
 
-    /// Adds a failed read and returns its message. `file` is `None` if the partition cannot be planned without it.
+    /// Returns the plan of a partition that cannot be read, and keeps the error for its finding.
+    pub(super) fn give_up(&mut self, target: &LogTarget, error: FileError) -> PartitionPlan {
+        target.untouched(Verdict::Unreadable { cause: self.unreadable.insert(error).to_string() })
+    }
+
+    /// Adds a failed read and returns its error. `file` is `None` if the partition cannot be planned without it.
     pub(in crate::engine) fn add_failure(
         &mut self,
         failure: ReadFailure,
         file: Option<&str>,
-    ) -> Result<String, EngineError> {
+    ) -> Result<FileError, EngineError> {
         match failure {
             ReadFailure::Cancelled => Err(EngineError::Cancelled),
             ReadFailure::Unreadable(cause) => Ok(cause),

@@ -9,7 +9,7 @@ use crate::engine::planning::log_driver::LogDriver;
 use crate::engine::read::log_reader::{ReadFailure, Source};
 use crate::log::{DamagedRange, Doubt};
 use crate::plan::salvage::Evidence;
-use crate::terms::Offset;
+use crate::terms::{FileError, Offset};
 
 /// A damaged range, and what its first header says.
 #[derive(Debug, Clone, Copy)]
@@ -42,7 +42,7 @@ pub(in crate::engine) struct Assessment {
 pub(in crate::engine) fn assess(
     driver: &LogDriver<'_>,
     suspect: Option<Offset>,
-) -> Result<Result<Assessment, String>, EngineError> {
+) -> Result<Result<Assessment, FileError>, EngineError> {
     let (reader, target) = (driver.reader, driver.target);
     let (spec, dir) = (SalvageSpec::default(), target.path());
     let (cache, inputs) = (&driver.cache.assessments, SalvageInputs::of(target, &spec));

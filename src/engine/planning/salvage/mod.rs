@@ -96,7 +96,7 @@ pub(super) fn plan_salvage(
         Err(Failure::Refused(refusals, notes)) => (refusals, notes),
         Err(Failure::Read(ReadFailure::Cancelled)) => return Err(EngineError::Cancelled),
         Err(Failure::Read(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause))) => {
-            return Ok(target.untouched(Verdict::Unreadable { cause }));
+            return Ok(damage.give_up(&target, cause));
         }
     };
     let mut plan = match (scanned, refusals.first()) {
@@ -259,14 +259,16 @@ fn recover(
     let target = repaired_target(driver.target, repaired);
     // Other workers would read the damaged files, so nothing is read ahead.
     let driver = LogDriver { reader: &reader, target: &target, ahead: 0, salvaged: Some(&repaired.salvage), ..*driver };
-    let plan = driver.plan(&mut ScannedDamage::default(), buffer);
-    let mut plan = plan.map_err(|_| ReadFailure::Cancelled)?;
+    let mut damage = ScannedDamage::default();
+    let mut plan = driver.plan(&mut damage, buffer).map_err(|_| ReadFailure::Cancelled)?;
+    if let Some(error) = damage.unreadable {
+        return Err(ReadFailure::Unreadable(error).into());
+    }
     let cause = match &plan.verdict {
         Verdict::Nothing | Verdict::Recover => {
             append_recovery(steps, std::mem::take(&mut plan.steps))?;
             return Ok(plan);
         }
-        Verdict::Unreadable { cause } => return Err(ReadFailure::Unreadable(cause.clone()).into()),
         Verdict::Refused { cause } => format!("Kafka still could not load the partition: {cause}"),
         _ => "Kafka would still delete valid records for another reason".to_owned(),
     };

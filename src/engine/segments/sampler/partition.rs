@@ -47,7 +47,7 @@ impl Tracked {
         let dir = pass.log_dir.join(&entry.name);
         let mut usage = empty_usage(pass.log_dir, &entry, pass.device);
         let listed = pass.files.storage.list(&dir);
-        usage.error = listed.as_ref().err().filter(|it| !it.is_not_found()).map(crate::disk::DiskError::message);
+        usage.error = listed.as_ref().err().filter(|it| !it.is_not_found()).map(crate::disk::DiskError::file_error);
         let partition = match DirName::parse(&entry.name) {
             name if name.is_cluster_metadata() || listed.is_err() => None,
             DirName::Normal(partition) | DirName::Future(partition) => Some(partition),

@@ -318,10 +318,10 @@ impl ScanStore {
     }
 }
 
-/// Deletes the scans that a failed job puts in doubt.
-pub(in crate::engine) fn discard_after_job(state_dir: &Path, plan: &RecoveryPlan, cause: &str) {
+/// Deletes the scans that a failed job puts in doubt. `failed_dirs` are those whose disk may have failed it.
+pub(in crate::engine) fn discard_after_job(state_dir: &Path, failed_dirs: &[LogDirPlan]) {
     discard_scans(state_dir);
-    for dir in plan.log_dirs.iter().filter(|_| IoFailure::of_stored(cause).is_some_and(IoFailure::is_disk_failure)) {
+    for dir in failed_dirs {
         SavedFolders::discard(state_dir, dir);
     }
 }

@@ -14,7 +14,7 @@ use crate::ops::offline::account::commits_within;
 use crate::ops::offline::cluster_losses;
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{ACCEPTED_LOSSES, Cause, Count, LossEntry, RecordState, is_dense};
-use crate::plan::preflight::{Problem, StartupEffect};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::terms::{CommandLine, Offset};
 
 pub(super) fn report(
@@ -99,6 +99,6 @@ fn problem(replica: &Replica<'_>, end: Offset, group: &str, committed: Offset) -
             CommandLine::groups()
         ));
     problem.finding = problem.finding.offset(end).loses(0, None);
-    problem.rule = "commit_beyond_end";
+    problem.kind = ProblemKind::Other("commit_beyond_end");
     problem
 }

@@ -142,12 +142,13 @@ impl<'a> Head<'a> {
     fn problem(&self, broker: &Holder<'_>) -> Problem {
         let (first, last) = (self.first, self.end.plus(-1));
         let holder = self.leader.map_or_else(String::new, |id| format!(", which the leader, broker {id}, has"));
-        let (rule, effect, next) = if self.replica.assigned.len() > 1 {
+        let (kind, effect, next) = if self.replica.assigned.len() > 1 {
             let effect = "Kafka does not fetch them again. Once this broker leads, the other replicas delete them too";
-            (ProblemKind::RemovedHead.name(), effect, broker.refetch_advice(self.replica))
+            (ProblemKind::RemovedHead, effect, broker.refetch_advice(self.replica))
         } else {
+            let effect = "Kafka did not delete them, and there is no other replica";
             let next = "Restore the segments from a backup if there is one.";
-            ("removed_only_head", "Kafka did not delete them, and there is no other replica", next.to_owned())
+            (ProblemKind::Other("removed_only_head"), effect, next.to_owned())
         };
         let text = format!("The oldest segments are missing: offsets {first} to {last}{holder}. {effect}.");
         let is_certain = self.is_removed && self.leader.is_some() && broker.host.presence.is_down();
@@ -156,7 +157,7 @@ impl<'a> Head<'a> {
             .dir(&self.replica.dir.path)
             .partition(&self.replica.log.dir_name)
             .next(next);
-        (problem.rule, problem.finding.offset) = (rule, Some(first));
+        (problem.kind, problem.finding.offset) = (kind, Some(first));
         problem
     }
 

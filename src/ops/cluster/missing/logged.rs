@@ -15,7 +15,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::server_log::{LoggedCause, LoggedLoss};
 use crate::ops::startup::last_stop::logged_losses;
 use crate::plan::loss::{AcceptedKind, AcceptedLoss, Cause, Copies, Holders, LossEntry, RecordState};
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::CommandLine;
 
@@ -55,7 +55,9 @@ pub(super) fn report(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecord
                 continue;
             }
             let problem = Problem::of_finding(&finding(loss, since, &entry), Some(&dir.path));
-            found.problems.push(Problem { rule: "logged_loss", ..problem.partition(&loss.partition) });
+            found
+                .problems
+                .push(Problem { kind: ProblemKind::Other("logged_loss"), ..problem.partition(&loss.partition) });
             found.losses.push(entry);
         }
     }

@@ -147,5 +147,5 @@ fn problem(broker: &Holder<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: A
         "This log dir is older than the broker's last run, as after a restore from a snapshot. {evidence}. {effect}."
     );
     let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-    Problem { rule: ProblemKind::OldDisk.name(), ..problem.severity(Severity::Warning).dir(&dir.path).next(next) }
+    Problem { kind: ProblemKind::OldDisk, ..problem.severity(Severity::Warning).dir(&dir.path).next(next) }
 }

@@ -13,7 +13,7 @@ use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cluster::missing::Holder;
 use crate::plan::RecoveryPlan;
-use crate::plan::preflight::{LogDirFacts, Problem, StartupEffect};
+use crate::plan::preflight::{LogDirFacts, Problem, ProblemKind, StartupEffect};
 use crate::present::leaders::names;
 use crate::terms::CommandLine;
 
@@ -78,7 +78,7 @@ pub(super) fn problem(
         names(&exposed)
     );
     let mut problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-    problem.rule = "own_writes";
+    problem.kind = ProblemKind::Other("own_writes");
     let next =
         format!("Restore a newer copy if there is one. Otherwise run {} after the start.", CommandLine::groups());
     Some(problem.severity(Severity::Warning).dir(&dir.path).next(next))

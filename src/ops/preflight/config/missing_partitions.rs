@@ -100,7 +100,7 @@ pub(super) fn missing_partitions(facts: &StartupFacts) -> Vec<Problem> {
 fn new_disk(partitions: usize) -> Option<Problem> {
     let text = format!("A former log dir held {} that other brokers had in sync.", counted(partitions, "partition"));
     let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).severity(Severity::Routine);
-    (partitions > 0).then_some(Problem { rule: ProblemKind::NewDisk.name(), ..problem })
+    (partitions > 0).then_some(Problem { kind: ProblemKind::NewDisk, ..problem })
 }
 
 struct MissingReplica {
@@ -148,5 +148,5 @@ fn problem(partitions: &[TopicPartition], severity: Severity, cause: &str) -> Op
         names.join(", ")
     );
     let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).severity(severity);
-    Some(Problem { rule: "log_dir", ..problem })
+    Some(Problem { kind: ProblemKind::Other("log_dir"), ..problem })
 }

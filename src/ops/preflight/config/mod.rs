@@ -19,8 +19,7 @@ use crate::settings::{
 };
 use crate::terms::{KafkaVersion, Order, shell};
 
-/// The rule of the problems in the configuration.
-const RULE: &str = "config";
+const CONFIG: ProblemKind = ProblemKind::Other("config");
 
 /// The first level of `metadata.version` that each release added, newest first.
 const FIRST_LEVELS: [(i16, KafkaVersion); 7] = [
@@ -69,7 +68,7 @@ pub(crate) fn other_log_dirs_in_use(host: &Host) -> Option<Problem> {
         shell::quote(&used)
     );
     let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-    Some(Problem { rule: RULE, ..problem.severity(Severity::Warning).next(next) })
+    Some(Problem { kind: CONFIG, ..problem.severity(Severity::Warning).next(next) })
 }
 
 fn setting_problems(host: &Host) -> Vec<Problem> {
@@ -106,7 +105,7 @@ fn setting_problems(host: &Host) -> Vec<Problem> {
 
 fn unchecked(text: &str) -> Problem {
     Problem {
-        rule: ProblemKind::ConfigUnchecked.name(),
+        kind: ProblemKind::ConfigUnchecked,
         ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text)
     }
 }
@@ -135,7 +134,7 @@ fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
     let is_running = matches!(host.presence, Presence::Running { .. });
     let is_release_known = host.version.basis != VersionBasis::Assumed;
     let problem =
-        |at_boot, text: String| Problem { rule: RULE, ..Problem::new(FindingCode::ConfigInvalid, at_boot, text) };
+        |at_boot, text: String| Problem { kind: CONFIG, ..Problem::new(FindingCode::ConfigInvalid, at_boot, text) };
     let problem = match issue.kind {
         ConfigIssueKind::Rejected => problem(StartupEffect::Exits, format!("{text} The broker will not start.")),
         ConfigIssueKind::Suspicious if is_release_known || !is_running => {
@@ -184,7 +183,7 @@ fn replace_problems_of_mounts(host: &Host, problems: &mut Vec<Problem>) {
         }
         problems.retain(|problem| problem.dir.as_ref() != Some(&mount));
         let problem = Problem::new(finding.code, StartupEffect::Exits, "").dir(&mount);
-        problems.insert(0, Problem { rule: "log_dir", finding, ..problem });
+        problems.insert(0, Problem { kind: ProblemKind::Other("log_dir"), finding, ..problem });
     }
 }
 
@@ -219,7 +218,10 @@ fn kraft_files_in_zookeeper_mode(host: &Host, facts: &StartupFacts) -> Vec<Probl
                 Otherwise set version=0 in this file and rename node.id to broker.id.";
     dirs.map(|dir| {
         let problem = Problem::new(FindingCode::MetaProperties, StartupEffect::Exits, text);
-        Problem { rule: "meta_properties", ..problem.dir(&dir.path).file(META_PROPERTIES).next(next) }
+        Problem {
+            kind: ProblemKind::Other("meta_properties"),
+            ..problem.dir(&dir.path).file(META_PROPERTIES).next(next)
+        }
     })
     .collect()
 }

@@ -12,7 +12,7 @@ use crate::format::quorum_state::{QuorumState, QuorumStateError};
 use crate::format::{java, leader_epoch_checkpoint};
 use crate::plan::EntryKind;
 use crate::plan::preflight::{DirState, LogDirFacts, PartitionFacts, SmallFile};
-use crate::terms::{KafkaVersion, Uuid};
+use crate::terms::{FileError, IoFailure, KafkaVersion, Uuid, lead_in};
 
 /// The fixed topic id of `__cluster_metadata`.
 const METADATA_TOPIC_ID: Uuid = Uuid(1_u128.to_be_bytes());
@@ -41,14 +41,13 @@ pub(super) fn predict<'a>(node: &Node<'a>) -> Vec<Prediction<'a>> {
 }
 
 fn not_checked<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
-    let unreadable_dir = node.dir.and_then(|dir| dir.unreadable.as_deref());
-    let (cause, is_expected) = match (&node.log.contents, unreadable_dir) {
-        (LogContents::Unreadable(failure), _) if failure.is_device_error => {
-            let cause = Cause::Unreadable { message: &failure.message };
-            return Some(Prediction::new(cause, Outcome::Misbehaves).repair(ManualRepair::replace_log(node)));
+    let (cause, is_expected) = match (&node.log.contents, node.dir.and_then(|dir| dir.unreadable.as_ref())) {
+        // Kafka would get the same error, whichever user it runs as.
+        (LogContents::Unreadable(error), _) if error.failure == Some(IoFailure::BAD_SECTOR) => {
+            let prediction = Prediction::new(unreadable(error).cause, Outcome::Misbehaves);
+            return Some(prediction.repair(ManualRepair::replace_log(node)));
         }
-        (LogContents::Unreadable(failure), _) => (Cause::Unreadable { message: &failure.message }, false),
-        (_, Some(message)) => (Cause::Unreadable { message }, false),
+        (LogContents::Unreadable(error), _) | (_, Some(error)) => return Some(unreadable(error)),
         (LogContents::BrokerRunning, _) => (Cause::InUse, true),
         (LogContents::BrokerStateUnknown, _) => (Cause::InUse, false),
         (LogContents::Absent, _) if node.home.is_none() && node.facts.dirs.iter().any(LogDirFacts::is_kraft) => {
@@ -59,8 +58,9 @@ fn not_checked<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
     Some(Prediction::new(cause, Outcome::NotChecked { is_expected }))
 }
 
-fn unreadable(message: &str) -> Prediction<'_> {
-    Prediction::new(Cause::Unreadable { message }, Outcome::NotChecked { is_expected: false })
+fn unreadable(error: &FileError) -> Prediction<'_> {
+    let cause = Cause::Unreadable(error.after(lead_in::METADATA_UNCHECKED));
+    Prediction::new(cause, Outcome::NotChecked { is_expected: false })
 }
 
 fn quorum_state<'a>(node: &Node<'a>, home: &'a LogDirFacts, dir: &PartitionFacts) -> Option<Prediction<'a>> {
@@ -73,7 +73,7 @@ fn quorum_state<'a>(node: &Node<'a>, home: &'a LogDirFacts, dir: &PartitionFacts
             return Some(prediction.repair(ManualRepair::RemoveFile(QUORUM_STATE)));
         }
         SmallFile::Missing => return None,
-        SmallFile::Unreadable(message) => return Some(unreadable(message)),
+        SmallFile::Unreadable(error) => return Some(unreadable(error)),
         SmallFile::Bytes(bytes) => {
             let error = QuorumState::parse(bytes).err()?;
             let is_discarded = node.log.is_release_certain
@@ -93,7 +93,7 @@ fn small_file<'a>(
 ) -> Option<Prediction<'a>> {
     let error = match contents {
         SmallFile::Missing => return None,
-        SmallFile::Unreadable(message) => return Some(unreadable(message)),
+        SmallFile::Unreadable(error) => return Some(unreadable(error)),
         SmallFile::Bytes(bytes) => find_error(bytes)?,
     };
     Some(Prediction::new(Cause::SmallFile { file, error }, Outcome::Exits).repair(ManualRepair::RemoveFile(file)))
@@ -114,7 +114,7 @@ fn topic_id_error(bytes: &[u8]) -> Option<String> {
 fn bootstrap<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
     let contents = match &node.log.bootstrap {
         SmallFile::Missing => return None,
-        SmallFile::Unreadable(message) => return Some(unreadable(message)),
+        SmallFile::Unreadable(error) => return Some(unreadable(error)),
         SmallFile::Bytes(bytes) => inspect_bootstrap(bytes),
     };
     let (error, outcome) = match contents {

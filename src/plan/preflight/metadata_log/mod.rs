@@ -29,11 +29,6 @@ use crate::log::FindingCode;
 /// The name of the metadata log's directory.
 pub(crate) const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
 
-/// Returns the problems that names and small files show. No batch is examined.
-pub(super) fn metadata_log(facts: &StartupFacts) -> Vec<Problem> {
-    check_metadata_log(facts, &MetadataLogFacts::default()).problems
-}
-
 /// The problems of the metadata log, and the stray partitions that it does not explain.
 pub(super) struct Checked {
     pub(super) problems: Vec<Problem>,

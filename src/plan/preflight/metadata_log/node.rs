@@ -5,14 +5,14 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use crate::cluster::MetadataImage;
-use crate::cluster::inspection::{BootstrapContents, LogInspection, ReadFailure, inspect_bootstrap};
+use crate::cluster::inspection::{BootstrapContents, LogInspection, inspect_bootstrap};
 use crate::cluster::release_support::is_vendor_feature;
 use crate::format::file_name::PartitionFile;
 use crate::format::metadata_record::Voter;
 use crate::format::quorum_state::QuorumState;
 use crate::plan::metadata::GUARD_FILE;
 use crate::plan::preflight::{LogDirFacts, MetadataStore, PartitionFacts, SmallFile, StartupFacts};
-use crate::terms::Offset;
+use crate::terms::{FileError, Offset};
 
 /// What the check of the metadata log needs in addition to [`StartupFacts`].
 #[derive(Debug, Clone, Default)]
@@ -65,7 +65,7 @@ pub(crate) enum LogContents {
     BrokerRunning,
     /// The log was not read because a broker may be using it.
     BrokerStateUnknown,
-    Unreadable(ReadFailure),
+    Unreadable(FileError),
     Inspected(Arc<LogInspection>),
 }
 

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use super::node::Node;
 use crate::cluster::inspection::{BatchLocation, Damage, SegmentFile, SnapshotDamage, SnapshotFile, Truncation};
 use crate::cluster::replay::ReplayFault;
-use crate::terms::{LeaderEpoch, Offset, Uuid};
+use crate::terms::{FileError, LeaderEpoch, Offset, Uuid};
 
 /// One cause and its consequences.
 #[derive(Debug)]
@@ -23,9 +23,7 @@ pub(super) enum Cause<'a> {
     /// A broker is using the log, or may be.
     InUse,
     /// krescue cannot read the log or one of its files.
-    Unreadable {
-        message: &'a str,
-    },
+    Unreadable(FileError),
     /// The records are those of Confluent Server.
     OfVendor,
     /// A repair of the log was interrupted or is still running.

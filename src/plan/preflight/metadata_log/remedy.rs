@@ -67,8 +67,8 @@ fn cause_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
         Cause::Interrupted => format!("Do not remove {GUARD_FILE}. Run {}, which prints the commands that resume or undo the repair.", CommandLine::metadata_check()),
         Cause::OfVendor => NO_VENDOR_REPAIR.to_owned(),
         Cause::InUse => format!("Check it with: {}", CommandLine::verify().partition(METADATA_LOG_DIR)),
-        Cause::Unreadable { .. } if outcome == Outcome::Misbehaves => "Check the disk.".to_owned(),
-        Cause::Unreadable { .. } => rights::access_advice().to_owned(),
+        Cause::Unreadable(_) if outcome == Outcome::Misbehaves => "Check the disk.".to_owned(),
+        Cause::Unreadable(_) => rights::access_advice().to_owned(),
         _ if outcome == Outcome::DependsOnRelease && is_newer_than_known(node.facts.version) => {
             "Check it with a version of krescue that supports this release.".to_owned()
         }

@@ -18,6 +18,9 @@ pub(super) fn problem(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&P
     let text = message(node, prediction, strays);
     let mut problem =
         Problem::new(code(prediction), at_boot, text).severity(severity).next(next_step(node, prediction));
+    if let Cause::Unreadable(error) = &prediction.cause {
+        problem = problem.caused_by(Some(error));
+    }
     if severity >= Severity::Loss && prediction.outcome == Outcome::LosesMetadata {
         problem = problem.loses(strays.iter().map(|partition| partition.bytes()).sum());
     }
@@ -30,7 +33,7 @@ pub(super) fn problem(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&P
 fn code(prediction: &Prediction<'_>) -> FindingCode {
     match prediction.cause {
         _ if matches!(prediction.outcome, Outcome::NotChecked { .. }) => FindingCode::NotLookedAt,
-        Cause::NotFound | Cause::InUse | Cause::Unreadable { .. } => FindingCode::Unreadable,
+        Cause::NotFound | Cause::InUse | Cause::Unreadable(_) => FindingCode::Unreadable,
         Cause::OfVendor => FindingCode::NotLookedAt,
         Cause::NoRecords | Cause::QuorumState { .. } | Cause::VoteLost => FindingCode::MetadataLog,
         Cause::FileName { .. } => FindingCode::ForeignName,
@@ -103,7 +106,7 @@ fn locate(problem: Problem, cause: &Cause<'_>) -> Problem {
         Cause::NoSnapshot { first } => Some(first.name.as_str()),
         Cause::NotFound
         | Cause::InUse
-        | Cause::Unreadable { .. }
+        | Cause::Unreadable(_)
         | Cause::OfVendor
         | Cause::NoRecords
         | Cause::NoMetadataVersion

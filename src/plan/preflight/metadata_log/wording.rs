@@ -12,7 +12,7 @@ use crate::cluster::replay::ReplayFault;
 use crate::format::file_name::{META_PROPERTIES, QUORUM_STATE};
 use crate::format::quantity::{counted, short_list};
 use crate::plan::preflight::PartitionFacts;
-use crate::terms::{KafkaVersion, lead_in};
+use crate::terms::KafkaVersion;
 
 /// The most topics or partitions that one message names.
 const MAX_NAMES: usize = 6;
@@ -54,9 +54,7 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
             "The metadata log was not checked because the broker is running.".to_owned()
         }
         Cause::InUse => "The metadata log was not checked because the broker may be running.".to_owned(),
-        Cause::Unreadable { message } => {
-            format!("{}{message}.", lead_in::METADATA_UNCHECKED)
-        }
+        Cause::Unreadable(error) => format!("{error}."),
         Cause::OfVendor => {
             "The metadata records were not checked, because they are those of Confluent Server. krescue \
              checked only the checksums and offsets of their batches."

@@ -139,7 +139,7 @@ fn checked(offline: bool) -> Session {
     let full = Problem::new(FindingCode::NoSpace, StartupEffect::Exits, text).dir(&dirs()[0]);
     let remedy = "Free space on /var/lib/kafka/data1 before you start the broker.";
     let mut session = on_pane(offline);
-    begin_check(&mut session, vec![Problem { rule: ProblemKind::Blocks.name(), ..full.next(remedy) }]);
+    begin_check(&mut session, vec![Problem { kind: ProblemKind::Blocks, ..full.next(remedy) }]);
     end_check(&mut session, plan_of_indexes());
     session
 }
@@ -452,7 +452,10 @@ fn the_verdict_gets_the_worst_problem() {
 #[test]
 fn failures_and_their_remedies_are_shown_in_full() {
     let failing = |problem| VolumeFacts { problems: vec![problem], ..volume(0, 9000, orders(100)) };
-    let missing = |cause: &str| VolumeFacts { space: None, ..failing(DirProblem::Missing { cause: cause.to_owned() }) };
+    let missing = |cause: &str| VolumeFacts {
+        space: None,
+        ..failing(DirProblem::Missing { cause: serde_json::from_value(cause.into()).unwrap() })
+    };
     let mut no_inodes = volume(0, 9000, orders(100));
     no_inodes.space.as_mut().unwrap().free_inodes = Some(0);
     let last = "blk_update_request: I/O error, dev sdb, sector 81920".to_owned();
@@ -477,7 +480,7 @@ fn failures_and_their_remedies_are_shown_in_full() {
 #[test]
 fn findings_that_do_not_fit_are_counted_and_open_with_i() {
     let unreadable = |number| LogUsage {
-        error: Some(format!("cannot read file {number} of this partition.")),
+        error: Some(crate::terms::FileError::other(format!("cannot read file {number} of this partition."))),
         ..used(UsageKind::Topics, &format!("orders-{number}"), 1)
     };
     let mut session = with_volumes(vec![volume(0, 9000, (0..30).map(unreadable).collect())]);

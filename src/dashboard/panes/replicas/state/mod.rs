@@ -72,6 +72,8 @@ mod tests {
                 took_ms: 1,
                 requests: 1,
                 found_by: String::new(),
+                is_from_demo: false,
+                is_partial: false,
                 node_id: Some(2),
                 brokers: Vec::new(),
                 rows,

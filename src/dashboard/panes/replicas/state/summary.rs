@@ -150,7 +150,7 @@ fn brokers(facts: &ClusterFacts, history: &History) -> Vec<BrokerSummary> {
     }
     let mut brokers: Vec<_> = by_id.into_values().collect();
     // A partial sample asks only the brokers that hold its partitions.
-    brokers.retain(|it| it.replicas > 0 || it.is_local || !facts.is_partial());
+    brokers.retain(|it| it.replicas > 0 || it.is_local || !facts.is_partial);
     if brokers.len() > FEW_BROKERS {
         brokers.order_by_key(|it| std::cmp::Reverse(it.state));
     }

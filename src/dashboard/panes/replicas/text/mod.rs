@@ -69,7 +69,7 @@ pub(crate) fn freshness(state: &State) -> Option<Note> {
         Some(_) => Tone::Warn.note(format!("last answer {when}")),
         None if sample.lacks_quorum() => Tone::Danger.note("no quorum, old ISR"),
         None if is_recorded => Tone::Plain.note("recorded answers"),
-        None if sample.facts.is_from_demo() => Tone::Plain.note("simulated brokers"),
+        None if sample.facts.is_from_demo => Tone::Plain.note("simulated brokers"),
         None if now.0.saturating_sub(at.0) > LIVE_MS => Tone::Warn.note(format!("sampled {when}")),
         None => Tone::Good.note(format!("live, {when}")),
     })
@@ -217,7 +217,7 @@ impl<'a> Sample<'a> {
     /// Returns the numbers of under-replicated and unavailable partitions.
     pub(crate) fn health(self) -> Note {
         let counts = self.counts();
-        match (self.facts.is_partial(), self.summary.sums) {
+        match (self.facts.is_partial, self.summary.sums) {
             (false, _) => counts,
             (true, sums) if sums.partitions == 0 && self.state.shown().cluster.hidden.is_empty() => {
                 Tone::Plain.note("This node has no replicas.")

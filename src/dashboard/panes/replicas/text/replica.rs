@@ -93,7 +93,7 @@ impl Sample<'_> {
             _ if !self.state.shown().cluster.hidden.is_empty() => {
                 return vec![self.health(), super::hidden_topics_remedy(self.state)];
             }
-            (_, ReplicaScope::Cluster) if self.facts.is_partial() => return vec![self.health()],
+            (_, ReplicaScope::Cluster) if self.facts.is_partial => return vec![self.health()],
             (ReplicaPage::Broker(_), _) => ("The broker has no replicas.", "Press Esc to go back."),
             (_, ReplicaScope::Cluster) => ("The cluster has no topics.", "Press r to check again."),
             _ if self.facts.node_id.is_none() => ("No broker was found on this host.", NEXT_VIEW),

@@ -149,7 +149,7 @@ impl Entry {
     fn of_log(facts: &VolumeFacts, log: &LogUsage, kind: UsageKind) -> Self {
         let mut entry = Self::new(UsageKey::Log(log.name.clone()));
         entry.add_log(facts, log, kind);
-        entry.item.note.clone_from(&log.error);
+        entry.item.note = log.error.as_ref().map(ToString::to_string);
         entry
     }
 }

@@ -17,7 +17,7 @@ use crate::plan::Content;
 use crate::plan::salvage::{
     Gap, Neighbor, RangeRepair, Refusal, SalvagedRange, check_ambiguous, check_large_correction,
 };
-use crate::terms::Offset;
+use crate::terms::{FileError, IoFailure, Offset};
 
 /// The most damaged ranges in one partition. Each is listed in the plan.
 const MAX_RANGES: usize = 10_000;
@@ -113,7 +113,8 @@ impl Inspection<'_> {
         };
         let lookup = self.reader.contents.lookup();
         for content in &copied.contents {
-            let bytes = lookup(content).map_err(|error| ReadFailure::Unreadable(error.to_string()))?;
+            let failed = |error| FileError { failure: IoFailure::of(&error), message: error.to_string() };
+            let bytes = lookup(content).map_err(failed).map_err(ReadFailure::Unreadable)?;
             let mut rest = &*bytes;
             while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
                 self.on_batch(batch.header(), rest.get(..rest.len() - after.len()).unwrap_or_default());
