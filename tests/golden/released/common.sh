@@ -1,8 +1,8 @@
-# Shared by offline.sh, live.sh and running.sh, which take the same arguments: KRESCUE COMMIT [KAFKA_CLASS_PATH].
+# Shared by offline.sh, live.sh, running.sh and login.sh, which take the same arguments: KRESCUE COMMIT [KAFKA_CLASS_PATH].
 # shellcheck shell=bash
 set -euo pipefail
 if [ -z "${IN_NAMESPACE:-}" ]; then
-  exec env -i PATH=/usr/local/bin:/usr/bin:/usr/sbin HOME=/root IN_NAMESPACE=1 ONLY="${ONLY:-}" \
+  exec env -i PATH=/usr/local/bin:/usr/bin:/usr/sbin HOME=/root TZ=UTC IN_NAMESPACE=1 ONLY="${ONLY:-}" \
     unshare --mount --net --uts --pid --fork --mount-proc "$0" "$@"
 fi
 repository=$(cd "$(dirname "$0")/../../.." && pwd)
@@ -76,7 +76,7 @@ list_history() {
 eventually() {
   local end=$((SECONDS + 300))
   until "$@" &>"$scratch/last"; do
-    [ $SECONDS -lt $end ] || { echo "timed out: $*" >&2 && tail "$scratch/last" >&2 && exit 1; }
+    [ $SECONDS -lt $end ] || { echo "timed out: $*" >&2 && tail -n 40 "$scratch/last" >&2 && exit 1; }
     sleep 1
   done
 }
@@ -87,3 +87,17 @@ record() {
   TERM=xterm script -qec "stty rows 40 cols 120; krescue --config $PWD/server.properties --state-dir $PWD/state \
     --kafka-version 4.4.0 --record /srv/$1" /dev/null >"$scratch/screen"
 }
+
+# These functions use a dashboard whose screen the script must read.
+terminal() { LC_ALL=C.UTF-8 tmux -S "$scratch/tmux" -f /dev/null "$@"; }
+open_terminal() { terminal new-session -d -x 120 -y 40 -c "$PWD" "$@"; }
+open_dashboard() {
+  open_terminal "${under[@]}" krescue --config "$PWD/server.properties" --state-dir "$PWD/state" --kafka-version 4.4.0 "$@"
+}
+screen() { terminal capture-pane -p; }
+press() { terminal send-keys "$@"; }
+has() { screen && [[ $(screen) == *"$1"* ]]; }
+lacks() { screen && [[ $(screen) != *"$1"* ]]; }
+see() { eventually has "$1"; }
+is_closed() { ! terminal has-session; }
+kill_dashboard() { kill -KILL "$(terminal display-message -p '#{pane_pid}')" && eventually is_closed; }

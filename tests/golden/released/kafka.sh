@@ -1,4 +1,4 @@
-# Runs Kafka 4.4.0 nodes for live.sh and running.sh.
+# Runs Kafka 4.4.0 nodes for live.sh, running.sh and login.sh.
 # shellcheck shell=bash
 . "$(dirname "$0")/common.sh"
 clock=()

@@ -45,6 +45,12 @@ with_link_and_hole() {
   printf 12345 >linked.timeindex && ln -sf "$PWD/linked.timeindex" $active.timeindex
 }
 of_another_user() { with_bad_checkpoint && chown -R 4242:4242 data1 data2; }
+with_overwritten_records() { copy_third_broker data1/users-0 && rm data1/users-0/*.deleted; }
+# The open transactions of orders-2 are unknown.
+with_open_transaction() {
+  copy_broker crashed data1/orders-1 data2/orders-2 && configure log.retention.ms=-1
+  truncate -s 5 data2/orders-2/*.snapshot
+}
 with_second_dir() { copy_broker crashed data1/sessions-0 data2/invoices-0; }
 with_heap_dump_and_backup() {
   undamaged && on_host truncate orders-1 --to-offset 100 --apply --yes-to-all >/dev/null
@@ -55,6 +61,24 @@ voter() {
   copy_broker voter data1/orders-0 data2/orders-1 data1/orders-2 data2/late-0 data1/late-1 data1/last-0
   # A partition that was written after the metadata log would make each copy of that log look old.
   find data1 data2 -type f -exec touch -d @1796040000 {} +
+}
+whole_voter() {
+  local partitions
+  mapfile -t partitions < <(cd "$scratch/voter" && printf '%s\n' data?/*-[0-9]* | grep -vx $metadata)
+  copy_broker voter "${partitions[@]}"
+  find data1 data2 -type f -exec touch -d @1796040000 {} +
+}
+# An earlier startup has emptied late-1 and lowered its checkpoints. The lines are worded as in tests/golden/server-logs.
+with_logged_loss() {
+  local loader="WARN [LogLoader partition=late-1, dir=$PWD/data1]"
+  whole_voter && truncate -s 0 data1/late-1/0*.{log,index,timeindex} && rm -f data1/late-1/*.snapshot
+  sed -i 's/^late 1 .*/late 1 0/' data1/*-offset-checkpoint
+  find data1 data2 -type f -exec touch -d @1796040000 {} +
+  mkdir logs && printf '[2026-11-30 11:00:00,000] %s (kafka.log.LogManager)\n' \
+    'INFO Registered kafka:type=kafka.Log4jController MBean' \
+    "$loader Found invalid offset during recovery. Deleting the corrupt segment and creating an empty one with starting offset 0" \
+    "$loader Corruption found in segment 0, truncating to offset 0" \
+    'INFO [KafkaRaftServer nodeId=1] Kafka Server started' >logs/server.log
 }
 second_broker() {
   mkdir other && (cd other && voter && sed -i s/node.id=1/node.id=2/ data?/meta.properties &&
@@ -89,7 +113,7 @@ scenario() {
     mkdir /srv/$host && cd /srv/$host && "$set_up"
     on_host "${command[@]}" "${options[@]/HOST/$host}" --json >/srv/expected/$host-plan.jsonl
   done
-  apply() { on_host "${command[@]}" --apply --yes "$(plan_of "$1-plan")" --json >/dev/null; }
+  apply() { on_host "${command[@]}" --apply --yes "$(plan_of "$1-plan")" --json >"/srv/expected/$1-apply.jsonl"; }
 
   cd /srv/applied && apply applied
   [ -n "${no_undo:-}" ] || on_host undo "$(plan_of applied-plan)" --json >/srv/expected/undo-plan.jsonl
@@ -142,6 +166,7 @@ kill_at=$metadata/krescue-is-repairing.cleaned scenario metadata-rebuild with_ot
 scenario metadata-single-voter without_majority "metadata quorum" --allow-missing
 scenario metadata-backup with_backup "metadata rebuild" --backup metadata.backup
 scenario accept-loss without_tail accept-loss
+scenario accept-logged-loss with_logged_loss accept-loss
 scenario salvage-refill without_tail "salvage orders-1" --from donor/orders-1
 no_undo=1 scenario evacuate with_second_dir "evacuate ./data2 --to ./data1"
 
@@ -224,10 +249,132 @@ if [ "${ONLY:-remembered}" = remembered ]; then
   finish remembered
 fi
 
-# A cleanup is applied only by the real clock.
+# Retention limits that wait for the broker's start.
+if [ "${ONLY:-saved-limits}" = saved-limits ]; then
+  begin
+  mkdir host && cd host && whole_voter
+  on_host retention orders --set retention.ms=3d retention.bytes=1MiB --after-start >/dev/null
+  on_host retention late --set retention.bytes=2MiB --after-start >/dev/null
+  freeze
+  cd host && on_host status --json >../expected/status.jsonl
+  on_host retention late --restore --after-start >/dev/null
+  on_host status --json >../expected/status-after-drop.jsonl
+  finish saved-limits
+fi
+
+# Stores a plan, a status line and a recording of the host in the current folder, whose files fail under $under.
+store_failures() {
+  local host=${PWD##*/}
+  on_host recover --json >"../expected/$host-plan.jsonl"
+  on_host status --json >"../$host-status.json"
+  open_dashboard --record "$PWD/state/check.jsonl"
+  eventually grep -qs '"found".*os error' state/check.jsonl
+  eventually lacks CHECKING && press q
+  eventually is_closed
+  mv state/check.jsonl "../$host-check.jsonl"
+  under=()
+}
+
+# Findings and log dirs that report EIO and EACCES.
+if [ "${ONLY:-failed-reads}" = failed-reads ]; then
+  begin
+  mkdir /srv/eio && cd /srv/eio && whole_voter
+  under=(strace -f -o /dev/null -e "inject=read,pread64,preadv2,copy_file_range,sendfile:error=EIO"
+    -P "$PWD/data1/late-1/leader-epoch-checkpoint" -P "$PWD/data2/late-0/00000000000000000000.log")
+  store_failures
+  mkdir /srv/eio-dir && cd /srv/eio-dir && whole_voter
+  under=(strace -f -o /dev/null -e inject=getdents64:error=EIO -P "$PWD/data2" -P "$PWD/data1/late-1")
+  store_failures
+  for host in eacces eacces-dir; do
+    mkdir /srv/$host && cd /srv/$host && whole_voter
+    # The broker's user owns the files, and krescue runs as another.
+    chown -R 4242:4242 data1 data2 && chmod -R a+rwX data1 data2 && install -d -m 700 -o 4343 state
+    chmod 600 data1/orders-0/*.log data1/late-1/leader-epoch-checkpoint
+    if [ $host = eacces ]; then chmod 700 data2/late-0; else chmod 711 data2; fi
+    under=(setpriv --reuid 4343 --regid 4343 --clear-groups)
+    store_failures
+    chown -R 0:0 .
+  done
+  freeze
+  for host in eio eio-dir eacces eacces-dir; do
+    krescue status --merge $host-status.json --json >expected/$host-merge.jsonl || [ $? = 3 ]
+    krescue status --merge $host-status.json >expected/$host-merge.txt || [ $? = 3 ]
+    open_terminal krescue replay $host-check.jsonl --speed 1000
+    see 'The recording ends here' && press 2 && see 'Log dir data1  '
+    screen >expected/$host-replay.txt
+    kill_dashboard
+  done
+  # The plan of eacces-dir lacks a log dir, so krescue refuses it.
+  for host in eio eio-dir eacces; do
+    cd /srv/$host && on_host recover --apply --yes "$(plan_of $host-plan)" --json >../expected/$host-apply.jsonl
+    checksums >../expected/$host-applied.sha256
+  done
+  finish failed-reads
+fi
+
+# A route runs and a cleanup is applied only by the real clock.
 clock=()
+
+# A route whose dashboard was killed: in `waiting` at the broker's start, and in `working` during its job.
+if [ "${ONLY:-route}" = route ]; then
+  begin
+  for host in waiting working; do
+    mkdir /srv/$host && cd /srv/$host && whole_voter && printf torn >>data1/orders-0/00000000000000000000.log
+    # The job stays in this call until strace is gone.
+    [ $host = waiting ] || under=(strace -DD -f -o /dev/null -P "$PWD/data1/late-1" -e inject=fsync,syncfs,renameat,renameat2:delay_enter=600s)
+    open_dashboard
+    under=()
+    see 'Next: press R' && press R
+    see 'w Run all' && press w
+    see 'run 2 steps' && eventually lacks '(wait)' && press 'run 2 steps' Enter
+    if [ $host = waiting ]; then see 'The run waits for you'; else eventually grep -rq '"running_plan":"' state/routes; fi
+    eventually grep -qrs . --include=pid state/jobs
+    kill_dashboard
+    if [ $host = working ]; then
+      kill -KILL "$(awk '/^TracerPid/ { print $2 }' "/proc/$(cut -d ' ' -f 1 state/jobs/*/pid)/status")"
+      eventually compgen -G 'state/jobs/*/outcome'
+    fi
+  done
+  freeze
+  for host in waiting working; do
+    cd /srv/$host && open_dashboard && see 'w Continue'
+    screen >../expected/$host.txt
+    kill_dashboard
+  done
+  finish route
+fi
+
+# A compaction on a full volume, killed while the only whole copy of a segment is in the state dir.
+if [ "${ONLY:-compaction-guard}" = compaction-guard ]; then
+  begin
+  mkdir guarded && cd guarded && with_overwritten_records
+  compact=(cleanup --on ./data1 --select compact:users-0 --json)
+  # krescue stages no segment in memory, so the state dir is on a disk for now.
+  mkdir -m 700 state "$scratch/disk" && mount --bind "$scratch/disk" state
+  mount -o "remount,size=$(df -B1 --output=used /srv | tail -n 1 | tr -d ' ')" /srv
+  on_host "${compact[@]}" >"$scratch/plan.jsonl"
+  apply=("${compact[@]}" --apply --yes "$(tail -n 1 "$scratch/plan.jsonl" | jq -er .plan)")
+  under=(strace -f -o /dev/null -P "$PWD/data1/users-0/00000000000000000000.log" -e inject=ftruncate:signal=KILL)
+  if on_host "${apply[@]}" &>/dev/null; then echo "the job was not killed" >&2 && exit 1; fi
+  under=()
+  mount -o remount,size=1g /srv
+  umount state && cp -aT "$scratch/disk" state
+  test -s state/compaction/*.log
+  cp "$scratch/plan.jsonl" ../expected/guarded-plan.jsonl
+  list_history guarded
+  freeze
+  cd guarded && on_host preflight --json >../expected/preflight.jsonl
+  on_host "${apply[@]}" >../expected/guarded-apply.jsonl
+  checksums >../expected/guarded-resumed.sha256
+  finish compaction-guard
+fi
+
 no_undo=1 scenario cleanup-stale-files with_stale_files "cleanup --stale-files"
 no_undo=1 scenario cleanup-retention with_old_segments "cleanup --past-retention" --quarantine none
 no_undo=1 scenario cleanup-free with_heap_dump_and_backup "cleanup --free 2MiB --on ./data1" \
   --select file:/srv/HOST/data1/java_pid1.hprof --also backups --quarantine none
 no_undo=1 scenario cleanup-active-segment undamaged "cleanup --free 1GiB --on ./data1" --from-topic orders --quarantine none
+no_undo=1 scenario cleanup-split-transaction with_open_transaction "cleanup --free 1GiB --on ./data1" --from-topic orders \
+  --quarantine none
+no_undo=1 kill_at=00000000000000000711.log.cleaned scenario compaction with_overwritten_records \
+  "cleanup --on ./data1 --select compact:users-0"

@@ -19,9 +19,9 @@ shows() { eventually grep -qa "$1" "$scratch/screen"; }
   printf 5 && shows 'live,'
   printf W && shows limit
   printf '3650d\r' && shows 'Lasting\.'
-  printf w && shows y/N
+  printf w && shows 'type:'
   # The confirmation ignores keys at first.
-  sleep 3 && printf y && eventually grep -rq '"lasting":true' state/live/in-force
+  sleep 3 && printf 'lasting\r' && eventually grep -rq '"lasting":true' state/live/in-force
   sleep 3 && printf '\e' && sleep 1 && printf ':quit\r'
 } | record retention.jsonl
 fill removed

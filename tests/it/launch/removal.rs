@@ -169,20 +169,23 @@ fn a_removed_container_is_started_through_its_unit_only_if_it_gets_the_same_data
     }
 }
 
+const RELEASES: [&str; 2] = ["b715774f", "4f241081"];
+
 fn remembered_by(commit: &str) -> String {
     format!("{}/tests/golden/released/{commit}/last-container.json", env!("CARGO_MANIFEST_DIR"))
 }
 
 #[test]
 fn a_container_that_a_release_has_remembered_is_started_through_its_unit() {
-    let remembered = std::fs::read_to_string(remembered_by("b715774f")).unwrap();
+    let releases = RELEASES.map(|commit| std::fs::read_to_string(remembered_by(commit)).unwrap());
     let Some(host) = Chroot::enter() else { return };
-    host.unit(UNIT, &format!("{RUN}\nExecStopPost=/usr/bin/docker rm broker"))
-        .log_dirs(VOLUME)
-        .write("/state/last-broker.json", &remembered);
-    let ran = host.krescue(ROOT, &["--state-dir", "/state", "preflight", "--json"]);
-    assert_eq!(ran.kind("run")[0]["log_dirs"][0], format!("{VOLUME}/data1"));
-    assert!(ran.out.contains("systemctl start broker.service"), "{ran:#?}");
+    host.unit(UNIT, &format!("{RUN}\nExecStopPost=/usr/bin/docker rm broker")).log_dirs(VOLUME);
+    for remembered in releases {
+        host.write("/state/last-broker.json", &remembered);
+        let ran = host.krescue(ROOT, &["--state-dir", "/state", "preflight", "--json"]);
+        assert_eq!(ran.kind("run")[0]["log_dirs"][0], format!("{VOLUME}/data1"));
+        assert!(ran.out.contains("systemctl start broker.service"), "{ran:#?}");
+    }
 }
 
 #[test]

@@ -15,7 +15,7 @@ use super::leaders::{control, leaderless, remote};
 use super::scripted::Scripted;
 use crate::released::scenarios::assert_includes;
 
-const RELEASES: [&str; 3] = ["753c681c", "fc862af5", "b715774f"];
+const RELEASES: [&str; 4] = ["753c681c", "fc862af5", "b715774f", "4f241081"];
 const STATE_DIR: &str = "state/krescue";
 
 const RESET: &str = "groups --reset";
@@ -26,6 +26,7 @@ const RESET_PARTITION: &str = "groups t-0 --group billing --reset";
 const KEEP_CONFIGS: &str = "retention t --keep";
 const KEEP_QUOTA: &str = "quota --keep";
 const KEEP_TOPICS: &str = "retention a b c --keep";
+const LOWER_LIMIT: &str = "retention t --set retention.bytes=1GiB";
 const LOWER_QUOTAS: &str = "quota --producer-rate 100";
 
 fn with_three_topics() -> Scripted {
@@ -82,6 +83,20 @@ fn with_hidden_transactions() -> Scripted {
     const TOPIC_DENIED: i16 = 29;
     let cluster = without_leader();
     control(&cluster, |it| it.producers_error = TOPIC_DENIED);
+    cluster
+}
+
+/// Returns a cluster in which [`DELETE`] takes the first record of an open transaction.
+fn with_open_transaction() -> Scripted {
+    let cluster = with_groups(100);
+    control(&cluster, |it| it.open_transaction = Some(79));
+    cluster
+}
+
+/// Returns a cluster whose topic is far below [`LOWER_LIMIT`].
+fn without_size_limit() -> Scripted {
+    let cluster = with_groups(100);
+    cluster.script().settings = vec![("cleanup.policy", "delete"), ("retention.bytes", "-1")];
     cluster
 }
 
@@ -261,6 +276,23 @@ fn every_saved_quota_level_is_restored() {
 }
 
 #[test]
+fn a_split_transaction_and_a_lower_limit_are_read_from_the_stored_loss_account() {
+    for (name, command, pointer) in
+        [("delete-split", DELETE, "/entries/0/split_transaction"), ("lower-limit", LOWER_LIMIT, "/lower_limits/0")]
+    {
+        // This cluster has no open transaction, and no group that is behind.
+        for cluster in restored_since("4f241081", name, without_size_limit) {
+            cluster.script().commits.clear();
+            let dir = cluster.tree.path(&format!("{STATE_DIR}/live/losses"));
+            let file = fs::read_dir(dir).unwrap().next().unwrap().unwrap().path();
+            let stored: Value = serde_json::from_slice(&fs::read(file).unwrap()).unwrap();
+            assert!(stored.pointer(pointer).is_some(), "{stored}");
+            assert_includes(&apply(&cluster, "plans", command)["loss_account"], &stored);
+        }
+    }
+}
+
+#[test]
 #[ignore = "writes the fixtures of the commit KRESCUE_COMMIT with its program KRESCUE_PROGRAM"]
 fn writes_the_state_dirs_of_a_release() {
     let [commit, program] = ["KRESCUE_COMMIT", "KRESCUE_PROGRAM"].map(|it| env::var(it).unwrap());
@@ -294,6 +326,8 @@ fn writes_the_state_dirs_of_a_release() {
         (with_lower_limits(), "keep-topics", KEEP_TOPICS, 3),
         (with_three_topics(), "quotas", LOWER_QUOTAS, 3),
         (with_three_topics(), "lowered-quotas", &lower, 0),
+        (with_open_transaction(), "delete-split", DELETE, 3),
+        (without_size_limit(), "lower-limit", LOWER_LIMIT, 3),
     ] {
         assert_eq!(start(&cluster, name, line).wait().unwrap().code(), Some(exit), "{line}");
     }

@@ -82,3 +82,12 @@ fn the_last_running_broker_is_found_and_its_throttle_is_reported() {
         }
     }
 }
+
+#[test]
+fn the_audit_names_the_brokers_login() {
+    for archive in archives_since("4f241081", "login") {
+        let (_, ran) = archive.with_files(&["broker"], "--state-dir broker/state audit --json");
+        archive.assert_same_lines(&ran, "audit", "audit");
+        assert!(ran.kind("audit").iter().all(|entry| entry["broker_login"] == "broker"), "{ran:?}");
+    }
+}

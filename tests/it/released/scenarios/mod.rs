@@ -1,11 +1,16 @@
 //! Files that the releases from `1abdcf8b` on stored still open. `tests/golden/released/README.md` describes them.
 
 mod admin;
+mod compaction;
 mod facts;
+mod failed_reads;
+mod losses;
 mod plans;
 mod remembered;
+mod route;
 mod running;
 
+use std::collections::BTreeSet;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
@@ -13,12 +18,12 @@ use krescue::engine::PlanStore;
 use krescue::plan::RecoveryPlan;
 use lz4_flex::frame::FrameDecoder;
 use serde_json::Value;
-use test_support::program::{RunOutput, run};
+use test_support::program::{RunOutput, program, run_output};
 
 use super::archive::{Archive, ROOT};
 
 /// The released commits, oldest first.
-const RELEASES: [&str; 4] = ["1abdcf8b", "753c681c", "fc862af5", "b715774f"];
+const RELEASES: [&str; 5] = ["1abdcf8b", "753c681c", "fc862af5", "b715774f", "4f241081"];
 
 /// Opens the archive `name` of every release.
 fn archives(name: &str) -> impl Iterator<Item = Archive> {
@@ -38,13 +43,39 @@ fn folder(host: &str) -> PathBuf {
 /// Runs `command` with the options under which the files of `host` were written.
 fn on_host(host: &str, command: &str) -> RunOutput {
     // A cleanup is applied only by the real clock, and the files of real brokers were written by it.
-    let by_real_clock = command.starts_with("cleanup") || matches!(host, "follower" | "broker");
+    let by_real_clock = command.starts_with("cleanup") || matches!(host, "follower" | "broker" | "guarded");
     let clock = if by_real_clock { "" } else { "--now 1796041076517" };
     let line = format!(
         "--config {ROOT}/{host}/server.properties --state-dir {ROOT}/{host}/state --kafka-version 4.4.0 {clock} \
          {command} --json"
     );
-    run(&folder(host), &line.split_whitespace().collect::<Vec<_>>())
+    // The times in a server log have no zone.
+    run_output(program(&folder(host)).env("TZ", "UTC").args(line.split_whitespace()).output().unwrap())
+}
+
+/// Applies the stored plan of `host`, and fails unless it is shown as the released program showed it.
+fn apply_as_shown(archive: &Archive, host: &str, command: &str) -> RunOutput {
+    let hash = archive.plan_hash(&format!("{host}-plan"));
+    let ran = on_host(host, &format!("{command} --apply --yes {hash}"));
+    assert_done(host, &ran);
+    assert_eq!(ran.summary()["plan"], hash);
+    let expected = format!("{host}-apply");
+    let released = archive.expected_lines(&expected);
+    let kinds: BTreeSet<_> = released.iter().filter_map(|line| line["kind"].as_str()).collect();
+    assert!(kinds.contains("partition"), "{kinds:?}");
+    // These two have the time and the job's id.
+    for kind in kinds.into_iter().filter(|kind| !matches!(*kind, "run" | "summary")) {
+        archive.assert_same_lines(&ran, kind, &expected);
+    }
+    let stored = archive.text(&format!("{host}/state/plans/{hash}/loss.json"));
+    let audit = on_host(host, "audit").kind("audit").pop().unwrap();
+    assert_includes(&audit["loss_account"], &serde_json::from_str(stored).unwrap());
+    ran
+}
+
+/// Works like [`inside_alone`](super::inside_alone), for a host whose metadata log names addresses that krescue tries.
+fn inside_offline() -> bool {
+    test_support::namespace::inside_with(&["--net", "--pid", "--fork", "--mount-proc"])
 }
 
 fn assert_log_dirs(archive: &Archive, host: &str, expected: &str) {

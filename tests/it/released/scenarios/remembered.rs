@@ -15,7 +15,7 @@ use super::{archives_since, assert_done, assert_includes, assert_log_dirs, folde
 use crate::released::inside_alone;
 
 /// Replaces the value at `pointer` in a JSON file, and returns the earlier content.
-fn replace_value(file: &Path, pointer: &str, value: Value) -> Value {
+pub(super) fn replace_value(file: &Path, pointer: &str, value: Value) -> Value {
     let stored: Value = serde_json::from_slice(&fs::read(file).unwrap()).unwrap();
     let mut changed = stored.clone();
     *changed.pointer_mut(pointer).unwrap() = value;
