@@ -13,7 +13,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use krescue::app::state::VolumesView;
+use krescue::dashboard::panes::volumes::state::VolumesView;
 use krescue::disk::RealStorage;
 use krescue::engine::{survey_all, volume_facts};
 use krescue::plan::volumes::{VolumeFacts, VolumeReport};

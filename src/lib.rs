@@ -105,10 +105,6 @@
     expect(dead_code, unused_imports, reason = "some crate-private state and text are used only by the dashboard")
 )]
 
-// The dashboard's tests share a file with the integration tests, which use this name.
-#[cfg(all(test, feature = "tui"))]
-extern crate self as krescue;
-
 mod check;
 pub mod cli;
 #[doc(hidden)]
@@ -140,9 +136,3 @@ mod route;
 #[doc(hidden)]
 pub mod settings;
 pub mod terms;
-
-#[doc(hidden)]
-pub use compat::app;
-#[cfg(feature = "tui")]
-#[doc(hidden)]
-pub use compat::tui;

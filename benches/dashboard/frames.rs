@@ -9,11 +9,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crossterm::event::KeyCode;
-use krescue::app::event::CheckEvent;
-use krescue::app::state::{RetentionFacts, Setup, Subject};
-use krescue::app::{Event, State, update};
 use krescue::client::PartitionMetadata;
 use krescue::cluster::LogConfig;
+use krescue::dashboard::event::Event;
+use krescue::dashboard::kit::view::Theme;
+use krescue::dashboard::panes::segments::state::facts::RetentionFacts;
+use krescue::dashboard::screen::root::{Appearance, Charset, Root};
+use krescue::dashboard::state::{Setup, State, Subject};
+use krescue::dashboard::update::handle;
 use krescue::disk::RealStorage;
 use krescue::engine::{JobEvent, PlanSpec, start_plan, survey_all, volume_facts};
 use krescue::observe::cluster::{ClusterSample, ReplicaMeter};
@@ -27,8 +30,6 @@ use krescue::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence
 use krescue::present::replicas::facts::ClusterFacts;
 use krescue::present::volumes::VolumesFacts;
 use krescue::terms::{KafkaVersion, Offset, Timestamp};
-use krescue::tui::theme::Theme;
-use krescue::tui::{Appearance, Charset, Root};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -64,7 +65,7 @@ impl Screen {
     }
 
     pub(crate) fn event(&mut self, event: Event) {
-        update(&mut self.state, event);
+        handle(&mut self.state, event);
     }
 
     pub(crate) fn type_keys(&mut self, keys: &str) {
@@ -98,9 +99,9 @@ impl Screen {
 }
 
 pub(crate) fn run(dirs: &[PathBuf]) {
-    let handle = start_plan(PlanSpec::new(dirs.to_vec(), KafkaVersion::NEWEST_KNOWN, NOW)).unwrap();
-    let events: Vec<JobEvent> = handle.events().iter().collect();
-    let plan = Arc::new(handle.join().unwrap().plan);
+    let planning = start_plan(PlanSpec::new(dirs.to_vec(), KafkaVersion::NEWEST_KNOWN, NOW)).unwrap();
+    let events: Vec<JobEvent> = planning.events().iter().collect();
+    let plan = Arc::new(planning.join().unwrap().plan);
     let mut screen = Screen::new();
     screen.event(Event::Opened(Box::new(broker())));
     let arrivals = [
@@ -130,8 +131,8 @@ pub(crate) fn run(dirs: &[PathBuf]) {
 
 /// Replays the events of a scan, with frames between them.
 fn scan(screen: &mut Screen, pane: &str, events: &[JobEvent], plan: &Arc<RecoveryPlan>) {
-    screen.event(Event::Check(CheckEvent::Rules(Arc::default())));
-    screen.event(Event::Check(CheckEvent::ScanStarted(NOW)));
+    screen.event(Event::CheckStarted);
+    screen.event(Event::CheckScanStarted(NOW));
     let (mut updates, mut frames) = (Vec::new(), Vec::new());
     for burst in events.chunks(events.len().div_ceil(SCAN_FRAMES)) {
         let begin = Instant::now();
@@ -141,7 +142,7 @@ fn scan(screen: &mut Screen, pane: &str, events: &[JobEvent], plan: &Arc<Recover
         updates.push(begin.elapsed());
         frames.push(screen.frame(SIZES[1]));
     }
-    screen.event(Event::Check(CheckEvent::Scanned(Arc::clone(plan))));
+    screen.event(Event::CheckScanned(Arc::clone(plan)));
     println!(
         "{pane} 200x50 during a scan of {} events: {}; the events between two frames take {:.1?}",
         events.len(),

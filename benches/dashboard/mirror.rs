@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use krescue::app::Event;
+use krescue::dashboard::event::Event;
 use krescue::format::mirror_record::OffsetSync;
 use krescue::mirror::{
     ClusterFacts, CommitFact, Content, Facts, GroupFacts, InternalRecord, InternalTopic, LogFacts, Thinning,

@@ -50,7 +50,7 @@ pub(crate) fn run(folder: &Path) {
             against(percentile(&times, 100), TARGET)
         );
     }
-    terminal.type_keys(":q\r");
+    terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }
 

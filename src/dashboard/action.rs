@@ -5,16 +5,19 @@ use std::path::PathBuf;
 use tui_input::InputRequest;
 
 use crate::dashboard::kit::Direction;
-use crate::dashboard::kit::cursor::neighbor;
 use crate::dashboard::panes::mirror::state::MirrorSort;
 use crate::dashboard::panes::recovery::state::column::LogColumn;
 use crate::dashboard::panes::replicas::state::column::ReplicaColumn;
 use crate::dashboard::panes::segments::state::facts::MapScale;
 use crate::dashboard::panes::volumes::state::sort::VolumeColumn;
+use crate::dashboard::query::{Report, Rescue};
+use crate::dashboard::state::logs::partition_dir::PartitionDir;
 use crate::dashboard::state::logs::row::LogId;
-use crate::plan::{AdminRequest, HandOver, OnLoss, TruncationTarget};
+use crate::plan::{ChangeRequest, HandOver, OnLoss, TruncationTarget};
 use crate::present::cleanup::request::CleanupAsk;
 use crate::present::mirror::failover::FailoverRequest;
+use crate::present::service::ServiceAction;
+use crate::terms::Offset;
 
 /// A pane of the dashboard. Its number is its key and never changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -34,12 +37,22 @@ pub enum PaneId {
     Mirror,
     /// krescue's own events.
     Log,
+    /// The broker's server log.
+    KafkaLog,
 }
 
 impl PaneId {
     /// The panes that exist, in their order.
-    pub const ALL: [Self; 7] =
-        [Self::Overview, Self::Recovery, Self::Segments, Self::Volumes, Self::Replicas, Self::Mirror, Self::Log];
+    pub const ALL: [Self; 8] = [
+        Self::Overview,
+        Self::Recovery,
+        Self::Segments,
+        Self::Volumes,
+        Self::Replicas,
+        Self::Mirror,
+        Self::Log,
+        Self::KafkaLog,
+    ];
 
     /// Returns the digit that shows the pane.
     pub fn digit(self) -> char {
@@ -51,19 +64,7 @@ impl PaneId {
             Self::Replicas => '5',
             Self::Mirror => '6',
             Self::Log => '7',
-        }
-    }
-
-    /// Returns the pane's name, which is its command too.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Overview => "overview",
-            Self::Recovery => "recovery",
-            Self::Segments => "segments",
-            Self::Volumes => "volumes",
-            Self::Replicas => "replicas",
-            Self::Mirror => "mirror",
-            Self::Log => "log",
+            Self::KafkaLog => '8',
         }
     }
 
@@ -77,18 +78,14 @@ impl PaneId {
             Self::Replicas => "Replicas",
             Self::Mirror => "Mirror",
             Self::Log => "Log",
+            Self::KafkaLog => "Kafka log",
         }
-    }
-
-    /// Returns the pane `step` places on, around the end.
-    #[must_use]
-    pub fn beside(self, step: isize) -> Self {
-        neighbor(&Self::ALL, self, step)
     }
 }
 
 /// What a key or a command asks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(private_interfaces, reason = "the tests outside the library need only some variants")]
 pub enum Action {
     /// Does nothing, but keeps write mode from timing out.
     Nothing,
@@ -192,6 +189,18 @@ pub enum Action {
     SetHandOver(HandOver),
     /// Opens the dialog of an action for the selected row.
     OpenForm(FormKind),
+    /// Opens the record viewer on the selected row.
+    ShowRecords,
+    /// Shows the whole verdict.
+    ShowVerdict,
+    /// Opens the dialog that starts or stops the broker.
+    Service(ServiceAction),
+    /// Saves the deleted segments of all topics that still exist.
+    SaveDeleted,
+    /// Connects as the broker does to its peers.
+    UseBrokerLogin,
+    /// Leaves the mouse to the terminal, or takes it back.
+    ToggleMouse,
 }
 
 /// An action that has a dialog and a key of its own.
@@ -235,6 +244,7 @@ pub enum Target {
 
 /// An action. One that changes anything only opens a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(private_interfaces, reason = "the tests outside the library need only some variants")]
 pub enum Operation {
     /// Reads the batches that Kafka checks at startup.
     Scan,
@@ -267,11 +277,26 @@ pub enum Operation {
     /// Opens the undo of the plan whose hash starts with these digits.
     Undo(String),
     /// Opens a plan that changes the running cluster.
-    Live(AdminRequest),
+    Change(ChangeRequest),
     /// Opens the plan that sets group offsets on a flow's target cluster.
     Failover(FailoverRequest),
-    /// Runs this `:` command, or asks for its missing values.
-    AskLive(String),
+    /// Asks for new retention limits of this topic.
+    AskRetention(String),
+    /// Asks for the log dir to which the partition with this dir name moves.
+    AskMove(String),
+    /// Asks for the other copy from which the partition with this dir name is salvaged.
+    AskDonor(String),
+    /// Opens the command line with the start of a command for the running cluster.
+    AskCommand(String),
+    /// Opens the plan of a salvage or an evacuation with options.
+    Rescue(Rescue),
+    /// Opens the record viewer, at an offset or a time if the text is not empty.
+    Records(PartitionDir, String),
+    /// Asks for the file to which the records from this offset on are written.
+    Export(PartitionDir, Offset),
+    Report(Report),
+    /// Runs `quarantine save` with these arguments.
+    SaveDeleted(Vec<String>),
     /// Shows the newest plan.
     ShowPlan,
     /// Stops a job after its current step, or a scan at once.

@@ -28,7 +28,8 @@ pub enum Target {
 
 /// One effect outside of the state.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum AppEffect {
+#[expect(private_interfaces, reason = "the tests outside the library need only some variants")]
+pub enum Effect {
     /// Opens the broker of this index among those found.
     OpenBroker(usize),
     /// Lists names, sizes and checkpoints. For a stopped broker, the automatic check follows.
@@ -123,4 +124,4 @@ pub(crate) enum AppEffect {
 }
 
 /// The effects of one event, in the order in which they run.
-pub(super) type Effects = Vec<AppEffect>;
+pub(super) type Effects = Vec<Effect>;

@@ -21,7 +21,6 @@ use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::query::Answer;
 use crate::dashboard::state::advice::{Advice, PlanFacts, Refused};
 use crate::dashboard::state::lifecycle::Lifecycle;
-use crate::dashboard::state::logs::RuleResults;
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::plan_request::PlanRequest;
@@ -46,7 +45,8 @@ use crate::terms::Timestamp;
 
 /// Something that happened outside of the state.
 #[derive(Debug)]
-pub(crate) enum AppEvent {
+#[expect(private_interfaces, reason = "the tests outside the library need only some variants")]
+pub enum Event {
     /// A key was pressed or a command typed.
     Action {
         action: Action,
@@ -151,8 +151,6 @@ pub(crate) enum AppEvent {
     CheckStarted,
     /// The dashboard is about to repeat the check, although the operator has not asked for that.
     RecheckDue,
-    /// The event loop of another program ran the preflight rules. The check sends a [`Self::Report`] instead.
-    RulesRan(Arc<RuleResults>),
     /// The scan of the check began at this time. It reports with [`Self::Work`] and [`Self::Progress`].
     CheckScanStarted(Timestamp),
     /// The scan of the check covered all partitions.

@@ -5,21 +5,18 @@
 
 pub(crate) mod action;
 pub(crate) mod effect;
-pub(crate) mod event;
-pub(crate) mod forms;
-pub(crate) mod kit;
+pub mod event;
+pub mod forms;
+pub mod kit;
 pub(crate) mod operation;
-pub(crate) mod panes;
+pub mod panes;
 pub(crate) mod query;
 pub(crate) mod recording;
 #[cfg(feature = "tui")]
-pub(crate) mod run;
+pub mod run;
 #[cfg(feature = "tui")]
-pub(crate) mod screen;
+pub mod screen;
 pub(crate) mod selection;
-pub(crate) mod state;
-pub(crate) mod update;
+pub mod state;
+pub mod update;
 pub(crate) mod verdict;
-
-#[cfg(feature = "tui")]
-pub use run::{Opening, Show, run};

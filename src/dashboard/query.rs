@@ -61,14 +61,56 @@ pub(crate) enum Answer {
 /// A command of the command line that changes no log dir, and whose output the dashboard shows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Report {
-    pub(crate) title: &'static str,
+    pub(crate) kind: ReportKind,
+    /// The words after `krescue`.
     pub(crate) arguments: Vec<String>,
 }
 
 impl Report {
-    /// Checks whether the output depends on the host.
-    pub(crate) fn reads_host(&self) -> bool {
-        self.arguments.first().is_none_or(|command| command != "explain")
+    /// `arguments` are the words after the name of the command.
+    pub(crate) fn new(kind: ReportKind, arguments: impl IntoIterator<Item = String>) -> Self {
+        Self { kind, arguments: std::iter::once(kind.command().to_owned()).chain(arguments).collect() }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ReportKind {
+    Audit,
+    Jobs,
+    Quarantine,
+    SaveDeleted,
+    SafeToStop,
+    FailedDir,
+    Explanation,
+    Groups,
+    Transactions,
+}
+
+impl ReportKind {
+    pub(crate) fn command(self) -> &'static str {
+        match self {
+            Self::Audit => "audit",
+            Self::Jobs => "jobs",
+            Self::Quarantine | Self::SaveDeleted => "quarantine",
+            Self::SafeToStop | Self::FailedDir => "preflight",
+            Self::Explanation => "explain",
+            Self::Groups => "groups",
+            Self::Transactions => "transactions",
+        }
+    }
+
+    pub(crate) fn title(self) -> &'static str {
+        match self {
+            Self::Audit => "Audit",
+            Self::Jobs => "Jobs",
+            Self::Quarantine => "Quarantine",
+            Self::SaveDeleted => "Save deleted records",
+            Self::SafeToStop => "Is it safe to stop?",
+            Self::FailedDir => "A failed log dir",
+            Self::Explanation => "Explanation",
+            Self::Groups => "Consumer groups",
+            Self::Transactions => "Transactions",
+        }
     }
 }
 

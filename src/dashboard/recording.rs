@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::world::World;
 use crate::engine::JobEvent;
@@ -12,40 +12,40 @@ use crate::present::volumes::VolumesFacts;
 
 impl Recorded {
     /// Returns the event that replays the fact.
-    pub(crate) fn replayed(self) -> AppEvent {
+    pub(crate) fn replayed(self) -> Event {
         match self.fact {
-            Fact::Broker(broker) => AppEvent::Opened(broker),
-            Fact::Listed(dirs) => AppEvent::Listed(dirs),
-            Fact::Boot(report) => AppEvent::Boot(report),
-            Fact::PastBoots(history) => AppEvent::PastBoots(history),
-            Fact::Volumes(facts) => AppEvent::Volumes(Ok(Arc::from(facts))),
+            Fact::Broker(broker) => Event::Opened(broker),
+            Fact::Listed(dirs) => Event::Listed(dirs),
+            Fact::Boot(report) => Event::Boot(report),
+            Fact::PastBoots(history) => Event::PastBoots(history),
+            Fact::Volumes(facts) => Event::Volumes(Ok(Arc::from(facts))),
             Fact::Found { log_dir, dir_name, finding } => {
-                AppEvent::Work(JobEvent::Finding { log_dir, dir_name, finding: *finding })
+                Event::Work(JobEvent::Finding { log_dir, dir_name, finding: *finding })
             }
-            Fact::Verified(verified) => AppEvent::Verified(verified),
-            Fact::Cluster(facts) => AppEvent::Cluster(facts),
-            Fact::HiddenTopics(hidden) => AppEvent::HiddenTopics(hidden),
-            Fact::ClusterLost { cause } => AppEvent::ClusterLost { cause, at: self.at },
+            Fact::Verified(verified) => Event::Verified(verified),
+            Fact::Cluster(facts) => Event::Cluster(facts),
+            Fact::HiddenTopics(hidden) => Event::HiddenTopics(hidden),
+            Fact::ClusterLost { cause } => Event::ClusterLost { cause, at: self.at },
         }
     }
 }
 
 impl Fact {
     /// Returns what an event says of the host; `None` of keys, ticks and what krescue does itself.
-    pub(crate) fn of_event(event: &AppEvent) -> Option<Self> {
+    pub(crate) fn of_event(event: &Event) -> Option<Self> {
         Some(match event {
-            AppEvent::Opened(broker) => Self::Broker(broker.clone()),
-            AppEvent::Listed(dirs) => Self::Listed(dirs.clone()),
-            AppEvent::Boot(report) => Self::Boot(report.clone()),
-            AppEvent::PastBoots(history) => Self::PastBoots(history.clone()),
-            AppEvent::Volumes(Ok(facts)) => Self::of_volumes(facts)?,
-            AppEvent::Work(JobEvent::Finding { log_dir, dir_name, finding }) => {
+            Event::Opened(broker) => Self::Broker(broker.clone()),
+            Event::Listed(dirs) => Self::Listed(dirs.clone()),
+            Event::Boot(report) => Self::Boot(report.clone()),
+            Event::PastBoots(history) => Self::PastBoots(history.clone()),
+            Event::Volumes(Ok(facts)) => Self::of_volumes(facts)?,
+            Event::Work(JobEvent::Finding { log_dir, dir_name, finding }) => {
                 Self::Found { log_dir: log_dir.clone(), dir_name: dir_name.clone(), finding: Box::new(finding.clone()) }
             }
-            AppEvent::Verified(verified) => Self::Verified(*verified),
-            AppEvent::Cluster(facts) => Self::Cluster(facts.clone()),
-            AppEvent::HiddenTopics(hidden) => Self::HiddenTopics(hidden.clone()),
-            AppEvent::ClusterLost { cause, .. } => Self::ClusterLost { cause: cause.clone() },
+            Event::Verified(verified) => Self::Verified(*verified),
+            Event::Cluster(facts) => Self::Cluster(facts.clone()),
+            Event::HiddenTopics(hidden) => Self::HiddenTopics(hidden.clone()),
+            Event::ClusterLost { cause, .. } => Self::ClusterLost { cause: cause.clone() },
             _ => return None,
         })
     }
@@ -178,6 +178,6 @@ mod tests {
 
     #[test]
     fn keys_are_no_facts() {
-        assert_eq!(Fact::of_event(&AppEvent::Tick(Timestamp(1))), None);
+        assert_eq!(Fact::of_event(&Event::Tick(Timestamp(1))), None);
     }
 }

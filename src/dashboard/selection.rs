@@ -20,7 +20,7 @@ pub fn find_log(name: &str, state: &State) -> Option<LogId> {
 pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
     let (view, world) = (&state.view, state.shown());
     let find = |dir: &std::path::Path, name: &str| world.logs.row(world.logs.id(world.logs.dir_at(dir)?, name)?);
-    if let Some(viewer) = &view.dialogs.viewer {
+    if let Some(viewer) = &view.viewer {
         return find(&viewer.partition.log_dir, &viewer.partition.name);
     }
     match view.pane {
@@ -50,7 +50,7 @@ pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
 pub(super) fn selected_topic(state: &State) -> Option<String> {
     let view = &state.view;
     match view.pane {
-        _ if view.dialogs.viewer.is_some() => None,
+        _ if view.viewer.is_some() => None,
         PaneId::Segments => {
             let facts = state.shown().retention.as_ref()?;
             let is_topic = view.segments.selected_log(facts).is_none();
@@ -64,7 +64,7 @@ pub(super) fn selected_topic(state: &State) -> Option<String> {
 /// Returns the first offset of the selected segment, batch or record.
 pub(super) fn selected_offset(state: &State) -> Option<Offset> {
     let (view, world, row) = (&state.view, state.shown(), selected_partition(state)?);
-    if let Some(viewer) = &view.dialogs.viewer {
+    if let Some(viewer) = &view.viewer {
         return Some(viewer.selected()?.first);
     }
     match view.pane {

@@ -25,7 +25,7 @@ pub mod metadata;
 pub(crate) mod metadata_check;
 pub mod mirror;
 pub(crate) mod next_step;
-pub(crate) mod offline;
+pub mod offline;
 pub(crate) mod plan_line;
 pub(crate) mod prescan;
 pub(crate) mod pressure;

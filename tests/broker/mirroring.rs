@@ -424,7 +424,7 @@ impl Pair {
         terminal.see("w Enable changes");
         confirm(&mut terminal);
         terminal.see("set and verified");
-        terminal.type_keys(":q\r");
+        terminal.type_keys(":quit\r");
         assert!(terminal.end());
     }
 

@@ -5,8 +5,8 @@ use test_support::namespace::inside;
 use super::event_loop::{EventLoop, folder};
 use crate::check::report::Stage;
 use crate::dashboard::action::Operation;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::run::workers::input::Input;
 use crate::dashboard::run::workers::message::Message;
 use crate::engine::JobEvent;
@@ -40,7 +40,7 @@ fn a_row_never_overrules_a_report() {
     for stage in [Stage::Rules, Stage::Complete] {
         session.run_to(stage);
         let before = session.banner();
-        session.dashboard.update(AppEvent::Work(JobEvent::Finding {
+        session.dashboard.update(Event::Work(JobEvent::Finding {
             log_dir: session.folder.path().join("data1"),
             dir_name: Some("payments-1".to_owned()),
             finding: Finding::new(FindingCode::CrcMismatch, Severity::Fatal, "Broken."),
@@ -116,7 +116,7 @@ fn the_banner_waits_for_the_gate_and_its_refusal_starts_a_check() {
     let settings = &mut std::sync::Arc::make_mut(&mut dashboard.context).settings;
     (settings.policy, settings.read_only) = (policy, read_only);
     let plan = dashboard.state.world.plan.as_ref().unwrap().hash.clone();
-    dashboard.run_effect(AppEffect::Apply { plan });
+    dashboard.run_effect(Effect::Apply { plan });
     assert_eq!(session.banner().key, None);
     session.dashboard.finish_gate();
     assert!(session.dashboard.job.is_none());
@@ -167,11 +167,10 @@ fn a_restart_between_two_polls_voids_the_report_on_the_old_process() {
     let dashboard = &mut session.dashboard;
     let report = std::sync::Arc::new(dashboard.state.world.logs.report().unwrap().clone());
     let facts = dashboard.state.world.broker.clone().unwrap();
-    let running = |pid| {
-        AppEvent::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(pid) }, ..facts.clone() }))
-    };
+    let running =
+        |pid| Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(pid) }, ..facts.clone() }));
     dashboard.update(running(7));
-    dashboard.update(AppEvent::Report(report, None));
+    dashboard.update(Event::Report(report, None));
     dashboard.update(running(7));
     assert!(dashboard.state.world.logs.report().is_some());
     dashboard.update(running(8));

@@ -9,7 +9,7 @@ use super::facts::NOW;
 use crate::check::report::Stage;
 use crate::dashboard::action::Action;
 use crate::dashboard::action::Operation;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::kit::view::Theme;
 use crate::dashboard::run::workers::message::Message;
 use crate::dashboard::run::{Dashboard, Opening, Show};
@@ -110,6 +110,6 @@ impl EventLoop {
 
     pub(super) fn act(&mut self, operation: Operation) {
         let (action, at) = (Action::Do(operation), self.dashboard.state.now);
-        self.dashboard.update(AppEvent::Action { action, at });
+        self.dashboard.update(Event::Action { action, at });
     }
 }

@@ -9,8 +9,8 @@ use super::session::{SIZES, Session};
 use crate::check::report::Stage;
 use crate::cluster::LogConfig;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::run::workers::message::{CheckMessage, Message};
 use crate::dashboard::state::State;
 use crate::dashboard::state::plan_request::{PlanRequest, Scope};
@@ -47,14 +47,14 @@ impl DrivenSession {
 
     /// Reads the facts of the Segments pane. The broker has no configuration, so each topic gets Kafka's default retention.
     pub(super) fn with_segments(mut self) -> Self {
-        self.event_loop.dashboard.run_effect(AppEffect::ReadRetention);
+        self.event_loop.dashboard.run_effect(Effect::ReadRetention);
         self.event_loop.run_until(|world| world.retention.is_some());
         let mut facts = self.event_loop.dashboard.state.world.retention.clone().unwrap();
         for log in &mut Arc::make_mut(&mut facts).host.logs {
             log.limits =
                 RetentionLimits::of(&log.facts.topic_partition.topic, &LogConfig::default(), BrokerRules::default());
         }
-        self.session.event(AppEvent::Retention(Ok(facts)));
+        self.session.event(Event::Retention(Ok(facts)));
         self
     }
 
@@ -63,10 +63,7 @@ impl DrivenSession {
         self.session.type_keys(keys);
         let mut effects = self.session.take();
         effects.retain(|it| {
-            matches!(
-                it,
-                AppEffect::Submit(_) | AppEffect::CancelSubmission | AppEffect::Plan(_) | AppEffect::ReadBytes { .. }
-            )
+            matches!(it, Effect::Submit(_) | Effect::CancelSubmission | Effect::Plan(_) | Effect::ReadBytes { .. })
         });
         self.run(effects, |State { view, .. }| {
             let has_bytes = view.detail.as_ref().is_none_or(|it| it.asked.is_none() || it.bytes.is_some());
@@ -74,7 +71,7 @@ impl DrivenSession {
         });
     }
 
-    fn run(&mut self, effects: Vec<AppEffect>, is_done: impl Fn(&State) -> bool) {
+    fn run(&mut self, effects: Vec<Effect>, is_done: impl Fn(&State) -> bool) {
         let (state, event_loop) = (&mut self.session.state, &mut self.event_loop);
         std::mem::swap(state, &mut event_loop.dashboard.state);
         for effect in effects {
@@ -115,24 +112,24 @@ fn make_repeatable(state: &mut State, message: &mut Message) -> bool {
         Message::Inspection(_, message) => return make_repeatable(state, message),
         Message::Check(_, CheckMessage::Progress(events)) => {
             for event in events {
-                if let (AppEvent::Progress { at, .. }, Some(work)) = (event, &mut state.world.work) {
+                if let (Event::Progress { at, .. }, Some(work)) = (event, &mut state.world.work) {
                     (*at, work.started, work.at) = (NOW, NOW, NOW);
                 }
             }
         }
         Message::Event(event) => match event {
-            AppEvent::Opened(broker) => broker.at = state.now,
-            AppEvent::Planned { at, .. } => *at = state.now,
-            AppEvent::PlanFailed(cause) => panic!("{cause}"),
-            AppEvent::Volumes(_)
-            | AppEvent::StoredUsage(_)
-            | AppEvent::SpaceMeasured { .. }
-            | AppEvent::Reclaimable(_)
-            | AppEvent::Retention(_)
-            | AppEvent::BackupPlace(_)
-            | AppEvent::ClusterLost { .. }
-            | AppEvent::StoredReplicas(_)
-            | AppEvent::Pressures(_) => return false,
+            Event::Opened(broker) => broker.at = state.now,
+            Event::Planned { at, .. } => *at = state.now,
+            Event::PlanFailed(cause) => panic!("{cause}"),
+            Event::Volumes(_)
+            | Event::StoredUsage(_)
+            | Event::SpaceMeasured { .. }
+            | Event::Reclaimable(_)
+            | Event::Retention(_)
+            | Event::BackupPlace(_)
+            | Event::ClusterLost { .. }
+            | Event::StoredReplicas(_)
+            | Event::Pressures(_) => return false,
             _ => {}
         },
         _ => {}

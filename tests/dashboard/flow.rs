@@ -6,8 +6,8 @@ use super::facts::NOW;
 use super::fixtures::{Plan, crashed, hash, with_plan};
 use super::screen_state::{is_confirming, requests};
 use super::session::Session;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::logs::row::Choice;
 use crate::dashboard::state::plan_request::Scope;
 use crate::dashboard::state::work::WorkKind;
@@ -15,13 +15,13 @@ use crate::engine::{JobEvent, JobOutcome};
 use crate::plan::{HandOver, OnLoss, TruncationTarget};
 use crate::terms::{LeaderEpoch, Offset};
 
-fn apply(session: &Session) -> AppEffect {
-    AppEffect::Apply { plan: hash(session) }
+fn apply(session: &Session) -> Effect {
+    Effect::Apply { plan: hash(session) }
 }
 
 fn armed_with(plan: Plan) -> Session {
     let mut session = with_plan(plan);
-    session.type_keys(":arm\n");
+    session.type_keys(":write\n");
     session.take();
     session
 }
@@ -59,7 +59,7 @@ fn a_plan_is_applied_only_once() {
     session.later(600);
     session.type_keys("y");
     assert_eq!(requests(&mut session), [apply(&session)]);
-    session.type_keys(":arm\n:plan\na");
+    session.type_keys(":write\n:plan\na");
     assert!(!is_confirming(&session));
 }
 
@@ -67,7 +67,7 @@ fn a_plan_is_applied_only_once() {
 fn the_menu_decides_on_the_open_partition() {
     let mut session = crashed();
     session.type_keys(":payments-1\nxK");
-    let [AppEffect::ReadBytes { .. }, AppEffect::Plan(request)] = &requests(&mut session)[..] else {
+    let [Effect::ReadBytes { .. }, Effect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
     assert_eq!(request.on_loss, OnLoss::LikeKafka);
@@ -85,13 +85,13 @@ fn each_repair_has_its_letter_and_its_command() {
         ('s', "salvage", OnLoss::Salvage),
         ('u', "cut-here", OnLoss::CutHere),
         ('e', "keep", OnLoss::Leave),
-        ('K', "kafkas-way", OnLoss::LikeKafka),
+        ('K', "like-kafka", OnLoss::LikeKafka),
     ] {
         for keys in [format!("x{letter}"), format!(":{command}\n")] {
             let mut session = crashed();
             session.type_keys(&format!(":payments-1\n{keys}"));
             let acts = requests(&mut session);
-            let Some(AppEffect::Plan(request)) = acts.last() else {
+            let Some(Effect::Plan(request)) = acts.last() else {
                 panic!("{keys}: {acts:?}");
             };
             assert_eq!(request.on_loss, way, "{keys}");
@@ -119,7 +119,7 @@ fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
         let mut session = crashed();
         session.type_keys(&format!(":orders-1\nxt{words}\n"));
         let acts = requests(&mut session);
-        let Some(AppEffect::Plan(request)) = acts.last() else {
+        let Some(Effect::Plan(request)) = acts.last() else {
             panic!("{words}: {acts:?}");
         };
         assert_eq!(request.truncation, Some(target));
@@ -128,7 +128,7 @@ fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
     let mut session = crashed();
     session.type_keys(":truncate orders-1 to-offset x\n");
     assert!(session.screen(80, 24).contains("x is not a whole number"));
-    assert!(!session.take_acts().iter().any(|act| matches!(act, AppEffect::Plan(_))));
+    assert!(!session.take_acts().iter().any(|act| matches!(act, Effect::Plan(_))));
 }
 
 #[test]
@@ -146,16 +146,15 @@ fn write_mode_ends_after_ten_idle_minutes() {
 fn quitting_asks_while_something_runs() {
     let mut session = with_plan(Plan::Trim);
     session.type_keys("q");
-    assert_eq!(requests(&mut session), [AppEffect::Quit]);
-    session
-        .event(AppEvent::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: hash(&session) }, at: NOW });
+    assert_eq!(requests(&mut session), [Effect::Quit]);
+    session.event(Event::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: hash(&session) }, at: NOW });
     session.type_keys("q");
     assert_eq!(requests(&mut session), []);
     session.press(KeyCode::Esc);
     session.type_keys("qt");
-    assert_eq!(requests(&mut session), [AppEffect::StopJob { job: "J".to_owned() }]);
-    session.event(AppEvent::Work(JobEvent::Ended { outcome: JobOutcome::Stopped }));
-    assert_eq!(requests(&mut session), [AppEffect::Quit]);
+    assert_eq!(requests(&mut session), [Effect::StopJob { job: "J".to_owned() }]);
+    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Stopped }));
+    assert_eq!(requests(&mut session), [Effect::Quit]);
 }
 
 #[test]
@@ -184,7 +183,7 @@ fn the_marked_partitions_are_recovered_together() {
     session.type_keys("2/orders\n /click\n ");
     session.press(KeyCode::Esc);
     session.type_keys("gxa");
-    let [AppEffect::Plan(request)] = &requests(&mut session)[..] else {
+    let [Effect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
     let Scope::Logs(logs) = &request.scope else {
@@ -206,7 +205,7 @@ fn a_frozen_screen_thaws_before_a_plan_is_shown() {
 fn a_hand_over_is_chosen_in_the_plan() {
     let mut session = crashed();
     session.type_keys(":plan\nA");
-    let [AppEffect::Plan(request)] = &requests(&mut session)[..] else {
+    let [Effect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
     assert_eq!(request.hand_over, HandOver::Clean);
@@ -216,8 +215,8 @@ fn a_hand_over_is_chosen_in_the_plan() {
 fn the_result_of_a_job_outlasts_a_slow_check() {
     let mut session = armed_with(Plan::Indexes);
     let kind = WorkKind::Apply { job: "1".to_owned(), plan: hash(&session) };
-    session.event(AppEvent::WorkStarted { kind, at: NOW });
-    session.event(AppEvent::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
+    session.event(Event::WorkStarted { kind, at: NOW });
+    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
     session.later(60_000);
     assert!(session.state.view.notice.is_some());
     session.type_keys("2");

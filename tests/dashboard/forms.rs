@@ -9,7 +9,7 @@ use test_support::screen_text::shows_whole;
 use super::fixtures::{DrivenSession, Plan, crashed, hash, keep, with_plan};
 use super::screen_state::is_confirming;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::AppEffect;
+use crate::dashboard::effect::Effect;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::PROMPT_GUARD_MS;
 use crate::plan::{TruncationTarget, Verdict};
@@ -44,7 +44,7 @@ fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
     session.later(PROMPT_GUARD_MS);
     session.type_keys("2 partitions 208 records\n");
     let plan = hash(session);
-    assert_eq!(session.take_acts(), [AppEffect::Apply { plan }]);
+    assert_eq!(session.take_acts(), [Effect::Apply { plan }]);
     assert!(!session.state.session.is_armed());
     assert_eq!(session.state.view.pane, PaneId::Overview);
 }
@@ -147,7 +147,7 @@ fn a_truncation_is_checked_and_previewed_as_it_is_typed() {
     host.session.press(KeyCode::Backspace);
     host.session.type_keys("\n");
     let effects = host.session.take_acts();
-    let Some(AppEffect::Plan(request)) = effects.last() else {
+    let Some(Effect::Plan(request)) = effects.last() else {
         panic!("{effects:?}");
     };
     assert_eq!(request.truncation, Some(TruncationTarget::Offset(Offset(100))));
@@ -156,7 +156,7 @@ fn a_truncation_is_checked_and_previewed_as_it_is_typed() {
 
 #[test]
 fn write_mode_that_was_enabled_in_a_plan_ends_with_it() {
-    for keys in ["w", ":arm\n", ":write\n"] {
+    for keys in ["w", ":write\n"] {
         let mut session = with_plan(Plan::Trim);
         session.type_keys(&format!(":plan\n{keys}"));
         assert!(session.state.session.is_armed(), "{keys}");
@@ -165,7 +165,7 @@ fn write_mode_that_was_enabled_in_a_plan_ends_with_it() {
         assert!(!session.state.session.is_armed(), "{keys}");
     }
     let mut session = with_plan(Plan::Trim);
-    session.type_keys(":arm\n:plan\nw");
+    session.type_keys(":write\n:plan\nw");
     session.press(KeyCode::Esc);
     session.press(KeyCode::Esc);
     assert!(session.state.session.is_armed());

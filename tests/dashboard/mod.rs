@@ -16,19 +16,4 @@ mod segment_map;
 mod session;
 mod synthetic;
 
-// What the shared session is driven with.
 use self::synthetic::facts;
-use crate::dashboard::effect::AppEffect as Effect;
-use crate::dashboard::event::AppEvent as Event;
-use crate::dashboard::state::State;
-use crate::dashboard::state::{Setup, Subject};
-use crate::dashboard::update::handle as update;
-
-/// Returns the state as the event loop starts it: the verdict on a host waits for a report.
-fn new_state(setup: Setup) -> State {
-    let mut state = State::new(setup);
-    if state.setup.subject == Subject::Host {
-        state.world.logs.expect_reports();
-    }
-    state
-}

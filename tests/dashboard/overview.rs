@@ -5,7 +5,7 @@ use crossterm::event::KeyCode;
 use super::fixtures::crashed;
 use super::session::SIZES;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::sample::{HostSample, SampledDir};
 use crate::plan::retention::CheckpointTimes;
@@ -67,7 +67,7 @@ fn the_filter_belongs_to_the_focused_pane() {
 fn a_long_notice_is_shown_whole_and_the_keys_stay() {
     let mut session = crashed();
     let text = format!("Cannot write /srv/{}/state: the disk is full.", "日本語".repeat(20));
-    session.event(AppEvent::Notice { level: Level::Error, text: text.clone() });
+    session.event(Event::Notice { level: Level::Error, text: text.clone() });
     session.assert_readable(&text);
     let screen = session.screen(80, 24);
     assert!(screen.trim_end().ends_with("? Help  q Quit"), "{screen}");
@@ -109,7 +109,7 @@ fn sizes_that_are_older_than_five_seconds_show_their_age() {
             crash_cost: None,
             open_files: None,
         });
-        session.event(AppEvent::Sampled(HostSample { dirs: dirs.map(Into::into).collect(), now }));
+        session.event(Event::Sampled(HostSample { dirs: dirs.map(Into::into).collect(), now }));
         for (width, height) in SIZES {
             let screen = session.screen(width, height);
             assert!(PANES[..3].iter().all(|(_, title)| screen.contains(&format!("{title} {mark}"))), "{screen}");

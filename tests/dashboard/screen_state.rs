@@ -1,17 +1,24 @@
 //! Reads what a session shows and asks for.
 
 use super::session::Session;
-use crate::app::state::Overlay;
-use crate::dashboard::effect::AppEffect;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::verdict::HostVerdict;
 
 pub(super) fn is_confirming(session: &Session) -> bool {
     matches!(session.state.view.top(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some())
 }
 
+/// Returns the label of the verdict and its whole reason.
+pub(super) fn verdict(session: &Session) -> String {
+    let verdict = HostVerdict::of(&session.state);
+    format!("{}: {}", verdict.label, verdict.reason())
+}
+
 /// Returns the effects so far, without the polling of the cluster that a change of pane starts or stops.
-pub(super) fn requests(session: &mut Session) -> Vec<AppEffect> {
+pub(super) fn requests(session: &mut Session) -> Vec<Effect> {
     let mut effects = session.take_acts();
-    effects.retain(|effect| !matches!(effect, AppEffect::WatchCluster(_)));
+    effects.retain(|effect| !matches!(effect, Effect::WatchCluster(_)));
     effects
 }
 

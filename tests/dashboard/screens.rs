@@ -10,7 +10,7 @@ use crate::dashboard::screen::root::{Charset, Root};
 
 fn asked(plan: Plan) -> Session {
     let mut session = with_plan(plan);
-    session.type_keys(":arm\n:plan\na");
+    session.type_keys(":write\n:plan\na");
     session.later(10_000);
     session
 }
@@ -105,7 +105,7 @@ fn the_command_lines() {
 #[test]
 fn an_armed_session_has_another_frame() {
     let mut session = crashed();
-    session.type_keys("2:arm\n");
+    session.type_keys("2:write\n");
     session.later(9_000);
     keep_at("armed", &mut session, (80, 24));
     let buffer = session.buffer(80, 24);
@@ -146,7 +146,7 @@ fn screens_in_ascii_say_the_same() {
 fn no_colour_means_no_colour() {
     let mut session = crashed();
     session.root = Root::new(look(Charset::Unicode, false));
-    session.type_keys(":arm\n2");
+    session.type_keys(":write\n2");
     for keys in ["", ":plan\n", "a"] {
         session.type_keys(keys);
         let buffer = session.buffer(120, 32);
@@ -168,7 +168,7 @@ fn a_small_screen_says_what_must_not_be_done() {
 
 #[test]
 fn every_screen_fits_every_size() {
-    let openers = ["", "2", "7", "2x", "2?", "2:re", "/a", ":plan\n", ":arm\n:plan\na", "y", ":payments-1\n"];
+    let openers = ["", "2", "7", "2x", "2?", "2:re", "/a", ":plan\n", ":write\n:plan\na", "y", ":payments-1\n"];
     for keys in openers {
         let mut session = crashed();
         session.later(10_000);

@@ -10,7 +10,7 @@ use super::fixtures::DrivenSession;
 use super::session::look;
 use crate::cluster::CleanupPolicy;
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::screen::root::{Charset, Root};
 use crate::plan::loss::Cause;
 use crate::plan::retention::RetentionEvidence;
@@ -154,7 +154,7 @@ fn k_counts_an_intact_partition_and_refuses_a_damaged_one() {
         state.view.pane = PaneId::Segments;
         state.view.segments.open(key.clone());
         let (action, at) = (Action::Choose('K'), state.now);
-        event_loop.dashboard.update(AppEvent::Action { action, at });
+        event_loop.dashboard.update(Event::Action { action, at });
         event_loop.run_filtered(|state| state.view.segments.keys.running.is_none(), |_, _| true);
         (key.0.join(name), event_loop.dashboard.state.view.segments.keys.finished[&key].result.clone())
     };

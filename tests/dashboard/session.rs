@@ -1,12 +1,4 @@
 //! A session that is driven by keys and events, and drawn into cells.
-//!
-//! The parent module chooses the events: krescue's own here, and the released ones in `tests/it/dashboard`.
-
-use krescue::app::state::{Setup, Subject};
-use krescue::app::{Action, State};
-use krescue::terms::Timestamp;
-use krescue::tui::theme::Theme;
-use krescue::tui::{Appearance, Charset, Root, to_text};
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui::buffer::Buffer;
@@ -15,7 +7,15 @@ use test_support::screen_text::shows_whole;
 use test_support::sweep;
 
 use super::facts::NOW;
-use super::{Effect, Event, new_state, update};
+use crate::dashboard::action::Action;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
+use crate::dashboard::kit::view::Theme;
+use crate::dashboard::kit::view::canvas::to_text;
+use crate::dashboard::screen::root::{Appearance, Charset, Root};
+use crate::dashboard::state::{Setup, State, Subject};
+use crate::dashboard::update::handle;
+use crate::terms::Timestamp;
 
 /// The sizes at which each screen is kept.
 pub(super) const SIZES: [(u16, u16); 3] = [(80, 24), (120, 32), (200, 50)];
@@ -33,11 +33,11 @@ impl Session {
     }
 
     pub(super) fn with(setup: Setup, look: Appearance) -> Self {
-        Self { state: new_state(setup), root: Root::new(look), effects: Vec::new() }
+        Self { state: State::new(setup), root: Root::new(look), effects: Vec::new() }
     }
 
     pub(super) fn event(&mut self, event: Event) {
-        self.effects.extend(update(&mut self.state, event));
+        self.effects.extend(handle(&mut self.state, event));
     }
 
     pub(super) fn later(&mut self, milliseconds: i64) {
@@ -90,7 +90,7 @@ impl Session {
                 || (0..scrolls).any(|_| {
                     let action = self.root.on_key(&self.state, KeyCode::Down.into());
                     let at = self.state.now;
-                    update(&mut self.state, Event::Action { action, at });
+                    handle(&mut self.state, Event::Action { action, at });
                     shows_whole(&self.screen(width, height), text)
                 });
             assert!(is_readable, "cut off at {width}x{height}: {text}\n{first}");

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use crate::cli::args::GlobalArgs;
 use crate::dashboard::kit::view::Theme;
-use crate::dashboard::run::{Opening, Show, Start, run_from};
+use crate::dashboard::run::{Opening, Show, Start, run};
 use crate::dashboard::screen::root::{Appearance, Charset};
 use crate::host::{SearchResult, find_candidates, only_candidate};
 use crate::ops::DataOrigin;
@@ -64,7 +64,7 @@ pub(super) fn open(context: Context, show: Show, note: Option<String>, start: St
         context,
         show,
     };
-    let job = run_from(opening, start).map_err(|error| OpError::failed("cannot open the dashboard").because(&error))?;
+    let job = run(opening, start).map_err(|error| OpError::failed("cannot open the dashboard").because(&error))?;
     if let Some(job) = job {
         let text = format!(
             "krescue: job {job} is still running. Run krescue to watch it, or {} to stop it.",
@@ -103,7 +103,7 @@ pub(super) fn open_recording(
         context,
         show: Show::Recording { recording, speed },
     };
-    run_from(opening, start).map_err(|error| OpError::failed("cannot open the dashboard").because(&error))?;
+    run(opening, start).map_err(|error| OpError::failed("cannot open the dashboard").because(&error))?;
     Ok(Exit::Ok)
 }
 

@@ -6,11 +6,10 @@ use super::command::state::CommandLine;
 use super::free_space::state::FreeDialog;
 use super::move_replica::state::MoveForm;
 use super::next_step::state::VersionForm;
-use super::plan::admin_state::LiveDialog;
-use super::plan::state::{PlanControls, PlanDialog};
+use super::plan::state::PlanDialog;
 use super::recover::state::RecoverForm;
 use super::route::state::RouteForm;
-use super::service;
+use super::service::state::ServiceForm;
 use super::shell_commands::state::CommandsPage;
 use super::truncate::state::TruncateForm;
 use crate::dashboard::action::MenuItem;
@@ -20,8 +19,8 @@ use crate::present::facts::BackupFacts;
 
 /// A dialog.
 #[derive(Debug, Clone)]
-#[expect(clippy::large_enum_variant, reason = "the variants are public, and few dialogs are open at once")]
-pub enum Overlay {
+#[expect(clippy::large_enum_variant, reason = "few dialogs are open at once")]
+pub(crate) enum Overlay {
     /// The choice between several brokers on this host.
     Chooser {
         /// The index of the selected broker.
@@ -61,16 +60,23 @@ pub enum Overlay {
         /// Why the chosen plan cannot be undone.
         refused: Option<String>,
     },
-    /// The newest plan.
+    /// The newest offline plan, or a plan for the running cluster.
     Plan(PlanDialog),
     /// The form that frees disk space.
     FreeSpace(FreeDialog),
-    /// A plan for the running cluster.
-    Live(LiveDialog),
     /// The retention form.
     WhatIf,
-    /// A form that leads to a plan.
-    Form(Box<Form>),
+    /// A plan was requested and is not ready yet.
+    Planning,
+    Recover(RecoverForm),
+    Truncate(TruncateForm),
+    Move(MoveForm),
+    Version(VersionForm),
+    /// No plan could be made, but another request leads on.
+    Refused(Refused),
+    Commands(CommandsPage),
+    Service(Box<ServiceForm>),
+    Route(Box<RouteForm>),
     /// The question how to quit while a scan or a job is running.
     Quit,
     /// A text viewer.
@@ -86,7 +92,33 @@ pub enum Overlay {
 
 impl Overlay {
     pub(crate) fn is_plan(&self) -> bool {
-        matches!(self, Self::Plan(_) | Self::Live(_))
+        matches!(self, Self::Plan(_))
+    }
+
+    /// Checks whether this is one of the forms that [`stack`](super::stack) handles. At most one of them is open.
+    pub(crate) fn is_form(&self) -> bool {
+        match self {
+            Self::Planning
+            | Self::Recover(_)
+            | Self::Truncate(_)
+            | Self::Move(_)
+            | Self::Version(_)
+            | Self::Refused(_)
+            | Self::Commands(_)
+            | Self::Service(_)
+            | Self::Route(_) => true,
+            Self::Chooser { .. }
+            | Self::Help { .. }
+            | Self::Command(_)
+            | Self::Filter { .. }
+            | Self::Acts { .. }
+            | Self::Kept { .. }
+            | Self::Plan(_)
+            | Self::FreeSpace(_)
+            | Self::WhatIf
+            | Self::Quit
+            | Self::Lines { .. } => false,
+        }
     }
 
     /// Checks whether the dialog waits for a confirmation.
@@ -96,39 +128,24 @@ impl Overlay {
 
     pub(crate) fn prompt(&self) -> Option<&Prompt> {
         match self {
-            Self::Plan(it) => it.prompt.as_ref(),
-            Self::Live(it) => it.prompt.as_ref(),
-            Self::Form(form) if let OpenForm::Service(it) = &form.0 => it.prompt.as_ref(),
-            Self::Form(form) if let OpenForm::Route(it) = &form.0 => it.question.as_ref().map(|it| &it.prompt),
+            Self::Plan(dialog) => dialog.prompt.as_ref(),
+            Self::Service(form) => form.prompt.as_ref(),
+            Self::Route(form) => form.question.as_ref().map(|question| &question.prompt),
             _ => None,
         }
     }
 
-    pub(crate) fn plan_controls(&mut self) -> Option<PlanControls<'_>> {
-        let (scroll, prompt, refused) = match self {
-            Self::Plan(it) => (&mut it.scroll, &mut it.prompt, &mut it.refused),
-            Self::Live(it) => (&mut it.scroll, &mut it.prompt, &mut it.refused),
-            _ => return None,
-        };
-        Some(PlanControls { scroll, prompt, refused })
+    pub(crate) fn as_plan(&self) -> Option<&PlanDialog> {
+        match self {
+            Self::Plan(dialog) => Some(dialog),
+            _ => None,
+        }
     }
-}
 
-/// A form that is open.
-#[derive(Debug, Clone)]
-pub struct Form(pub(crate) OpenForm);
-
-#[derive(Debug, Clone)]
-pub(crate) enum OpenForm {
-    /// A plan was requested and is not ready yet.
-    Planning,
-    Recover(RecoverForm),
-    Truncate(TruncateForm),
-    Move(MoveForm),
-    Version(VersionForm),
-    /// No plan could be made, but another request leads on.
-    Refused(Refused),
-    Commands(CommandsPage),
-    Service(Box<service::state::ServiceForm>),
-    Route(Box<RouteForm>),
+    pub(crate) fn as_plan_mut(&mut self) -> Option<&mut PlanDialog> {
+        match self {
+            Self::Plan(dialog) => Some(dialog),
+            _ => None,
+        }
+    }
 }

@@ -1,39 +1,35 @@
 //! Opens, replaces and closes forms.
 
-use super::overlay::{Form, OpenForm, Overlay};
+use super::overlay::Overlay;
 use super::submission::Submission;
 use crate::dashboard::action::Action;
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::state::State;
 
 /// Opens a form in place of all dialogs.
-pub(super) fn open(state: &mut State, form: OpenForm) {
-    state.view.overlays = vec![Overlay::Form(Box::new(Form(form)))];
+pub(super) fn open(state: &mut State, form: Overlay) {
+    state.view.overlays = vec![form];
 }
 
 /// Opens a form over the open dialog, to which Esc returns.
-pub(crate) fn push(state: &mut State, form: OpenForm, effects: &mut Effects) {
+pub(crate) fn push(state: &mut State, form: Overlay, effects: &mut Effects) {
     close(state);
-    state.view.overlays.push(Overlay::Form(Box::new(Form(form))));
-    effects.push(AppEffect::DrainInput);
+    state.view.overlays.push(form);
+    effects.push(Effect::DrainInput);
 }
 
 /// Remembers the form that asks for a plan, so that Esc in that plan returns to it.
-pub(super) fn leave(state: &mut State, form: OpenForm) {
-    state.view.dialogs.origin = Some(Overlay::Form(Box::new(Form(form))));
+pub(super) fn leave(state: &mut State, form: Overlay) {
+    state.view.dialogs.origin = Some(form);
 }
 
 /// Returns the open form. The quit question may cover it.
-pub(crate) fn current(state: &mut State) -> Option<&mut OpenForm> {
-    let mut overlays = state.view.overlays.iter_mut();
-    overlays.find_map(|overlay| match overlay {
-        Overlay::Form(form) => Some(&mut form.0),
-        _ => None,
-    })
+pub(crate) fn current(state: &mut State) -> Option<&mut Overlay> {
+    state.view.overlays.iter_mut().find(|overlay| overlay.is_form())
 }
 
 /// Stores a changed copy of the open form.
-pub(super) fn replace(state: &mut State, form: OpenForm) {
+pub(super) fn replace(state: &mut State, form: Overlay) {
     match current(state) {
         Some(current) => *current = form,
         None => open(state, form),
@@ -42,7 +38,7 @@ pub(super) fn replace(state: &mut State, form: OpenForm) {
 
 pub(crate) fn close(state: &mut State) {
     let overlays = &mut state.view.overlays;
-    overlays.retain(|overlay| !matches!(overlay, Overlay::Form(_)));
+    overlays.retain(|overlay| !overlay.is_form());
 }
 
 /// Explains in a dialog why a form cannot be opened.
@@ -53,12 +49,12 @@ pub(super) fn explain(state: &mut State, title: &str, lines: Vec<String>) {
 pub(super) fn request(state: &mut State, request: Submission, effects: &mut Effects) {
     state.view.dialogs.request = Some(request.clone());
     state.view.dialogs.progress = None;
-    effects.push(AppEffect::Submit(request));
+    effects.push(Effect::Submit(request));
 }
 
 pub(crate) fn cancel_request(state: &mut State, effects: &mut Effects) {
     if state.view.dialogs.request.take().is_some() {
-        effects.push(AppEffect::CancelSubmission);
+        effects.push(Effect::CancelSubmission);
     }
 }
 

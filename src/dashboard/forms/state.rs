@@ -1,28 +1,20 @@
 //! The state that the dialogs share.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::overlay::Overlay;
-use super::plan::admin_state::{CheckedPlan, TemporaryChange};
+use super::plan::admin_state::CheckedPlan;
 use super::plan::state::Review;
-use super::route::state::RouteView;
 use super::submission::Submission;
 use crate::check::step::NextStep;
-use crate::dashboard::action::Action;
-use crate::dashboard::panes::kafka_log::state::KafkaLogView;
-use crate::dashboard::panes::records::state::Viewer;
 use crate::dashboard::state::advice::PlanFacts;
-use crate::dashboard::state::login::BrokerLogin;
 use crate::dashboard::state::world::ShownPlan;
-use crate::plan::{BrokerResult, ChangeRequest, LivePlan};
+use crate::plan::{BrokerResult, ChangeRequest};
 
 /// The state that the action dialogs share.
 #[derive(Debug, Clone, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct DialogsView {
-    /// The action that a pane or a form has handed on. It runs before the event ends.
-    pub(crate) follow_up: Option<Action>,
     /// The content of the open plan dialog. Only one is open at a time.
     pub(crate) review: Option<Review>,
     /// The request that the open form waits for. The reply to any other is ignored.
@@ -43,31 +35,12 @@ pub struct DialogsView {
     pub(crate) is_lasting: bool,
     /// The requested limit with which a volume fits for good. Its plan opens as a lasting change.
     pub(crate) lasting_request: Option<ChangeRequest>,
-    /// The changes in effect that are meant to stay.
-    pub(crate) lasting: Vec<TemporaryChange>,
-    /// The changes in effect of each plan for several topics.
-    pub(crate) combined: Vec<Vec<LivePlan>>,
     /// What the applied changes have freed, by hash.
     pub(crate) broker_results: HashMap<String, Vec<BrokerResult>>,
     /// The form that led to the open plan, to which Esc returns.
     pub(crate) origin: Option<Overlay>,
-    pub(crate) viewer: Option<Viewer>,
-    /// The page of Kafka's log, while it takes the place of the Log pane.
-    pub(crate) kafka_log: Option<KafkaLogView>,
-    /// The id of the viewer's newest read.
-    pub(crate) last_read: u64,
-    /// Whether the mouse is left to the terminal.
-    pub(crate) is_mouse_off: bool,
-    /// The reports that the losses of the applied plans call for, until they are opened.
-    pub(crate) due_reports: BTreeSet<&'static str>,
-    /// Whether krescue may run the commands of the broker's service.
-    pub(crate) has_service: bool,
-    pub(crate) broker_login: BrokerLogin,
     /// The id of the newest dialog that starts or stops the broker.
     pub(crate) last_service_form: u64,
-    pub(crate) route: RouteView,
-    /// What a demo says once a job has ended.
-    pub(crate) hint_after_job: Option<String>,
 }
 
 impl DialogsView {

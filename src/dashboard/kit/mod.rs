@@ -8,7 +8,7 @@ mod fold;
 mod prompt;
 mod sort;
 #[cfg(feature = "tui")]
-pub(crate) mod view;
+pub mod view;
 
 pub(crate) use choice::{NameChoice, matching};
 pub(crate) use field::Field;

@@ -8,8 +8,8 @@ use crate::dashboard::selection;
 use crate::dashboard::state::{State, Subject};
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::{
-    AdminRequest, Class, ClusterRequest, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size, parse_time,
-    parse_topic_setting,
+    AdminRequest, ChangeRequest, Class, ClusterRequest, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size,
+    parse_time, parse_topic_setting,
 };
 use crate::present::admin::restoring;
 use crate::present::confirm::class_word;
@@ -87,9 +87,9 @@ pub(crate) fn parse(name: &str, words: &[&str], state: &State) -> Option<Result<
 pub(crate) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<ClusterRequest> {
     let words: Vec<&str> = words.iter().map(String::as_str).filter(|it| *it != "--apply").collect();
     Some(match (name, words.as_slice()) {
-        ("retention", ["keep"]) => ClusterRequest::KeepConfigs(match &*state.world.in_force {
+        ("retention", ["keep"]) => ClusterRequest::KeepConfigs(match &*state.world.changes.all {
             [only] => only.topic().cloned().or(subject(state).topic)?,
-            all if let [parts] = state.view.dialogs.combined.as_slice()
+            all if let [parts] = state.world.changes.combined.as_slice()
                 && parts.len() == all.len() =>
             {
                 return ClusterRequest::keeping(parts);
@@ -130,14 +130,13 @@ fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, Strin
 }
 
 fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
-    let (partition, words) =
-        named(words, &["delete-before", "delete-before-time", "to-offset", "to-time", "free"], subject)?;
+    let (partition, words) = named(words, &["delete-before", "delete-before-time", "free"], subject)?;
     let to = match words {
-        ["delete-before" | "to-offset", offset] => {
+        ["delete-before", offset] => {
             let offset = offset.replace(',', "").parse().ok().filter(|offset| *offset >= 0);
             RecordsTo::Offset(Offset(offset.ok_or("The offset must be a whole number, 0 or more.")?))
         }
-        ["delete-before-time" | "to-time", time] => RecordsTo::Time(parse_time(time)?),
+        ["delete-before-time", time] => RecordsTo::Time(parse_time(time)?),
         ["free", size] => RecordsTo::Free(parse_size(size)?),
         _ => {
             return Err("Expected delete-before N, delete-before-time TIME or free SIZE.".to_owned());
@@ -146,13 +145,19 @@ fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, 
     Ok(AdminRequest::DeleteRecords { partition, to })
 }
 
-/// Returns the partition and the broker of a `move` command that names no log dir.
-pub(crate) fn replica_to_move(name: &str, words: &[String], state: &State) -> Option<(TopicPartition, i32)> {
+/// Returns the partition of a `move` command that names no log dir, if the broker of its replica is known.
+pub(crate) fn replica_to_move(name: &str, words: &[String], state: &State) -> Option<TopicPartition> {
+    if name != "move" || selected_broker(state).is_none() {
+        return None;
+    }
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let subject = (name == "move").then(|| subject(state))?;
-    let broker = subject.broker?;
-    let (partition, rest) = named(&words, &["to", "cancel"], subject).ok()?;
-    matches!(rest, [] | ["to"]).then_some((partition, broker))
+    let (partition, rest) = named(&words, &["to", "cancel"], subject(state)).ok()?;
+    matches!(rest, [] | ["to"]).then_some(partition)
+}
+
+/// Returns the broker that holds the selected replica or log dir.
+pub(crate) fn selected_broker(state: &State) -> Option<i32> {
+    subject(state).broker
 }
 
 /// Checks whether the selection belongs to this host's broker, and that broker is stopped.
@@ -236,46 +241,49 @@ pub(crate) fn items(state: &State) -> Vec<MenuItem> {
     let mut add = |letter, act: Operation, text: String, class| {
         items.push(MenuItem { letter, refused: refusal(state, &act), act, text, class });
     };
-    let ask = |line: String| Operation::AskLive(line);
     if let Some(topic) = &subject.topic {
         if let Some(tried) = previewed_configs(state) {
             let request = AdminRequest::Configs { topic: topic.clone(), set: tried, reset: Vec::new() };
             let text = format!("Set the previewed retention on {topic}");
-            add('P', Operation::Live(request), text, RISK_IN_PLAN);
+            add('P', Operation::Change(request.into()), text, RISK_IN_PLAN);
         }
-        let line = format!("retention {topic} set retention.ms=");
-        add('i', ask(line), format!("Change the retention of {topic}"), RISK_IN_PLAN);
+        add('i', Operation::AskRetention(topic.clone()), format!("Change the retention of {topic}"), RISK_IN_PLAN);
         let request = AdminRequest::Restore { topic: topic.clone() };
         let text = format!("Restore the old retention of {topic}");
-        add('O', Operation::Live(request), text, RISK_IN_PLAN);
+        add('O', Operation::Change(request.into()), text, RISK_IN_PLAN);
     }
     if let Some(partition) = &subject.partition {
         let line = format!("delete-records {partition} delete-before ");
-        add('z', ask(line), format!("Delete the oldest records of {partition}"), class_word(Some(Class::C)));
+        add(
+            'z',
+            Operation::AskCommand(line),
+            format!("Delete the oldest records of {partition}"),
+            class_word(Some(Class::C)),
+        );
         if let Some(broker) = subject.broker {
             // In the other panes, the menu of a partition has this row.
             if state.view.pane == PaneId::Replicas {
                 let text = format!("Move {partition} to another log dir of broker {broker}");
-                add('m', ask(format!("move {partition} to ")), text, class_word(Some(Class::A)));
+                add('m', Operation::AskMove(partition.to_string()), text, class_word(Some(Class::A)));
             }
             let request = AdminRequest::Move { partition: partition.clone(), broker, to: None };
             let text = format!("Cancel the move of {partition} on broker {broker}");
-            add('N', Operation::Live(request), text, class_word(Some(Class::A)));
+            add('N', Operation::Change(request.into()), text, class_word(Some(Class::A)));
         }
     }
     if let Some(partition) = leaderless(state) {
         let text = format!("Elect the best replica of {partition}");
-        add('E', ask(format!("elect {partition}")), text, RISK_IN_PLAN);
+        add('E', Operation::Change(ClusterRequest::Elect(vec![partition]).into()), text, RISK_IN_PLAN);
     }
     if let Some(request) = abort_request(state) {
         let text = "Abort the open transaction, if it hangs".to_owned();
-        add('A', Operation::Live(request), text, class_word(Some(Class::C)));
+        add('A', Operation::Change(request.into()), text, class_word(Some(Class::C)));
     }
     if let Some(broker) = subject.broker.filter(|_| subject.topic.is_none()) {
         let text = "Limit the producers with a quota".to_owned();
-        add('Q', ask("quota ".to_owned()), text, class_word(Some(Class::A)));
+        add('Q', Operation::AskCommand("quota ".to_owned()), text, class_word(Some(Class::A)));
         let text = format!("Cordon a log dir of broker {broker}");
-        add('C', ask("cordon ".to_owned()), text, class_word(Some(Class::A)));
+        add('C', Operation::AskCommand("cordon ".to_owned()), text, class_word(Some(Class::A)));
     }
     items
 }
@@ -314,7 +322,7 @@ fn previewed_configs(state: &State) -> Option<Vec<(String, String)>> {
 
 /// Returns the changes to the running cluster that are in effect, as rows of the undo list.
 pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
-    let changes = &state.world.in_force;
+    let changes = &state.world.changes.all;
     let row = |(index, change): (usize, &TemporaryChange)| {
         let request = change.plan.restore_request();
         let mut newer = changes.iter().skip(index + 1);
@@ -343,7 +351,7 @@ pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
 
 /// Returns the change to the running cluster that a row of the undo list stands for, if any.
 pub(crate) fn change_of<'a>(state: &'a State, row: &BackupFacts) -> Option<&'a TemporaryChange> {
-    state.world.in_force.iter().find(|change| change.plan.hash() == row.plan)
+    state.world.changes.all.iter().find(|change| change.plan.hash() == row.plan)
 }
 
 /// Returns a refusal while another request to the cluster is in progress.
@@ -352,37 +360,39 @@ pub(crate) fn busy(state: &State) -> Option<String> {
     Some(format!("Wait for the brokers to answer ({}).", work.what))
 }
 
-/// Checks whether the retention form asks for the values of a command. It works on this host's segments, and needs no broker.
-pub(crate) fn opens_retention_form(state: &State, line: &str) -> bool {
-    line.split_whitespace().next() == Some("retention")
-        && line.ends_with('=')
-        && matches!(state.view.pane, PaneId::Segments | PaneId::Volumes)
+/// Checks whether the retention form asks for new limits. It works on this host's segments, and needs no broker.
+pub(crate) fn has_retention_form(state: &State) -> bool {
+    matches!(state.view.pane, PaneId::Segments | PaneId::Volumes)
 }
 
 /// Returns why an action on the running cluster is not available now.
 pub(super) fn refusal(state: &State, act: &Operation) -> Option<String> {
     let world = &state.world;
-    if matches!(act, Operation::AskLive(line) if opens_retention_form(state, line)) {
+    if matches!(act, Operation::AskRetention(_)) && has_retention_form(state) {
         return None;
     }
-    if state.setup.subject == Subject::Recording && matches!(act, Operation::Live(_)) {
+    if state.setup.subject == Subject::Recording
+        && matches!(act, Operation::Change(ChangeRequest::Live(_) | ChangeRequest::Topics(_)))
+    {
         return Some("Preview only: a recorded broker cannot be changed.".to_owned());
     }
     if let Some(why) = busy(state) {
         return Some(why);
     }
-    if world.cluster.lost.is_some() && state.view.dialogs.broker_login.offer() == LoginOffer::Connection {
+    if world.cluster.lost.is_some() && state.view.broker_login.offer() == LoginOffer::Connection {
         return Some(format!("The cluster needs a login. To {PURPOSE}, press {LOGIN_KEY} in any pane."));
     }
     if let Some((_, cause)) = &world.cluster.lost {
         return Some(with_period(&format!("No broker answers: {cause}")));
     }
     match act {
-        Operation::Live(AdminRequest::Restore { topic }) => {
-            let known = world.in_force.iter().any(|kept| kept.topic() == Some(topic));
+        Operation::Change(ChangeRequest::Live(AdminRequest::Restore { topic })) => {
+            let known = world.changes.all.iter().any(|kept| kept.topic() == Some(topic));
             (!known).then(|| format!("krescue has no saved retention of {topic} to restore."))
         }
-        Operation::Live(AdminRequest::Move { to: None, .. }) if subject(state).moves == Some(false) => {
+        Operation::Change(ChangeRequest::Live(AdminRequest::Move { to: None, .. }))
+            if subject(state).moves == Some(false) =>
+        {
             Some("The replica is not being moved.".to_owned())
         }
         _ => None,
@@ -417,8 +427,8 @@ mod tests {
         let line = "delete-records orders-7 --free 1073741824".to_owned();
         assert_eq!(delete(&["free", "1GiB"]), Ok(line));
         let line = "delete-records a-b-1 --delete-before 12000".to_owned();
-        assert_eq!(delete(&["a-b-1", "to-offset", "12,000"]), Ok(line));
-        assert!(delete(&["to-offset", "-1"]).is_err());
+        assert_eq!(delete(&["a-b-1", "delete-before", "12,000"]), Ok(line));
+        assert!(delete(&["delete-before", "-1"]).is_err());
         let move_it = |words: &[&str]| move_replica(words, subject(), &[]).map(|request| request.command_text());
         assert_eq!(move_it(&["to", "/d2"]), Ok("move orders-7 --to /d2 --broker 3".to_owned()));
         assert_eq!(move_it(&["cancel"]), Ok("move orders-7 --cancel --broker 3".to_owned()));

@@ -51,6 +51,6 @@ pub(super) fn refusal(state: &State, request: &FailoverRequest) -> Option<String
     }
     let flow = request.flow.to_string();
     let of_flow = |kept: &TemporaryChange| matches!(&kept.plan.act, LiveAction::GroupPositions(it) if it.flow == flow);
-    (request.act == FailoverAction::Restore && !world.in_force.iter().any(of_flow))
+    (request.act == FailoverAction::Restore && !world.changes.all.iter().any(of_flow))
         .then(|| "no previous offsets are saved on this host".to_owned())
 }

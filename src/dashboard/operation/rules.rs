@@ -7,7 +7,7 @@ use crate::dashboard::state::logs::row::{LogId, LogRow};
 use crate::dashboard::state::plan_request::Scope;
 use crate::dashboard::state::{State, Subject};
 use crate::plan::retention::WhatIfScope;
-use crate::plan::{AdminRequest, Class, OnLoss, Verdict};
+use crate::plan::{AdminRequest, ChangeRequest, Class, ClusterRequest, OnLoss, Verdict};
 use crate::present::cleanup::request::{CleanupAsk, Copies, Shorten};
 use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
@@ -83,13 +83,22 @@ fn describe(state: &State, act: &Operation) -> String {
         Operation::AskFree => "Free disk space".to_owned(),
         Operation::CleanUp(ask) => describe_cleanup(state, ask),
         Operation::ListKept | Operation::Undo(_) => "Undo an applied plan".to_owned(),
-        Operation::Live(AdminRequest::Cordon { broker, dir, on, .. }) => {
+        Operation::Change(ChangeRequest::Live(AdminRequest::Cordon { broker, dir, on })) => {
             let verb = if *on { "Cordon" } else { "Uncordon" };
             format!("{verb} {dir} on broker {broker}")
         }
-        Operation::Live(request) => request.command_text(),
         Operation::Failover(request) => request.label(),
-        Operation::AskLive(line) => line.clone(),
+        Operation::AskMove(name) => format!("Move {name} to another log dir"),
+        Operation::AskDonor(name) => format!("{name}: Salvage from another copy (a donor)"),
+        Operation::Records(partition, _) => format!("Show the records of {}", partition.name),
+        Operation::Export(partition, _) => format!("Export the records of {}", partition.name),
+        // A menu that offers one of these has its own words for it.
+        Operation::Change(_)
+        | Operation::AskRetention(_)
+        | Operation::AskCommand(_)
+        | Operation::Rescue(_)
+        | Operation::Report(_)
+        | Operation::SaveDeleted(_) => String::new(),
         Operation::ShowPlan => "Show the newest plan".to_owned(),
         Operation::Stop => match world.running() {
             Some(work) if work.is_apply() => "Stop the job after this step".to_owned(),
@@ -123,11 +132,17 @@ fn describe_cleanup(state: &State, ask: &CleanupAsk) -> String {
 
 fn risk(state: &State, act: &Operation) -> &'static str {
     match act {
-        Operation::Scan | Operation::Verify(_) | Operation::Preflight | Operation::Leave(_) => CHANGES_NOTHING,
+        Operation::Scan
+        | Operation::Verify(_)
+        | Operation::Preflight
+        | Operation::Leave(_)
+        | Operation::Records(..)
+        | Operation::Export(..)
+        | Operation::Report(_) => CHANGES_NOTHING,
         Operation::AskTruncate(_)
         | Operation::Truncate(..)
         | Operation::CleanUp(CleanupAsk::Strays | CleanupAsk::Shorten(_)) => class_word(Some(Class::C)),
-        Operation::CleanUp(CleanupAsk::Leftovers) => class_word(Some(Class::A)),
+        Operation::CleanUp(CleanupAsk::Leftovers) | Operation::AskMove(_) => class_word(Some(Class::A)),
         Operation::CleanUp(CleanupAsk::PastRetention(_)) => class_word(Some(Class::B)),
         Operation::AskFree
         | Operation::Recover(_)
@@ -135,6 +150,8 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         | Operation::Balance
         | Operation::CleanUp(_)
         | Operation::Failover(_)
+        | Operation::AskDonor(_)
+        | Operation::Rescue(_)
         | Operation::Mend
         | Operation::ListKept => RISK_IN_PLAN,
         Operation::ShowPlan => {
@@ -169,18 +186,20 @@ pub fn refusal(state: &State, act: &Operation) -> Option<String> {
         | Operation::Recover(_)
         | Operation::AskTruncate(_)
         | Operation::Truncate(..)
-        | Operation::Undo(_) => offline(),
-        Operation::AskLive(line) => match line.split_whitespace().next().unwrap_or_default() {
-            "mouse" => None,
-            "salvage" | "evacuate" => offline(),
-            "move" if admin::is_stopped_here(state) => offline(),
-            "records" | "export" | "audit" | "jobs" | "quarantine" | "preflight" | "explain" | "groups"
-            | "transactions" => {
-                (state.setup.subject == Subject::Recording).then(|| "A recording does not hold this.".to_owned())
-            }
-            _ => admin::refusal(state, act),
-        },
-        Operation::Live(_) => admin::refusal(state, act),
+        | Operation::Undo(_)
+        | Operation::AskDonor(_)
+        | Operation::Rescue(_) => offline(),
+        Operation::AskMove(_) if admin::is_stopped_here(state) => offline(),
+        Operation::Records(..)
+        | Operation::Export(..)
+        | Operation::Report(_)
+        | Operation::SaveDeleted(_)
+        | Operation::Change(ChangeRequest::Cluster(ClusterRequest::ResetGroups(_))) => {
+            (state.setup.subject == Subject::Recording).then(|| "A recording does not hold this.".to_owned())
+        }
+        Operation::Change(_) | Operation::AskRetention(_) | Operation::AskMove(_) | Operation::AskCommand(_) => {
+            admin::refusal(state, act)
+        }
         Operation::Failover(request) => failover::refusal(state, request),
         Operation::ShowPlan => {
             let text = "There is no plan yet. Press R, T, W or F to make one.";

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use super::Dashboard;
 use super::workers::live::active_changes;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::plan::admin_state::ActiveChanges;
 
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -22,15 +22,15 @@ impl Dashboard {
     pub(super) fn poll_active_changes(&mut self) {
         let (poll, state) = (&mut self.changes.active, &self.state);
         let shown = || ActiveChanges {
-            all: state.world.in_force.clone(),
-            lasting: state.view.dialogs.lasting.clone(),
-            combined: state.view.dialogs.combined.clone(),
+            all: state.world.changes.all.clone(),
+            lasting: state.world.changes.lasting.clone(),
+            combined: state.world.changes.combined.clone(),
         };
         if let Some((thread, before)) = poll.running.take_if(|it| it.0.is_finished()) {
             poll.due = Some(Instant::now() + INTERVAL);
             // A change of this dashboard in the meantime is newer than the listing.
             if let Some(listed) = thread.join().ok().filter(|it| *it != before && before == shown()) {
-                self.update(AppEvent::ChangesListed(listed));
+                self.update(Event::ChangesListed(listed));
                 // A quota or a limit changes the next step for a volume.
                 if self.state.view.overlays.is_empty() {
                     self.inspect_changed_host(Duration::ZERO);

@@ -8,7 +8,7 @@ use super::diagnosis::DiagnosisPoll;
 use super::workers::host_watch::{Modified, RuleDigest};
 use super::workers::inspect::{Purpose, with_current_time};
 use super::workers::message::Message;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::replicas::scope::local_broker;
 use crate::host::{Host, HostAccess, Network};
 use crate::log::FindingCode;
@@ -133,9 +133,9 @@ impl Dashboard {
             self.changes.lag = self.lag().unwrap_or(0);
             // A deleted topic can be saved only for a minute.
             self.changes.diagnosis.due = None;
-            self.update(AppEvent::RecheckDue);
+            self.update(Event::RecheckDue);
             self.start_inspection(Purpose::Again);
-            self.update(AppEvent::HostChanged);
+            self.update(Event::HostChanged);
         }
     }
 }

@@ -13,7 +13,7 @@ use super::workers::inspect::{Purpose, with_current_time};
 use super::workers::message::{CheckMessage, Reported};
 use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::Stage;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::route;
 use crate::dashboard::forms::route::state::RunEnd;
 use crate::dashboard::panes::volumes::text::pressure;
@@ -125,7 +125,7 @@ impl Dashboard {
         };
         self.discard_check_result();
         if host.presence.is_down() && !host.log_dirs.is_empty() {
-            self.update(AppEvent::CheckScanStarted(now()));
+            self.update(Event::CheckScanStarted(now()));
         }
         if self.check.is_full {
             host.ignore_saved_scans();
@@ -194,7 +194,7 @@ impl Dashboard {
         };
         if std::mem::replace(&mut change.sampled, sampled) != sampled && sampled != change.checked {
             self.check.due = self.host.as_ref().map(|it| Arc::new(it.with_access(it.access())));
-            self.update(AppEvent::RecheckDue);
+            self.update(Event::RecheckDue);
         }
     }
 
@@ -216,7 +216,7 @@ impl Dashboard {
             }
             CheckMessage::Failed(cause) => {
                 self.check.worker = None;
-                self.update(AppEvent::CheckFailed(cause.clone()));
+                self.update(Event::CheckFailed(cause.clone()));
                 self.fail_waiting_request(cause);
             }
         }
@@ -239,11 +239,11 @@ impl Dashboard {
         }
         let scan = reported.plan.filter(|_| stage > Stage::Rules && self.is_check_scanning());
         self.check.advised = reported.offered;
-        self.update(AppEvent::Report(reported.report, reported.advice));
+        self.update(Event::Report(reported.report, reported.advice));
         if let Some(plan) = scan {
             (self.check.bans, self.check.is_full) = (reported.bans, false);
             self.check.scanned = Some(Arc::clone(&plan));
-            self.update(AppEvent::CheckScanned(plan));
+            self.update(Event::CheckScanned(plan));
         }
         // A form that waited for the check may have opened the next step instead of its recovery.
         if self.state.view.pending != pending {
@@ -264,19 +264,19 @@ impl Dashboard {
         if std::mem::take(&mut self.check.is_requested) {
             let count = |severity| problems.iter().filter(|it| it.finding.severity == severity).count() as u64;
             let counts = [Severity::Fatal, Severity::Loss, Severity::Warning].map(count);
-            self.update(AppEvent::Preflight(counts));
+            self.update(Event::Preflight(counts));
         }
         if !self.check.listing.is_empty() && self.check.listed_problems.as_ref() != Some(&problems) {
             let mut listing = self.check.listing.clone();
             add_problems(&mut listing, &problems);
             self.check.listed_problems = Some(problems);
-            self.update(AppEvent::Listed(listing));
+            self.update(Event::Listed(listing));
         }
     }
 
     /// Stops the check and forgets its scan.
     pub(super) fn stop_check(&mut self) {
-        self.update(AppEvent::CheckStopped);
+        self.update(Event::CheckStopped);
         self.discard_check_result();
         self.cancel_waiting_request();
     }
@@ -291,13 +291,13 @@ impl Dashboard {
 
     pub(super) fn cancel_waiting_request(&mut self) {
         if self.check.waiting.take().is_some() {
-            self.update(AppEvent::PlanCancelled);
+            self.update(Event::PlanCancelled);
         }
     }
 
     pub(super) fn fail_waiting_request(&mut self, cause: String) {
         if self.check.waiting.take().is_some() {
-            self.update(AppEvent::PlanFailed(cause));
+            self.update(Event::PlanFailed(cause));
         }
     }
 
@@ -355,7 +355,7 @@ impl Dashboard {
             match world.logs.advice().and(world.logs.report()).map(|it| it.full_dir().is_some()) {
                 None => return,
                 Some(was_full) if was_full != is_full => {
-                    self.update(AppEvent::RecheckDue);
+                    self.update(Event::RecheckDue);
                     self.start_inspection(Purpose::Again);
                 }
                 Some(_) => {}

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::Dashboard;
 use super::workers::inspect::with_current_time;
 use crate::check::health::diagnosis::{DiagnosisRun, Harm};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::host::{Host, HostAccess};
 use crate::ops::diagnosis::diagnose;
 
@@ -49,7 +49,7 @@ impl Dashboard {
                 && let Some(found) = found
                 && Some(&found) != self.state.world.logs.diagnosed()
             {
-                self.update(AppEvent::Diagnosed(found));
+                self.update(Event::Diagnosed(found));
             }
         } else if let Some(running) = running
             && poll.thread.is_none()

@@ -18,8 +18,8 @@ use super::workers::retention::read_retention;
 use super::workers::undo::send_backups;
 use super::workers::volumes::{list_files, read_volumes, sample_volumes};
 use super::workers::work::{RunningGate, WatchedJob, kind};
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::kit::view::canvas::to_text;
@@ -34,7 +34,7 @@ use crate::ops::offline;
 use crate::ops::recording::Recorder;
 use crate::present::recording::Fact;
 
-impl AppEffect {
+impl Effect {
     fn leads_to_change(&self) -> bool {
         matches!(
             self,
@@ -51,7 +51,7 @@ impl AppEffect {
 
 impl Dashboard {
     /// Runs one effect. Its result returns as news or as an event.
-    pub(super) fn run_effect(&mut self, effect: AppEffect) {
+    pub(super) fn run_effect(&mut self, effect: Effect) {
         if self.replay.is_some() && !affects_only_screen(&effect) {
             return;
         }
@@ -61,78 +61,78 @@ impl Dashboard {
         let (context, messages) = (&self.context, &self.messages);
         let candidate = || self.candidates.get(self.chosen).cloned();
         match effect {
-            AppEffect::OpenBroker(index) => {
+            Effect::OpenBroker(index) => {
                 self.chosen = index;
                 if self.candidates.get(index).is_some_and(|node| is_dedicated_controller(&node.broker)) {
-                    self.update(AppEvent::ControllerFound);
+                    self.update(Event::ControllerFound);
                 }
                 self.find_run();
                 self.find_broker_login();
                 self.start_inspection(Purpose::First);
                 list_in_force(&self.context, &self.messages);
             }
-            AppEffect::List => {
+            Effect::List => {
                 let has_ended = self.job.take_if(|job| !job.runs()).is_some();
                 self.start_inspection(if has_ended { Purpose::AfterJob } else { Purpose::Again });
             }
-            AppEffect::ReadRetention => self.read_retention(),
-            AppEffect::ReadVolumes => self.read_volumes(),
-            AppEffect::SampleVolumes => {
+            Effect::ReadRetention => self.read_retention(),
+            Effect::ReadVolumes => self.read_volumes(),
+            Effect::SampleVolumes => {
                 sample_volumes(&self.context, self.state.world.volumes.as_deref(), &self.messages);
             }
-            AppEffect::ListFiles { dir, name } => {
+            Effect::ListFiles { dir, name } => {
                 list_files(self.state.world.volumes.as_deref(), dir, name, &self.messages);
             }
-            AppEffect::OfferFree { dir, target } => self.offer_free(dir, target),
-            AppEffect::Plan(request) => self.plan(request),
-            AppEffect::Preflight => self.request_check(),
-            AppEffect::ListKept => send_backups(&self.context, &self.messages),
-            AppEffect::CancelPlan => self.cancel_plan(),
-            AppEffect::Apply { plan } => self.apply(plan),
-            AppEffect::StopJob { .. } => {
+            Effect::OfferFree { dir, target } => self.offer_free(dir, target),
+            Effect::Plan(request) => self.plan(request),
+            Effect::Preflight => self.request_check(),
+            Effect::ListKept => send_backups(&self.context, &self.messages),
+            Effect::CancelPlan => self.cancel_plan(),
+            Effect::Apply { plan } => self.apply(plan),
+            Effect::StopJob { .. } => {
                 let stopped = self.job.as_ref().map(WatchedJob::stop);
                 if let Some(Err(error)) = stopped {
                     self.tell(Level::Error, error.sentence());
                 }
             }
-            AppEffect::ReadBytes { log, file, position } => {
+            Effect::ReadBytes { log, file, position } => {
                 spawn_event(&self.messages, move || {
                     let view = read_bytes(file, position);
-                    AppEvent::Bytes { log, view }
+                    Event::Bytes { log, view }
                 });
             }
-            AppEffect::WatchCluster(looks) => self.watch_cluster(looks),
-            AppEffect::AskCluster => {
+            Effect::WatchCluster(looks) => self.watch_cluster(looks),
+            Effect::AskCluster => {
                 if let Some(cluster) = &self.cluster {
                     cluster.at_once();
                 }
             }
-            AppEffect::PlanBalance { broker, throttle } => {
+            Effect::PlanBalance { broker, throttle } => {
                 plan_balance(context, candidate(), (broker, throttle), messages);
             }
-            AppEffect::PlanChange(request) => plan_change(context, candidate(), request, messages),
-            AppEffect::PlanFailover(request) => plan_failover(context, request, messages),
-            AppEffect::ApplyChange { hash, format, is_lasting } => {
+            Effect::PlanChange(request) => plan_change(context, candidate(), request, messages),
+            Effect::PlanFailover(request) => plan_failover(context, request, messages),
+            Effect::ApplyChange { hash, format, is_lasting } => {
                 apply_change(context, candidate(), hash, format, is_lasting, messages);
             }
-            AppEffect::MakeChecklist(request) => {
+            Effect::MakeChecklist(request) => {
                 make_checklist(context, self.host.as_deref(), request, messages);
             }
-            AppEffect::UseVersion(version) => self.use_version(version),
-            AppEffect::Ask(question) => self.answer_query(question),
-            AppEffect::ReadMirror => self.read_mirror(),
-            AppEffect::Submit(submission) => self.submit(submission),
-            AppEffect::CancelSubmission => self.cancel_submission(),
-            AppEffect::Route(task) => self.run_route_task(task),
-            AppEffect::FollowKafkaLog(is_open) => {
+            Effect::UseVersion(version) => self.use_version(version),
+            Effect::Ask(question) => self.answer_query(question),
+            Effect::ReadMirror => self.read_mirror(),
+            Effect::Submit(submission) => self.submit(submission),
+            Effect::CancelSubmission => self.cancel_submission(),
+            Effect::Route(task) => self.run_route_task(task),
+            Effect::FollowKafkaLog(is_open) => {
                 self.kafka_log = is_open.then(|| KafkaLogWatch::start(&self.messages));
                 self.find_kafka_log();
             }
-            AppEffect::SaveScreen => self.save_screen(),
-            AppEffect::Record { file, known } => self.record(file, known),
-            AppEffect::DrainInput => self.flags.drain = true,
-            AppEffect::Log { target, level, text } => log_view::log(target, level, &text),
-            AppEffect::Quit => self.flags.quit = true,
+            Effect::SaveScreen => self.save_screen(),
+            Effect::Record { file, known } => self.record(file, known),
+            Effect::DrainInput => self.flags.drain = true,
+            Effect::Log { target, level, text } => log_view::log(target, level, &text),
+            Effect::Quit => self.flags.quit = true,
         }
     }
 
@@ -157,13 +157,13 @@ impl Dashboard {
         spawn_event(&self.messages, move || {
             let read = read_mirror(&context, dirs.as_deref().unwrap_or_default());
             let read = read.map_err(|error| error.in_one_line());
-            AppEvent::Mirror(read.map(Arc::new))
+            Event::Mirror(read.map(Arc::new))
         });
     }
 
     /// Shows a notice.
     pub(super) fn tell(&mut self, level: Level, text: String) {
-        self.update(AppEvent::Notice { level, text });
+        self.update(Event::Notice { level, text });
     }
 
     /// Returns the open broker for a pane or a form.
@@ -175,7 +175,7 @@ impl Dashboard {
     fn read_retention(&mut self) {
         let Some(host) = self.opened(self.state.world.retention.is_none()) else {
             let cause = "no broker is open".to_owned();
-            return self.update(AppEvent::Retention(Err(cause)));
+            return self.update(Event::Retention(Err(cause)));
         };
         let world = &self.state.world;
         let sampled = world.logs.sample.as_ref().and(world.retention.clone());
@@ -186,7 +186,7 @@ impl Dashboard {
     fn read_volumes(&mut self) {
         let Some(host) = self.opened(self.state.world.volumes.is_none()) else {
             let cause = "no broker is open".to_owned();
-            return self.update(AppEvent::Volumes(Err(cause)));
+            return self.update(Event::Volumes(Err(cause)));
         };
         read_volumes(&self.context, host, &self.failures, &self.messages);
     }
@@ -195,11 +195,11 @@ impl Dashboard {
     fn offer_free(&mut self, dir: PathBuf, target: u64) {
         let Some(host) = self.opened(self.is_snapshot_current()) else {
             let cause = "no broker is open".to_owned();
-            return self.update(AppEvent::FreeOffer(Err(cause)));
+            return self.update(Event::FreeOffer(Err(cause)));
         };
         let amount = Amount {
             bytes: target,
-            is_given: matches!(self.state.view.top(), Some(Overlay::FreeSpace(it)) if it.fields.is_given && it.fields.target.is_some()),
+            is_given: matches!(self.state.view.top(), Some(Overlay::FreeSpace(it)) if it.is_given && it.target.is_some()),
         };
         offer(&self.context, host, dir, amount, &self.messages);
     }
@@ -208,7 +208,7 @@ impl Dashboard {
     fn apply(&mut self, hash: String) {
         let shown = self.state.world.plan.as_ref().filter(|it| it.hash == hash);
         let (Some(shown), Some(host), None) = (shown, self.host.clone(), &self.gate) else {
-            return self.update(AppEvent::ApplyFailed("A newer plan replaced this one.".to_owned()));
+            return self.update(Event::ApplyFailed("A newer plan replaced this one.".to_owned()));
         };
         let (context, plan, name) = (Arc::clone(&self.context), Arc::clone(&shown.plan), hash.clone());
         self.abandon_inspection();
@@ -218,7 +218,7 @@ impl Dashboard {
             offline::start_job(&context, token.map_err(|it| it.error)?, Confirmed::Typed)
         });
         self.gate = Some(RunningGate { hash, thread });
-        self.update(AppEvent::GateStarted);
+        self.update(Event::GateStarted);
     }
 
     /// Waits for the gate, and follows the job that it has started.
@@ -230,10 +230,10 @@ impl Dashboard {
             Ok(job) => {
                 let kind = kind(job.id(), &hash);
                 self.job = Some(WatchedJob::new(job));
-                self.update(AppEvent::WorkStarted { kind, at: now() });
+                self.update(Event::WorkStarted { kind, at: now() });
             }
             Err(error) => {
-                self.update(AppEvent::ApplyFailed(error_text(&error)));
+                self.update(Event::ApplyFailed(error_text(&error)));
                 // The gate passed this plan before, so the host has changed, and the next step may have too.
                 self.start_inspection(Purpose::Again);
             }
@@ -266,7 +266,7 @@ impl Dashboard {
     }
 
     /// Records what an event reports about the host.
-    pub(super) fn record_event(&mut self, event: &AppEvent) {
+    pub(super) fn record_event(&mut self, event: &Event) {
         if self.recorder.is_some()
             && let Some(fact) = Fact::of_event(event)
         {
@@ -308,13 +308,9 @@ impl Dashboard {
 }
 
 /// Checks whether an effect concerns only the screen, so that it also works in a replay.
-fn affects_only_screen(effect: &AppEffect) -> bool {
+fn affects_only_screen(effect: &Effect) -> bool {
     matches!(
         effect,
-        AppEffect::Ask(Question::Copy(_))
-            | AppEffect::SaveScreen
-            | AppEffect::DrainInput
-            | AppEffect::Log { .. }
-            | AppEffect::Quit
+        Effect::Ask(Question::Copy(_)) | Effect::SaveScreen | Effect::DrainInput | Effect::Log { .. } | Effect::Quit
     )
 }

@@ -6,7 +6,7 @@ use super::Dashboard;
 use super::workers::advice::error_text;
 use super::workers::inspect::Purpose;
 use super::workers::message::Message;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::login::BrokerLogin;
 use crate::dashboard::state::notice::Level;
 use crate::host::connection::{broker_identity, login_offer, uses_broker_login};
@@ -20,14 +20,14 @@ impl Dashboard {
         let Some(node) = self.candidates.get(self.chosen) else {
             return;
         };
-        self.state.view.dialogs.broker_login = BrokerLogin::Unused(login_offer(&self.context, node));
+        self.state.view.broker_login = BrokerLogin::Unused(login_offer(&self.context, node));
         if uses_broker_login(&self.context) {
             self.read_broker_login();
         }
     }
 
     pub(super) fn use_broker_login(&mut self) {
-        let refusal = match &self.state.view.dialogs.broker_login {
+        let refusal = match &self.state.view.broker_login {
             BrokerLogin::Unused(LoginOffer::Connection | LoginOffer::Permissions) => return self.read_broker_login(),
             BrokerLogin::InUse(name) => format!("This session uses the broker's login already, as {name}."),
             BrokerLogin::Unused(LoginOffer::Nothing) if uses_broker_login(&self.context) => {
@@ -62,7 +62,7 @@ impl Dashboard {
             Err(text) => return self.tell(Level::Error, text),
         };
         self.tell(Level::Note, format!("This session connects with the broker's login, as {name}."));
-        self.state.view.dialogs.broker_login = BrokerLogin::InUse(name);
+        self.state.view.broker_login = BrokerLogin::InUse(name);
         if uses_broker_login(&self.context) {
             return;
         }
@@ -76,6 +76,6 @@ impl Dashboard {
         self.changes.diagnosis.due = None;
         self.stop_check();
         self.start_inspection(Purpose::Again);
-        self.update(AppEvent::HostChanged);
+        self.update(Event::HostChanged);
     }
 }

@@ -11,7 +11,7 @@ use super::workers::message::Message;
 use super::workers::work::WatchedJob;
 use super::{Dashboard, TICK};
 use crate::check::verdict::StartVerdict;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::notice::Level;
 use crate::engine::JobId;
 use crate::host::{Host, Presence};
@@ -101,13 +101,13 @@ impl Dashboard {
         }
     }
 
-    fn on_event(&mut self, event: AppEvent) {
+    fn on_event(&mut self, event: Event) {
         match &event {
-            AppEvent::Planned { .. } | AppEvent::PlanFailed(_) | AppEvent::PlanRefused(_) => self.planning = None,
-            AppEvent::Answered(_) => self.flags.at_once = true,
-            AppEvent::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
+            Event::Planned { .. } | Event::PlanFailed(_) | Event::PlanRefused(_) => self.planning = None,
+            Event::Answered(_) => self.flags.at_once = true,
+            Event::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
             // The damage that a verify finds can change the report.
-            AppEvent::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {
+            Event::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {
                 self.start_inspection(Purpose::Again);
             }
             _ => {}
@@ -131,7 +131,7 @@ impl Dashboard {
             self.find_kafka_log();
         }
         if has_changed {
-            self.update(AppEvent::HostChanged);
+            self.update(Event::HostChanged);
         }
         self.forget_space();
         self.polled_at = Instant::now();
@@ -191,7 +191,7 @@ impl Dashboard {
     /// Inspects the broker again if it started or stopped.
     pub(super) fn on_presence(&mut self, presence: &Presence) {
         if self.host.as_ref().is_some_and(|host| host.presence == *presence) {
-            self.update(AppEvent::Present(now()));
+            self.update(Event::Present(now()));
         } else if !self.is_job_running() && !self.is_inspecting() {
             self.stop_reading();
             self.inspect_new_presence();
@@ -201,7 +201,7 @@ impl Dashboard {
     /// The verdict on a stopped broker is void once a process appears, so it is not shown during the inspection.
     pub(super) fn inspect_new_presence(&mut self) {
         if self.is_broker_down() {
-            self.update(AppEvent::CheckStarted);
+            self.update(Event::CheckStarted);
         }
         self.start_inspection(Purpose::Again);
     }

@@ -14,7 +14,7 @@ mod route;
 mod sampling;
 mod service;
 mod signals;
-pub(crate) mod terminal;
+pub mod terminal;
 mod workers;
 
 use std::io;
@@ -29,8 +29,7 @@ use tokio::time::{Instant, sleep_until};
 use self::changes::Changes;
 use self::check::AutoCheck;
 use self::messages::Inspections;
-pub(crate) use self::opening::Start;
-pub use self::opening::{Opening, Show};
+pub(crate) use self::opening::{Opening, Show, Start};
 use self::sampling::Sampling;
 use self::signals::Signals;
 use self::terminal::Screen;
@@ -45,7 +44,7 @@ use self::workers::replay::{ReplayClock, spawn_replay};
 use self::workers::work::{RunningGate, RunningScan, WatchedJob};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::Target;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::panes::replicas;
 use crate::dashboard::screen::root::Root;
@@ -78,17 +77,12 @@ const FRAME: Duration = Duration::from_millis(100);
 /// The same for a remote terminal.
 const FRAME_REMOTE: Duration = Duration::from_millis(250);
 
-/// Shows the dashboard until it is left; returns the id of a job that still runs.
+/// Shows the dashboard from `start` until it is left; returns the id of a job that still runs.
 ///
 /// # Errors
 ///
 /// Returns an error if the terminal cannot be opened, read or written.
-pub fn run(opening: Opening) -> io::Result<Option<String>> {
-    run_from(opening, Start::default())
-}
-
-/// Does the same as [`run`], beginning at `start`.
-pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<String>> {
+pub(crate) fn run(opening: Opening, start: Start) -> io::Result<Option<String>> {
     workers::log_view::capture();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
@@ -100,11 +94,11 @@ pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<Stri
         let (mut dashboard, messages) = Dashboard::new(&mut opening);
         dashboard.start(opening.show);
         dashboard.state.view.hint = start.hint;
-        dashboard.state.view.dialogs.hint_after_job = start.hint_after_job;
-        dashboard.state.view.dialogs.is_mouse_off = !crate::settings::wants_mouse();
+        dashboard.state.view.hint_after_job = start.hint_after_job;
+        dashboard.state.view.is_mouse_off = !crate::settings::wants_mouse();
         if let Some(pane) = start.pane {
             let (action, at) = (Action::ShowPane(pane), dashboard.now());
-            dashboard.update(AppEvent::Action { action, at });
+            dashboard.update(Event::Action { action, at });
         }
         let shown = dashboard.show(&mut screen, messages).await;
         drop(screen);
@@ -207,7 +201,7 @@ impl Dashboard {
         crate::disk::report_hangs_to(move |text| {
             tracing::warn!(target: "engine", "{text}");
             let level = Level::Warn;
-            let _ = sender.send(Message::Event(AppEvent::Notice { level, text }));
+            let _ = sender.send(Message::Event(Event::Notice { level, text }));
         });
         let (replay, why) = match &opening.show {
             Show::Recording { recording, speed } => {
@@ -273,7 +267,7 @@ impl Dashboard {
             // A broker's own log dirs are read on request only.
             let read = is_named.then_some(Action::Refresh);
             for action in std::iter::once(Action::ShowPane(PaneId::Mirror)).chain(read) {
-                self.update(AppEvent::Action { action, at: now() });
+                self.update(Event::Action { action, at: now() });
             }
         }
         match show {
@@ -281,7 +275,6 @@ impl Dashboard {
             Show::AndRecord(file) => self.record(Some(file), Vec::new()),
             Show::Recording { recording, .. } => return self.start_replay(recording),
         }
-        self.state.world.logs.expect_reports();
         // The path of a container's configuration means nothing to the operator who chooses.
         let container = |candidate: &Candidate| (self.candidates.len() > 1).then(|| candidate.container_name())?;
         let choice = |candidate: &Candidate| BrokerChoice {
@@ -290,7 +283,7 @@ impl Dashboard {
             log_dirs: candidate.broker.log_dirs.value.clone(),
         };
         let choices = self.candidates.iter().map(choice).collect();
-        self.update(AppEvent::Found(choices));
+        self.update(Event::Found(choices));
     }
 
     /// Begins to show a recording, on the pane that it is about.
@@ -303,17 +296,17 @@ impl Dashboard {
         }
         if recording.is_of_a_cluster() {
             let (action, at) = (Action::ShowPane(PaneId::Replicas), clock.now());
-            self.update(AppEvent::Action { action, at });
+            self.update(Event::Action { action, at });
         }
         spawn_replay(recording.facts, clock, &self.messages);
     }
 
     /// Applies an event to the state and runs its effects.
-    pub(super) fn update(&mut self, event: AppEvent) {
+    pub(super) fn update(&mut self, event: Event) {
         // The clock causes a frame each second, which is soon enough for the result of a poll.
         let is_poll = matches!(
             event,
-            AppEvent::Present(_) | AppEvent::Cluster(_) | AppEvent::ClusterLost { .. } | AppEvent::ControllerSampled(_)
+            Event::Present(_) | Event::Cluster(_) | Event::ClusterLost { .. } | Event::ControllerSampled(_)
         );
         self.flags.draw |= !is_poll || self.replay.is_some();
         self.record_event(&event);
@@ -403,7 +396,7 @@ impl Dashboard {
             Input::Key(key) => {
                 let action = self.root.on_key(&self.state, *key);
                 let at = self.now();
-                self.update(AppEvent::Action { action, at });
+                self.update(Event::Action { action, at });
             }
             Input::Mouse(mouse) => {
                 if let Some(event) = self.root.on_mouse(&self.state, *mouse, self.now()) {
@@ -443,7 +436,7 @@ impl Dashboard {
         let time = self.now();
         let was_dirty = self.flags.draw;
         let same_second = time.0 / 1000 == self.state.now.0 / 1000;
-        self.update(AppEvent::Tick(time));
+        self.update(Event::Tick(time));
         let asks = self.state.view.top().is_some_and(Overlay::has_prompt);
         self.is_clock_due |= !same_second;
         // A sample that is under way causes a frame in a moment, which then shows the new second too.
@@ -461,7 +454,7 @@ impl Dashboard {
         }
         workers::log_view::flush();
         let (root, state, drawn) = (&mut self.root, &self.state, &mut self.drawn);
-        screen.use_mouse(!state.view.dialogs.is_mouse_off)?;
+        screen.use_mouse(!state.view.is_mouse_off)?;
         screen.terminal().draw(|frame| {
             let area = frame.area();
             root.render(state, area, frame.buffer_mut());

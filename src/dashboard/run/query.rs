@@ -10,7 +10,7 @@ use super::workers::message::{Message, spawn_event};
 use super::workers::planning::Task;
 use super::workers::request::{naming_the_broker, partition_of};
 use super::{Dashboard, terminal};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::segments::state::facts::LogKey;
 use crate::dashboard::query::{Answer, Question, Report};
 use crate::dashboard::state::logs::partition_dir::PartitionDir;
@@ -35,7 +35,7 @@ impl Dashboard {
                 self.reading = Some(task);
                 spawn_event(&self.messages, move || {
                     let window = open().map(|it| it.window(&anchor, grain, &stop).map(Arc::new));
-                    AppEvent::Answered(Answer::Records(id, window.map_err(|it| error_text(&it))))
+                    Event::Answered(Answer::Records(id, window.map_err(|it| error_text(&it))))
                 });
             }
             Question::StopReading => self.reading = None,
@@ -51,7 +51,7 @@ impl Dashboard {
                         Ok(text) => (Level::Note, text),
                         Err(error) => (Level::Error, error_text(&error)),
                     };
-                    AppEvent::Notice { level, text }
+                    Event::Notice { level, text }
                 });
             }
             Question::OfferService(id, action) => self.offer_service(id, action),
@@ -72,7 +72,7 @@ impl Dashboard {
         let mut logs = self.state.world.retention.iter().flat_map(|facts| &facts.host.logs).map(|log| &log.facts);
         let Some(log) = logs.find(|log| log.log_dir == *log_dir && log.dir_name == *name).cloned() else {
             let result = Err("the partition is gone".to_owned());
-            return self.update(AppEvent::Answered(Answer::Keys(id, result)));
+            return self.update(Event::Answered(Answer::Keys(id, result)));
         };
         let task = Task::default();
         let stop = Arc::clone(&task.0);
@@ -83,11 +83,11 @@ impl Dashboard {
             let show = |percent| {
                 if shown.swap(percent, Ordering::Relaxed) != percent {
                     // Sending fails only after the dashboard has closed.
-                    let _ = listener.send(Message::Event(AppEvent::Answered(Answer::KeysProgress { id, percent })));
+                    let _ = listener.send(Message::Event(Event::Answered(Answer::KeysProgress { id, percent })));
                 }
             };
             let keys = KeyReader::new(&context, is_stopped, stop).read(&log, &show);
-            AppEvent::Answered(Answer::Keys(id, keys.map_err(|error| error.to_string())))
+            Event::Answered(Answer::Keys(id, keys.map_err(|error| error.to_string())))
         });
     }
 
@@ -104,7 +104,7 @@ impl Dashboard {
                 CommitReach::All,
             );
             let groups = commits.committed.remove(&partition).unwrap_or_default();
-            AppEvent::Answered(Answer::Commits(dir, groups))
+            Event::Answered(Answer::Commits(dir, groups))
         });
     }
 
@@ -127,7 +127,7 @@ impl Dashboard {
                 let note = format!("The first {hidden} lines are hidden. To see all, run: krescue {command}");
                 lines.splice(..hidden, [note]);
             }
-            AppEvent::Answered(Answer::Report(report, lines))
+            Event::Answered(Answer::Report(report, lines))
         });
     }
 }

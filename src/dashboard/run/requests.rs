@@ -6,7 +6,7 @@ use super::Dashboard;
 use super::workers::inspect::{Purpose, inspect_for_scan, with_current_time};
 use super::workers::planning::{Asked, Task, Worker};
 use super::workers::work::RunningScan;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::submission::Submission;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::plan_request::{PlanRequest, Scope};
@@ -42,7 +42,7 @@ impl Dashboard {
         self.form = None;
     }
 
-    /// Cancels the previous submission of a form, and answers `request` with an [`AppEvent::FormAnswered`].
+    /// Cancels the previous submission of a form, and answers `request` with an [`Event::FormAnswered`].
     pub(super) fn submit(&mut self, request: Submission) {
         self.cancel_submission();
         let advised = self.check.advised.as_deref();
@@ -74,7 +74,7 @@ impl Dashboard {
 
     fn start_worker(&mut self, asked: Asked, step: Option<Step>) -> Option<Task> {
         let Some(opened) = self.opened(self.is_snapshot_current()) else {
-            self.update(AppEvent::PlanFailed(NO_BROKER.to_owned()));
+            self.update(Event::PlanFailed(NO_BROKER.to_owned()));
             return None;
         };
         let (mut context, step) = match step.map(|step| self.for_session(step)) {
@@ -118,7 +118,7 @@ impl Dashboard {
 
     fn inspect_for_scan(&mut self, request: PlanRequest) {
         let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
-            return self.update(AppEvent::PlanFailed(NO_BROKER.to_owned()));
+            return self.update(Event::PlanFailed(NO_BROKER.to_owned()));
         };
         if self.requested.replace(request).is_none() {
             inspect_for_scan(&self.context, candidate, &self.messages);
@@ -131,11 +131,11 @@ impl Dashboard {
         };
         let host = match host {
             Ok(host) => host,
-            Err(cause) => return self.update(AppEvent::PlanFailed(cause)),
+            Err(cause) => return self.update(Event::PlanFailed(cause)),
         };
         self.on_presence(&host.presence);
         self.on_inspected(Arc::clone(&host));
-        self.update(AppEvent::Opened(Box::new(broker_facts(&self.context, &host, now()))));
+        self.update(Event::Opened(Box::new(broker_facts(&self.context, &host, now()))));
         self.pause_check();
         match RunningScan::start(&self.context, &host, request) {
             Ok(scan) => {
@@ -143,9 +143,9 @@ impl Dashboard {
                 if let Some(earlier) = self.scan.replace(scan) {
                     earlier.cancel();
                 }
-                self.update(AppEvent::WorkStarted { kind, at: now() });
+                self.update(Event::WorkStarted { kind, at: now() });
             }
-            Err(cause) => self.update(AppEvent::PlanFailed(cause)),
+            Err(cause) => self.update(Event::PlanFailed(cause)),
         }
     }
 
@@ -167,7 +167,7 @@ impl Dashboard {
             scan.cancel();
         }
         if self.requested.take().is_some() | self.planning.take().is_some() {
-            self.update(AppEvent::PlanCancelled);
+            self.update(Event::PlanCancelled);
         }
         self.cancel_waiting_request();
         if self.is_check_scanning() && self.state.world.running().is_some_and(|work| work.stopping) {

@@ -9,7 +9,7 @@ use super::workers::inspect::{Purpose, with_current_time};
 use super::workers::message::spawn_event;
 use super::workers::route::{OfflineStep, plan_change, run_service};
 use crate::check::outline::OutlineStep;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::route::state::{RouteEvent, RouteTask, RunEnd};
 use crate::dashboard::state::notice::Level;
 use crate::engine::{JobOutcome, JobState, RouteStore, list_jobs};
@@ -63,7 +63,7 @@ impl Dashboard {
     }
 
     fn spawn_route_event(&self, make: impl FnOnce() -> RouteEvent + Send + 'static) {
-        spawn_event(&self.messages, move || AppEvent::Route(make()));
+        spawn_event(&self.messages, move || Event::Route(make()));
     }
 
     fn warn_about(&mut self, result: Option<Result<(), OpError>>, what: &str) {
@@ -74,9 +74,9 @@ impl Dashboard {
 
     fn check_for_route(&mut self) {
         if self.is_broker_down() {
-            self.update(AppEvent::RecheckDue);
+            self.update(Event::RecheckDue);
             self.stop_check();
-            self.update(AppEvent::CheckStarted);
+            self.update(Event::CheckStarted);
             self.start_inspection(Purpose::Again);
         } else {
             self.discard_check_result();
@@ -87,7 +87,7 @@ impl Dashboard {
     fn plan_step(&mut self, step: OutlineStep, consent: Consent) {
         let (Some(opened), Some(advised)) = (self.opened(self.is_snapshot_current()), &self.check.advised) else {
             let cause = "the step is out of date".to_owned();
-            return self.update(AppEvent::Route(RouteEvent::Ended(RunEnd::Failed(cause))));
+            return self.update(Event::Route(RouteEvent::Ended(RunEnd::Failed(cause))));
         };
         let (context, request) = self.for_session(advised.step.clone());
         let work = OfflineStep { context, request, opened, scan: self.check.scanned.clone(), step, consent };
@@ -134,7 +134,7 @@ impl Dashboard {
                 _ => false,
             }
         });
-        self.update(AppEvent::Route(RouteEvent::Found(record)));
+        self.update(Event::Route(RouteEvent::Found(record)));
     }
 }
 

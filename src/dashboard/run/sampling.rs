@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::workers::inspect::with_current_time;
 use super::{Dashboard, TICK};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::volumes::state::items::FilesOfLog;
 use crate::dashboard::state::sample::{HostSample, SampleDetail, SampledDir};
 use crate::disk::Snapshot;
@@ -70,7 +70,7 @@ impl Dashboard {
         let dirs = sampling.collect();
         sampling.start_if_due(self.state.sample_detail());
         if let Some(dirs) = dirs {
-            self.update(AppEvent::Sampled(HostSample { dirs, now: with_current_time(&self.context).now }));
+            self.update(Event::Sampled(HostSample { dirs, now: with_current_time(&self.context).now }));
         }
     }
 }

@@ -6,7 +6,7 @@ use super::Dashboard;
 use super::workers::advice::error_text;
 use super::workers::inspect::with_current_time;
 use super::workers::message::spawn_event;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::host::{Candidate, Host, HostAccess};
 use crate::ops::preflight::stop::check_shutdown;
@@ -55,7 +55,7 @@ impl Dashboard {
         let candidate = self.candidates.get(self.chosen).cloned();
         spawn_event(&self.messages, move || {
             let host = known.map_or_else(|| inspect(&context, candidate), Ok);
-            AppEvent::Service(work(&context, host))
+            Event::Service(work(&context, host))
         });
     }
 }

@@ -7,8 +7,8 @@ use crossterm::event::{KeyCode, KeyEvent};
 
 use super::keymap;
 use crate::dashboard::action::{Action, FormKind};
-use crate::dashboard::forms::free_space::state::{ADD_RECORDS, CANCEL, FreeFocus};
-use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::forms::free_space::state::{ADD_RECORDS, FreeFocus};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::retention::state::FormRow;
 use crate::dashboard::forms::truncate::state::TruncateField;
 use crate::dashboard::kit::{Field, Prompt};
@@ -60,19 +60,16 @@ fn is_text(overlay: &Overlay, state: &State, letter: char) -> bool {
         _ if let Some(prompt) = overlay.prompt() => is_answer(prompt, state, letter),
         Overlay::Command(_) | Overlay::Filter { .. } => true,
         Overlay::Help { input, .. } => !input.value().is_empty() || matches!(letter, 'd' | 'y'),
-        Overlay::FreeSpace(form) => form.fields.focus == FreeFocus::Amount && in_size(&form.fields.amount),
+        Overlay::FreeSpace(form) => form.focus == FreeFocus::Amount && in_size(&form.amount),
         Overlay::WhatIf if let Some(form) = &state.view.segments.form => match form.focus {
             FormRow::Scope => in_name(&form.scope_name),
             FormRow::Time => in_value(&form.time),
             FormRow::Size => in_size(&form.size),
             FormRow::Backup => false,
         },
-        Overlay::Form(form) => match &form.0 {
-            OpenForm::Truncate(form) => match form.focus {
-                TruncateField::Partition => in_name(&form.partition),
-                TruncateField::Offset => in_value(&form.offset),
-            },
-            _ => false,
+        Overlay::Truncate(form) => match form.focus {
+            TruncateField::Partition => in_name(&form.partition),
+            TruncateField::Offset => in_value(&form.offset),
         },
         _ => false,
     }
@@ -94,26 +91,30 @@ fn own_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {
             KeyCode::Up => Some(Action::Complete(-1)),
             _ => text_key(key),
         },
-        Overlay::FreeSpace(form) => free_space_key(form.fields.focus, key),
-        Overlay::WhatIf | Overlay::Help { .. } | Overlay::Filter { .. } => text_key(key),
+        Overlay::FreeSpace(form) => free_space_key(form.focus, key),
+        Overlay::WhatIf
+        | Overlay::Help { .. }
+        | Overlay::Filter { .. }
+        | Overlay::Truncate(_)
+        | Overlay::Version(_) => text_key(key),
         _ if overlay.has_prompt() => text_key(key),
-        Overlay::Form(form) => match (&form.0, key.code) {
-            (OpenForm::Truncate(_) | OpenForm::Version(_), _) => text_key(key),
-            (OpenForm::Commands(_), _) => viewer_key(key),
-            (_, KeyCode::Backspace) => Some(Action::Complete(-1)),
-            _ => list_key(key),
-        },
-        Overlay::Plan(_) | Overlay::Live(_) => viewer_key(key),
-        Overlay::Lines { .. } => keymap::find(&keymap::FORMS, key, 1).or_else(|| viewer_key(key)),
-        Overlay::Acts { .. } => keymap::find(&keymap::FORMS, key, 1).or_else(|| list_key(key)),
+        Overlay::Plan(_) | Overlay::Commands(_) => viewer_key(key),
+        Overlay::Lines { .. } => form_key(key).or_else(|| viewer_key(key)),
+        Overlay::Acts { .. } => form_key(key).or_else(|| list_key(key)),
         Overlay::Quit if key.code == KeyCode::Char('l') => Some(Action::Choose('l')),
-        Overlay::Chooser { .. } | Overlay::Kept { .. } | Overlay::Quit => list_key(key),
+        _ if overlay.is_form() && key.code == KeyCode::Backspace => Some(Action::Complete(-1)),
+        _ => list_key(key),
     }
+}
+
+/// Returns the action of a key that opens a form or starts a scan. The menu has its own meaning for `B` and `H`.
+fn form_key(key: KeyEvent) -> Option<Action> {
+    keymap::find(&keymap::FORMS, key, 1).filter(|action| matches!(action, Action::OpenForm(_) | Action::Do(_)))
 }
 
 fn free_space_key(focus: FreeFocus, key: KeyEvent) -> Option<Action> {
     match key.code {
-        KeyCode::Esc => Some(Action::Choose(CANCEL)),
+        KeyCode::Esc => Some(Action::Back),
         KeyCode::Char(ADD_RECORDS) => Some(Action::Choose(ADD_RECORDS)),
         KeyCode::Char('?') => Some(Action::OpenHelp),
         KeyCode::Char('W') => Some(Action::OpenForm(FormKind::Retention)),

@@ -6,7 +6,7 @@ use ratatui::text::Span;
 
 use super::keymap::Binding;
 use crate::dashboard::forms::move_replica;
-use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::{
     command, free_space, help, menu, next_step, plan, recover, retention, route, service, shell_commands, truncate,
     undo,
@@ -50,19 +50,16 @@ pub(super) fn render(
             }
             dialog
         }
-        Overlay::Plan(dialog) => plan::view::offline(dialog, state, theme),
-        Overlay::Live(dialog) => plan::view::live(dialog, state, theme),
-        Overlay::Form(form) => match &form.0 {
-            OpenForm::Planning => recover::view::planning(state, theme, screen),
-            OpenForm::Recover(form) => recover::view::dialog(form, state, theme, screen),
-            OpenForm::Truncate(form) => truncate::view::dialog(form, state, theme),
-            OpenForm::Move(form) => move_replica::view::dialog(form, theme, screen),
-            OpenForm::Version(form) => next_step::view::version(form, state, theme),
-            OpenForm::Service(form) => service::view::dialog(form, state, theme),
-            OpenForm::Route(form) => route::view::dialog(form, state, theme, screen),
-            OpenForm::Commands(page) => shell_commands::view::commands(page, theme),
-            OpenForm::Refused(refused) => next_step::view::refused(refused, theme),
-        },
+        Overlay::Plan(dialog) => plan::view::dialog(dialog, state, theme),
+        Overlay::Planning => recover::view::planning(state, theme, screen),
+        Overlay::Recover(form) => recover::view::dialog(form, state, theme, screen),
+        Overlay::Truncate(form) => truncate::view::dialog(form, state, theme),
+        Overlay::Move(form) => move_replica::view::dialog(form, theme, screen),
+        Overlay::Version(form) => next_step::view::version(form, state, theme),
+        Overlay::Service(form) => service::view::dialog(form, state, theme),
+        Overlay::Route(form) => route::view::dialog(form, state, theme, screen),
+        Overlay::Commands(page) => shell_commands::view::commands(page, theme),
+        Overlay::Refused(refused) => next_step::view::refused(refused, theme),
         Overlay::Quit => quit(state, theme),
         Overlay::Lines { title, lines, scroll } => viewer(title, lines, *scroll, theme),
     };

@@ -32,11 +32,11 @@ const ALWAYS: [KeyHint; 2] = [KeyHint::new("?", "Help"), KeyHint::new("q", "Quit
 pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     let mut text = Prose::default();
     let view = &state.view;
-    let is_pane_in_front = view.overlays.is_empty() && view.dialogs.viewer.is_none();
+    let is_pane_in_front = view.overlays.is_empty() && view.viewer.is_none();
     // The first hint describes the host as it was at launch.
     let hint = match state.world.ended {
         None => view.hint.as_ref().filter(|_| view.notice.is_none()),
-        Some(_) => view.dialogs.hint_after_job.as_ref(),
+        Some(_) => view.hint_after_job.as_ref(),
     };
     let clickable = |text: &mut Prose, shown: &str| {
         if let Some(key) = first_key(shown) {
@@ -58,7 +58,7 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
     if !state.view.overlays.is_empty() {
         return;
     }
-    let viewer = state.view.dialogs.viewer.as_ref();
+    let viewer = state.view.viewer.as_ref();
     if viewer.is_some_and(|it| it.input.is_some()) {
         for line in key_lines(of_pane, area.width, theme).into_iter().take(1) {
             clickable_keys(&line, area);
@@ -84,7 +84,7 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
             },
         );
     }
-    if has_logged_failure(state) && state.view.kafka_log().is_none() {
+    if has_logged_failure(state) && state.view.pane != PaneId::KafkaLog {
         optional.insert(0, KeyHint::new("8", "Kafka's error"));
     }
     optional.retain(|hint| can_apply(state, hint.key));
@@ -125,11 +125,11 @@ fn can_apply(state: &State, key: &str) -> bool {
         "T" => is_stopped,
         "U" => {
             let has_backup = world.ended.as_ref().is_some_and(|it| it.quarantine.is_some());
-            is_stopped && has_backup || is_live && !world.in_force.is_empty()
+            is_stopped && has_backup || is_live && !world.changes.all.is_empty()
         }
         "V" | "W" | "F" => is_host,
         "x" => is_live,
-        "/" => pane != PaneId::Log || state.view.dialogs.viewer.is_some() || state.view.kafka_log().is_some(),
+        "/" => pane != PaneId::Log || state.view.viewer.is_some(),
         _ => true,
     }
 }

@@ -11,7 +11,6 @@ use crate::dashboard::kit::view::drawn::{Target, clickable};
 use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{Theme, cells};
 use crate::dashboard::panes::controller::pane_title;
-use crate::dashboard::panes::kafka_log::state::{KAFKA_LOG_KEY, KAFKA_LOG_TITLE};
 use crate::dashboard::state::login::BrokerLogin;
 use crate::dashboard::state::{State, Subject};
 use crate::dashboard::verdict::host::broker_state;
@@ -79,7 +78,7 @@ fn mode(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
     if state.emergency_settings().next().is_some() {
         parts.push(part("EMERGENCY SETTING", theme.warn, 0));
     }
-    if let BrokerLogin::InUse(name) = &state.view.dialogs.broker_login {
+    if let BrokerLogin::InUse(name) = &state.view.broker_login {
         parts.push(part(format!("as {}", cut_middle(name, LOGIN_WIDTH.max(width / 5))), theme.warn, 0));
     }
     parts.push(match state.session.forbidden() {
@@ -102,15 +101,14 @@ enum TabStyle {
 }
 
 struct Tab {
-    key: char,
+    pane: PaneId,
     title: &'static str,
     is_in_front: bool,
-    action: Action,
 }
 
 impl Tab {
     fn line(&self, style: TabStyle, theme: &Theme) -> Line<'static> {
-        let (key, title) = (self.key, self.title);
+        let (key, title) = (self.pane.digit(), self.title);
         let first_word = title.split(' ').next().unwrap_or(title);
         if self.is_in_front {
             let title = if style == TabStyle::Tight { first_word } else { title };
@@ -126,20 +124,8 @@ impl Tab {
 }
 
 fn tabs(state: &State) -> Vec<Tab> {
-    let shows_kafka_log = state.view.kafka_log().is_some();
-    let of_pane = |pane: PaneId| Tab {
-        key: pane.digit(),
-        title: pane_title(pane, state),
-        is_in_front: pane == state.view.pane && !shows_kafka_log,
-        action: Action::ShowPane(pane),
-    };
-    let kafka_log = state.has_kafka_log_tab().then_some(Tab {
-        key: KAFKA_LOG_KEY,
-        title: KAFKA_LOG_TITLE,
-        is_in_front: shows_kafka_log,
-        action: Action::Choose(KAFKA_LOG_KEY),
-    });
-    state.tabs().into_iter().map(of_pane).chain(kafka_log).collect()
+    let tab = |pane| Tab { pane, title: pane_title(pane, state), is_in_front: pane == state.view.pane };
+    state.tabs().into_iter().map(tab).collect()
 }
 
 /// Draws the tabs. A narrow screen names only the pane in front.
@@ -164,7 +150,7 @@ pub(crate) fn render_tabs(state: &State, theme: &Theme, area: Rect, buf: &mut Bu
     for tab in tabs {
         let line = tab.line(style, theme);
         let place = Rect::new(x, area.y, cells(line.width()), 1).intersection(area);
-        clickable(place, Target::Act(tab.action));
+        clickable(place, Target::Act(Action::ShowPane(tab.pane)));
         line.render(place, buf);
         x = place.right();
     }

@@ -6,7 +6,7 @@ use ratatui::layout::Position;
 use super::root::Root;
 use super::{dialog_keys, keymap};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::command;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::cursor;
@@ -30,7 +30,7 @@ impl Root {
         if keymap::is_interrupt(key) {
             return Some(Action::Quit);
         }
-        if state.view.dialogs.viewer.as_ref().is_some_and(|it| it.input.is_some()) {
+        if state.view.viewer.as_ref().is_some_and(|it| it.input.is_some()) {
             return keymap::edit(key);
         }
         let key = keymap::level_key(key);
@@ -43,16 +43,16 @@ impl Root {
             });
             return None;
         }
-        let shared = [&keymap::FORMS[..], &keymap::GLOBAL, &keymap::ROW];
+        let shared = [&keymap::FORMS[..], &keymap::GLOBAL];
         let action = self.pane(state).on_key(state, key);
         let action = action.or_else(|| shared.iter().find_map(|it| keymap::find(it, key, 1)))?;
         Some(drawn.follow_order(action))
     }
 
     /// Returns the event of a click or of the wheel. A click never confirms a plan.
-    pub(crate) fn on_mouse(&self, state: &State, mouse: MouseEvent, at: Timestamp) -> Option<AppEvent> {
+    pub(crate) fn on_mouse(&self, state: &State, mouse: MouseEvent, at: Timestamp) -> Option<Event> {
         let cell = Position::new(mouse.column, mouse.row);
-        let event = |action| Some(AppEvent::Action { action, at });
+        let event = |action| Some(Event::Action { action, at });
         let target = match mouse.kind {
             MouseEventKind::ScrollUp => Target::Key(KeyCode::Up),
             MouseEventKind::ScrollDown => Target::Key(KeyCode::Down),
@@ -61,7 +61,7 @@ impl Root {
                 let is_harmless = matches!(target, Target::Key(KeyCode::Esc | KeyCode::PageUp | KeyCode::PageDown));
                 if state.view.top().is_some_and(Overlay::has_prompt) && !is_harmless {
                     let text = "A click never confirms a plan. Use the keyboard.".to_owned();
-                    return Some(AppEvent::Notice { level: Level::Note, text });
+                    return Some(Event::Notice { level: Level::Note, text });
                 }
                 target
             }
@@ -76,7 +76,7 @@ impl Root {
             (Target::Listed(index, name), _) => {
                 let pane = drawn.pane_at(state, cell);
                 drawn.targets.clear();
-                return Some(AppEvent::RowClicked { pane, index, name });
+                return Some(Event::RowClicked { pane, index, name });
             }
             (Target::Row(0), _) => Action::Enter,
             (Target::Row(step), _) => Action::MoveBy(step),
@@ -85,7 +85,7 @@ impl Root {
                 Action::Nothing
             }
             (Target::Column(index, _), Some(DrawnTable::Ordered(Some(sorted)))) if index == sorted => Action::TurnOrder,
-            (Target::Column(_, title), _) if state.view.dialogs.viewer.is_none() => {
+            (Target::Column(_, title), _) if state.view.viewer.is_none() => {
                 command::parse::sort_by_title(state, &title)?
             }
             _ => Action::Nothing,

@@ -7,9 +7,9 @@ use tui_input::InputRequest;
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
 use crate::dashboard::kit::FOLD_KEY;
-use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_KEY;
 use crate::dashboard::verdict::details::VERDICT_KEY;
 use crate::present::deleted::SAVE_KEY;
+use crate::present::service::ServiceAction;
 use crate::terms::broker_login::LOGIN_KEY;
 
 /// The effect of a key.
@@ -57,8 +57,15 @@ pub static MOVES: [Binding; 6] = [
     binding(&[Char('G'), End], "G End", "Last row", act(Action::Last)),
 ];
 
-/// Keys that mean the same on every pane.
-pub static GLOBAL: [Binding; 19] = [
+/// Keys that mean the same on every pane, in the order of the help.
+pub(crate) static GLOBAL: [Binding; 26] = [
+    binding(&[Enter], "Enter → l", "Go one level down", act(Action::Enter)),
+    binding(&[Char('d')], "d", "Show the details of the selected row", act(Action::Choose('d'))),
+    binding(&[Char(VERDICT_KEY)], "D", "Show the whole verdict", act(Action::ShowVerdict)),
+    binding(&[Char('V')], "V", "Show the records of the selected row", act(Action::ShowRecords)),
+    binding(&[Char(LOGIN_KEY)], "L", "Connect as the broker does to its peers", act(Action::UseBrokerLogin)),
+    binding(&[Char('M')], "M", "Turn the mouse off to select text, or on again", act(Action::ToggleMouse)),
+    binding(&[Char('8')], "8", "Kafka's own log, at the cause of a failure", act(Action::ShowPane(PaneId::KafkaLog))),
     binding(&[Char('x')], "x", "List the actions for the selected row", act(Action::OpenActs)),
     binding(&[Char(':')], ":", "Type a command (Tab completes it)", act(Action::OpenCommand)),
     binding(&[Char('?')], "?", "Show this help", act(Action::OpenHelp)),
@@ -93,25 +100,9 @@ pub(crate) static FORMS: [Binding; 9] = [
     binding(&[Char('W')], "W", "Try or change retention", act(Action::OpenForm(FormKind::Retention))),
     binding(&[Char('F')], "F", "Free disk space", act(Action::OpenForm(FormKind::FreeSpace))),
     binding(&[Char('U')], "U", "Undo an applied plan", act(Action::OpenForm(FormKind::Undo))),
-    binding(&[Char(START_KEY)], "B", "Start the broker", act(Action::Choose(START_KEY))),
-    binding(&[Char(STOP_KEY)], "H", "Stop the broker", act(Action::Choose(STOP_KEY))),
-    binding(&[Char(SAVE_KEY)], "Z", "Save deleted records that still exist", act(Action::Choose(SAVE_KEY))),
-];
-
-/// More keys that mean the same on every pane. The length of [`GLOBAL`] is part of its public type.
-pub(crate) static ROW: [Binding; 7] = [
-    binding(&[Enter], "Enter → l", "Go one level down", act(Action::Enter)),
-    binding(&[Char('d')], "d", "Show the details of the selected row", act(Action::Choose('d'))),
-    binding(&[Char(VERDICT_KEY)], "D", "Show the whole verdict", act(Action::Choose(VERDICT_KEY))),
-    binding(&[Char('V')], "V", "Show the records of the selected row", act(Action::Choose('V'))),
-    binding(&[Char(LOGIN_KEY)], "L", "Connect as the broker does to its peers", act(Action::Choose(LOGIN_KEY))),
-    binding(&[Char('M')], "M", "Turn the mouse off to select text, or on again", act(Action::Choose('M'))),
-    binding(
-        &[Char(KAFKA_LOG_KEY)],
-        "8",
-        "Kafka's own log, at the cause of a failure",
-        act(Action::Choose(KAFKA_LOG_KEY)),
-    ),
+    binding(&[Char(START_KEY)], "B", "Start the broker", act(Action::Service(ServiceAction::Start))),
+    binding(&[Char(STOP_KEY)], "H", "Stop the broker", act(Action::Service(ServiceAction::Stop))),
+    binding(&[Char(SAVE_KEY)], "Z", "Save deleted records that still exist", act(Action::SaveDeleted)),
 ];
 
 /// Checks whether a pane's key repeats one that works everywhere. It keeps working, but only the common key is shown.

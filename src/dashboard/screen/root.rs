@@ -146,7 +146,7 @@ impl Root {
         verdict.render_more(text_area(verdict_area.union(tabs)), buf);
         header::render_tabs(state, &theme, tabs, buf);
         match ControllerPage::in_place_of(state.view.pane, state) {
-            Some(mut controller) if state.view.dialogs.viewer.is_none() => controller.render(state, &theme, pane, buf),
+            Some(mut controller) if state.view.viewer.is_none() => controller.render(state, &theme, pane, buf),
             _ => self.pane_mut(state).render(state, &theme, pane, buf),
         }
         names::render_legend(&theme, pane, buf);
@@ -156,8 +156,8 @@ impl Root {
 
         mentions::record(verdict_area, buf);
         mentions::record(message_area, buf);
-        // Records and the log quote the text of others.
-        if state.view.dialogs.viewer.is_none() && state.view.pane != PaneId::Log {
+        // Records and the logs quote the text of others.
+        if state.view.viewer.is_none() && !matches!(state.view.pane, PaneId::Log | PaneId::KafkaLog) {
             mentions::record(pane, buf);
         }
 
@@ -174,7 +174,7 @@ impl Root {
 
     pub(crate) fn pane(&self, state: &State) -> &dyn Pane {
         match state.view.pane {
-            _ if state.view.dialogs.viewer.is_some() => &self.viewer,
+            _ if state.view.viewer.is_some() => &self.viewer,
             id if let Some(page) = ControllerPage::in_place_of(id, state) => match page {
                 ControllerPage::Quorum => &ControllerPage::Quorum,
                 ControllerPage::MetadataLog => &ControllerPage::MetadataLog,
@@ -186,14 +186,14 @@ impl Root {
             PaneId::Volumes => &self.volumes,
             PaneId::Replicas => &self.replicas,
             PaneId::Mirror => &self.mirror,
-            PaneId::Log if state.view.kafka_log().is_some() => &self.kafka_log,
+            PaneId::KafkaLog => &self.kafka_log,
             PaneId::Log => &self.log,
         }
     }
 
     fn pane_mut(&mut self, state: &State) -> &mut dyn Pane {
         match state.view.pane {
-            _ if state.view.dialogs.viewer.is_some() => &mut self.viewer,
+            _ if state.view.viewer.is_some() => &mut self.viewer,
             PaneId::Overview => &mut self.overview,
             PaneId::Recovery => &mut self.recovery,
             PaneId::Segments => &mut self.segments,
@@ -201,7 +201,7 @@ impl Root {
             PaneId::Volumes => &mut self.volumes,
             PaneId::Replicas => &mut self.replicas,
             PaneId::Mirror => &mut self.mirror,
-            PaneId::Log if state.view.kafka_log().is_some() => &mut self.kafka_log,
+            PaneId::KafkaLog => &mut self.kafka_log,
             PaneId::Log => &mut self.log,
         }
     }

@@ -69,7 +69,7 @@ impl PlanFacts {
         Self { hash: hash.to_owned(), loss, backup: Vec::new(), copy: None, gate: None, arguments: None }
     }
 
-    /// Returns what a plan shows by itself. Another program's event loop may send nothing else.
+    /// Returns what a plan shows by itself.
     pub(crate) fn of_plan(hash: &str, plan: &RecoveryPlan) -> Self {
         let mut loss = LossAccount::of_plan(plan, Outlook::AfterPlan, &|_| Holders::default());
         loss.unchecked.extend([Unchecked::Leader, Unchecked::Retention]);

@@ -7,7 +7,7 @@ pub(crate) mod lifecycle;
 pub(crate) mod login;
 pub(crate) mod logs;
 pub(crate) mod notice;
-pub(crate) mod plan_request;
+pub mod plan_request;
 mod route;
 pub(crate) mod sample;
 mod sample_age;
@@ -85,7 +85,11 @@ impl State {
         if setup.armed && session.arm(setup.now).is_err() {
             session.disarm();
         }
-        Self { now: setup.now, session, world: World::default(), frozen: None, view: View::default(), setup }
+        let mut world = World::default();
+        if setup.subject == Subject::Host {
+            world.logs.expect_reports();
+        }
+        Self { now: setup.now, session, world, frozen: None, view: View::default(), setup }
     }
 
     /// Sorts the rows again where the facts have changed. Call it before each frame.
@@ -106,7 +110,7 @@ impl State {
 
     /// Has `action` run once the current handler returns. A pane or a form thus needs no import of the dispatcher.
     pub(crate) fn follow_with(&mut self, action: Action) {
-        self.view.dialogs.follow_up = Some(action);
+        self.view.follow_up = Some(action);
     }
 
     /// Returns the facts on screen: the current ones, or the snapshot while the screen is frozen.
@@ -125,13 +129,17 @@ impl State {
             || self.view.mirror.reading
             || self.world.mirror.is_some()
             || self.world.logs.has_mirror_topic();
-        let all = PaneId::ALL.into_iter();
-        all.filter(|it| *it != PaneId::Mirror || has_mirror).collect()
+        let has_tab = |pane: &PaneId| match pane {
+            PaneId::Mirror => has_mirror,
+            PaneId::KafkaLog => self.has_kafka_log_tab(),
+            _ => true,
+        };
+        PaneId::ALL.into_iter().filter(has_tab).collect()
     }
 
     /// Checks whether Kafka's log has a tab. A recording has no such log.
     pub(crate) fn has_kafka_log_tab(&self) -> bool {
-        self.world.logs.has_check() || self.view.kafka_log().is_some()
+        self.world.logs.has_check() || self.view.pane == PaneId::KafkaLog
     }
 
     /// Returns the partition that is open or under the cursor.

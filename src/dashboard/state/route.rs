@@ -8,7 +8,7 @@ use crate::present::facts::Presence;
 
 impl State {
     pub(crate) fn route(&self) -> &RouteView {
-        &self.view.dialogs.route
+        &self.view.route
     }
 
     /// Returns the run that takes the steps in the operator's place.

@@ -1,14 +1,20 @@
 //! What the user has selected, opened and filtered.
 
+use std::collections::BTreeSet;
+
 use super::event_clock::EventClock;
+use super::login::BrokerLogin;
 use super::notice::{Level, Notice};
-use crate::dashboard::action::PaneId;
+use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::plan::state::PlanDialog;
+use crate::dashboard::forms::route::state::RouteView;
 use crate::dashboard::forms::state::DialogsView;
 use crate::dashboard::panes::cluster_volumes::state::ClusterVolumesView;
 use crate::dashboard::panes::kafka_log::state::KafkaLogView;
 use crate::dashboard::panes::mirror::state::MirrorView;
 use crate::dashboard::panes::overview::state::Focus;
+use crate::dashboard::panes::records::state::Viewer;
 use crate::dashboard::panes::recovery::state::LogTable;
 use crate::dashboard::panes::recovery::state::detail::Detail;
 use crate::dashboard::panes::replicas::state::table::ReplicaTable;
@@ -47,6 +53,7 @@ pub enum Pending {
 
 /// What the user has selected, opened and filtered.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct View {
     /// The pane in front.
     pub pane: PaneId,
@@ -63,7 +70,7 @@ pub struct View {
     /// The whole cluster's log dirs, while that pane shows them.
     pub cluster_volumes: Option<ClusterVolumesView>,
     /// The open dialogs. The last one takes the keys.
-    pub overlays: Vec<Overlay>,
+    pub(crate) overlays: Vec<Overlay>,
     /// The view state of the Mirror pane.
     pub mirror: MirrorView,
     /// The current notice.
@@ -80,28 +87,49 @@ pub struct View {
     pub event_clock: EventClock,
     /// The state of the open dialogs.
     pub dialogs: DialogsView,
+    /// The action that a pane or a form has handed on. It runs before the event ends.
+    pub(crate) follow_up: Option<Action>,
+    pub(crate) viewer: Option<Viewer>,
+    /// The pane of Kafka's log, while it is in front.
+    pub(crate) kafka_log: Option<KafkaLogView>,
+    /// The id of the viewer's newest read.
+    pub(crate) last_read: u64,
+    /// Whether the mouse is left to the terminal.
+    pub(crate) is_mouse_off: bool,
+    /// The reports that the losses of the applied plans call for, until they are opened.
+    pub(crate) due_reports: BTreeSet<&'static str>,
+    /// Whether krescue may run the commands of the broker's service.
+    pub(crate) has_service: bool,
+    pub(crate) broker_login: BrokerLogin,
+    pub(crate) route: RouteView,
+    /// What a demo says once a job has ended.
+    pub(crate) hint_after_job: Option<String>,
 }
 
 impl View {
     /// Returns the dialog that takes the keys.
-    pub fn top(&self) -> Option<&Overlay> {
+    pub(crate) fn top(&self) -> Option<&Overlay> {
         self.overlays.last()
     }
 
     /// Returns the dialog that takes the keys, for changing it.
-    pub fn top_mut(&mut self) -> Option<&mut Overlay> {
+    pub(crate) fn top_mut(&mut self) -> Option<&mut Overlay> {
         self.overlays.last_mut()
+    }
+
+    /// Returns the plan dialog, if it takes the keys.
+    pub(crate) fn plan_dialog(&self) -> Option<&PlanDialog> {
+        self.top()?.as_plan()
+    }
+
+    pub(crate) fn plan_dialog_mut(&mut self) -> Option<&mut PlanDialog> {
+        self.top_mut()?.as_plan_mut()
     }
 
     /// Returns the open dialogs, and those that wait under the record viewer.
     pub(crate) fn all_overlays(&self) -> impl Iterator<Item = &Overlay> {
-        let covered = self.dialogs.viewer.iter().flat_map(|it| &it.covered);
+        let covered = self.viewer.iter().flat_map(|it| &it.covered);
         covered.chain(&self.overlays)
-    }
-
-    /// Returns the page of Kafka's log, if it is the pane in front.
-    pub(crate) fn kafka_log(&self) -> Option<&KafkaLogView> {
-        self.dialogs.kafka_log.as_ref().filter(|_| self.pane == PaneId::Log)
     }
 
     /// Shows a notice.

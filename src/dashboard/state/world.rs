@@ -9,7 +9,7 @@ use super::logs::row::LogRow;
 use super::plan_request::PlanRequest;
 use super::work::Work;
 use crate::check::health::cluster::ClusterHealth;
-use crate::dashboard::forms::plan::admin_state::{LiveWork, TemporaryChange};
+use crate::dashboard::forms::plan::admin_state::{ActiveChanges, LiveWork, TemporaryChange};
 use crate::dashboard::panes::replicas::state::ClusterView;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::panes::volumes;
@@ -150,8 +150,7 @@ pub struct World {
     pub cluster: ClusterView,
     /// The request to the cluster that is in progress.
     pub live_work: Option<LiveWork>,
-    /// The temporary changes to the cluster that are not restored yet, oldest first.
-    pub in_force: Vec<TemporaryChange>,
+    pub(crate) changes: ActiveChanges,
     /// The live changes of this session that make Kafka delete segments, oldest first.
     pub freeing: Vec<Freeing>,
     /// The state of MirrorMaker 2; `None` until the first read ends.

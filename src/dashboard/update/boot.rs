@@ -1,7 +1,7 @@
 //! Applies the reports of a watched startup to the state.
 
 use super::common::notify;
-use crate::dashboard::effect::{AppEffect, Effects, Target};
+use crate::dashboard::effect::{Effect, Effects, Target};
 use crate::dashboard::state::State;
 use crate::dashboard::state::boot::{Boot, OneTimeEvents, StartupProblem, is_same as is_same_dir};
 use crate::dashboard::state::logs::row::LogId;
@@ -61,7 +61,7 @@ pub(super) fn on_report(state: &mut State, mut report: BootReport, effects: &mut
     if let Some(end) = end {
         state.world.logs.on_startup_ended(&end);
         // A failed startup may have deleted records.
-        state.view.dialogs.route.preview.expire();
+        state.view.route.preview.expire();
         let level = if end == BootEnd::Up {
             state.world.logs.on_broker_up(at);
             Level::Note
@@ -73,11 +73,11 @@ pub(super) fn on_report(state: &mut State, mut report: BootReport, effects: &mut
         state.view.table.touch();
         let text = text::sentence(&status::ended_by(&end, kernel.as_ref()));
         if state.world.logs.crash_loop().is_some() {
-            effects.push(AppEffect::Log { target: Target::Krescue, level, text });
+            effects.push(Effect::Log { target: Target::Krescue, level, text });
         } else {
             notify(state, effects, level, &text);
         }
-        effects.push(AppEffect::List);
+        effects.push(Effect::List);
     }
 }
 
@@ -124,7 +124,7 @@ fn on_trouble(state: &mut State, report: &BootReport, trouble: &BootProblem, eff
         row.boot.get_or_insert_default().record_event(severity, &told);
     }
     let place = name.map_or_else(String::new, |name| format!("{name}: "));
-    effects.push(AppEffect::Log {
+    effects.push(Effect::Log {
         target: Target::Finding,
         level: if severity == Severity::Loss { Level::Error } else { Level::Warn },
         text: format!("{place}{}", told.text),

@@ -10,17 +10,17 @@ use crate::check::health::diagnosis::{DiagnosisRun, Harm};
 use crate::check::report::{HostReport, Stage};
 use crate::check::verdict::{Impact, StartVerdict};
 use crate::dashboard::action::Action;
-use crate::dashboard::effect::{AppEffect, Effects, Target};
+use crate::dashboard::effect::{Effect, Effects, Target};
 use crate::dashboard::forms::next_step;
 use crate::dashboard::panes::{segments, volumes};
 use crate::dashboard::state::State;
 use crate::dashboard::state::advice::Advice;
-use crate::dashboard::state::logs::RuleResults;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::work::{Work, WorkKind};
 use crate::dashboard::verdict::stopped;
 use crate::dashboard::verdict::wording::{gist, place, sentence};
 use crate::engine::JobOutcome;
+use crate::plan::preflight::Problem;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::replicas::facts::ClusterFacts;
@@ -144,8 +144,7 @@ pub(super) fn on_report(
 ) {
     if report.stage == Stage::Rules && state.world.presence().is_none_or(|it| *it == Presence::Down) {
         let problems = report.problems.iter().filter(|it| Impact::of(it) != Impact::Note);
-        let rules = RuleResults { problems: problems.cloned().collect(), ..RuleResults::default() };
-        on_rules(state, Arc::new(rules), effects);
+        on_rules(state, problems.cloned().collect(), effects);
     }
     state.view.volumes.loads.on_pressures(&report.pressure);
     let outline = report.outline.clone();
@@ -154,16 +153,16 @@ pub(super) fn on_report(
     // The route of a crash loop is its preview, and a run shows the step that it is taking.
     let is_in_step = state.route_run().is_some_and(|active| active.phase.step().is_some());
     if outline.is_some() && !state.must_stop() && !is_in_step {
-        state.view.dialogs.route.outline = outline;
+        state.view.route.outline = outline;
     }
     state.view.table.touch();
     next_step::update::on_advised(state, effects);
 }
 
-pub(super) fn on_rules(state: &mut State, rules: Arc<RuleResults>, effects: &mut Effects) {
+fn on_rules(state: &mut State, problems: Arc<[Problem]>, effects: &mut Effects) {
     let world = &mut state.world;
-    effects.extend(new_problems(world.logs.rule_results(), &rules));
-    world.logs.on_rules(rules);
+    effects.extend(new_problems(world.logs.rule_problems().unwrap_or_default(), &problems));
+    world.logs.on_rules(problems);
     let mut measured = world.volumes.iter().flat_map(|it| &it.report.rows);
     // A log dir has left the configuration.
     if measured.any(|row| world.logs.dir_at(&row.facts.dir).is_none()) {
@@ -173,9 +172,9 @@ pub(super) fn on_rules(state: &mut State, rules: Arc<RuleResults>, effects: &mut
 }
 
 /// Returns a log line for each problem that the previous run of the rules did not report.
-fn new_problems(before: Option<&RuleResults>, rules: &RuleResults) -> Vec<AppEffect> {
-    let worst = rules.problems.iter().take(MAX_LOGGED_PROBLEMS);
-    let new = worst.filter(|problem| before.is_none_or(|it| !it.problems.contains(problem)));
+fn new_problems(before: &[Problem], problems: &[Problem]) -> Vec<Effect> {
+    let worst = problems.iter().take(MAX_LOGGED_PROBLEMS);
+    let new = worst.filter(|problem| !before.contains(problem));
     new.filter_map(|problem| {
         let level = match Impact::of(problem) {
             Impact::Fatal | Impact::DataLoss | Impact::Damage => Level::Error,
@@ -189,7 +188,7 @@ fn new_problems(before: Option<&RuleResults>, rules: &RuleResults) -> Vec<AppEff
     .collect()
 }
 
-fn summary(state: &State, plan: &RecoveryPlan) -> AppEffect {
+fn summary(state: &State, plan: &RecoveryPlan) -> Effect {
     let logs = &state.world.logs;
     let verdict = logs.start_verdict().unwrap_or(StartVerdict::StartWithCare);
     let scanned = plan.partitions().filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
@@ -201,6 +200,6 @@ fn summary(state: &State, plan: &RecoveryPlan) -> AppEffect {
     log(Target::Krescue, level, text)
 }
 
-fn log(target: Target, level: Level, text: String) -> AppEffect {
-    AppEffect::Log { target, level, text }
+fn log(target: Target, level: Level, text: String) -> Effect {
+    Effect::Log { target, level, text }
 }

@@ -1,7 +1,7 @@
 //! The small changes of the state that many panes and forms make.
 
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::{AppEffect, Effects, Target};
+use crate::dashboard::effect::{Effect, Effects, Target};
 use crate::dashboard::forms::command;
 use crate::dashboard::forms::command::state::CommandLine;
 use crate::dashboard::forms::overlay::Overlay;
@@ -27,7 +27,7 @@ pub(super) fn expire_notice(state: &mut State) {
 /// Shows a notice and writes it to the log.
 pub(crate) fn notify(state: &mut State, effects: &mut Effects, level: Level, text: &str) {
     state.view.tell(level, text, state.now);
-    effects.push(AppEffect::Log { target: Target::Krescue, level, text: text.to_owned() });
+    effects.push(Effect::Log { target: Target::Krescue, level, text: text.to_owned() });
 }
 
 pub(super) fn open_help(state: &mut State) {
@@ -36,8 +36,8 @@ pub(super) fn open_help(state: &mut State) {
 
 /// Saves the screen, unless the viewer's records are on it.
 pub(crate) fn save_screen(state: &mut State, effects: &mut Effects) {
-    if state.view.dialogs.viewer.is_none() {
-        return effects.push(AppEffect::SaveScreen);
+    if state.view.viewer.is_none() {
+        return effects.push(Effect::SaveScreen);
     }
     let text = "A saved screen never holds records. Press E in the viewer to export them.";
     state.view.tell(Level::Warn, text, state.now);
@@ -75,7 +75,7 @@ pub(super) fn apply_filter(state: &mut State, filter: Filter) {
             view.mirror.filter = filter;
             view.mirror.touch();
         }
-        PaneId::Log if let Some(page) = &mut view.dialogs.kafka_log => page.set_filter(filter),
+        PaneId::KafkaLog if let Some(page) = &mut view.kafka_log => page.set_filter(filter),
         _ => {
             view.table.filter = filter;
             view.table.touch();
@@ -83,13 +83,13 @@ pub(super) fn apply_filter(state: &mut State, filter: Filter) {
     }
 }
 
-pub(super) fn filter(state: &State) -> &Filter {
+pub(crate) fn filter(state: &State) -> &Filter {
     match state.view.pane {
         PaneId::Replicas => &state.view.replicas.filter,
         PaneId::Segments => &state.view.segments.filter,
         PaneId::Volumes => &state.view.volumes.filter,
         PaneId::Mirror => &state.view.mirror.filter,
-        PaneId::Log if let Some(page) = state.view.kafka_log() => page.filter(),
+        PaneId::KafkaLog if let Some(page) = &state.view.kafka_log => page.filter(),
         _ => &state.view.table.filter,
     }
 }
@@ -97,7 +97,7 @@ pub(super) fn filter(state: &State) -> &Filter {
 /// Quits, or asks what to do with the running work.
 pub(crate) fn quit(state: &mut State, effects: &mut Effects) {
     if state.world.busy().is_none() && state.route_run().is_none() {
-        effects.push(AppEffect::Quit);
+        effects.push(Effect::Quit);
     } else if !matches!(state.view.top(), Some(Overlay::Quit)) {
         state.view.overlays.push(Overlay::Quit);
     }
@@ -114,6 +114,16 @@ pub(crate) fn freeze(state: &mut State) {
     state.view.mirror.touch();
 }
 
+pub(super) fn toggle_mouse(state: &mut State) {
+    state.view.is_mouse_off = !state.view.is_mouse_off;
+    let text = if state.view.is_mouse_off {
+        "The mouse is off, so the terminal can select text. Press M to turn it on."
+    } else {
+        "The mouse is on."
+    };
+    state.view.tell(Level::Note, text, state.now);
+}
+
 pub(crate) fn ask(question: Question, effects: &mut Effects) {
-    effects.push(AppEffect::Ask(question));
+    effects.push(Effect::Ask(question));
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::check::step::StepKind;
 use crate::check::verdict::StartVerdict;
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::route;
 use crate::dashboard::forms::route::state::RouteTask;
 use crate::dashboard::state::State;
@@ -49,9 +49,9 @@ pub(super) fn follow(state: &mut State, effects: &mut Effects) {
     } else if has_ended && state.world.presence() == Some(&Presence::Down) {
         // The last check may have had no outline, because its step was the stop.
         if state.world.logs.report().is_some_and(|report| report.outline.is_none() && report.next.is_some()) {
-            effects.push(AppEffect::Route(RouteTask::CheckAgain));
+            effects.push(Effect::Route(RouteTask::CheckAgain));
         }
-        state.view.dialogs.route.outline = state.world.logs.report().and_then(|report| report.outline.clone());
+        state.view.route.outline = state.world.logs.report().and_then(|report| report.outline.clone());
     }
     route::open::follow_preview(state, effects);
 }

@@ -2,10 +2,10 @@
 
 use super::common::notify;
 use crate::dashboard::action::Action;
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::move_replica;
 use crate::dashboard::forms::next_step::state::Resume;
-use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::update::step_back;
 use crate::dashboard::forms::recover::state::Step;
 use crate::dashboard::forms::stack::{cancel_request, close, current, push};
@@ -17,18 +17,12 @@ use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::view::Pending;
 use crate::dashboard::verdict::wording::sentence;
 
-/// Checks whether a form waits for the answer to an [`AppEffect::Plan`].
-fn waits_for_plan(form: &OpenForm) -> bool {
+/// Checks whether a form waits for the answer to an [`Effect::Plan`].
+fn waits_for_plan(form: &Overlay) -> bool {
     match form {
-        OpenForm::Planning => true,
-        OpenForm::Recover(form) => form.step == Step::Scanning,
-        OpenForm::Truncate(_)
-        | OpenForm::Move(_)
-        | OpenForm::Version(_)
-        | OpenForm::Refused(_)
-        | OpenForm::Service(_)
-        | OpenForm::Route(_)
-        | OpenForm::Commands(_) => false,
+        Overlay::Planning => true,
+        Overlay::Recover(form) => form.step == Step::Scanning,
+        _ => false,
     }
 }
 
@@ -38,32 +32,32 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         return;
     };
     match form {
-        OpenForm::Recover(form) if matches!(form.step, Step::Choosing(1..)) => {
+        Overlay::Recover(form) if matches!(form.step, Step::Choosing(1..)) => {
             recover::update::on_action(state, form, action, effects);
         }
-        OpenForm::Service(form) => service::update::on_action(state, *form, action, effects),
-        OpenForm::Route(form) => route::update::on_action(state, *form, action, effects),
+        Overlay::Service(form) => service::update::on_action(state, *form, action, effects),
+        Overlay::Route(form) => route::update::on_action(state, *form, action, effects),
         form if *action == Action::Back => {
             if waits_for_plan(&form) {
                 state.view.pending = Pending::Nothing;
-                effects.push(AppEffect::CancelPlan);
+                effects.push(Effect::CancelPlan);
             }
             close(state);
-            if !matches!(form, OpenForm::Commands(_)) {
+            if !matches!(form, Overlay::Commands(_)) {
                 step_back(state);
             }
         }
-        OpenForm::Planning => {}
-        OpenForm::Commands(page) => shell_commands::update::on_action(state, page, action, effects),
-        OpenForm::Recover(form) => recover::update::on_action(state, form, action, effects),
-        OpenForm::Truncate(form) => truncate::update::on_action(state, form, action, effects),
-        OpenForm::Move(form) => move_replica::update::on_action(state, form, action, effects),
-        OpenForm::Version(form) => next_step::update::on_version_action(state, form, action, effects),
-        OpenForm::Refused(refused) => {
+        Overlay::Commands(page) => shell_commands::update::on_action(state, page, action, effects),
+        Overlay::Recover(form) => recover::update::on_action(state, form, action, effects),
+        Overlay::Truncate(form) => truncate::update::on_action(state, form, action, effects),
+        Overlay::Move(form) => move_replica::update::on_action(state, form, action, effects),
+        Overlay::Version(form) => next_step::update::on_version_action(state, form, action, effects),
+        Overlay::Refused(refused) => {
             if let (Some(step), Action::Enter | Action::Choose('R')) = (refused.step, action) {
                 next_step::update::open_step(state, &step, Resume::NextStep, effects);
             }
         }
+        _ => {}
     }
 }
 
@@ -79,13 +73,13 @@ pub(super) fn on_result(state: &mut State, request: Submission, answer: FormResu
     }
     dialogs.request = None;
     match (current(state).cloned(), answer) {
-        (Some(OpenForm::Truncate(form)), answer) => truncate::update::on_answer(state, form, answer),
-        (Some(OpenForm::Recover(_)), FormResult::Failed(cause)) => {
+        (Some(Overlay::Truncate(form)), answer) => truncate::update::on_answer(state, form, answer),
+        (Some(Overlay::Recover(_)), FormResult::Failed(cause)) => {
             close(state);
             let text = sentence(&cause);
             notify(state, effects, Level::Error, &text);
         }
-        (Some(OpenForm::Recover(form)), answer) => {
+        (Some(Overlay::Recover(form)), answer) => {
             recover::update::on_answer(state, form, (request, answer), effects);
         }
         _ => {}
@@ -98,7 +92,7 @@ pub(super) fn on_refused(state: &mut State, refused: Refused, effects: &mut Effe
     if state.view.pending == Pending::ShowPlan || waits_in_form {
         (state.view.pending, state.view.notice) = (Pending::Nothing, None);
         retention::update::on_plan_failed(state, &refused.cause);
-        push(state, OpenForm::Refused(refused), effects);
+        push(state, Overlay::Refused(refused), effects);
     }
 }
 
@@ -117,9 +111,9 @@ pub(super) fn after_event(state: &mut State, effects: &mut Effects) {
         plan::open::forget(state);
     }
     match current(state) {
-        Some(OpenForm::Planning) | None => cancel_request(state, effects),
+        Some(Overlay::Planning) | None => cancel_request(state, effects),
         // The form that a cancelled plan returns to makes a new one.
-        Some(OpenForm::Recover(form)) if matches!(form.step, Step::Choosing(_)) => {}
+        Some(Overlay::Recover(form)) if matches!(form.step, Step::Choosing(_)) => {}
         Some(_) => return,
     }
     if !has_plan && let Some((hash, _)) = state.view.dialogs.chosen_plan.take() {

@@ -1,16 +1,12 @@
 //! Dispatches an action to the open dialog, to the pane in front, or to the keys that all panes share.
 
-use super::common::{filter, freeze, open_command, open_help, quit, save_screen, set_filter};
-use super::{common, operations, sorting, tasks};
+use super::common::{filter, freeze, open_command, open_help, quit, save_screen, set_filter, toggle_mouse};
+use super::{common, operations, reports, sorting};
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
-use crate::dashboard::forms::{
-    command, free_space, menu, next_step, plan, retention, service, shell_commands, truncate,
-};
+use crate::dashboard::forms::{free_space, menu, next_step, plan, retention, service, shell_commands, truncate};
 use crate::dashboard::kit::cursor;
-use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_KEY;
 use crate::dashboard::panes::volumes::state::items::UsageKey;
 use crate::dashboard::panes::{kafka_log, mirror, overview, records, recovery, replicas, segments, volumes};
 use crate::dashboard::query::Question;
@@ -18,40 +14,33 @@ use crate::dashboard::recording::known;
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
-use crate::dashboard::verdict::details::{VERDICT_KEY, details};
-use crate::present::deleted::SAVE_KEY;
+use crate::dashboard::verdict::details::details;
 use crate::present::records::Grain;
-use crate::present::service::ServiceAction;
-use crate::terms::broker_login::LOGIN_KEY;
 
 /// Handles an action without regard to open dialogs.
 pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects) {
     let is_handled = records::keys::on_action(state, &action, effects)
         || match state.view.pane {
-            _ if state.view.dialogs.viewer.is_some() => false,
+            _ if state.view.viewer.is_some() => false,
             PaneId::Overview => overview::update::on_action(state, &action),
             PaneId::Recovery => recovery::update::on_action(state, &action, effects),
             PaneId::Segments => segments::update::on_action(state, &action, effects),
             PaneId::Volumes => volumes::update::on_action(state, &action, effects),
             PaneId::Replicas => replicas::update::on_action(state, &action, effects),
             PaneId::Mirror => mirror::update::on_action(state, &action, effects),
-            PaneId::Log => kafka_log::update::on_action(state, &action, effects),
+            PaneId::Log => false,
+            PaneId::KafkaLog => kafka_log::update::on_action(state, &action),
         };
     if is_handled {
         return;
     }
     match action {
-        Action::Choose('V') => records::update::open_selected(state, effects),
-        Action::Choose(START_KEY) => service::update::open_service(state, ServiceAction::Start, effects),
-        Action::Choose(STOP_KEY) => service::update::open_service(state, ServiceAction::Stop, effects),
-        Action::Choose(VERDICT_KEY) => {
-            let dialog = details(state);
-            state.view.overlays.push(dialog);
-        }
-        Action::Choose(KAFKA_LOG_KEY) => kafka_log::update::open(state, effects),
-        Action::Choose(SAVE_KEY) => tasks::save(state, Vec::new(), effects),
-        Action::Choose(LOGIN_KEY) => effects.push(AppEffect::Ask(Question::UseBrokerLogin)),
-        Action::Choose('M') => tasks::run(state, command::tasks::Task::Mouse, effects),
+        Action::ShowRecords => records::update::open_selected(state, effects),
+        Action::Service(action) => service::update::open_service(state, action, effects),
+        Action::ShowVerdict => state.view.overlays.push(details(state)),
+        Action::SaveDeleted => reports::save_deleted(state, Vec::new(), effects),
+        Action::UseBrokerLogin => effects.push(Effect::Ask(Question::UseBrokerLogin)),
+        Action::ToggleMouse => toggle_mouse(state),
         Action::Nothing | Action::Edit(_) | Action::Complete(_) | Action::Choose(_) => {}
         Action::ShowPane(pane) => show(state, pane, effects),
         Action::BesidePane(step) => {
@@ -93,14 +82,14 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::OpenSettings => segments::update::open_settings(state),
         Action::ClusterVolumes => volumes::update::toggle_cluster(state),
         Action::Refresh if common::shows_cluster(state) && state.view.pane != PaneId::Overview => {
-            effects.push(AppEffect::AskCluster);
+            effects.push(Effect::AskCluster);
         }
         Action::Failover => mirror::update::failover(state, effects),
         Action::Refresh if state.view.pane == PaneId::Mirror => mirror::update::read(state, effects),
         Action::Refresh => refresh(state, effects),
         Action::Freeze => freeze(state),
         Action::SaveScreen => save_screen(state, effects),
-        Action::Record(file) => effects.push(AppEffect::Record { file, known: known(&state.world) }),
+        Action::Record(file) => effects.push(Effect::Record { file, known: known(&state.world) }),
         Action::Quit => quit(state, effects),
         Action::Do(act) => operations::on_operation(state, act, effects),
         Action::SetHandOver(hand_over) => operations::on_hand_over(state, hand_over, effects),
@@ -112,7 +101,7 @@ fn refresh(state: &mut State, effects: &mut Effects) {
     if state.world.broker.is_none() && state.world.list_error.is_none() {
         return;
     }
-    effects.push(AppEffect::List);
+    effects.push(Effect::List);
     let pane = state.view.pane;
     if matches!(pane, PaneId::Segments | PaneId::Overview) {
         segments::reading::read(state, effects);
@@ -121,7 +110,7 @@ fn refresh(state: &mut State, effects: &mut Effects) {
         volumes::update::read(state, effects);
     }
     if pane == PaneId::Overview {
-        effects.push(AppEffect::AskCluster);
+        effects.push(Effect::AskCluster);
     }
 }
 
@@ -132,7 +121,7 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
         PaneId::Segments => segments::update::selected_partition(state),
         PaneId::Volumes => volumes::update::selected_partition(state),
         PaneId::Replicas => replicas::update::selected_partition(state),
-        PaneId::Overview | PaneId::Mirror | PaneId::Log => None,
+        PaneId::Overview | PaneId::Mirror | PaneId::Log | PaneId::KafkaLog => None,
     };
     match kind {
         FormKind::Recover => next_step::update::open_recover(state, partition, effects),
@@ -158,7 +147,7 @@ fn open_filter(state: &mut State, effects: &mut Effects) {
         show(state, state.view.focus.pane(), effects);
     }
     match state.view.pane {
-        PaneId::Log if state.view.kafka_log().is_none() => {
+        PaneId::Log => {
             let text = "The log has no text filter. Press v to choose the levels.";
             return state.view.tell(Level::Note, text, state.now);
         }
@@ -171,6 +160,9 @@ fn open_filter(state: &mut State, effects: &mut Effects) {
 }
 
 pub(super) fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
+    if pane == PaneId::KafkaLog {
+        return kafka_log::update::open(state, effects);
+    }
     // The partition that is open in the Recovery pane opens in the Segments pane too.
     if pane == PaneId::Segments && state.view.pane == PaneId::Recovery && state.view.detail.is_some() {
         let world = state.shown();
@@ -197,7 +189,9 @@ fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
         PaneId::Segments => segments::update::move_by(state, rows),
         PaneId::Volumes => volumes::update::move_by(state, rows),
         PaneId::Replicas => replicas::update::move_by(state, rows),
-        PaneId::Overview | PaneId::Recovery | PaneId::Log => recovery::update::move_by(state, rows, effects),
+        PaneId::Overview | PaneId::Recovery | PaneId::Log | PaneId::KafkaLog => {
+            recovery::update::move_by(state, rows, effects)
+        }
     }
 }
 
@@ -214,7 +208,7 @@ fn enter(state: &mut State, effects: &mut Effects) {
         PaneId::Volumes => volumes::update::enter(state, effects),
         PaneId::Recovery if state.view.detail.is_none() => recovery::update::enter(state, effects),
         PaneId::Mirror => state.view.mirror.enter(),
-        PaneId::Overview | PaneId::Recovery | PaneId::Replicas | PaneId::Log => {}
+        PaneId::Overview | PaneId::Recovery | PaneId::Replicas | PaneId::Log | PaneId::KafkaLog => {}
     }
 }
 

@@ -9,16 +9,16 @@ mod forms;
 mod keys;
 mod operations;
 mod overlays;
+mod reports;
 pub(crate) mod sample;
 mod sorting;
-mod tasks;
 mod work;
 
 use self::common::{expire_notice, notify, shows_cluster};
 use crate::check::health::controller::NodeKind;
 use crate::dashboard::action::Action;
-use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::{Effect, Effects};
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::{free_space, plan, retention, route, service, undo};
 use crate::dashboard::panes::recovery::state::detail::BytesView;
@@ -32,11 +32,11 @@ use crate::terms::Timestamp;
 /// Applies one event to the state, and returns the effects that the event loop must run.
 ///
 /// Thousands of events may arrive between two frames, so rows are sorted by [`State::refresh`] and not here.
-pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
+pub fn handle(state: &mut State, event: Event) -> Vec<Effect> {
     let mut effects = Effects::new();
     let was_watching = watches_cluster(state);
     dispatch(state, event, &mut effects);
-    while let Some(action) = state.view.dialogs.follow_up.take() {
+    while let Some(action) = state.view.follow_up.take() {
         keys::dispatch(state, action, &mut effects);
     }
     records::update::after_event(state, &mut effects);
@@ -44,101 +44,100 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
     forms::after_event(state, &mut effects);
     let is_watching = watches_cluster(state);
     if is_watching != was_watching {
-        effects.push(AppEffect::WatchCluster(is_watching));
+        effects.push(Effect::WatchCluster(is_watching));
     }
     effects
 }
 
-fn dispatch(state: &mut State, event: AppEvent, effects: &mut Effects) {
+fn dispatch(state: &mut State, event: Event, effects: &mut Effects) {
     let dialogs = &mut state.view.dialogs;
     match event {
-        AppEvent::Action { action, at } => on_action(state, action, at, effects),
-        AppEvent::Tick(now) => on_tick(state, now, effects),
-        AppEvent::Found(choices) => on_found(state, choices, effects),
-        AppEvent::Opened(broker) => check::on_opened(state, *broker, effects),
-        AppEvent::Present(at) => {
+        Event::Action { action, at } => on_action(state, action, at, effects),
+        Event::Tick(now) => on_tick(state, now, effects),
+        Event::Found(choices) => on_found(state, choices, effects),
+        Event::Opened(broker) => check::on_opened(state, *broker, effects),
+        Event::Present(at) => {
             if let Some(broker) = &mut state.world.broker {
                 broker.at = at;
             }
         }
-        AppEvent::Listed(listing) => on_listed(state, &listing, effects),
-        AppEvent::ListFailed(cause) => list_failed(state, cause, effects),
-        AppEvent::Bytes { log, view } => on_bytes(state, log, view),
-        AppEvent::Retention(read) => segments::reading::on_read(state, read, effects),
-        AppEvent::Volumes(read) => {
+        Event::Listed(listing) => on_listed(state, &listing, effects),
+        Event::ListFailed(cause) => list_failed(state, cause, effects),
+        Event::Bytes { log, view } => on_bytes(state, log, view),
+        Event::Retention(read) => segments::reading::on_read(state, read, effects),
+        Event::Volumes(read) => {
             volumes::update::on_read(state, read, effects);
             free_space::update::start_if_waiting(state, effects);
         }
-        AppEvent::Files { dir, name, files } => volumes::update::on_files(state, dir, name, files),
-        AppEvent::FreeOffer(offer) => free_space::update::on_offer(state, offer, effects),
-        AppEvent::Kept(items) => undo::update::show_applied_plans(state, items, effects),
-        AppEvent::Boot(report) => boot::on_report(state, *report, effects),
-        AppEvent::PastBoots(history) => state.world.past_boots = Some(*history),
-        AppEvent::Cluster(facts) => {
+        Event::Files { dir, name, files } => volumes::update::on_files(state, dir, name, files),
+        Event::FreeOffer(offer) => free_space::update::on_offer(state, offer, effects),
+        Event::Kept(items) => undo::update::show_applied_plans(state, items, effects),
+        Event::Boot(report) => boot::on_report(state, *report, effects),
+        Event::PastBoots(history) => state.world.past_boots = Some(*history),
+        Event::Cluster(facts) => {
             check::on_cluster_sample(state, &facts, effects);
             replicas::update::on_sample(state, *facts);
         }
-        AppEvent::HiddenTopics(hidden) => state.world.cluster.hidden = hidden,
-        AppEvent::ClusterLost { cause, at } => {
+        Event::HiddenTopics(hidden) => state.world.cluster.hidden = hidden,
+        Event::ClusterLost { cause, at } => {
             check::on_cluster_lost(state, &cause, effects);
             replicas::update::on_lost(state, cause, at);
         }
-        AppEvent::StoredReplicas(stored) => replicas::update::on_stored(state, stored),
-        AppEvent::ControllerFound => state.world.logs.node_kind = NodeKind::Controller(None),
-        AppEvent::ControllerSampled(sample) => state.world.logs.node_kind = NodeKind::Controller(Some(sample)),
-        AppEvent::KafkaLog(read) => kafka_log::update::on_read(state, read),
-        AppEvent::Mirror(read) => mirror::update::on_read(state, read),
-        AppEvent::Notice { level, text } => notify(state, effects, level, &text),
-        AppEvent::RecheckDue => check::on_recheck_due(state),
-        AppEvent::CheckStarted => check::on_started(state),
-        AppEvent::RulesRan(rules) => check::on_rules(state, rules, effects),
-        AppEvent::CheckScanStarted(at) => check::on_scan_started(state, at),
-        AppEvent::CheckScanned(plan) => check::on_scanned(state, &plan, effects),
-        AppEvent::CheckStopped => check::on_stopped(state, effects),
-        AppEvent::CheckFailed(cause) => check::on_failed(state, cause, effects),
-        AppEvent::Report(report, advice) => check::on_report(state, report, advice, effects),
-        AppEvent::Diagnosed(found) => check::on_diagnosed(state, found, effects),
-        AppEvent::Sampled(new) => sample::on_sample(state, new),
-        AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
-        AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
-        AppEvent::ProjectionBegun => volumes::update::on_walk_begun(state),
-        AppEvent::VolumesPast(past) => volumes::update::on_past(state, past),
-        AppEvent::Pressures(all) => state.view.volumes.loads.on_walked(&all),
-        AppEvent::RowClicked { pane, index, name } => {
+        Event::StoredReplicas(stored) => replicas::update::on_stored(state, stored),
+        Event::ControllerFound => state.world.logs.node_kind = NodeKind::Controller(None),
+        Event::ControllerSampled(sample) => state.world.logs.node_kind = NodeKind::Controller(Some(sample)),
+        Event::KafkaLog(read) => kafka_log::update::on_read(state, read),
+        Event::Mirror(read) => mirror::update::on_read(state, read),
+        Event::Notice { level, text } => notify(state, effects, level, &text),
+        Event::RecheckDue => check::on_recheck_due(state),
+        Event::CheckStarted => check::on_started(state),
+        Event::CheckScanStarted(at) => check::on_scan_started(state, at),
+        Event::CheckScanned(plan) => check::on_scanned(state, &plan, effects),
+        Event::CheckStopped => check::on_stopped(state, effects),
+        Event::CheckFailed(cause) => check::on_failed(state, cause, effects),
+        Event::Report(report, advice) => check::on_report(state, report, advice, effects),
+        Event::Diagnosed(found) => check::on_diagnosed(state, found, effects),
+        Event::Sampled(new) => sample::on_sample(state, new),
+        Event::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
+        Event::StartupChecked(check) => state.world.logs.on_startup_checked(check),
+        Event::ProjectionBegun => volumes::update::on_walk_begun(state),
+        Event::VolumesPast(past) => volumes::update::on_past(state, past),
+        Event::Pressures(all) => state.view.volumes.loads.on_walked(&all),
+        Event::RowClicked { pane, index, name } => {
             clicks::on_row(state, pane, index, &name, effects);
         }
-        AppEvent::HostChanged => {
+        Event::HostChanged => {
             state.view.segments.last_read.is_outdated = true;
             volumes::update::read(state, effects);
         }
-        AppEvent::SpaceFreed(bytes) => {
+        Event::SpaceFreed(bytes) => {
             if let Some(work) = &mut state.world.work {
                 work.freed = Some(bytes);
             }
         }
-        AppEvent::GateStarted => state.world.logs.set_at_gate(true),
-        AppEvent::PlanFacts(facts) => dialogs.facts = Some(facts),
-        AppEvent::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
-        AppEvent::PlanRefused(refused) => forms::on_refused(state, refused, effects),
-        AppEvent::AppliedTitles(titles) => dialogs.applied_titles = titles,
-        AppEvent::UndoOrder(order) => dialogs.undo_first = order,
-        AppEvent::ChangePlanned(checked) => plan::admin_update::show(state, &checked, effects),
-        AppEvent::ChangeNotPlanned(cause) => plan::admin_update::on_plan_failed(state, &cause, effects),
-        AppEvent::ChangeEnded { hash, result } => on_change_ended(state, &hash, result, effects),
-        AppEvent::Route(event) => route::run::on_event(state, event, effects),
-        AppEvent::ChangeFreed(freeing, brokers) => plan::admin_update::on_freed(state, *freeing, brokers, effects),
-        AppEvent::ChangesListed(changes) => plan::admin_update::on_active_changes(state, changes),
-        AppEvent::Checklist(request, lines) => mirror::update::show_checklist(state, &request, lines),
-        AppEvent::Service(event) => service::update::on_service(state, event, effects),
-        AppEvent::Answered(answer) => tasks::on_answer(state, answer),
-        AppEvent::CleanupCandidates(candidates) => free_space::update::on_candidates(state, candidates),
-        AppEvent::CleanupAlternatives(offer) => free_space::update::on_alternatives(state, *offer),
-        AppEvent::FreeFacts(facts) => free_space::update::on_facts(state, *facts, effects),
-        AppEvent::BackupPlace(place) => state.view.segments.backup_place = Some(place),
-        AppEvent::FormAnswered(submission, result) => forms::on_result(state, submission, *result, effects),
-        AppEvent::StoredUsage(samples) => volumes::update::on_stored_usage(state, samples),
-        AppEvent::SpaceMeasured { at, dirs } => volumes::update::on_space(state, at, &dirs),
-        AppEvent::Reclaimable(bytes) => volumes::update::on_reclaimable(state, bytes),
+        Event::GateStarted => state.world.logs.set_at_gate(true),
+        Event::PlanFacts(facts) => dialogs.facts = Some(facts),
+        Event::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
+        Event::PlanRefused(refused) => forms::on_refused(state, refused, effects),
+        Event::AppliedTitles(titles) => dialogs.applied_titles = titles,
+        Event::UndoOrder(order) => dialogs.undo_first = order,
+        Event::ChangePlanned(checked) => plan::admin_update::show(state, &checked, effects),
+        Event::ChangeNotPlanned(cause) => plan::admin_update::on_plan_failed(state, &cause, effects),
+        Event::ChangeEnded { hash, result } => on_change_ended(state, &hash, result, effects),
+        Event::Route(event) => route::run::on_event(state, event, effects),
+        Event::ChangeFreed(freeing, brokers) => plan::admin_update::on_freed(state, *freeing, brokers, effects),
+        Event::ChangesListed(changes) => plan::admin_update::on_active_changes(state, changes),
+        Event::Checklist(request, lines) => mirror::update::show_checklist(state, &request, lines),
+        Event::Service(event) => service::update::on_service(state, event, effects),
+        Event::Answered(answer) => reports::on_answer(state, answer),
+        Event::CleanupCandidates(candidates) => free_space::update::on_candidates(state, candidates),
+        Event::CleanupAlternatives(offer) => free_space::update::on_alternatives(state, *offer),
+        Event::FreeFacts(facts) => free_space::update::on_facts(state, *facts, effects),
+        Event::BackupPlace(place) => state.view.segments.backup_place = Some(place),
+        Event::FormAnswered(submission, result) => forms::on_result(state, submission, *result, effects),
+        Event::StoredUsage(samples) => volumes::update::on_stored_usage(state, samples),
+        Event::SpaceMeasured { at, dirs } => volumes::update::on_space(state, at, &dirs),
+        Event::Reclaimable(bytes) => volumes::update::on_reclaimable(state, bytes),
         event => {
             work::on_event(state, event, effects);
             recovery::update::read_bytes(state, effects);
@@ -170,7 +169,7 @@ fn on_found(state: &mut State, choices: Vec<BrokerChoice>, effects: &mut Effects
     if several {
         state.view.overlays.push(Overlay::Chooser { cursor: 0 });
     } else {
-        effects.push(AppEffect::OpenBroker(0));
+        effects.push(Effect::OpenBroker(0));
     }
 }
 

@@ -1,16 +1,18 @@
 //! Starts actions. An action that changes files only opens a plan; the plan dialog applies it.
 
 use super::common::notify;
+use super::reports;
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId, Target};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::command::state::CommandLine;
-use crate::dashboard::forms::command::tasks;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::forms::plan::request::{
     clean_up, is_planned, plan, recovery_request, request_without_hand_over, send,
 };
-use crate::dashboard::forms::{command, free_space, plan, recover, truncate};
+use crate::dashboard::forms::submission::Submission;
+use crate::dashboard::forms::{command, free_space, move_replica, plan, recover, truncate};
+use crate::dashboard::panes::records;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::{Choice, LogId};
 use crate::dashboard::state::notice::Level;
@@ -18,12 +20,15 @@ use crate::dashboard::state::plan_request::{PlanRequest, Scope};
 use crate::dashboard::state::view::{HandOverChoice, Pending};
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::ShownPlan;
-use crate::dashboard::{operation, selection, update};
+use crate::dashboard::{operation, selection};
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::{AdminRequest, HandOver, PlanKind, StopState, TruncationTarget};
+use crate::plan::{
+    AdminRequest, ChangeRequest, ClusterRequest, HandOver, PlanKind, StopState, TruncationTarget, parse_partition,
+};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::facts::Presence;
 use crate::present::offline::effect::startup_text;
+use crate::terms::shell;
 
 /// Starts an action, or reports why it is not available.
 pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effects) {
@@ -41,7 +46,7 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
             state.view.pane = PaneId::Recovery;
             let text = "Checking for problems that would stop startup.";
             notify(state, effects, Level::Note, text);
-            effects.push(AppEffect::Preflight);
+            effects.push(Effect::Preflight);
         }
         Operation::Mend => plan(state, request_without_hand_over(Scope::Mends), effects),
         Operation::RepairMetadata => {
@@ -67,14 +72,25 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
             let on = selection::selected_volume(state);
             clean_up(state, CleanupRequest { ask, on, copies }, effects);
         }
-        Operation::Live(request) => request::plan_change(state, request, effects),
-        Operation::Failover(request) => request::ask_brokers(state, AppEffect::PlanFailover(request), effects),
-        Operation::AskLive(line) => run_command(state, line, effects),
+        Operation::Change(request) => plan_change(state, request, effects),
+        Operation::Failover(request) => request::ask_brokers(state, Effect::PlanFailover(request), effects),
+        Operation::AskRetention(_) if operation::admin::has_retention_form(state) => {
+            state.follow_with(Action::OpenForm(FormKind::Retention));
+        }
+        Operation::AskRetention(topic) => begin_command(state, format!("retention {topic} set retention.ms=")),
+        Operation::AskMove(name) => ask_move(state, &name),
+        Operation::AskDonor(name) => begin_command(state, format!("salvage {} --from ", shell::quote(&name))),
+        Operation::AskCommand(start) => begin_command(state, start),
+        Operation::Rescue(rescue) => request::submit(state, Submission::Rescue(rescue), effects),
+        Operation::Records(partition, place) => records::update::open_at(state, partition, &place, effects),
+        Operation::Export(partition, from) => records::update::open_export(state, partition, from, effects),
+        Operation::Report(report) => reports::open(state, report, effects),
+        Operation::SaveDeleted(arguments) => reports::save_deleted(state, arguments, effects),
         Operation::ListKept => {
             state.view.pending = Pending::ShowKept;
             let text = "Reading the applied plans…";
             state.view.tell(Level::Note, text, state.now);
-            effects.push(AppEffect::ListKept);
+            effects.push(Effect::ListKept);
         }
         Operation::Undo(plan) => undo(state, plan, effects),
         Operation::AskTruncate(id) => {
@@ -108,17 +124,26 @@ fn balance(state: &mut State, effects: &mut Effects) {
     };
     let tolerance = DEFAULT_TOLERANCE;
     let request = AdminRequest::Balance { broker, tolerance };
-    on_operation(state, Operation::Live(request), effects);
+    on_operation(state, Operation::Change(request.into()), effects);
 }
 
-/// Runs a command. If it lacks values, opens their form, or else the command line with the start of the command.
-fn run_command(state: &mut State, line: String, effects: &mut Effects) {
-    if let Some(Ok(task)) = tasks::parse_task(&line, state) {
-        return update::tasks::run(state, task, effects);
+fn plan_change(state: &mut State, request: ChangeRequest, effects: &mut Effects) {
+    if matches!(request, ChangeRequest::Cluster(ClusterRequest::ResetGroups(_))) {
+        state.view.due_reports.remove("groups");
     }
-    if operation::admin::opens_retention_form(state, &line) {
-        return state.follow_with(Action::OpenForm(FormKind::Retention));
+    request::plan_change(state, request, effects);
+}
+
+/// Opens the form of a move. If the replica is unknown, the command line asks instead.
+fn ask_move(state: &mut State, dir_name: &str) {
+    match (parse_partition(dir_name), operation::admin::selected_broker(state)) {
+        (Ok(partition), Some(broker)) => move_replica::update::open(state, partition, broker),
+        _ => begin_command(state, format!("move {dir_name} to ")),
     }
+}
+
+/// Opens the command line with the start of a command.
+fn begin_command(state: &mut State, line: String) {
     state.view.overlays.push(Overlay::Command(CommandLine {
         candidates: command::parse::complete(&line, state),
         input: tui_input::Input::new(line),
@@ -238,8 +263,8 @@ pub(super) fn stop(state: &mut State, effects: &mut Effects) {
     };
     work.stopping = true;
     effects.push(match &work.kind {
-        WorkKind::Scan | WorkKind::Verify | WorkKind::Preflight => AppEffect::CancelPlan,
-        WorkKind::Apply { job, .. } => AppEffect::StopJob { job: job.clone() },
+        WorkKind::Scan | WorkKind::Verify | WorkKind::Preflight => Effect::CancelPlan,
+        WorkKind::Apply { job, .. } => Effect::StopJob { job: job.clone() },
     });
     state.view.tell(Level::Note, "Stopping…", state.now);
 }

@@ -2,7 +2,7 @@
 
 use super::{common, forms, operations};
 use crate::dashboard::action::{Action, Operation};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::command::update::on_command;
 use crate::dashboard::forms::menu::update::choose_action;
 use crate::dashboard::forms::overlay::Overlay;
@@ -23,7 +23,7 @@ pub(super) fn on_action(state: &mut State, action: Action, effects: &mut Effects
     };
     match (top, &action) {
         (_, Action::OpenHelp) => common::open_help(state),
-        (Overlay::Plan(_) | Overlay::Live(_), _) => plan::update::on_action(state, &action, effects),
+        (Overlay::Plan(_), _) => plan::update::on_action(state, &action, effects),
         (Overlay::Quit, _) => on_quit(state, &action, effects),
         (_, Action::Quit) | (Overlay::Chooser { .. }, Action::Choose('q')) => {
             common::quit(state, effects);
@@ -34,12 +34,12 @@ pub(super) fn on_action(state: &mut State, action: Action, effects: &mut Effects
             common::apply_filter(state, before.clone());
             state.view.overlays.pop();
         }
+        (Overlay::FreeSpace(_), _) => free_space::update::on_action(state, &action, effects),
         (Overlay::WhatIf, _) => retention::update::on_form_action(state, &action, effects),
-        (Overlay::Form(_), _) => forms::on_action(state, &action, effects),
+        (form, _) if form.is_form() => forms::on_action(state, &action, effects),
         (_, Action::Back) | (Overlay::Lines { .. }, Action::Enter | Action::Choose('d')) => {
             state.view.overlays.pop();
         }
-        (Overlay::FreeSpace(_), _) => free_space::update::on_action(state, &action, effects),
         (Overlay::Lines { .. }, Action::OpenCommand) => common::open_command(state),
         (Overlay::Lines { .. } | Overlay::Acts { .. }, Action::OpenForm(_))
         | (Overlay::Acts { .. }, Action::Do(Operation::Scan)) => {
@@ -54,7 +54,7 @@ pub(super) fn on_action(state: &mut State, action: Action, effects: &mut Effects
         (Overlay::Kept { .. }, Action::Enter) => choose_undo(state, effects),
         (&Overlay::Chooser { cursor }, Action::Enter) => {
             state.view.overlays.pop();
-            effects.push(AppEffect::OpenBroker(cursor));
+            effects.push(Effect::OpenBroker(cursor));
         }
         (Overlay::Filter { input, .. }, Action::Enter) => {
             let text = input.value().to_owned();
@@ -102,7 +102,7 @@ fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
         (_, None) if state.route_run().is_some() && !matches!(action, Action::Choose('y') | Action::Quit) => {}
         // A job outlives the dashboard, so a second Ctrl-C leaves it running.
         (_, None) | (Action::Choose('y' | 'l') | Action::Quit, Some(WorkKind::Apply { .. })) => {
-            effects.push(AppEffect::Quit);
+            effects.push(Effect::Quit);
         }
         (Action::Choose('t'), Some(WorkKind::Apply { .. })) => {
             state.view.overlays.pop();
@@ -111,7 +111,7 @@ fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
         }
         (_, Some(WorkKind::Apply { .. })) => {}
         (Action::Choose('y' | 'e') | Action::Quit, Some(_)) => {
-            effects.extend([AppEffect::CancelPlan, AppEffect::Quit]);
+            effects.extend([Effect::CancelPlan, Effect::Quit]);
         }
         (_, Some(_)) => {}
     }

@@ -2,7 +2,7 @@
 
 use super::{CauseKind, HostVerdict};
 use crate::check::label::Label;
-use crate::dashboard::effect::{AppEffect, Target};
+use crate::dashboard::effect::{Effect, Target};
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
 use crate::present::urgency::Urgency;
@@ -13,14 +13,14 @@ pub(crate) struct VerdictLog(Option<(Label, Option<CauseKind>)>);
 
 impl VerdictLog {
     /// Returns the line for the host's verdict, if that has changed. A frozen screen hides no change.
-    pub(crate) fn observe(&mut self, state: &mut State) -> Option<AppEffect> {
+    pub(crate) fn observe(&mut self, state: &mut State) -> Option<Effect> {
         let frozen = state.frozen.take();
         let verdict = HostVerdict::of(state);
         state.frozen = frozen;
         self.line(&verdict)
     }
 
-    fn line(&mut self, verdict: &HostVerdict) -> Option<AppEffect> {
+    fn line(&mut self, verdict: &HostVerdict) -> Option<Effect> {
         let new = (verdict.kind, verdict.cause);
         // A check that confirms the verdict has changed nothing.
         if verdict.is(Label::Checking) || self.0.replace(new) == Some(new) {
@@ -29,7 +29,7 @@ impl VerdictLog {
         let level = if matches!(verdict.urgency, Urgency::Danger | Urgency::Work) { Level::Warn } else { Level::Note };
         // Capitals are for the banner, so that an old verdict is not mistaken for the current one.
         let text = format!("Verdict: {}. {}", verdict.label.to_lowercase(), verdict.brief);
-        Some(AppEffect::Log { target: Target::Krescue, level, text })
+        Some(Effect::Log { target: Target::Krescue, level, text })
     }
 }
 

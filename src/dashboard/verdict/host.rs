@@ -1,7 +1,7 @@
 //! Chooses the verdict that fits the broker's state.
 
 use super::wording::sentence;
-use super::{HostVerdict, jobs, route, running, step, stopped};
+use super::{HostVerdict, jobs, recorded, route, running, step, stopped};
 use crate::check::health::diagnosis::Harm;
 use crate::check::label::{CheckProgress, Label};
 use crate::dashboard::state::lifecycle::Phase;
@@ -57,8 +57,7 @@ impl HostVerdict {
         }
         match world.presence() {
             None => without_broker(state),
-            // A recording, and the event loop of another program, run no check.
-            Some(Presence::Down) if !world.logs.has_check() => crate::compat::row_verdict::stopped(state),
+            Some(Presence::Down) if !world.logs.has_check() => recorded::verdict(state),
             Some(Presence::Down) => stopped::verdict(state),
             Some(Presence::Running { .. }) => running::verdict(state),
             Some(Presence::Unknown { why }) => stopped::maybe_running(state, why),

@@ -6,6 +6,7 @@ pub(crate) mod changes;
 pub(crate) mod details;
 pub(crate) mod host;
 pub(crate) mod jobs;
+pub(crate) mod recorded;
 mod route;
 mod running;
 pub(crate) mod starting;
@@ -88,10 +89,6 @@ impl HostVerdict {
     /// Sets a step that only the dashboard has.
     pub(crate) fn with_words(self, words: impl Into<String>, key: Option<char>) -> Self {
         Self { step: words.into(), key, ..self }
-    }
-
-    pub(crate) fn with_label(self, label: Label) -> Self {
-        Self { label: label.text(), kind: label, urgency: label.urgency(), ..self }
     }
 
     pub(crate) fn is(&self, label: Label) -> bool {

@@ -62,7 +62,7 @@ fn countdown(state: &State) -> Option<String> {
     if !matches!(world.presence(), Some(Presence::Running { .. })) {
         return None;
     }
-    let limits = world.in_force.iter().filter(|it| it.plan.frees().is_some() && !world.is_of_another_cluster(it));
+    let limits = world.changes.all.iter().filter(|it| it.plan.frees().is_some() && !world.is_of_another_cluster(it));
     let change = limits.max_by_key(|change| change.since)?;
     let freeing = world.freeing.iter().find(|freeing| *freeing.plan == change.plan);
     let left = |ms: u64| {

@@ -102,7 +102,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     let causes = [Some(&health.cause), health.before_restart.as_ref()];
     let mut known = causes.into_iter().flatten().filter_map(HealthCause::diagnosis);
     let diagnosis = known.find(|found| Some(&found.step.kind) == of_health.as_ref().map(|step| &step.kind));
-    let verdict = match (state.view.dialogs.due_reports.first(), diagnosis) {
+    let verdict = match (state.view.due_reports.first(), diagnosis) {
         (Some(command), _) if health.label == Label::Healthy && !facts.is_remote => {
             verdict.with_words(format!("type :{command} to check what the lost records have affected."), None)
         }
@@ -130,7 +130,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
 
 fn sources(world: &World) -> Option<CheckSources> {
     if !world.logs.has_check() {
-        // A recording and the event loop of another program have no logs to read. They are judged by their samples.
+        // A recording has no logs to read, so it is judged by its samples.
         return Some(CheckSources::read(HEALTH_SOURCES));
     }
     Some(world.logs.diagnosed()?.sources.clone())
@@ -192,7 +192,7 @@ fn samples(state: &State) -> HealthFacts<'_> {
         },
         is_remote: world.broker.is_none(),
         has_hidden_topics: world.cluster.hidden.affects_verdict(),
-        login_offer: state.view.dialogs.broker_login.offer(),
+        login_offer: state.view.broker_login.offer(),
         in_sync_in: local_broker(state).map(|broker| broker.eta),
         replicas: world.cluster.facts.as_ref().map(|it| &*it.rows).unwrap_or_default(),
         volumes: world.cluster.facts.as_ref().map(|it| &*it.volumes).unwrap_or_default(),

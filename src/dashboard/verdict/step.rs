@@ -171,7 +171,7 @@ fn settle_setting(state: &State) -> Words {
     let Some((plan, keep)) = plan.and_then(|it| Some((it, ClusterRequest::keeping(state.made_with(it))?))) else {
         return press('U', "to restore the old value.");
     };
-    let keep = match &*state.shown().in_force {
+    let keep = match &*state.shown().changes.all {
         all if plan.topic().is_some() && all.len() == state.made_with(plan).len() => "retention keep".to_owned(),
         _ => shell::join(keep.arguments()),
     };

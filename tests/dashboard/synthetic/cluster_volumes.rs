@@ -1,8 +1,8 @@
 //! The log dirs of the whole cluster in the volumes pane.
 
 use crate::client::{DirReplica, KafkaError, LogDirReport};
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::AdminRequest;
 use crate::present::replicas::facts::ClusterFacts;
@@ -32,11 +32,11 @@ fn dir(path: &str, free: Option<u64>) -> LogDirReport {
 }
 
 /// Returns the log dirs of brokers 1 and 2. Broker 3 is down.
-fn sample(free_on_the_first: u64) -> AppEvent {
+fn sample(free_on_the_first: u64) -> Event {
     let first = [dir("/var/lib/k1", Some(free_on_the_first)), dir("/var/lib/k2", None)];
     let second = [dir("/var/lib/k1", Some(40)), dir("/var/lib/k2", Some(700))];
     let volumes = BrokerVolume::worst_first([(1, &first[..]), (2, &second[..])].into_iter());
-    AppEvent::Cluster(Box::new(ClusterFacts { volumes, ..facts() }))
+    Event::Cluster(Box::new(ClusterFacts { volumes, ..facts() }))
 }
 
 fn on_cluster() -> Session {
@@ -57,10 +57,10 @@ fn the_worst_dir_comes_first_and_a_missing_broker_is_named() {
 #[test]
 fn brokers_are_asked_again_on_request() {
     let mut session = on_cluster();
-    assert!(session.take_acts().contains(&AppEffect::WatchCluster(true)));
+    assert!(session.take_acts().contains(&Effect::WatchCluster(true)));
     session.type_keys("r");
     session.press(KeyCode::Esc);
-    assert_eq!(session.take_acts(), [AppEffect::AskCluster]);
+    assert_eq!(session.take_acts(), [Effect::AskCluster]);
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn an_action_uses_the_selected_dir_after_the_order_changes() {
     session.take();
     session.type_keys("xC");
     let wish = AdminRequest::Cordon { broker: 2, dir: "/var/lib/k1".to_owned(), on: true };
-    assert_eq!(session.take_acts(), [AppEffect::PlanChange(wish.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(wish.into())]);
 }
 
 #[test]

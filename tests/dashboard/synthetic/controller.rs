@@ -8,7 +8,7 @@ use super::session::Session;
 use super::verdict::running;
 use crate::check::health::controller::tests::{Fetcher, LEADER, sample};
 use crate::check::health::controller::{ControllerSample, FileTotal, MetadataLogSample};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::terms::Offset;
 
 /// Controller 3 of a quorum that controller 1 leads, and whose voter 2 has been silent for 42 seconds.
@@ -28,8 +28,8 @@ fn controller(observers: &[Fetcher]) -> Session {
     };
     let quorum = sample(3, &[LEADER, (2, 416, 42, 42), (3, 500, 0, 0)], observers);
     let mut session = running();
-    session.event(AppEvent::ControllerFound);
-    session.event(AppEvent::ControllerSampled(Arc::new(ControllerSample { at: NOW, log: Some(log), ..quorum })));
+    session.event(Event::ControllerFound);
+    session.event(Event::ControllerSampled(Arc::new(ControllerSample { at: NOW, log: Some(log), ..quorum })));
     session
 }
 
@@ -59,7 +59,7 @@ fn many_observers_hide_neither_a_voter_nor_the_one_that_is_behind() {
 #[test]
 fn a_stopped_controller_has_the_recovery_pane() {
     let mut session = controller(&[]);
-    session.event(AppEvent::Opened(Box::new(broker())));
+    session.event(Event::Opened(Box::new(broker())));
     let screen = session.screen(120, 32);
     assert!(screen.contains("2 Recovery") && screen.contains("3 Metadata") && !screen.contains("Quorum"), "{screen}");
     session.type_keys("2b");

@@ -1,21 +1,19 @@
 //! Facts and plans of a crashed broker with two log dirs, as the engine would say them.
-//!
-//! The tests of the released API in `tests/it/dashboard` share this file.
 
 use std::path::PathBuf;
 
-use krescue::app::event::{BytesView, Field};
-use krescue::engine::{DirProgress, Phase, Progress};
-use krescue::log::{Finding, FindingCode, Severity};
-use krescue::plan::{
+use crate::dashboard::panes::recovery::state::detail::{BytesView, Field};
+use crate::engine::{DirProgress, Phase, Progress};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::{
     CheckpointEntry, Content, EvidenceSource, FileOwner, HandOver, LogConfig, LogDirPlan, LossDecision, LossReason,
     OnLoss, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, ReplicaEvidence, SavedFile, SegmentSummary, Step,
     StepAction, StopState, Verdict,
 };
-use krescue::present::facts::{
+use crate::present::facts::{
     BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts, PartitionFacts, Presence, Supervisor,
 };
-use krescue::terms::{KafkaVersion, Offset, Position, Timestamp, TopicPartition};
+use crate::terms::{KafkaVersion, Offset, Position, Timestamp, TopicPartition};
 
 /// 2026-11-30 14:02:31 UTC.
 pub(crate) const NOW: Timestamp = Timestamp(1_796_047_351_000);

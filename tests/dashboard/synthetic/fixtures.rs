@@ -8,7 +8,7 @@ use crate::check::report::{BrokerState, Stage};
 use crate::check::step::{NextStep, StepKind};
 use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::Advice;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::plan_request::PlanRequest;
@@ -20,8 +20,8 @@ use crate::present::offline::compare::damaged;
 use crate::present::offline::options::PartitionRepairs;
 use crate::route::Planned;
 
-pub(super) fn planned(plan: RecoveryPlan) -> AppEvent {
-    AppEvent::Planned {
+pub(super) fn planned(plan: RecoveryPlan) -> Event {
+    Event::Planned {
         plan: Arc::new(plan),
         hash: HASH.to_owned(),
         request: PlanRequest::default(),
@@ -33,17 +33,17 @@ pub(super) fn planned(plan: RecoveryPlan) -> AppEvent {
 /// A session whose broker is open and whose dirs are listed.
 pub(super) fn listed() -> Session {
     let mut session = Session::new();
-    session.event(AppEvent::Opened(Box::new(broker())));
-    session.event(AppEvent::Listed(listing(StopState::Unclean)));
+    session.event(Event::Opened(Box::new(broker())));
+    session.event(Event::Listed(listing(StopState::Unclean)));
     session
 }
 
 /// Begins a check whose preflight rules find `problems`.
 pub(super) fn begin_check(session: &mut Session, problems: Vec<Problem>) {
-    session.event(AppEvent::CheckStarted);
-    session.event(AppEvent::CheckScanStarted(session.state.now));
+    session.event(Event::CheckStarted);
+    session.event(Event::CheckScanStarted(session.state.now));
     let facts = CheckFacts { broker: BrokerState::Stopped, by_rules: problems, ..CheckFacts::default() };
-    session.event(AppEvent::Report(Arc::new(judge(&facts, None)), None));
+    session.event(Event::Report(Arc::new(judge(&facts, None)), None));
 }
 
 /// Ends the check with this scan, in the order of the event loop.
@@ -64,8 +64,8 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
         loss: LossAccount::of_plan(&scan, Outlook::StartNow, &|_| Holders::default()),
         ..CheckFacts::default()
     };
-    session.event(AppEvent::Report(Arc::new(judge(&facts, None)), None));
-    session.event(AppEvent::CheckScanned(Arc::clone(&scan)));
+    session.event(Event::Report(Arc::new(judge(&facts, None)), None));
+    session.event(Event::CheckScanned(Arc::clone(&scan)));
 
     let remedy = facts.by_rules.iter().find(|it| !it.finding.next.is_empty());
     let is_recovery = remedy.is_none() && !damaged(&scan).is_empty();
@@ -83,7 +83,7 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
     let report = judge(&facts, None).with_next(Some(step.clone()));
     let advice =
         Advice { step, planned: Planned::Nothing, can_open: is_recovery, repairs, is_recovery, at: session.state.now };
-    session.event(AppEvent::Report(Arc::new(report), Some(Arc::new(advice))));
+    session.event(Event::Report(Arc::new(report), Some(Arc::new(advice))));
 }
 
 /// Runs a check whose preflight rules find nothing.
@@ -99,7 +99,7 @@ pub(super) fn with_plan(plan: RecoveryPlan) -> Session {
     check(&mut session, if is_recovery { plan.clone() } else { plan_of_nothing() });
     let room = Headroom { limit: SpaceLimit::Volume, bytes: 1 << 40, is_measured: true };
     let facts = PlanFacts { backup: vec![BackupFit { needed: 1 << 20, room }], ..PlanFacts::of_plan(HASH, &plan) };
-    session.event(AppEvent::PlanFacts(Arc::new(facts)));
+    session.event(Event::PlanFacts(Arc::new(facts)));
     session.event(planned(plan));
     session.take();
     session

@@ -1,7 +1,7 @@
 //! The way from a key to an applied plan, and the guards on it.
 
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::work::WorkKind;
@@ -16,13 +16,13 @@ use super::fixtures::*;
 use super::screen_state::{is_confirming, requests};
 use super::session::{Session, look, setup};
 
-fn apply() -> AppEffect {
-    AppEffect::Apply { plan: HASH.to_owned() }
+fn apply() -> Effect {
+    Effect::Apply { plan: HASH.to_owned() }
 }
 
 fn armed_with(plan: RecoveryPlan) -> Session {
     let mut session = with_plan(plan);
-    session.type_keys(":arm\n");
+    session.type_keys(":write\n");
     session.take();
     session
 }
@@ -32,14 +32,14 @@ fn a_recovery_is_planned_confirmed_applied_and_checked_again() {
     let mut session = listed();
     session.take();
     session.type_keys("xa");
-    assert_eq!(requests(&mut session), [AppEffect::Plan(PlanRequest::default())]);
-    session.event(AppEvent::WorkStarted { kind: WorkKind::Scan, at: NOW });
+    assert_eq!(requests(&mut session), [Effect::Plan(PlanRequest::default())]);
+    session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.event(planned(plan_of_cuts()));
     assert!(matches!(session.state.view.top(), Some(Overlay::Plan(_))));
     session.type_keys("a");
     assert!(!is_confirming(&session), "a read-only session does not ask");
     session.assert_readable("This session is read-only. Press w to enable changes.");
-    session.type_keys(":arm\n");
+    session.type_keys(":write\n");
     assert!(!session.screen(80, 24).contains("Press w"), "the refusal ends with its cause");
     session.type_keys("a");
     assert!(is_confirming(&session));
@@ -48,10 +48,9 @@ fn a_recovery_is_planned_confirmed_applied_and_checked_again() {
     session.type_keys("5\n");
     assert_eq!(requests(&mut session), [apply()]);
     assert!(!session.state.session.is_armed(), "write mode ends with the apply");
-    session
-        .event(AppEvent::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: HASH.to_owned() }, at: NOW });
-    session.event(AppEvent::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
-    assert!(requests(&mut session).contains(&AppEffect::List));
+    session.event(Event::WorkStarted { kind: WorkKind::Apply { job: "J".to_owned(), plan: HASH.to_owned() }, at: NOW });
+    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
+    assert!(requests(&mut session).contains(&Effect::List));
     assert!(session.state.world.plan.as_ref().unwrap().applied);
 }
 
@@ -109,7 +108,7 @@ fn a_plan_that_changed_during_the_confirmation_is_not_applied() {
     let mut session = armed_with(plan_of_indexes());
     session.type_keys(":plan\na");
     session.later(600);
-    session.event(AppEvent::Planned {
+    session.event(Event::Planned {
         plan: plan_like_kafka().into(),
         hash: "ff".repeat(32),
         request: PlanRequest::default(),
@@ -117,7 +116,7 @@ fn a_plan_that_changed_during_the_confirmation_is_not_applied() {
         at: NOW,
     });
     session.type_keys("y");
-    let is_apply = |it: &AppEffect| matches!(it, AppEffect::Apply { .. });
+    let is_apply = |it: &Effect| matches!(it, Effect::Apply { .. });
     assert!(!requests(&mut session).iter().any(is_apply));
 }
 
@@ -127,9 +126,9 @@ fn a_read_only_session_never_asks() {
     setup.forbidden = Some("--read-only".to_owned());
     setup.armed = true;
     let mut session = Session::with(setup, look(crate::dashboard::screen::root::Charset::Unicode, true));
-    session.event(AppEvent::Opened(Box::new(broker())));
+    session.event(Event::Opened(Box::new(broker())));
     session.event(planned(plan_of_indexes()));
-    session.type_keys(":arm\n");
+    session.type_keys(":write\n");
     assert!(!session.state.session.is_armed());
     session.type_keys(":plan\naw");
     assert!(!is_confirming(&session) && !session.state.session.is_armed());
@@ -141,20 +140,20 @@ fn a_running_broker_refuses_a_recovery_and_allows_a_scan() {
     let mut session = Session::new();
     let mut broker = broker();
     broker.presence = Presence::Running { pid: Some(812) };
-    session.event(AppEvent::Opened(Box::new(broker)));
-    session.event(AppEvent::Listed(listing(crate::plan::StopState::Unclean)));
+    session.event(Event::Opened(Box::new(broker)));
+    session.event(Event::Listed(listing(crate::plan::StopState::Unclean)));
     session.take();
     session.type_keys(":recover\n");
     assert_eq!(requests(&mut session), []);
     session.type_keys(":scan\n");
-    assert_eq!(requests(&mut session), [AppEffect::Plan(PlanRequest::default())]);
+    assert_eq!(requests(&mut session), [Effect::Plan(PlanRequest::default())]);
 }
 
 #[test]
 fn refetching_comes_first_if_other_replicas_are_in_sync_and_is_refused_otherwise() {
     let mut session = with_plan(plan());
     session.type_keys(":payments-1\nxb");
-    assert!(!matches!(requests(&mut session).last(), Some(AppEffect::Plan(_))));
+    assert!(!matches!(requests(&mut session).last(), Some(Effect::Plan(_))));
     let mut elsewhere = plan();
     let logs = elsewhere.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions);
     for log in logs {
@@ -172,7 +171,7 @@ fn refetching_comes_first_if_other_replicas_are_in_sync_and_is_refused_otherwise
         session.press(KeyCode::Esc);
         session.type_keys(keys);
         let acts = requests(&mut session);
-        let Some(AppEffect::Plan(request)) = acts.last() else {
+        let Some(Effect::Plan(request)) = acts.last() else {
             panic!("{keys}: {acts:?}");
         };
         assert_eq!(request.on_loss, OnLoss::SetAside, "{keys}");
@@ -181,14 +180,14 @@ fn refetching_comes_first_if_other_replicas_are_in_sync_and_is_refused_otherwise
 
 #[test]
 fn a_plan_is_undone_from_the_list_or_by_its_hash() {
-    let undone = |acts: &[AppEffect]| match acts.last() {
-        Some(AppEffect::Plan(request)) => request.undoes.clone(),
+    let undone = |acts: &[Effect]| match acts.last() {
+        Some(Effect::Plan(request)) => request.undoes.clone(),
         _ => None,
     };
     let mut session = with_plan(plan());
     session.type_keys("xu");
-    assert!(requests(&mut session).contains(&AppEffect::ListKept));
-    session.event(AppEvent::Kept(kept()));
+    assert!(requests(&mut session).contains(&Effect::ListKept));
+    session.event(Event::Kept(kept()));
     session.press(KeyCode::Down);
     session.press(KeyCode::Enter);
     assert_eq!(undone(&requests(&mut session)), None, "it was written to since");
@@ -204,7 +203,7 @@ fn a_plan_is_undone_from_the_list_or_by_its_hash() {
     // A late list does not replace a dialog that was opened in the meantime.
     let mut session = with_plan(plan());
     session.type_keys("2:undo\n?");
-    session.event(AppEvent::Kept(kept()));
+    session.event(Event::Kept(kept()));
     assert!(matches!(session.state.view.top(), Some(Overlay::Help { .. })));
 }
 
@@ -217,7 +216,7 @@ fn rows_that_move_keep_the_cursor_on_its_partition() {
     session.event(planned(plan()));
     session.type_keys(":sort bytes\n");
     assert_eq!(session.state.selected_log().unwrap().dir_name, before);
-    session.event(AppEvent::Listed(listing(crate::plan::StopState::Unclean)));
+    session.event(Event::Listed(listing(crate::plan::StopState::Unclean)));
     assert_eq!(session.state.selected_log().unwrap().dir_name, before);
 }
 
@@ -226,27 +225,27 @@ fn a_preflight_shows_its_progress_and_can_be_stopped() {
     let mut session = listed();
     session.take();
     session.type_keys(":preflight\n");
-    assert_eq!(requests(&mut session), [AppEffect::Preflight]);
+    assert_eq!(requests(&mut session), [Effect::Preflight]);
     let kind = WorkKind::Preflight;
-    session.event(AppEvent::WorkStarted { kind, at: NOW });
+    session.event(Event::WorkStarted { kind, at: NOW });
     let all = DirProgress { logs_done: 1_200, logs_total: 48_000, ..DirProgress::default() };
     let progress = Progress { dirs: vec![all], ..Progress::default() };
-    session.event(AppEvent::Progress { progress, at: NOW });
+    session.event(Event::Progress { progress, at: NOW });
     session.assert_readable("1200/48000");
     // It is asked for once.
     session.type_keys(":preflight\n");
     assert_eq!(requests(&mut session), []);
     session.type_keys(":stop\n");
-    assert_eq!(requests(&mut session), [AppEffect::CancelPlan]);
+    assert_eq!(requests(&mut session), [Effect::CancelPlan]);
     assert!(session.screen(80, 24).contains("Stopping…"));
-    session.event(AppEvent::PlanCancelled);
+    session.event(Event::PlanCancelled);
     let screen = session.screen(80, 24);
     assert!(screen.contains("Stopped. Nothing was changed."), "{screen}");
     session.take();
     session.type_keys(":preflight\n");
-    assert_eq!(requests(&mut session), [AppEffect::Preflight]);
-    session.event(AppEvent::WorkStarted { kind: WorkKind::Preflight, at: NOW });
-    session.event(AppEvent::Preflight([0, 0, 0]));
+    assert_eq!(requests(&mut session), [Effect::Preflight]);
+    session.event(Event::WorkStarted { kind: WorkKind::Preflight, at: NOW });
+    session.event(Event::Preflight([0, 0, 0]));
     session.assert_readable("Preflight found no problems");
     assert!(!session.screen(80, 24).contains("SAFE TO START"));
 }

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::kit::PROMPT_GUARD_MS;
 use crate::dashboard::state::advice::PlanFacts;
@@ -51,8 +51,8 @@ impl FormSession {
             dir.partitions.clear();
         }
         let mut session = Session::new();
-        session.event(AppEvent::Opened(Box::new(broker())));
-        session.event(AppEvent::Listed(dirs));
+        session.event(Event::Opened(Box::new(broker())));
+        session.event(Event::Listed(dirs));
         let scan = make(&spec);
         let tried = OPTIONS.map(|option| {
             let mut spec = spec.clone();
@@ -70,13 +70,13 @@ impl FormSession {
     fn press(&mut self, keys: &str) {
         self.session.type_keys(keys);
         let request = |effect| match effect {
-            AppEffect::Submit(request) => Some(request),
+            Effect::Submit(request) => Some(request),
             _ => None,
         };
         let last = self.session.take().into_iter().filter_map(request).next_back();
         if let Some(request) = last {
             let answer = self.answer(&request);
-            self.session.event(AppEvent::FormAnswered(request, Box::new(answer)));
+            self.session.event(Event::FormAnswered(request, Box::new(answer)));
         }
     }
 
@@ -177,16 +177,16 @@ fn a_recovery_waits_visibly_for_the_scan_and_can_be_cancelled() {
     let mut session = listed();
     session.take();
     session.type_keys("R");
-    assert_eq!(session.take_acts(), [AppEffect::Plan(PlanRequest::default())]);
+    assert_eq!(session.take_acts(), [Effect::Plan(PlanRequest::default())]);
     let kind = WorkKind::Scan;
-    session.event(AppEvent::WorkStarted { kind, at: NOW });
+    session.event(Event::WorkStarted { kind, at: NOW });
     let progress = progress(Phase::Scanning, [503 * 1024, 0], (0, 0));
-    session.event(AppEvent::Progress { progress, at: NOW });
+    session.event(Event::Progress { progress, at: NOW });
     session.assert_readable("Waiting for the check to finish.");
     session.assert_readable("70% 503/709 KiB");
     assert_eq!(session.state.view.pane, PaneId::Overview);
     session.press(KeyCode::Esc);
-    assert_eq!(session.take_acts(), [AppEffect::CancelPlan]);
+    assert_eq!(session.take_acts(), [Effect::CancelPlan]);
     session.event(planned(plan_of_cuts()));
     assert!(session.state.view.top().is_none());
 }
@@ -195,7 +195,7 @@ fn a_recovery_waits_visibly_for_the_scan_and_can_be_cancelled() {
 fn a_failed_plan_closes_the_dialog_that_waits_for_it() {
     let mut session = listed();
     session.type_keys("R");
-    session.event(AppEvent::PlanFailed("The disk is gone.".to_owned()));
+    session.event(Event::PlanFailed("The disk is gone.".to_owned()));
     assert!(session.state.view.top().is_none());
     session.assert_readable("The disk is gone.");
 }
@@ -204,12 +204,12 @@ fn a_failed_plan_closes_the_dialog_that_waits_for_it() {
 fn the_preview_of_an_earlier_offset_is_ignored() {
     let mut host = FormSession::with_isr(&[1]);
     host.session.type_keys("Torders-1\n10");
-    let Some(AppEffect::Submit(earlier)) = host.session.take().pop() else {
+    let Some(Effect::Submit(earlier)) = host.session.take().pop() else {
         panic!("no preview was requested");
     };
     host.press("0");
     let answer = host.answer(&earlier);
-    host.session.event(AppEvent::FormAnswered(earlier, Box::new(answer)));
+    host.session.event(Event::FormAnswered(earlier, Box::new(answer)));
     host.line("165 records of orders-1");
 }
 
@@ -218,7 +218,7 @@ fn a_running_broker_is_explained_with_the_alternatives() {
     let mut session = listed();
     let mut broker = broker();
     broker.presence = Presence::Running { pid: Some(812) };
-    session.event(AppEvent::Opened(Box::new(broker)));
+    session.event(Event::Opened(Box::new(broker)));
     let cause = "The broker is running (pid 812). krescue changes its files only while it is stopped.";
     session.type_keys("R");
     session.assert_readable(cause);
@@ -237,7 +237,7 @@ fn a_broker_that_starts_during_the_confirmation_stops_the_apply() {
     session.type_keys(":plan\nw");
     let mut broker = broker();
     broker.presence = Presence::Running { pid: None };
-    session.event(AppEvent::Opened(Box::new(broker)));
+    session.event(Event::Opened(Box::new(broker)));
     session.later(PROMPT_GUARD_MS);
     session.take();
     session.type_keys("y");
@@ -285,8 +285,8 @@ fn the_undo_list_explains_why_a_plan_cannot_be_undone() {
     let mut session = with_plan(plan());
     session.type_keys("U");
     let titles = [(kept()[0].plan.clone(), "Recover the broker".to_owned())];
-    session.event(AppEvent::AppliedTitles(titles.into()));
-    session.event(AppEvent::Kept(kept()));
+    session.event(Event::AppliedTitles(titles.into()));
+    session.event(Event::Kept(kept()));
     session.assert_readable("› Recover the broker");
     session.assert_readable("It changed payments-1 and notifications-0.");
     session.assert_readable(kept()[1].why_not.as_ref().unwrap());
@@ -297,12 +297,12 @@ fn a_blocked_undo_leads_to_the_undo_of_the_later_plan() {
     let mut session = with_plan(plan());
     session.type_keys("U");
     let later = kept()[0].plan.clone();
-    session.event(AppEvent::UndoOrder([(kept()[1].plan.clone(), later.clone())].into()));
-    session.event(AppEvent::Kept(kept()));
+    session.event(Event::UndoOrder([(kept()[1].plan.clone(), later.clone())].into()));
+    session.event(Event::Kept(kept()));
     session.type_keys("j");
     session.assert_readable(&format!("the later plan {} must be undone first", &later[..8]));
     session.take_acts();
     session.type_keys("\n");
     let acts = session.take_acts();
-    assert!(matches!(&acts[..], [AppEffect::Plan(request)] if request.undoes.as_ref() == Some(&later)), "{acts:?}");
+    assert!(matches!(&acts[..], [Effect::Plan(request)] if request.undoes.as_ref() == Some(&later)), "{acts:?}");
 }

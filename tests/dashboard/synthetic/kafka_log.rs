@@ -12,8 +12,8 @@ use super::screens::keep_at;
 use super::session::Session;
 use super::verdict::running;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::kafka_log::state::ShownLog;
 use crate::observe::server_log::entries::{EntryReader, LogEntries};
 use crate::plan::StopState;
@@ -36,7 +36,7 @@ fn entries(bytes: &[u8]) -> LogEntries {
 
 fn send(session: &mut Session, reader: &EntryReader) {
     let log = ShownLog { source: "/var/log/kafka/server.log".to_owned(), is_journal: false, entries: reader.entries() };
-    session.event(AppEvent::KafkaLog(Ok(Arc::new(log))));
+    session.event(Event::KafkaLog(Ok(Arc::new(log))));
 }
 
 fn open(mut session: Session, bytes: &[u8]) -> (Session, EntryReader) {
@@ -158,11 +158,9 @@ fn the_cursor_follows_the_end_until_it_is_moved_or_the_screen_is_frozen() {
 fn the_log_is_read_only_while_its_page_is_open() {
     let follows = |session: &mut Session| -> Vec<bool> {
         let effects = session.take().into_iter();
-        effects
-            .filter_map(|it| if let AppEffect::FollowKafkaLog(is_open) = it { Some(is_open) } else { None })
-            .collect()
+        effects.filter_map(|it| if let Effect::FollowKafkaLog(is_open) = it { Some(is_open) } else { None }).collect()
     };
-    for pane in PaneId::ALL {
+    for pane in PaneId::ALL.into_iter().filter(|pane| *pane != PaneId::KafkaLog) {
         let mut session = running();
         session.type_keys(&pane.digit().to_string());
         assert_eq!(follows(&mut session), [false; 0]);
@@ -177,13 +175,22 @@ fn the_log_is_read_only_while_its_page_is_open() {
 fn all_eight_tabs_have_a_title_at_80_columns_and_tab_visits_the_last() {
     let (mut session, mut dirs) = (running(), listing(StopState::Unclean));
     "a.checkpoints.internal-0".clone_into(&mut dirs[0].partitions[0].dir_name);
-    session.event(AppEvent::Listed(dirs));
+    session.event(Event::Listed(dirs));
     session.type_keys("7");
     session.press(KeyCode::Tab);
     let screen = session.screen(80, 24);
     assert!(screen.contains("5 Replicas 6 Mirror 7 Log 8 Kafka") && screen.contains("┌ 8 Kafka log"), "{screen}");
     session.press(KeyCode::Tab);
     assert_eq!(session.state.view.pane, PaneId::Overview);
+}
+
+#[test]
+fn the_retention_form_returns_to_a_pane_that_is_still_open() {
+    let (mut session, _) = open(running(), flood().as_bytes());
+    session.type_keys("W");
+    assert_eq!(session.state.view.pane, PaneId::Segments);
+    session.press(KeyCode::Esc);
+    assert_eq!(session.state.view.pane, PaneId::Log);
 }
 
 #[test]

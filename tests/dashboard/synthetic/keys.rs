@@ -1,10 +1,10 @@
 //! One key has one meaning, and paging skips no text.
 
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::command::help::COMMANDS;
-use crate::dashboard::forms::command::parse::{complete, parse};
+use crate::dashboard::forms::command::parse::parse;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::PROMPT_GUARD_MS;
 use crate::dashboard::kit::view::Theme;
@@ -50,18 +50,35 @@ fn paging_shows_every_command_in_the_help_and_in_the_list() {
 }
 
 #[test]
-fn released_names_work_but_are_not_listed() {
+fn a_command_takes_the_options_of_the_command_line() {
     let state = Session::new().state;
-    for (old, new) in [
-        ("mend", "preflight --fix"),
-        ("arm", "write"),
-        ("acts", "actions"),
-        ("cleanup leftovers", "cleanup --stale-files"),
-    ] {
-        assert_eq!(parse(old, &state).unwrap(), parse(new, &state).unwrap());
-        assert!(!complete(old, &state).contains(&old.to_owned()));
+    for (short, with_option) in [("fix", "preflight --fix"), ("cleanup stale-files", "cleanup --stale-files")] {
+        assert_eq!(parse(short, &state).unwrap(), parse(with_option, &state).unwrap());
     }
-    assert_eq!(parse("kafkas-way", &state), parse("like-kafka", &state));
+}
+
+#[test]
+fn the_rows_of_the_menu_do_what_their_commands_do() {
+    for (row, command) in [
+        ("1xC", "groups"),
+        ("1xH", "transactions"),
+        ("1xA", "audit"),
+        ("1xJ", "jobs"),
+        ("1xB", "quarantine"),
+        ("1xb", "preflight --stop"),
+        (":audit-0\nxV", "records audit-0"),
+        (":audit-0\nxE", "export audit-0"),
+    ] {
+        let after = |keys: &str| {
+            let mut session = listed();
+            session.take();
+            session.type_keys(keys);
+            session.take_acts()
+        };
+        let typed = after(&format!("{}:{command}\n", &row[..row.len() - 2]));
+        assert!(typed.iter().any(|effect| matches!(effect, Effect::Ask(_))), "{command}");
+        assert_eq!(after(row), typed, "{command}");
+    }
 }
 
 /// The contrast is that of WCAG 2, which asks for 3:1 for parts of an interface.
@@ -92,7 +109,7 @@ fn the_common_keys_are_the_same_in_every_dialog() {
         // The name of the host confirms some plans, so its first letter is text.
         "node-07".clone_into(&mut session.state.setup.host);
         session.type_keys(opens);
-        session.event(AppEvent::Kept(kept()));
+        session.event(Event::Kept(kept()));
         assert!(session.state.view.top().is_some(), "{opens:?}");
         let action = |code: KeyCode| session.root.on_key(&session.state, code.into());
         for (code, step) in [(Down, 1), (Char('j'), 1), (Up, -1), (Char('k'), -1)] {
@@ -131,7 +148,7 @@ fn actions_that_cannot_apply_are_hidden() {
         let is_stopped = presence == Presence::Down;
         let (mut session, mut broker) = (listed(), broker());
         broker.presence = presence;
-        session.event(AppEvent::Opened(Box::new(broker)));
+        session.event(Event::Opened(Box::new(broker)));
         let mut screens = session.screen(200, 50);
         session.type_keys("x");
         screens += &session.screen(200, 50);
@@ -153,7 +170,7 @@ fn the_mirror_tab_needs_a_mirror_but_its_key_always_works() {
     for (partition, next) in [("connect-offsets-0", PaneId::Log), ("a.checkpoints.internal-0", PaneId::Mirror)] {
         let (mut session, mut dirs) = (listed(), listing(StopState::Unclean));
         partition.clone_into(&mut dirs[0].partitions[0].dir_name);
-        session.event(AppEvent::Listed(dirs));
+        session.event(Event::Listed(dirs));
         assert_eq!(session.screen(80, 24).contains("6 Mirror"), next == PaneId::Mirror);
         session.type_keys("5");
         session.press(KeyCode::Tab);
@@ -169,7 +186,7 @@ fn q_quits_once_the_work_has_finished() {
     session.state.view.overlays.push(Overlay::Quit);
     session.assert_readable("The work has finished.");
     session.type_keys("q");
-    assert!(session.take().contains(&AppEffect::Quit));
+    assert!(session.take().contains(&Effect::Quit));
 }
 
 #[test]

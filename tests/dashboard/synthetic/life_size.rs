@@ -14,7 +14,7 @@ use crate::check::health::HEALTH_SOURCES;
 use crate::check::health::diagnosis::DiagnosisRun;
 use crate::cluster::LogConfig;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::kit::view::Theme;
 use crate::dashboard::screen::root::{Appearance, Charset};
 use crate::dashboard::state::sample::{HostSample, SampledDir};
@@ -78,21 +78,16 @@ impl Broker {
 
     fn open(&mut self) {
         let running = BrokerFacts { node_id: Some(1), presence: Presence::Running { pid: Some(7) }, ..broker() };
-        self.session.event(AppEvent::Opened(Box::new(running)));
-        self.session.event(AppEvent::Listed(self.listing()));
+        self.session.event(Event::Opened(Box::new(running)));
+        self.session.event(Event::Listed(self.listing()));
         let mut retention = facts();
         retention.host.logs.clone_from(&self.logs);
-        self.session.event(AppEvent::Retention(Ok(Arc::new(retention))));
+        self.session.event(Event::Retention(Ok(Arc::new(retention))));
         let dirs = [0, 1].map(|dir| volumes::volume(dir, 1_400_000, self.of_dir(dir).map(usage).collect()));
         let report = VolumeReport::of(dirs.into(), &[], NOW, 100);
-        self.session.event(AppEvent::Volumes(Ok(Arc::new(VolumesFacts {
-            report,
-            dirs_done: 2,
-            dirs_total: 2,
-            at: NOW,
-        }))));
+        self.session.event(Event::Volumes(Ok(Arc::new(VolumesFacts { report, dirs_done: 2, dirs_total: 2, at: NOW }))));
         let sources = CheckSources::read(HEALTH_SOURCES);
-        self.session.event(AppEvent::Diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources }));
+        self.session.event(Event::Diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources }));
         self.sample();
         self.answer(|_| ());
     }
@@ -138,7 +133,7 @@ impl Broker {
             Arc::new(SampledDir { at: now, files, space, crash_cost: None, open_files: None })
         };
         let dirs = vec![dir(0), dir(1)];
-        self.session.event(AppEvent::Sampled(HostSample { dirs, now }));
+        self.session.event(Event::Sampled(HostSample { dirs, now }));
     }
 
     /// Gives the cluster's answer, in which `change` may alter each replica.
@@ -162,7 +157,7 @@ impl Broker {
         cluster.brokers.truncate(1);
         cluster.quorum = None;
         cluster.forecasts.clear();
-        self.session.event(AppEvent::Cluster(Box::new(cluster)));
+        self.session.event(Event::Cluster(Box::new(cluster)));
     }
 
     /// Lets two seconds pass, in which each partition of the fastest topic gets `kib` a second, and the others 1 KiB.
@@ -278,7 +273,7 @@ fn the_next_deletion_is_still_named_once_it_is_due() {
 #[test]
 fn a_name_can_begin_with_a_letter_that_is_also_a_key() {
     let mut host = Broker::new();
-    host.session.event(AppEvent::Opened(Box::new(broker())));
+    host.session.event(Event::Opened(Box::new(broker())));
     host.session.type_keys("Tdead");
     assert!(line_with(&host.session.screen(80, 24), "› Partition").contains(" dead▏"));
 }
@@ -307,7 +302,7 @@ fn a_rate_counts_appends_across_a_roll_and_no_deletion_or_truncation() {
 #[test]
 fn a_restart_forgets_the_rates() {
     let mut host = Broker::busy();
-    host.session.event(AppEvent::Opened(Box::new(broker())));
+    host.session.event(Event::Opened(Box::new(broker())));
     assert!(!host.session.screen(160, 45).contains("Writes"));
     host.session.later(60_000);
     host.open();
@@ -337,7 +332,7 @@ fn an_internal_partition_with_a_problem_or_an_unusual_size_has_its_own_row() {
     let mut listing = host.listing();
     let damaged = listing[0].partitions.iter_mut().find(|it| it.dir_name == "__consumer_offsets-2").unwrap();
     damaged.findings.push(Finding::new(FindingCode::CrcMismatch, Severity::Loss, "The checksum is wrong."));
-    host.session.event(AppEvent::Listed(listing));
+    host.session.event(Event::Listed(listing));
     host.answer(|row| {
         if row.partition.to_string() == "__consumer_offsets-4" {
             (row.isr, row.leader, row.in_sync_in) = (Vec::new(), None, InSyncIn::Unknown);
@@ -375,7 +370,7 @@ fn the_command_line_goes_to_a_topic_by_any_part_of_its_name() {
 #[test]
 fn both_forms_list_the_names_that_contain_the_typed_text_and_tab_takes_the_chosen_one() {
     let mut host = Broker::new();
-    host.session.event(AppEvent::Opened(Box::new(broker())));
+    host.session.event(Event::Opened(Box::new(broker())));
     let cases =
         [("W", "fulfilment", "orders.fulfilment.enriched.v2 "), ("T", "fulfilment.raw", "orders.fulfilment.raw.v2-1 ")];
     for (key, typed, second) in cases {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::client::{KafkaError, LogDirReport};
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::admin_state::TemporaryChange;
 use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan};
@@ -79,17 +79,17 @@ fn planned(session: &mut Session, plan: LivePlan) -> String {
     let hash = plan.hash();
     let command = plan.kafka_command("--bootstrap-server kafka-07:9092");
     let plan = AdminPlan::without_account(hash.clone(), Arc::new(plan));
-    session.event(AppEvent::ChangePlanned(Arc::new(CheckedPlan { plan, command, refusal: None })));
+    session.event(Event::ChangePlanned(Arc::new(CheckedPlan { plan, command, refusal: None })));
     session.take();
     hash
 }
 
-fn apply(hash: String) -> AppEffect {
-    AppEffect::ApplyChange { hash, format: PlanFormat::Live, is_lasting: false }
+fn apply(hash: String) -> Effect {
+    Effect::ApplyChange { hash, format: PlanFormat::Live, is_lasting: false }
 }
 
-fn in_force(all: Vec<TemporaryChange>) -> AppEvent {
-    AppEvent::ChangesListed(ActiveChanges { combined: Vec::new(), all, lasting: Vec::new() })
+fn in_force(all: Vec<TemporaryChange>) -> Event {
+    Event::ChangesListed(ActiveChanges { combined: Vec::new(), all, lasting: Vec::new() })
 }
 
 /// Answers the question of the plan on screen.
@@ -104,7 +104,7 @@ fn confirm(session: &mut Session, phrase: &str) {
 fn refusal(session: &mut Session) -> String {
     session.type_keys("a");
     match session.state.view.top() {
-        Some(Overlay::Live(dialog)) if dialog.prompt.is_none() => dialog.refused.clone().unwrap(),
+        Some(Overlay::Plan(dialog)) if dialog.prompt.is_none() => dialog.refused.clone().unwrap(),
         other => panic!("{other:?}"),
     }
 }
@@ -134,15 +134,15 @@ fn the_menu_lists_the_actions_of_the_selected_replica() {
         set: vec![("retention.ms".to_owned(), "3600000".to_owned())],
         reset: Vec::new(),
     };
-    assert_eq!(session.take_acts(), [AppEffect::PlanChange(wish.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(wish.into())]);
     // One at a time.
     session.type_keys(":quota 1MiB\n");
     assert_eq!(session.take_acts(), []);
-    session.event(AppEvent::ChangeNotPlanned("topic orders: refused".to_owned()));
+    session.event(Event::ChangeNotPlanned("topic orders: refused".to_owned()));
     session.type_keys(":move to /d2\n");
     let wish =
         AdminRequest::Move { partition: TopicPartition::new("orders", 7), broker: 3, to: Some("/d2".to_owned()) };
-    assert_eq!(session.take_acts(), [AppEffect::PlanChange(wish.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(wish.into())]);
 }
 
 #[test]
@@ -151,28 +151,28 @@ fn a_plan_is_applied_after_write_mode_and_the_confirmation() {
     let hash = planned(&mut session, shortened());
     keep("live-plan", &mut session);
     assert_eq!(refusal(&mut session), "This session is read-only. Press w to enable changes.");
-    session.type_keys(":arm\n");
+    session.type_keys(":write\n");
     confirm(&mut session, "order");
     assert_eq!(session.take_acts(), [], "not the phrase");
     session.press(KeyCode::Esc);
     confirm(&mut session, "orders");
     assert_eq!(session.take_acts(), [apply(hash.clone())]);
     assert!(!session.state.session.is_armed());
-    session.event(AppEvent::ChangeEnded {
+    session.event(Event::ChangeEnded {
         hash,
         result: Ok(vec![
             "in effect, read back from brokers 1, 2, 3".to_owned(),
             "each broker's next retention check runs within 5 min".to_owned(),
         ]),
     });
-    assert_eq!(session.take_acts(), [AppEffect::AskCluster]);
+    assert_eq!(session.take_acts(), [Effect::AskCluster]);
     keep("live-done", &mut session);
     // Once is enough.
     assert!(refusal(&mut session).contains("already applied"));
 }
 
 /// What brokers 1 to 3 have freed `seconds` after the change: 1 has made its pass, 2 has not, 3 does not answer.
-fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> AppEvent {
+fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> Event {
     let broker =
         |broker, now| BrokerFreed { broker, before: 47 << 30, now, records: if broker == 1 { 10_843_107 } else { 0 } };
     let plan = shortened();
@@ -194,17 +194,17 @@ fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> AppEvent {
         stays,
     };
     let brokers = BrokerResult::all(&freeing.so_far);
-    AppEvent::ChangeFreed(Box::new(freeing), brokers)
+    Event::ChangeFreed(Box::new(freeing), brokers)
 }
 
 #[test]
 fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
     let mut session = at_orders();
     let hash = planned(&mut session, shortened());
-    session.type_keys(":arm\n");
+    session.type_keys(":write\n");
     confirm(&mut session, "orders");
     session.event(in_force(vec![TemporaryChange { plan: shortened(), since: NOW }]));
-    session.event(AppEvent::ChangeEnded {
+    session.event(Event::ChangeEnded {
         hash,
         result: Ok(vec![
             "in effect, read back from brokers 1, 2, 3".to_owned(),
@@ -221,7 +221,7 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
     let stays = "orders-7: 9 segments, 9.00 GiB, from 47,104,000 on: KEEP time: 12 min under";
     session.event(freed_after(370, Some(vec![stays.to_owned()])));
     let logged = session.take();
-    let is_told = |effect: &AppEffect| matches!(effect, AppEffect::Log { text, .. } if text.ends_with(stays));
+    let is_told = |effect: &Effect| matches!(effect, Effect::Log { text, .. } if text.ends_with(stays));
     assert!(logged.iter().any(is_told), "{logged:?}");
     session.type_keys(":freed\n");
     keep("live-freed", &mut session);
@@ -238,10 +238,10 @@ fn the_segments_are_read_again_as_soon_as_kafka_has_deleted_some() {
     session.event(in_force(vec![TemporaryChange { plan: shortened(), since: NOW }]));
     let facts = Arc::new(super::segments::host::facts());
     let reads = [47, 49].map(|seconds| {
-        session.event(AppEvent::Retention(Ok(Arc::clone(&facts))));
+        session.event(Event::Retention(Ok(Arc::clone(&facts))));
         session.take();
         session.event(freed_after(seconds, None));
-        session.take().contains(&AppEffect::ReadRetention)
+        session.take().contains(&Effect::ReadRetention)
     });
     assert_eq!(reads, [true, false]);
 }
@@ -250,7 +250,7 @@ fn the_segments_are_read_again_as_soon_as_kafka_has_deleted_some() {
 fn a_loss_of_valid_data_accepts_the_phrase_of_the_command_line() {
     let mut session = at_orders();
     let hash = planned(&mut session, deleted());
-    session.type_keys(":arm\n");
+    session.type_keys(":write\n");
     confirm(&mut session, "y");
     assert_eq!(session.take_acts(), []);
     keep("live-loss", &mut session);
@@ -288,6 +288,20 @@ fn a_deletion_names_its_risks_and_is_confirmed_by_partition_and_records() {
 }
 
 #[test]
+fn a_change_that_fails_shows_the_cause_in_its_dialog() {
+    let mut session = at_orders();
+    session.type_keys(":delete-records orders-7 delete-before 48000000\n");
+    assert!(matches!(session.take_acts().pop(), Some(Effect::PlanChange(_))));
+    let hash = planned(&mut session, deleted());
+    session.type_keys(":write\n");
+    confirm(&mut session, "orders-7 11448000 records");
+    assert_eq!(session.take_acts(), [apply(hash.clone())]);
+    session.event(Event::ChangeEnded { hash, result: Err("no broker answered".to_owned()) });
+    session.assert_readable("FAILED");
+    session.assert_readable("no broker answered");
+}
+
+#[test]
 fn a_locked_session_applies_nothing() {
     let mut session = at_orders();
     planned(&mut session, shortened());
@@ -303,7 +317,7 @@ fn a_temporary_change_is_shown_until_it_is_restored() {
     keep("live-in-force", &mut session);
     session.type_keys("xO");
     let wish = AdminRequest::Restore { topic: "orders".to_owned() };
-    assert_eq!(session.take_acts(), [AppEffect::PlanChange(wish.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(wish.into())]);
 }
 
 #[test]
@@ -311,14 +325,14 @@ fn the_undo_key_restores_a_setting_and_says_that_records_stay_deleted() {
     let mut session = at_orders();
     session.type_keys("U");
     session.event(in_force(vec![TemporaryChange { plan: shortened(), since: Timestamp(NOW.0 - 7_200_000) }]));
-    session.event(AppEvent::Kept(Vec::new()));
+    session.event(Event::Kept(Vec::new()));
     let warning = "Records that Kafka has deleted do not come back.";
     session.assert_readable(warning);
     keep("live-undo", &mut session);
     session.take();
     session.type_keys("\n");
     let restore = AdminRequest::Restore { topic: "orders".to_owned() };
-    assert_eq!(session.take_acts(), [AppEffect::PlanChange(restore.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(restore.into())]);
     let plan = LivePlan {
         act: shortened().inverse().unwrap(),
         restores: Some(shortened().hash()),
@@ -338,7 +352,7 @@ fn the_plan_of_a_balance_offers_ever_lower_throttles_and_then_none() {
         planned(&mut session, LivePlan { act, ..shortened() });
         session.assert_readable("t Throttle");
         session.type_keys("t");
-        let request = AppEffect::PlanBalance { broker: 3, throttle: next };
+        let request = Effect::PlanBalance { broker: 3, throttle: next };
         assert!(session.take().contains(&request), "{shown:?}");
     }
 }
@@ -381,10 +395,10 @@ fn a_lower_retention_announces_its_verdict_and_one_key_plans_to_keep_it() {
     session.assert_readable("DEGRADED until you keep or undo");
     session.type_keys("K");
     assert_eq!(session.take_acts(), []);
-    session.type_keys(":arm\n");
+    session.type_keys(":write\n");
     confirm(&mut session, "orders");
     let result = Ok(Vec::new());
-    session.event(AppEvent::ChangeEnded { hash, result });
+    session.event(Event::ChangeEnded { hash, result });
     session.assert_readable("K Keep the change");
     session.take();
     session.type_keys("K");
@@ -420,12 +434,12 @@ fn the_move_form_offers_the_other_online_log_dirs_of_that_broker_by_free_space()
     {
         let mut session = told();
         session.state.world.broker.as_mut().unwrap().presence = Presence::Running { pid: None };
-        session.event(AppEvent::Cluster(Box::new(facts.clone())));
+        session.event(Event::Cluster(Box::new(facts.clone())));
         session.type_keys("\n/orders-7\n");
         session.take();
         session.type_keys(keys);
         let request =
             AdminRequest::Move { partition: TopicPartition::new("orders", 7), broker: 3, to: Some(to.to_owned()) };
-        assert_eq!(session.take_acts(), [AppEffect::PlanChange(request.into())]);
+        assert_eq!(session.take_acts(), [Effect::PlanChange(request.into())]);
     }
 }

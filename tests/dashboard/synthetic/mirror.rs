@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::mirror::columns::MirrorPage;
 use crate::dashboard::panes::mirror::state::MirrorRow;
 use crate::disk::RealStorage;
@@ -57,9 +57,9 @@ fn world() -> MirrorState {
 /// A session that has read both clusters, two seconds ago.
 fn read() -> Session {
     let mut session = listed();
-    session.event(AppEvent::Tick(Timestamp(READ_AT.0 + 2_000)));
+    session.event(Event::Tick(Timestamp(READ_AT.0 + 2_000)));
     session.type_keys("6");
-    session.event(AppEvent::Mirror(Ok(Arc::new(world()))));
+    session.event(Event::Mirror(Ok(Arc::new(world()))));
     session
 }
 
@@ -81,9 +81,9 @@ fn enter_leads_from_a_flow_to_its_partitions_and_groups() {
     session.assert_readable("Press r to read its offset syncs");
     session.type_keys("r");
     assert!(session.state.view.mirror.reading);
-    assert!(session.take_acts().contains(&AppEffect::ReadMirror));
+    assert!(session.take_acts().contains(&Effect::ReadMirror));
     session.type_keys("r");
-    assert!(!session.take_acts().contains(&AppEffect::ReadMirror));
+    assert!(!session.take_acts().contains(&Effect::ReadMirror));
 
     let mut session = read();
     keep("mirror-flows", &mut session);
@@ -155,9 +155,9 @@ fn failover_by_name_goes_to_the_groups_of_the_flow() {
     assert!(screen.contains(line), "{screen}");
 
     let mut session = listed();
-    session.event(AppEvent::Mirror(Err("cannot read cluster \"primary\"".to_owned())));
+    session.event(Event::Mirror(Err("cannot read cluster \"primary\"".to_owned())));
     session.type_keys(":failover\n");
-    assert!(session.take_acts().contains(&AppEffect::ReadMirror));
+    assert!(session.take_acts().contains(&Effect::ReadMirror));
 }
 
 #[test]
@@ -167,8 +167,8 @@ fn offsets_are_planned_for_the_target_while_the_local_cluster_is_down() {
     session.type_keys(":failover set\n");
     assert_eq!(session.take_acts(), []);
     assert!(session.screen(120, 32).contains("--cluster secondary=HOST:PORT"));
-    session.event(AppEvent::Mirror(Ok(Arc::new(MirrorState { living: vec!["secondary".to_owned()], ..world() }))));
-    session.event(AppEvent::ClusterLost { cause: "refused".to_owned(), at: READ_AT });
+    session.event(Event::Mirror(Ok(Arc::new(MirrorState { living: vec!["secondary".to_owned()], ..world() }))));
+    session.event(Event::ClusterLost { cause: "refused".to_owned(), at: READ_AT });
     session.type_keys(":failover\n");
     let (group, _) = selected(&mut session);
     for (keys, groups) in
@@ -176,8 +176,8 @@ fn offsets_are_planned_for_the_target_while_the_local_cluster_is_down() {
     {
         session.type_keys(keys);
         let wish = FailoverRequest { flow: FlowName::new("primary", "secondary"), act: FailoverAction::Set(groups) };
-        assert_eq!(session.take_acts(), [AppEffect::PlanFailover(wish)]);
-        session.event(AppEvent::ChangeNotPlanned("no answer".to_owned()));
+        assert_eq!(session.take_acts(), [Effect::PlanFailover(wish)]);
+        session.event(Event::ChangeNotPlanned("no answer".to_owned()));
     }
     session.type_keys(":failover restore\n");
     assert_eq!(session.take_acts(), []);
@@ -214,7 +214,7 @@ fn small_world(behind: Option<u64>) -> MirrorState {
 
 fn showing(world: MirrorState) -> Session {
     let mut session = read();
-    session.event(AppEvent::Mirror(Ok(Arc::new(world))));
+    session.event(Event::Mirror(Ok(Arc::new(world))));
     session
 }
 

@@ -14,6 +14,7 @@ mod life_size;
 mod live;
 mod mirror;
 mod recovery;
+mod replaying;
 mod replicas;
 mod screens;
 mod segments;

@@ -1,6 +1,6 @@
 //! The Recovery pane over a stopped broker: results, the fold, findings, pages and the open partition.
 
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::work::WorkKind;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
@@ -63,7 +63,7 @@ fn a_new_order_keeps_the_selection() {
 #[test]
 fn the_metadata_log_has_no_made_up_size_and_is_not_selected_first() {
     let mut session = listed();
-    session.event(AppEvent::Listed(with_metadata_log()));
+    session.event(Event::Listed(with_metadata_log()));
     for (keys, first) in [("2", "audit-0"), (":sort partition\ng", "__consumer_offsets-0")] {
         session.type_keys(keys);
         assert_eq!(selected(&mut session), first);
@@ -85,7 +85,7 @@ fn a_preflight_finding_is_a_row_with_its_whole_text_and_remedy() {
     dirs[0].findings.push(problem.finding.clone());
     let mut session = listed();
     begin_check(&mut session, vec![problem]);
-    session.event(AppEvent::Listed(dirs));
+    session.event(Event::Listed(dirs));
     session.type_keys("2");
     assert!(line_with(&session.screen(80, 24), "› Config").contains("Blocks startup"));
     session.assert_readable(remedy);
@@ -109,7 +109,7 @@ fn an_open_partition_labels_its_numbers_and_scrolls_to_its_bytes() {
     let mut session = scanned();
     session.type_keys("i");
     let log = session.state.selected_log().unwrap().id;
-    session.event(AppEvent::Bytes { log, view: bytes() });
+    session.event(Event::Bytes { log, view: bytes() });
     session.assert_readable("checkpointed high watermark 4,000");
     let mut seen = String::new();
     for _ in 0..80 {
@@ -143,9 +143,8 @@ fn the_broker_page_has_the_facts_of_the_host() {
 #[test]
 fn a_running_broker_that_was_not_scanned_names_the_key_that_scans() {
     let mut session = Session::new();
-    session
-        .event(AppEvent::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
-    session.event(AppEvent::Listed(listing(StopState::Unclean)));
+    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
+    session.event(Event::Listed(listing(StopState::Unclean)));
     session.assert_readable("Press S to scan for damage.");
     session.type_keys("2");
     line_with(&session.screen(120, 32), "After a crash, Kafka would recover 709 KiB");
@@ -155,9 +154,9 @@ fn a_running_broker_that_was_not_scanned_names_the_key_that_scans() {
 fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
     let mut session = listed();
     let kind = WorkKind::Scan;
-    session.event(AppEvent::WorkStarted { kind, at: NOW });
+    session.event(Event::WorkStarted { kind, at: NOW });
     let (log_dir, dir_name) = (dirs()[0].clone(), "payments-1".to_owned());
-    session.event(AppEvent::Work(JobEvent::Log {
+    session.event(Event::Work(JobEvent::Log {
         log_dir: log_dir.clone(),
         dir_name: dir_name.clone(),
         state: LogState::Scanning,
@@ -165,12 +164,12 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
     }));
     for second in 0..=3_u8 {
         let done = u64::from(second) * 50 * 1024;
-        session.event(AppEvent::Progress {
+        session.event(Event::Progress {
             progress: progress(Phase::Scanning, [done, done / 5], (0, 0)),
             at: Timestamp(NOW.0 + i64::from(second) * 1000),
         });
     }
-    session.event(AppEvent::Work(JobEvent::Segment {
+    session.event(Event::Work(JobEvent::Segment {
         log_dir,
         dir_name,
         base_offset: crate::terms::Offset(100),
@@ -191,11 +190,10 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
 fn applied(plan: crate::plan::RecoveryPlan) -> Session {
     let mut session = with_plan(plan);
     let kind = WorkKind::Apply { job: "job-1".to_owned(), plan: HASH.to_owned() };
-    session.event(AppEvent::WorkStarted { kind, at: NOW });
-    session
-        .event(AppEvent::Progress { progress: progress(Phase::Applying, [0, 0], (2, 2)), at: Timestamp(NOW.0 + 2500) });
+    session.event(Event::WorkStarted { kind, at: NOW });
+    session.event(Event::Progress { progress: progress(Phase::Applying, [0, 0], (2, 2)), at: Timestamp(NOW.0 + 2500) });
     let outcome = JobOutcome::Done;
-    session.event(AppEvent::Work(JobEvent::Ended { outcome }));
+    session.event(Event::Work(JobEvent::Ended { outcome }));
     session.state.view.overlays.clear();
     session.type_keys("2b");
     session
@@ -217,7 +215,7 @@ fn every_view_fits_every_size_with_long_names() {
     }
     for keys in ["", "2", "2i", "2b", "2zG", "2/none\n"] {
         let mut session = with_plan(plan());
-        session.event(AppEvent::Listed(dirs.clone()));
+        session.event(Event::Listed(dirs.clone()));
         session.type_keys(keys);
         for (width, height) in sizes(&[0, 1, 40, 41, 59, 80, 116, 156, 500], [0, 1, 10, 11, 13, 18, 24, 40, 120]) {
             let lines = session.screen(width, height).lines().count();
@@ -233,10 +231,10 @@ fn many_findings_do_not_hide_the_partitions_in_progress() {
         Finding::new(FindingCode::StrayPartition, Severity::Loss, "It is stray.").file(format!("old-{number}"))
     }));
     let mut session = listed();
-    session.event(AppEvent::Listed(listing));
+    session.event(Event::Listed(listing));
     let kind = WorkKind::Scan;
-    session.event(AppEvent::WorkStarted { kind, at: NOW });
-    session.event(AppEvent::Work(JobEvent::Log {
+    session.event(Event::WorkStarted { kind, at: NOW });
+    session.event(Event::Work(JobEvent::Log {
         log_dir: dirs()[0].clone(),
         dir_name: "audit-0".to_owned(),
         state: LogState::Scanning,

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::cli::Recording;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::replicas::state::stored::StoredReplicas;
 use crate::dashboard::panes::replicas::state::table::ReplicaScope;
 use crate::dashboard::screen::root::Charset;
@@ -168,7 +168,7 @@ pub(super) fn told() -> Session {
 fn sampled(facts: ClusterFacts) -> Session {
     let mut session = listed();
     session.type_keys("5");
-    session.event(AppEvent::Cluster(Box::new(facts)));
+    session.event(Event::Cluster(Box::new(facts)));
     session
 }
 
@@ -310,7 +310,7 @@ fn the_overview_says_who_is_behind_in_two_lines() {
     let lines = ["broker 3  catching up  lag  1.00 MiB", "2 under-replicated  "];
     assert_shows(&mut session, (80, 24), &lines);
     assert_shows(&mut session, (200, 50), &["3 this", "2/4", "in records"]);
-    session.event(AppEvent::Cluster(Box::new(facts())));
+    session.event(Event::Cluster(Box::new(facts())));
     keep("replicas-overview", &mut session);
     assert_shows(&mut session, (80, 24), &["broker 3  down", "broker 2  lagging"]);
 }
@@ -325,7 +325,7 @@ fn the_lag_of_a_broker_that_is_down_comes_from_evidence_or_is_unknown() {
 
     // The last answer was offset 1,000 in each of two partitions.
     let mut session = sampled(healthy(2));
-    session.event(AppEvent::Cluster(Box::new(down())));
+    session.event(Event::Cluster(Box::new(down())));
     assert!(words_of_line(&session.screen(120, 32), "3 this").contains("~1000 KiB ~1,000"));
     session.assert_readable("Broker 3's lag is estimated from its last answer.");
 
@@ -347,7 +347,7 @@ fn a_replica_that_gives_no_answer_does_not_keep_its_last_rate() {
     let mut session = sampled(healthy(1));
     session.type_keys("\n");
     assert_shows(&mut session, (200, 50), &["+4.29 MiB/s"]);
-    session.event(AppEvent::Cluster(Box::new(without_broker(healthy(1), 3))));
+    session.event(Event::Cluster(Box::new(without_broker(healthy(1), 3))));
     let row = words_of_line(&session.screen(200, 50), "› orders-0");
     assert!(row.contains("down") && !row.contains("/s"), "{row}");
 }
@@ -355,8 +355,7 @@ fn a_replica_that_gives_no_answer_does_not_keep_its_last_rate() {
 #[test]
 fn a_running_broker_that_the_cluster_does_not_list_is_fenced_and_not_down() {
     let mut session = sampled(without_broker(healthy(2), 3));
-    session
-        .event(AppEvent::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
+    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
     let screen = session.screen(120, 32);
     assert!(words_of_line(&screen, "3 this").contains("fenced"));
     assert!(words_of_line(&screen, "orders-0").contains("fenced"));
@@ -366,7 +365,7 @@ fn a_running_broker_that_the_cluster_does_not_list_is_fenced_and_not_down() {
 fn the_reason_why_no_broker_answers_is_shown_in_full() {
     let refused = |host| format!("cannot connect to kafka-0{host}:9092: Connection refused (os error 111)");
     let cause = [1, 2, 3].map(refused).join("; ");
-    let lost = || AppEvent::ClusterLost { cause: cause.clone(), at: NOW };
+    let lost = || Event::ClusterLost { cause: cause.clone(), at: NOW };
     let mut session = sampled(healthy(2));
     session.event(lost());
     keep("replicas-lost", &mut session);
@@ -387,7 +386,7 @@ fn a_text_longer_than_the_pane_is_read_in_the_details() {
     let hosts: Vec<_> = (0..60).map(|it| format!("kafka-{it}:9092 refused the connection")).collect();
     let mut session = told();
     let cause = hosts.join("; ");
-    session.event(AppEvent::ClusterLost { cause, at: NOW });
+    session.event(Event::ClusterLost { cause, at: NOW });
     assert_shows(&mut session, (80, 24), &["Press d to read the rest."]);
     session.type_keys("d");
     assert_shows(&mut session, (80, 24), &[&hosts[0]]);
@@ -403,9 +402,9 @@ fn leaders_and_isr_come_from_the_disk_until_a_broker_answers() {
     let dir = dirs.find(|dir| dir.exists()).unwrap();
     let image = crate::engine::read_metadata_dir(&RealStorage, &dir, None).unwrap().unwrap().image;
     let mut session = listed();
-    session.event(AppEvent::Tick(Timestamp(image.timestamp.0 + 3 * 3_600_000)));
+    session.event(Event::Tick(Timestamp(image.timestamp.0 + 3 * 3_600_000)));
     session.type_keys("5");
-    session.event(AppEvent::StoredReplicas(Arc::new(StoredReplicas::new(&image, Some(1)))));
+    session.event(Event::StoredReplicas(Arc::new(StoredReplicas::new(&image, Some(1)))));
     keep("replicas-stored", &mut session);
     assert_shows(&mut session, (80, 24), &["from disk, 3 h", "Connecting to the brokers."]);
     let screen = session.screen(120, 32);
@@ -416,7 +415,7 @@ fn leaders_and_isr_come_from_the_disk_until_a_broker_answers() {
 
     session.press(KeyCode::Esc);
     let at = session.state.now;
-    session.event(AppEvent::Cluster(Box::new(ClusterFacts { at, ..healthy(2) })));
+    session.event(Event::Cluster(Box::new(ClusterFacts { at, ..healthy(2) })));
     assert_shows(&mut session, (80, 24), &["live, just now", "2 partitions, all in sync."]);
 }
 
@@ -426,7 +425,7 @@ fn the_cluster_of_a_stopped_broker_is_sampled_on_request() {
     session.type_keys("2");
     session.take();
     session.type_keys("5r2");
-    assert_eq!(session.take_acts(), [AppEffect::AskCluster]);
+    assert_eq!(session.take_acts(), [Effect::AskCluster]);
 }
 
 #[test]
@@ -438,7 +437,7 @@ fn the_cursor_follows_a_replica_that_the_user_selected() {
     assert_eq!(selected(&mut session), (1, "clicks-3 on 2".to_owned()));
     let mut facts = facts();
     facts.rows.retain(|row| !(row.partition.topic == "clicks" && row.broker == 3));
-    session.event(AppEvent::Cluster(Box::new(facts)));
+    session.event(Event::Cluster(Box::new(facts)));
     assert_eq!(selected(&mut session), (0, "clicks-3 on 2".to_owned()));
     session.type_keys("/orders\n");
     assert_eq!(selected(&mut session), (0, "orders-7 on 3".to_owned()));
@@ -466,7 +465,7 @@ fn a_sample_does_not_drag_an_untouched_cursor_down_the_list() {
     session.type_keys("\n");
     assert_eq!(selected(&mut session), (0, "orders-150 on 3".to_owned()));
     let next = lagging(healthy(200), |it| (it == 7).then_some(9));
-    session.event(AppEvent::Cluster(Box::new(next)));
+    session.event(Event::Cluster(Box::new(next)));
     assert_eq!(selected(&mut session), (0, "orders-7 on 3".to_owned()));
 }
 
@@ -475,7 +474,7 @@ fn a_sample_does_not_change_the_subject_of_a_command_being_typed() {
     let mut session = sampled(lagging(healthy(9), |it| (it == 5).then_some(9)));
     session.type_keys("\n:");
     let next = lagging(healthy(9), |it| (it == 7).then_some(9));
-    session.event(AppEvent::Cluster(Box::new(next)));
+    session.event(Event::Cluster(Box::new(next)));
     assert_eq!(selected(&mut session).1, "orders-5 on 3");
 }
 
@@ -513,7 +512,7 @@ fn the_estimate_of_the_recorded_catch_up_is_steady_and_close() {
     session.type_keys("5");
     let mut estimates = Vec::new();
     for Recorded { at, fact } in recording.facts {
-        session.event(AppEvent::Tick(at));
+        session.event(Event::Tick(at));
         session.event(Recorded { at, fact }.replayed());
         if !catching_up.contains(&at) {
             continue;

@@ -1,6 +1,6 @@
 //! Whole screens, kept under `tests/snapshots`; read them as the operator does.
 
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::work::WorkKind;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::plan::{StopState, Verdict};
@@ -45,9 +45,8 @@ fn the_facts_of_the_broker_include_the_quorum() {
         "quorum: leader 2 in epoch 14 · voters 1, 2, 3 (controller.quorum.voters)",
         "formatted with metadata.version 26, group.version 1 (bootstrap.checkpoint)",
     ];
-    session
-        .event(AppEvent::Opened(Box::new(BrokerFacts { metadata: metadata.map(str::to_owned).to_vec(), ..broker() })));
-    session.event(AppEvent::Listed(listing(StopState::Unclean)));
+    session.event(Event::Opened(Box::new(BrokerFacts { metadata: metadata.map(str::to_owned).to_vec(), ..broker() })));
+    session.event(Event::Listed(listing(StopState::Unclean)));
     session.type_keys("2b");
     keep("recovery-quorum", &mut session);
     assert!(session.screen(200, 50).contains("leader 2 in epoch 14"));
@@ -56,7 +55,7 @@ fn the_facts_of_the_broker_include_the_quorum() {
 #[test]
 fn overview_of_a_clean_broker() {
     let mut session = listed();
-    session.event(AppEvent::Listed(listing(StopState::Clean)));
+    session.event(Event::Listed(listing(StopState::Clean)));
     check(&mut session, plan_of_nothing());
     keep("overview-clean", &mut session);
 }
@@ -71,30 +70,30 @@ fn recovery_of_listed_dirs() {
 #[test]
 fn recovery_while_a_scan_runs() {
     let mut session = listed();
-    session.event(AppEvent::WorkStarted { kind: WorkKind::Scan, at: NOW });
+    session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.type_keys("2");
     for (second, done) in [[0, 0], [60_000, 40_000], [122_880, 81_920]].into_iter().enumerate() {
         let at = Timestamp(NOW.0 + i64::try_from(second).unwrap() * 1000);
         let progress = progress(Phase::Scanning, done, (0, 0));
-        session.event(AppEvent::Progress { progress, at });
-        session.event(AppEvent::Tick(at));
+        session.event(Event::Progress { progress, at });
+        session.event(Event::Tick(at));
     }
     let [first, second] = dirs();
     let log = |log_dir: &std::path::PathBuf, name: &str, state, verdict| {
-        AppEvent::Work(JobEvent::Log { log_dir: log_dir.clone(), dir_name: name.to_owned(), state, verdict })
+        Event::Work(JobEvent::Log { log_dir: log_dir.clone(), dir_name: name.to_owned(), state, verdict })
     };
     session.event(log(&first, "payments-1", LogState::Scanning, None));
     session.event(log(&second, "clicks-0", LogState::Scanning, None));
     session.event(log(&first, "audit-0", LogState::Planned, Some(Verdict::Recover)));
     for base in [100, 1_100] {
-        session.event(AppEvent::Work(JobEvent::Segment {
+        session.event(Event::Work(JobEvent::Segment {
             log_dir: first.clone(),
             dir_name: "payments-1".to_owned(),
             base_offset: crate::terms::Offset(base),
             bytes: 64_000,
         }));
     }
-    session.event(AppEvent::Work(JobEvent::Finding {
+    session.event(Event::Work(JobEvent::Finding {
         log_dir: first.clone(),
         dir_name: Some("payments-1".to_owned()),
         finding: crc(),
@@ -105,7 +104,7 @@ fn recovery_while_a_scan_runs() {
 #[test]
 fn recovery_while_a_job_runs() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(AppEvent::WorkStarted { kind: job(), at: NOW });
+    session.event(Event::WorkStarted { kind: job(), at: NOW });
     session.type_keys("2");
     let [first, second] = dirs();
     for (log_dir, name, state) in [
@@ -113,24 +112,23 @@ fn recovery_while_a_job_runs() {
         (&first, "audit-0", LogState::Done),
         (&second, "clicks-0", LogState::Applying),
     ] {
-        session.event(AppEvent::Work(JobEvent::Log {
+        session.event(Event::Work(JobEvent::Log {
             log_dir: log_dir.clone(),
             dir_name: name.to_owned(),
             state,
             verdict: None,
         }));
     }
-    session
-        .event(AppEvent::Progress { progress: progress(Phase::Applying, [503 * 1024, 206 * 1024], (6, 11)), at: NOW });
+    session.event(Event::Progress { progress: progress(Phase::Applying, [503 * 1024, 206 * 1024], (6, 11)), at: NOW });
     keep("recovery-job", &mut session);
 }
 
 #[test]
 fn recovery_that_is_done() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(AppEvent::WorkStarted { kind: job(), at: NOW });
-    session.event(AppEvent::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
-    session.event(AppEvent::Listed(listing(StopState::Clean)));
+    session.event(Event::WorkStarted { kind: job(), at: NOW });
+    session.event(Event::Work(JobEvent::Ended { outcome: JobOutcome::Done }));
+    session.event(Event::Listed(listing(StopState::Clean)));
     check(&mut session, plan_of_nothing());
     keep("overview-done", &mut session);
     session.type_keys("2");
@@ -140,8 +138,8 @@ fn recovery_that_is_done() {
 #[test]
 fn a_job_that_failed_is_told_of() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(AppEvent::WorkStarted { kind: job(), at: NOW });
-    session.event(AppEvent::Work(JobEvent::Ended {
+    session.event(Event::WorkStarted { kind: job(), at: NOW });
+    session.event(Event::Work(JobEvent::Ended {
         outcome: JobOutcome::Failed {
             cause: "cannot write /var/lib/kafka/data1/audit-0/00000000000000003100.index: no space left on device"
                 .to_owned(),
@@ -152,7 +150,7 @@ fn a_job_that_failed_is_told_of() {
 
 fn asked(plan: crate::plan::RecoveryPlan) -> Session {
     let mut session = with_plan(plan);
-    session.type_keys(":arm\n:plan\na");
+    session.type_keys(":write\n:plan\na");
     session.later(10_000);
     session
 }
@@ -161,7 +159,7 @@ fn asked(plan: crate::plan::RecoveryPlan) -> Session {
 fn the_plans_that_can_be_taken_back() {
     let mut session = with_plan(plan());
     session.type_keys("2:undo\n");
-    session.event(AppEvent::Kept(kept()));
+    session.event(Event::Kept(kept()));
     session.press(KeyCode::Down);
     session.press(KeyCode::Enter);
     keep("kept", &mut session);
@@ -177,11 +175,11 @@ fn the_plan_that_takes_one_back() {
 #[test]
 fn the_question_before_the_end() {
     let mut session = with_plan(plan_of_cuts());
-    session.event(AppEvent::WorkStarted { kind: job(), at: NOW });
+    session.event(Event::WorkStarted { kind: job(), at: NOW });
     session.type_keys("q");
     keep_at("quit-job", &mut session, (80, 24));
     let mut session = listed();
-    session.event(AppEvent::WorkStarted { kind: WorkKind::Scan, at: NOW });
+    session.event(Event::WorkStarted { kind: WorkKind::Scan, at: NOW });
     session.type_keys("q");
     keep_at("quit-scan", &mut session, (80, 24));
 }
@@ -189,7 +187,7 @@ fn the_question_before_the_end() {
 #[test]
 fn the_chooser() {
     let mut session = Session::new();
-    session.event(AppEvent::Found(choices()));
+    session.event(Event::Found(choices()));
     keep("chooser", &mut session);
 }
 
@@ -199,8 +197,8 @@ fn a_live_broker() {
     let mut broker = broker();
     broker.presence = crate::present::facts::Presence::Running { pid: Some(812) };
     broker.supervisor = None;
-    session.event(AppEvent::Opened(Box::new(broker)));
-    session.event(AppEvent::Listed(listing(StopState::Unclean)));
+    session.event(Event::Opened(Box::new(broker)));
+    session.event(Event::Listed(listing(StopState::Unclean)));
     keep_at("overview-live", &mut session, (80, 24));
     session.type_keys("x");
     keep_at("acts-live", &mut session, (80, 24));

@@ -1,8 +1,8 @@
 //! A starting broker on the dashboard: its log dirs, its recovery threads, its losses and how the startup ends.
 
-use crate::app::situation::Situation;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
+use crate::dashboard::verdict::HostVerdict;
 use crate::log::FindingCode;
 use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
 use crate::observe::{
@@ -19,7 +19,7 @@ use crate::terms::{Offset, Timestamp};
 
 use super::fixtures::{NOW, begin_check, broker, dirs, listing};
 use super::recovery::with_metadata_log;
-use super::screen_state::line_with;
+use super::screen_state::{line_with, verdict};
 use super::screens::{keep, keep_at};
 use super::session::Session;
 use super::sizes;
@@ -123,16 +123,16 @@ fn emptied() -> BootProblem {
 
 fn booting() -> Session {
     let mut session = Session::new();
-    session.event(AppEvent::Opened(Box::new(running())));
-    session.event(AppEvent::Listed(listing(StopState::Unclean)));
-    session.event(AppEvent::Boot(Box::new(middle())));
+    session.event(Event::Opened(Box::new(running())));
+    session.event(Event::Listed(listing(StopState::Unclean)));
+    session.event(Event::Boot(Box::new(middle())));
     session.take();
     session
 }
 
 fn with(report: BootReport) -> Session {
     let mut session = booting();
-    session.event(AppEvent::Boot(Box::new(BootReport { finished: Vec::new(), ..report })));
+    session.event(Event::Boot(Box::new(BootReport { finished: Vec::new(), ..report })));
     session.later(9_000);
     session
 }
@@ -155,8 +155,7 @@ fn recovery_of_a_startup_that_loses_records() {
     let mut session = with(BootReport { troubles: vec![cut("payments-1"), emptied()], ..middle() });
     session.type_keys("2");
     keep("recovery-boot-loss", &mut session);
-    let situation = Situation::of(&session.state);
-    assert_eq!(situation.urgency, Urgency::Danger);
+    assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
     session.assert_readable("Kafka reported 1 data loss in this startup.");
     session.assert_readable("Kafka is recovering 9 partitions (55%");
     // The partition that lost records is first, with what happened to it.
@@ -168,17 +167,15 @@ fn recovery_of_a_startup_that_died() {
     let end =
         BootEnd::Died { cause: "Shutdown broker because all log dirs in /var/lib/kafka/data1 have failed".to_owned() };
     let mut session = with(BootReport { phase: BootPhase::Ended, end: Some(end), ..middle() });
-    session.event(AppEvent::Opened(Box::new(broker())));
+    session.event(Event::Opened(Box::new(broker())));
     session.type_keys("2");
-    let situation = Situation::of(&session.state);
-    assert!(situation.text.contains("all log dirs"), "{situation:?}");
+    assert!(verdict(&session).contains("all log dirs"), "{}", verdict(&session));
 
     let cause = Problem::new(FindingCode::LogDir, StartupEffect::Exits, "The volume is mounted read-only.");
     begin_check(&mut session, vec![cause.dir(&dirs()[0])]);
     keep("recovery-boot-died", &mut session);
-    let situation = Situation::of(&session.state);
-    assert!(situation.text.starts_with("DO NOT START: The last startup failed."), "{situation:?}");
-    assert_eq!(situation.urgency, Urgency::Danger);
+    assert!(verdict(&session).starts_with("DO NOT START: The last startup failed."), "{}", verdict(&session));
+    assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
 }
 
 /// The unit's timeout killed two earlier startups after 60 s.
@@ -209,10 +206,9 @@ fn killed_twice() -> History {
 fn a_crash_loop_comes_before_all_else() {
     let mut session = with(BootReport { history: Some(killed_twice()), ..middle() });
     keep("overview-crash-loop", &mut session);
-    let situation = Situation::of(&session.state);
-    assert_eq!(situation.urgency, Urgency::Danger);
+    assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
     assert!(session.screen(80, 24).contains("CRASH LOOP"));
-    assert!(situation.text.contains("2 failed startups"), "{situation:?}");
+    assert!(verdict(&session).contains("2 failed startups"), "{}", verdict(&session));
 }
 
 #[test]
@@ -220,8 +216,7 @@ fn a_startup_that_will_be_killed_shows_the_limit_to_raise() {
     let mut history = killed_twice();
     history.failed.clear();
     let mut session = with(BootReport { history: Some(history), ..middle() });
-    let situation = Situation::of(&session.state);
-    assert_eq!(situation.urgency, Urgency::Danger);
+    assert_eq!(HostVerdict::of(&session.state).urgency, Urgency::Danger);
     session.assert_readable("will be killed at 14:02:51 by TimeoutStartSec=1 min of kafka.service");
     session.type_keys("2b");
     session.assert_readable("systemctl edit kafka.service: [Service] TimeoutStartSec=3min");
@@ -235,7 +230,7 @@ fn a_recording_that_begins_in_the_middle_says_the_same() {
     watched.take();
     watched.type_keys(":record /r/x.jsonl\n");
     let effects = watched.take_acts();
-    let [AppEffect::Record { file: Some(_), known }] = effects.as_slice() else { panic!("{effects:?}") };
+    let [Effect::Record { file: Some(_), known }] = effects.as_slice() else { panic!("{effects:?}") };
     let mut again = Session::new();
     for fact in known.clone() {
         let line = serde_json::to_string(&fact).unwrap();
@@ -243,7 +238,7 @@ fn a_recording_that_begins_in_the_middle_says_the_same() {
         let at = watched.state.now;
         again.event(Recorded { at, fact }.replayed());
     }
-    again.event(AppEvent::Tick(watched.state.now));
+    again.event(Event::Tick(watched.state.now));
     again.later(9_000);
     watched.later(9_000);
     watched.type_keys("2");
@@ -254,8 +249,8 @@ fn a_recording_that_begins_in_the_middle_says_the_same() {
 #[test]
 fn the_end_of_a_startup_lists_the_log_dirs_again() {
     let mut session = with(BootReport { phase: BootPhase::Ended, end: Some(BootEnd::Up), ..middle() });
-    assert!(session.take_acts().contains(&AppEffect::List));
-    assert_eq!(Situation::of(&session.state).urgency, Urgency::Fine);
+    assert!(session.take_acts().contains(&Effect::List));
+    assert_eq!(HostVerdict::of(&session.state).label, "CHECKING");
 }
 
 #[test]
@@ -268,7 +263,7 @@ fn a_report_moves_no_row_under_the_cursor() {
     let mut next = middle();
     next.finished = vec![(0, "payments-1".to_owned()), (1, "clicks-0".to_owned())];
     next.works.clear();
-    session.event(AppEvent::Boot(Box::new(next)));
+    session.event(Event::Boot(Box::new(next)));
     session.screen(120, 32);
     assert_eq!(name(&session), before);
 }
@@ -328,8 +323,8 @@ fn a_broker_that_is_up_is_catching_up_until_it_is_in_sync() {
     assert!(session.screen(80, 24).contains("CATCHING UP"));
     session.type_keys("2");
     session.assert_readable("4 of 9 partitions not in sync yet");
-    session.event(AppEvent::Boot(Box::new(up(0))));
-    assert_eq!(Situation::of(&session.state).urgency, Urgency::Fine);
+    session.event(Event::Boot(Box::new(up(0))));
+    assert_eq!(HostVerdict::of(&session.state).label, "CHECKING");
 }
 
 #[test]
@@ -356,7 +351,7 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
         for (work, kib) in report.works.iter_mut().zip([10, 5, 1]) {
             work.bytes_done += u64::from(second) * kib * KIB;
         }
-        session.event(AppEvent::Boot(Box::new(report)));
+        session.event(Event::Boot(Box::new(report)));
     }
     session.type_keys("2");
     for (width, height) in [(80, 24), (120, 32), (200, 50)] {
@@ -372,7 +367,7 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
 
     let mut report = session.state.world.boot.as_ref().unwrap().report.clone();
     report.progress = None;
-    session.event(AppEvent::Boot(Box::new(report)));
+    session.event(Event::Boot(Box::new(report)));
     // payments-1 has the most bytes left, but orders-2 reads its last 31 KiB at 1 KiB/s.
     let screen = session.screen(120, 32);
     assert!(screen.contains("Slowest: orders-2, 31 s left"), "{screen}");
@@ -381,10 +376,10 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
 #[test]
 fn a_finished_startup_keeps_its_summary_and_nothing_waits() {
     let mut session = Session::new();
-    session.event(AppEvent::Opened(Box::new(running())));
-    session.event(AppEvent::Listed(with_metadata_log()));
-    session.event(AppEvent::Boot(Box::new(middle())));
-    session.event(AppEvent::Boot(Box::new(BootReport {
+    session.event(Event::Opened(Box::new(running())));
+    session.event(Event::Listed(with_metadata_log()));
+    session.event(Event::Boot(Box::new(middle())));
+    session.event(Event::Boot(Box::new(BootReport {
         at: Timestamp(NOW.0 + 50_000),
         phase: BootPhase::Ended,
         end: Some(BootEnd::Up),

@@ -1,12 +1,12 @@
 //! The verdict on a follower whose lag does not shrink.
 
-use crate::app::situation::Situation;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::observe::cluster::{Cause, InSyncIn};
 use crate::terms::Timestamp;
 
 use super::fixtures::NOW;
 use super::replicas::facts;
+use super::screen_state::verdict;
 use super::verdict::running;
 
 const THROTTLED: Cause = Cause::Throttled { rate: 1 << 20 };
@@ -25,9 +25,9 @@ fn verdict_after(seconds: u32, causes: &[Cause]) -> String {
         row.lag_records = Some(90_000 + u64::from(second) * 1000);
         row.in_sync_in = InSyncIn::Never;
         row.causes = causes.to_vec();
-        session.event(AppEvent::Cluster(Box::new(facts)));
+        session.event(Event::Cluster(Box::new(facts)));
     }
-    Situation::of(&session.state).text
+    verdict(&session)
 }
 
 #[test]

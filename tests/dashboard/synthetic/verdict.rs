@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::app::situation::Situation;
 use crate::check::health::HEALTH_SOURCES;
 use crate::check::health::diagnosis::DiagnosisRun;
 use crate::client::PartitionMetadata;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
+use crate::dashboard::screen::root::Charset;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::KilledJob;
+use crate::dashboard::state::{Setup, Subject};
 use crate::dashboard::verdict::HostVerdict;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
@@ -22,18 +23,16 @@ use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::{PlanKind, RecoveryPlan, StopState};
 use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::replicas::facts::ClusterFacts;
+use crate::present::start_verdict::disk_damage_text;
 use crate::terms::TopicPartition;
 
 use super::fixtures::{
-    HASH, NOW, begin_check, broker, dirs, end_check, listed, listing, plan, plan_like_kafka, plan_of_cuts,
+    HASH, NOW, begin_check, broker, crc, dirs, end_check, listed, listing, plan, plan_like_kafka, plan_of_cuts,
     plan_of_indexes, plan_of_nothing, progress,
 };
+use super::screen_state::verdict;
 use super::screens::keep;
-use super::session::Session;
-
-fn verdict(session: &Session) -> String {
-    Situation::of(&session.state).text
-}
+use super::session::{Session, look, setup};
 
 #[track_caller]
 fn assert_label(session: &Session, label: &str) {
@@ -63,11 +62,11 @@ fn scan_with(partition: &str, finding: Finding) -> RecoveryPlan {
 
 fn find(session: &mut Session, partition: &str, finding: Finding) {
     let [log_dir, _] = dirs();
-    session.event(AppEvent::Work(JobEvent::Finding { log_dir, dir_name: Some(partition.to_owned()), finding }));
+    session.event(Event::Work(JobEvent::Finding { log_dir, dir_name: Some(partition.to_owned()), finding }));
 }
 
 fn open(session: &mut Session, presence: Presence) {
-    session.event(AppEvent::Opened(Box::new(BrokerFacts { presence, ..broker() })));
+    session.event(Event::Opened(Box::new(BrokerFacts { presence, ..broker() })));
 }
 
 pub(super) fn running() -> Session {
@@ -94,7 +93,7 @@ fn sample_with_min_isr(session: &mut Session, alive: &[i32], isr: &[i32], min_is
         let name = TopicPartition::new("orders", number);
         sample.metadata.partitions.insert(name, partition);
     }
-    session.event(AppEvent::Cluster(Box::new(ClusterFacts {
+    session.event(Event::Cluster(Box::new(ClusterFacts {
         at: NOW,
         took_ms: 1,
         requests: 1,
@@ -114,15 +113,15 @@ fn sample_with_min_isr(session: &mut Session, alive: &[i32], isr: &[i32], min_is
 fn apply(session: &mut Session, plan: RecoveryPlan, outcome: JobOutcome) {
     session.event(super::fixtures::planned(plan));
     let kind = WorkKind::Apply { job: "job-1".to_owned(), plan: HASH.to_owned() };
-    session.event(AppEvent::WorkStarted { kind, at: NOW });
+    session.event(Event::WorkStarted { kind, at: NOW });
     assert_label(session, "DO NOT START");
     session.take();
-    session.event(AppEvent::Work(JobEvent::Ended { outcome }));
+    session.event(Event::Work(JobEvent::Ended { outcome }));
 }
 
 fn log_lines(session: &mut Session) -> Vec<String> {
     let lines = session.take().into_iter().filter_map(|effect| match effect {
-        AppEffect::Log { text, .. } => Some(text),
+        Effect::Log { text, .. } => Some(text),
         _ => None,
     });
     lines.collect()
@@ -132,7 +131,7 @@ fn log_lines(session: &mut Session) -> Vec<String> {
 fn an_automatic_recheck_keeps_the_verdict_and_says_so() {
     for (scan, label) in [(plan(), "DO NOT START"), (plan_of_nothing(), "SAFE TO START")] {
         let mut session = checked(scan);
-        session.event(AppEvent::RecheckDue);
+        session.event(Event::RecheckDue);
         begin_check(&mut session, Vec::new());
         assert_label(&session, label);
         assert!(HostVerdict::of(&session.state).reason().contains("Still checking"));
@@ -149,7 +148,7 @@ fn a_kept_ban_ends_when_its_rule_passes() {
         let mut session = listed();
         begin_check(&mut session, vec![full.clone()]);
         end_check(&mut session, plan_of_nothing());
-        session.event(AppEvent::RecheckDue);
+        session.event(Event::RecheckDue);
         begin_check(&mut session, remaining);
         assert_label(&session, if is_kept { "DO NOT START" } else { "CHECKING" });
         assert_eq!(HostVerdict::of(&session.state).step == "Enlarge the volume.", is_kept);
@@ -163,7 +162,7 @@ fn the_check_shows_percent_and_time_left() {
     for second in 0..3 {
         let progress = progress(Phase::Scanning, [(second * 50) << 10; 2], (0, 0));
         let at = session.state.now;
-        session.event(AppEvent::Progress { progress, at });
+        session.event(Event::Progress { progress, at });
         session.later(1000);
     }
     assert_label(&session, "CHECKING");
@@ -186,12 +185,12 @@ fn safe_to_start_needs_the_rules_and_the_whole_scan() {
 
     let mut stopped = scanning();
     assert_label(&stopped, "CHECKING");
-    stopped.event(AppEvent::CheckStopped);
+    stopped.event(Event::CheckStopped);
     assert_label(&stopped, "START WITH CARE");
     stopped.assert_readable("press r to check again.");
 
     let mut failed = scanning();
-    failed.event(AppEvent::CheckFailed("a worker died".to_owned()));
+    failed.event(Event::CheckFailed("a worker died".to_owned()));
     assert_eq!(verdict(&failed), "START WITH CARE: The check failed. A worker died.");
 
     let mut complete = checked(plan_of_nothing());
@@ -248,7 +247,7 @@ fn a_problem_that_the_rules_and_the_scan_both_find_is_listed_once() {
     let mut dirs = listing(StopState::Unclean);
     dirs[0].findings.push(finding("As the rules word it."));
     let mut session = scanning();
-    session.event(AppEvent::Listed(dirs));
+    session.event(Event::Listed(dirs));
     let mut plan = plan_of_nothing();
     plan.log_dirs[0].findings = vec![finding("As the scan words it.")];
     end_check(&mut session, plan);
@@ -259,7 +258,7 @@ fn a_problem_that_the_rules_and_the_scan_both_find_is_listed_once() {
 fn a_plan_beside_the_check_does_not_end_it() {
     let mut session = scanning();
     let [log_dir, _] = dirs();
-    session.event(AppEvent::Planned {
+    session.event(Event::Planned {
         plan: Arc::new(plan_of_indexes()),
         hash: HASH.to_owned(),
         request: PlanRequest {
@@ -269,13 +268,13 @@ fn a_plan_beside_the_check_does_not_end_it() {
         unstored: None,
         at: NOW,
     });
-    session.event(AppEvent::PlanCancelled);
+    session.event(Event::PlanCancelled);
     assert_label(&session, "CHECKING");
     let rows = session.state.world.logs.rows();
     let waiting = rows.filter(|row| row.state == Some(LogState::Waiting));
     assert_eq!(waiting.count(), 8);
     // The plan for one partition is no scan of the host.
-    session.event(AppEvent::CheckStopped);
+    session.event(Event::CheckStopped);
     assert_label(&session, "START WITH CARE");
 }
 
@@ -295,19 +294,19 @@ fn quitting_during_the_check_asks_nothing() {
     let mut session = scanning();
     session.take();
     session.type_keys("q");
-    assert!(session.take_acts().contains(&AppEffect::Quit));
+    assert!(session.take_acts().contains(&Effect::Quit));
 }
 
 #[test]
 fn an_applied_plan_is_checked_again_before_the_all_clear() {
     let mut session = checked(plan_of_cuts());
     apply(&mut session, plan_of_cuts(), JobOutcome::Done);
-    assert!(session.take_acts().contains(&AppEffect::List));
+    assert!(session.take_acts().contains(&Effect::List));
     assert_label(&session, "CHECKING");
     let notice = session.state.view.notice.clone().unwrap().text;
     assert!(notice.starts_with("Recovered "), "{notice}");
     assert!(notice.ends_with("Press U to undo."), "{notice}");
-    session.event(AppEvent::Listed(listing(StopState::Clean)));
+    session.event(Event::Listed(listing(StopState::Clean)));
     begin_check(&mut session, Vec::new());
     assert_label(&session, "CHECKING");
     end_check(&mut session, plan_of_nothing());
@@ -333,7 +332,7 @@ fn a_killed_undo_outlasts_the_check() {
     let unfinished = Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, "The last job did not finish.");
     let mut session = listed();
     begin_check(&mut session, vec![Problem { kind: ProblemKind::UnfinishedJob, ..unfinished.next(step) }]);
-    session.event(AppEvent::JobKilled(KilledJob {
+    session.event(Event::JobKilled(KilledJob {
         job: "job-1".to_owned(),
         act: Some(PlanKind::Recover),
         plan: HASH.to_owned(),
@@ -365,7 +364,7 @@ fn an_unknown_presence_is_no_all_clear() {
 
 /// Ends a diagnosis that has read these sources, and has found nothing.
 fn diagnose(session: &mut Session, read: &[CheckSource]) {
-    session.event(AppEvent::Diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources: CheckSources::read(read) }));
+    session.event(Event::Diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources: CheckSources::read(read) }));
 }
 
 #[test]
@@ -387,7 +386,7 @@ fn healthy_needs_a_current_answer_from_the_cluster() {
     sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
     assert_eq!(verdict(&session), "HEALTHY: All replicas of 2 partitions are in sync.");
     let cause = "connection refused".to_owned();
-    session.event(AppEvent::ClusterLost { cause, at: NOW });
+    session.event(Event::ClusterLost { cause, at: NOW });
     assert_label(&session, "UNKNOWN");
 }
 
@@ -445,7 +444,7 @@ fn a_verdict_on_old_facts_gives_their_age() {
         [(&mut live, "The cluster last answered 20 min ago."), (&mut stopped, "The partitions were read 20 min ago.")]
     {
         assert!(!verdict(session).contains("ago"));
-        session.event(AppEvent::Tick(crate::terms::Timestamp(NOW.0 + 1_200_000)));
+        session.event(Event::Tick(crate::terms::Timestamp(NOW.0 + 1_200_000)));
         assert!(verdict(session).ends_with(age), "{}", verdict(session));
     }
 }
@@ -463,10 +462,10 @@ fn the_header_does_not_call_a_fenced_broker_running() {
 #[test]
 fn the_verdict_watches_the_cluster_in_every_pane() {
     let mut session = listed();
-    assert!(session.take_acts().contains(&AppEffect::WatchCluster(true)));
+    assert!(session.take_acts().contains(&Effect::WatchCluster(true)));
     session.type_keys("2");
     open(&mut session, Presence::Running { pid: None });
-    assert!(!session.take_acts().contains(&AppEffect::WatchCluster(false)));
+    assert!(!session.take_acts().contains(&Effect::WatchCluster(false)));
 }
 
 #[test]
@@ -501,9 +500,50 @@ fn the_cluster_is_logged_only_when_it_changes() {
 fn a_broker_is_not_healthy_before_its_volumes_are_projected() {
     let mut session = running();
     diagnose(&mut session, HEALTH_SOURCES);
-    session.event(AppEvent::ProjectionBegun);
+    session.event(Event::ProjectionBegun);
     sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
     assert!(verdict(&session).starts_with("CHECKING"));
-    session.event(AppEvent::Pressures(Vec::new()));
+    session.event(Event::Pressures(Vec::new()));
     assert!(verdict(&session).starts_with("HEALTHY"));
+}
+
+fn listed_with(setup: Setup, stop: StopState) -> Session {
+    let mut session = Session::with(setup, look(Charset::Unicode, true));
+    open(&mut session, Presence::Down);
+    session.event(Event::Listed(listing(stop)));
+    session
+}
+
+#[test]
+fn a_recording_is_judged_by_its_findings_and_is_never_safe_to_start() {
+    let mut session = listed_with(Setup { subject: Subject::Recording, ..setup() }, StopState::Unclean);
+    assert_eq!(verdict(&session), "START WITH CARE: A recording holds no complete check of the host.");
+    find(&mut session, "payments-1", crc());
+    assert_label(&session, "DO NOT START");
+    session.assert_readable("Kafka would delete valid records from payments-1.");
+    session.assert_readable("press 2 for details.");
+}
+
+#[test]
+fn a_read_only_check_keeps_the_damage_that_a_verify_found() {
+    let mut session = listed_with(Setup { forbidden: Some("--read-only".to_owned()), ..setup() }, StopState::Clean);
+    let mut corrupt = crc();
+    let damage = r#"{"first_offset":10,"last_offset":19,"resume_offset":20,"survives_startup":true}"#;
+    corrupt.damage = Some(serde_json::from_str(damage).unwrap());
+    find(&mut session, "audit-0", corrupt);
+    begin_check(&mut session, Vec::new());
+    end_check(&mut session, plan_of_nothing());
+    let text = disk_damage_text(session.state.world.logs.damage_in_rows().unwrap());
+    assert!(text.starts_with("audit-0 is damaged at offsets 10 to 19"), "{text}");
+}
+
+#[test]
+fn a_loss_that_a_plan_skipped_stays_in_its_row_during_the_next_check() {
+    let mut session = checked(plan_of_cuts());
+    find(&mut session, "payments-1", crc());
+    apply(&mut session, plan_of_indexes(), JobOutcome::Done);
+    begin_check(&mut session, Vec::new());
+    let problems = session.state.world.logs.row_problems(&[]);
+    let loss = problems.iter().find(|problem| problem.finding.code == FindingCode::CrcMismatch);
+    assert_eq!(loss.unwrap().partition.as_deref(), Some("payments-1"));
 }

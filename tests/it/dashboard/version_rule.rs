@@ -1,21 +1,30 @@
 //! Which plans need a known Kafka version. The answer is the same on every route to an apply.
 
 use std::fs;
+use std::sync::Arc;
 
-use krescue::app::state::Overlay;
+use crossterm::event::KeyCode;
+use krescue::dashboard::event::Event;
+use krescue::dashboard::kit::view::Theme;
+use krescue::dashboard::screen::root::{Appearance, Charset, Root};
+use krescue::dashboard::state::plan_request::PlanRequest;
+use krescue::dashboard::state::{Setup, State, Subject};
+use krescue::dashboard::update::handle;
 use krescue::demo::write_crashed;
 use krescue::engine::PlanStore;
+use krescue::present::facts::{BrokerFacts, Presence};
+use krescue::terms::{KafkaVersion, Timestamp};
+use ratatui::buffer::{Buffer, Cell};
+use ratatui::layout::Rect;
 use test_support::fixture::{SEGMENT, Tree};
 use test_support::program::{RunOutput, run_line};
 use test_support::release::hide_release;
 
-use super::fixtures::{listed, planned};
-
 /// Prepares a tree, and returns the command line that plans a change of it without naming a version.
-type Setup = fn(&Tree) -> String;
+type Prepare = fn(&Tree) -> String;
 
 /// The kinds of plans, and whether each needs the version.
-const PLANS: [(&str, Setup, bool); 8] = [
+const PLANS: [(&str, Prepare, bool); 8] = [
     ("recovery", recovery, true),
     ("truncation", truncation, true),
     ("segments past retention", past_retention, true),
@@ -87,31 +96,77 @@ fn is_refused(ran: &RunOutput) -> bool {
     is_refused
 }
 
+const NOW: Timestamp = Timestamp(1_796_047_351_000);
+const UNKNOWN_VERSION: &str = "the version is unknown";
+
+/// Returns a session in write mode, over a stopped broker whose version is a guess.
+fn without_version() -> State {
+    let mut state = State::new(Setup {
+        host: "kafka-07".to_owned(),
+        zone: jiff::tz::TimeZone::UTC,
+        forbidden: None,
+        armed: true,
+        now: NOW,
+        subject: Subject::Host,
+    });
+    let broker = BrokerFacts {
+        node_id: Some(3),
+        cluster_id: None,
+        version: KafkaVersion::NEWEST_KNOWN,
+        version_source: String::new(),
+        config: None,
+        presence: Presence::Down,
+        supervisor: None,
+        flags: Vec::new(),
+        metadata: Vec::new(),
+        act_refused: Some(UNKNOWN_VERSION.to_owned()),
+        at: NOW,
+    };
+    handle(&mut state, Event::Opened(Box::new(broker)));
+    state
+}
+
 /// Checks whether the dashboard declines to ask for the confirmation of a stored plan.
 fn is_refused_in_dashboard(tree: &Tree, hash: &str) -> bool {
     let stored = PlanStore::new(&tree.path("state/krescue")).find(hash).unwrap();
-    let mut session = listed();
-    let broker = session.state.world.broker.as_mut().unwrap();
-    broker.act_refused = Some("the version is unknown".to_owned());
-    session.event(planned(stored.plan));
-    session.type_keys(":arm\n:plan\na");
-    let Some(Overlay::Plan(dialog)) = session.state.view.top() else {
-        panic!("no plan dialog:\n{}", session.screen(120, 32));
+    let mut state = without_version();
+    let planned = Event::Planned {
+        plan: Arc::new(stored.plan),
+        hash: stored.hash,
+        request: PlanRequest::default(),
+        unstored: None,
+        at: NOW,
     };
-    assert_eq!(dialog.refused.is_some(), dialog.prompt.is_none());
-    dialog.refused.is_some()
+    handle(&mut state, planned);
+
+    let mut root = Root::new(Appearance { theme: Theme::built_in(false), charset: Charset::Unicode, log_times: false });
+    for key in ":plan\na".chars() {
+        let code = if key == '\n' { KeyCode::Enter } else { KeyCode::Char(key) };
+        let action = root.on_key(&state, code.into());
+        handle(&mut state, Event::Action { action, at: NOW });
+    }
+    let area = Rect::new(0, 0, 120, 32);
+    let mut buffer = Buffer::empty(area);
+    state.refresh();
+    root.render(&state, area, &mut buffer);
+    let screen: String = buffer.content.iter().map(Cell::symbol).collect();
+
+    let is_refused = screen.contains(&format!("This plan cannot be applied: {UNKNOWN_VERSION}"));
+    let asks = screen.contains("Apply this plan? y/N") || screen.contains("To confirm, type:");
+    assert_ne!(is_refused, asks, "{screen}");
+    is_refused
 }
 
 #[test]
 fn only_a_plan_whose_result_depends_on_the_version_needs_it_on_every_route() {
     let mut wrong = Vec::new();
-    for (kind, setup, needs_version) in PLANS {
+    for (kind, prepare, needs_version) in PLANS {
         let tree = Tree::t4();
-        let line = setup(&tree);
+        let line = prepare(&tree);
         let direct = is_refused(&run_line(tree.home(), &format!("{line} --json --apply --yes-to-all")));
 
         let tree = Tree::t4();
-        let line = setup(&tree);
+        let line = prepare(&tree);
         let shown = run_line(tree.home(), &format!("{line} --json")).exits(3);
         let summary = shown.summary();
         let hash = summary["plan"].as_str().unwrap();

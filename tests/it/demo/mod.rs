@@ -45,7 +45,7 @@ fn the_crashed_demo_has_one_decision_and_two_trimmed_tails() {
     for name in ["notifications-0", "orders-2"] {
         let log = plan.partitions().find(|log| log.dir_name == name).unwrap();
         assert_eq!(log.verdict, Verdict::Recover);
-        assert!(krescue::app::state::shortens(log), "{name}");
+        assert!(krescue::present::offline::effect::shortens(log), "{name}");
     }
 }
 
@@ -68,7 +68,7 @@ fn the_large_demo_is_valid_except_for_its_deliberate_damage() {
     assert_eq!(added.len(), 48);
     let count = |is: &dyn Fn(&krescue::plan::PartitionPlan) -> bool| added.iter().filter(|log| is(log)).count();
     assert_eq!(count(&|log| matches!(log.verdict, Verdict::Ask(_))), 4);
-    let cut = count(&|log| log.verdict == Verdict::Recover && krescue::app::state::shortens(log));
+    let cut = count(&|log| log.verdict == Verdict::Recover && krescue::present::offline::effect::shortens(log));
     assert_eq!(cut, 8);
     // Nothing was flushed, so everything is read.
     let read: u64 = added.iter().map(|log| log.scan_bytes).sum();

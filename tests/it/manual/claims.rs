@@ -209,8 +209,8 @@ fn help_leads_with_the_names_of_the_manual_and_the_older_names_work() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_has_exactly_the_listed_commands() {
-    use krescue::app::State;
-    use krescue::app::state::{Setup, Subject};
+    use krescue::dashboard::forms::command::parse::complete;
+    use krescue::dashboard::state::{Setup, State, Subject};
 
     let state = State::new(Setup {
         host: "kafka-01".to_owned(),
@@ -220,7 +220,7 @@ fn the_dashboard_has_exactly_the_listed_commands() {
         now: krescue::terms::Timestamp(0),
         subject: Subject::Host,
     });
-    let offered = krescue::app::command::complete("", &state);
+    let offered = complete("", &state);
     let offered: BTreeSet<&str> = offered.iter().map(String::as_str).collect();
     let listed = inline_code(COMMANDS).filter_map(|code| code.strip_prefix(':'));
     let listed = listed.filter(|name| !name.is_empty());

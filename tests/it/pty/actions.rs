@@ -75,7 +75,7 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     let hash = plan_hash(&mut terminal);
     terminal.type_keys("c");
     terminal.see_wrapped(&format!("--decide payments-1=cut-here --apply --yes {hash}"));
-    terminal.type_keys(":q\r");
+    terminal.type_keys(":quit\r");
     assert!(terminal.end());
     let recover = ["recover", "--hand-over", "clean", "--decide", "payments-1=cut-here"];
     let output = run(temp.path(), &[&words[..], &recover].concat()).out;
@@ -107,7 +107,7 @@ fn a_truncation_is_previewed_applied_and_undone() {
     terminal.see("Undo: Truncate orders-1 at offset 1,001");
     confirm(&mut terminal);
     terminal.see("Undid the plan");
-    terminal.type_keys(":q\r");
+    terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }
 
@@ -158,9 +158,9 @@ fn a_read_only_dashboard_plans_and_opens_nothing_for_writing() {
     terminal.see("STOPPED (crashed)");
     terminal.type_keys(":recover\r");
     terminal.see("Same as Kafka would delete");
-    terminal.type_keys(":arm\r");
+    terminal.type_keys(":write\r");
     terminal.see("Changes cannot be enabled");
-    terminal.type_keys(":q\r");
+    terminal.type_keys(":quit\r");
     assert!(terminal.end());
     assert_eq!(watch.changes(), Vec::<String>::new());
 }

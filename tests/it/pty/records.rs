@@ -64,7 +64,7 @@ fn the_first_screen_leads_to_the_doomed_records() {
     terminal.see("Value      JSON");
     terminal.type_keys("hh");
     terminal.see("┌ 4 Volumes");
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn enter_leads_from_a_partition_to_a_record_and_esc_leads_back() {
         terminal.press_escape();
         terminal.see(shown);
     }
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_finding_opens_its_records() {
     terminal.see("Enter Records");
     terminal.type_keys("\r");
     at(&mut terminal, "1,660");
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -129,7 +129,7 @@ fn a_plan_shows_its_records_and_each_esc_goes_one_step_back() {
     terminal.see("w Enable changes");
     confirm(&mut terminal);
     terminal.see_wrapped("The log end offset of orders-1 is now 100");
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn an_offset_a_time_and_a_text_are_found() {
     terminal.type_keys("gsoon\r");
     terminal.see("Type an offset such as");
     terminal.press_escape();
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
 }
 
 /// The last segment is long enough to be entered through its index, whose entries around the damage are wrong.
@@ -199,7 +199,7 @@ fn paging_skips_no_record_across_windows_and_damage() {
         let corrupt: Vec<_> = (11_100..11_110).filter(|it| range.contains(it)).collect();
         assert_eq!(missing, corrupt, "{screen}");
     }
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -213,7 +213,7 @@ fn an_aborted_record_is_marked() {
     let screen = at(&mut terminal, "4,000");
     let has = |offset, note| screen.lines().any(|it| it.contains(offset) && it.contains(note));
     assert!(has("›   4,000", "aborted") && has("4,001", "abort marker") && !has("3,999", "abort"), "{screen}");
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn the_records_of_kafka_itself_are_decoded() {
         terminal.type_keys(&format!(":records {partition} 0\r"));
         terminal.see(text);
     }
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
 }
 
 #[test]
@@ -249,7 +249,7 @@ fn an_export_equals_that_of_the_command_line_and_replaces_no_file() {
         terminal.type_keys(&format!("E{}\r", path.display()));
         terminal.see_wrapped(result);
     }
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
     let dir = tree.path("d1/t-0");
     let printed = run(&tree.path("."), &["export", dir.to_str().unwrap(), "--from-offset", "3900"]).out;
     assert_eq!(fs::read_to_string(&file).unwrap(), printed);
@@ -287,7 +287,7 @@ fn records_reach_neither_the_terminal_as_escapes_nor_any_file() {
     terminal.see("Truncated orders-1");
     terminal.type_keys("7");
     assert!(!terminal.see("7 Log ─").contains("secret"));
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
     let audit = run(home, &["--state-dir", home.join("state").to_str().unwrap(), "audit", "--json"]).out;
     for text in [fs::read_to_string(recording).unwrap(), fs::read_to_string(log).unwrap(), audit] {
         assert!(!text.is_empty() && !text.contains("secret"), "{text}");
@@ -311,6 +311,6 @@ fn the_policy_forbids_the_view_and_the_export() {
     let file = tree.path("saved.jsonl");
     terminal.type_keys(&format!("E{}\r", file.display()));
     terminal.wait_for("both refusals", |it| it.matches("forbids the view").count() == 2);
-    terminal.quit_with(":q\r");
+    terminal.quit_with(":quit\r");
     assert!(!file.exists());
 }

@@ -272,7 +272,7 @@ fn keys_are_answered_while_a_broker_is_waited_for() {
     let mut terminal = open_terminal(&words, &tree.path("."), (120, 32));
     // The check does not wait for the brokers either.
     terminal.see("START WITH CARE");
-    terminal.type_keys(":arm\r");
+    terminal.type_keys(":write\r");
     let screen = terminal.see("WRITE ENABLED");
     assert!(!screen.contains("No answer from the cluster"), "{screen}");
     terminal.type_keys("q");

@@ -14,7 +14,7 @@ use self::args::{DemoArgs, Scenario};
 use self::error::failed;
 use super::dashboard::{has_terminal, open, open_recording};
 use crate::cli::args::GlobalArgs;
-use crate::dashboard::Show;
+use crate::dashboard::run::Show;
 use crate::demo::{
     DemoError, DemoTree, FullVolume, Marker, fill_disk, hurry_retention, story, write_dying_disk, write_lost_metadata,
     write_mirror, write_no_leader, write_only_copy, write_size_limited, write_undamaged,

@@ -23,7 +23,7 @@ const fn help(name: &'static str, arguments: &'static str, does: &'static str) -
 }
 
 /// The commands, in the order in which they are listed.
-pub const COMMANDS: [CommandHelp; 50] = [
+pub(crate) const COMMANDS: &[CommandHelp] = &[
     help("overview", "", "Show the Overview"),
     help("recovery", "", "Show the Recovery pane"),
     help("segments", "", "Show the Segments pane"),
@@ -86,10 +86,6 @@ pub const COMMANDS: [CommandHelp; 50] = [
     help("actions", "", "List the actions for the selected row"),
     help("help", "", "Show the help"),
     help("quit", "", "Quit"),
-];
-
-/// The commands that [`COMMANDS`] cannot take, because its length is part of its public type.
-const MORE_COMMANDS: [CommandHelp; 12] = [
     help("records", "[PARTITION [OFFSET|TIME]]", "Show the records of a partition"),
     help("export", "[PARTITION] [--from-offset N]", "Write the records of a partition to a file"),
     help("elect", "[PARTITION..] [--broker ID]", "Elect a leader for each partition that has none"),
@@ -104,40 +100,14 @@ const MORE_COMMANDS: [CommandHelp; 12] = [
     help("mouse", "", "Turn the mouse off to select text, or on again"),
 ];
 
-/// Returns every command.
-pub(crate) fn all_commands() -> impl Iterator<Item = CommandHelp> {
-    COMMANDS.into_iter().chain(MORE_COMMANDS)
-}
-
-/// Released names that still work but are not listed, each with the command that it stands for.
-const ALIASES: [(&str, &str); 9] = [
-    ("acts", "actions"),
-    ("after-recovery", "hand-over"),
-    ("arm", "write"),
-    ("disarm", "no-write"),
-    ("kafkas-way", "like-kafka"),
-    ("lines", "commands"),
-    ("mend", "fix"),
-    ("q", "quit"),
-    ("refetch", "set-aside"),
-];
-
-/// Returns the command that an alias stands for. Any other name is returned as it is.
-pub(super) fn resolve(name: &str) -> &str {
-    let alias = ALIASES.iter().find(|(alias, _)| *alias == name);
-    alias.map_or(name, |(_, command)| command)
-}
-
-/// Returns the description of a command or an alias.
-pub(crate) fn help_of(name: &str) -> Option<CommandHelp> {
-    let name = resolve(name);
-    all_commands().find(|command| command.name == name)
+pub(crate) fn help_of(name: &str) -> Option<&'static CommandHelp> {
+    COMMANDS.iter().find(|command| command.name == name)
 }
 
 /// Returns a word without the dashes that it has on the command line. They are optional here.
 pub(super) fn without_dashes(word: &str) -> &str {
     const OPTIONS: &str = "fix past-retention reset stale-files strays to to-epoch to-high-watermark to-last-stable \
-                           to-offset to-time delete-from delete-before delete-before-time";
+                           to-offset delete-from delete-before delete-before-time";
     let bare = word.strip_prefix("--");
     bare.filter(|bare| OPTIONS.split(' ').any(|it| it == *bare)).unwrap_or(word)
 }

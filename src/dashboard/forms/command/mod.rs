@@ -3,9 +3,9 @@
 pub(crate) mod arguments;
 pub(crate) mod help;
 mod options;
-pub(crate) mod parse;
+pub mod parse;
 pub(crate) mod state;
-pub(crate) mod tasks;
 pub(crate) mod update;
 #[cfg(feature = "tui")]
 pub(crate) mod view;
+mod with_options;

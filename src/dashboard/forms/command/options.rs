@@ -1,6 +1,6 @@
 //! Sorts the words of a `:` command into names and options. As on the command line, their order is free.
 
-use super::help::help_of;
+use super::help::{CommandHelp, help_of};
 
 /// The words after a command's name.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -68,7 +68,7 @@ pub(super) fn is_implied(word: &str) -> bool {
 }
 
 pub(super) fn unknown_option(command: &str, option: &str) -> String {
-    let usage = help_of(command).map(|it| it.usage()).unwrap_or_default();
+    let usage = help_of(command).map(CommandHelp::usage).unwrap_or_default();
     format!("In the dashboard, {command} does not take {option}. {usage}")
 }
 

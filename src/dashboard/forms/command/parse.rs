@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use super::arguments::{TRUNCATION_TARGETS, hand_over, log, log_dir, plan_hash, target, truncation_target};
-use super::help::{all_commands, help_of};
-use super::tasks::parse_task;
+use super::help::{COMMANDS, help_of};
+use super::with_options;
 use super::{help, options};
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId, Target};
 use crate::dashboard::kit::{Direction, column_named, matching};
@@ -24,12 +24,12 @@ use crate::present::cleanup::request::{CleanupAsk, Copies};
 pub fn parse(line: &str, state: &State) -> Result<Action, String> {
     let line = line.trim();
     let (name, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
-    let (name, rest) = (help::resolve(name), rest.trim());
+    let rest = rest.trim();
     if name == "filter" {
         return Ok(Action::SetFilter(rest.to_owned()));
     }
-    if let Some(task) = parse_task(line, state) {
-        return task.map(|_| Action::Do(Operation::AskLive(line.to_owned())));
+    if let Some(action) = with_options::parse(line, state)? {
+        return Ok(action);
     }
     let words = rest.split_whitespace().filter(|it| !options::is_implied(it));
     let words: Vec<&str> = words.map(help::without_dashes).collect();
@@ -54,7 +54,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("free", []) => free(None, None),
         ("free", [size]) => free(Some(parse_target(size)?), None),
         ("free", [size, dir]) => free(Some(parse_target(size)?), Some(log_dir(dir, state)?)),
-        ("cleanup", ["stale-files" | "leftovers"]) => Action::Do(Operation::CleanUp(CleanupAsk::Leftovers)),
+        ("cleanup", ["stale-files"]) => Action::Do(Operation::CleanUp(CleanupAsk::Leftovers)),
         ("cleanup", ["strays"]) => Action::Do(Operation::CleanUp(CleanupAsk::Strays)),
         ("cleanup", ["past-retention", topics @ ..]) => {
             let topics = topics.iter().map(|topic| (*topic).to_owned()).collect();
@@ -115,7 +115,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("help", []) => Action::OpenHelp,
         ("quit", []) => Action::Quit,
         (name, words) if let Some(request) = operation::admin::parse(name, words, state).transpose()? => {
-            Action::Do(Operation::Live(request))
+            Action::Do(Operation::Change(request.into()))
         }
         (name, []) if find_log(name, state).is_some() || is_topic(name, state) => Action::JumpTo(name.to_owned()),
         (name, _) if let Some(help) = help_of(name) => return Err(help.usage()),
@@ -162,13 +162,13 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
     let with_names =
         |command: &str, names: &mut dyn Iterator<Item = &str>, part: &str| lines(command, matching(part, names));
     let Some((command, part)) = line.split_once(' ') else {
-        let commands = all_commands().map(|command| command.name).filter(|name| name.starts_with(line));
+        let commands = COMMANDS.iter().map(|command| command.name).filter(|name| name.starts_with(line));
         // An empty line lists only the commands.
         let jumps = if line.is_empty() { Vec::new() } else { places(line, state) };
         return commands.chain(jumps).take(MAX_COMPLETIONS).map(str::to_owned).collect();
     };
     let mut dirs = state.world.logs.dirs.iter().map(|dir| dir.label.as_str());
-    match help::resolve(command) {
+    match command {
         "recover" | "verify" => {
             [with(command, &mut dirs.chain(["marked"]), part), with_names(command, &mut logs(), part)].concat()
         }

@@ -5,11 +5,10 @@ use tui_input::Input;
 
 use super::help::help_of;
 use super::state::CommandLine;
-use crate::dashboard::action::PaneId;
 use crate::dashboard::kit::view::drawn::Target;
 use crate::dashboard::kit::view::{Anchor, CANCEL, Dialog, KeyHint, Theme, input_spans, row_mark};
-use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_TITLE;
 use crate::dashboard::state::State;
+use crate::dashboard::update::common;
 
 const NAME_WIDTH: usize = 16;
 
@@ -42,22 +41,12 @@ pub(crate) fn command(line: &CommandLine, theme: &Theme) -> Dialog {
 }
 
 pub(crate) fn filter(input: &Input, state: &State, theme: &Theme) -> Dialog {
-    let view = &state.view;
-    let title = if view.kafka_log().is_some() { KAFKA_LOG_TITLE } else { view.pane.title() };
-    let mut dialog = Dialog::new(format!("Filter {title}"), 0);
+    let mut dialog = Dialog::new(format!("Filter {}", state.view.pane.title()), 0);
     dialog.anchor = Anchor::Bottom;
     dialog.badge = Some(Span::raw("Regular expression, ! inverts"));
     let slash = Span::styled("/", theme.key);
     dialog.pinned.hanging(vec![slash], input_spans(input, theme));
-    let filter = match view.pane {
-        PaneId::Segments => &view.segments.filter,
-        PaneId::Volumes => &view.volumes.filter,
-        PaneId::Replicas => &view.replicas.filter,
-        PaneId::Mirror => &view.mirror.filter,
-        PaneId::Log if let Some(page) = view.kafka_log() => page.filter(),
-        PaneId::Overview | PaneId::Recovery | PaneId::Log => &view.table.filter,
-    };
-    if let Some(error) = filter.error() {
+    if let Some(error) = common::filter(state).error() {
         dialog.pinned.text(error, theme.warn);
     }
     dialog.keys = vec![KeyHint::new("Enter", "Keep the filter"), CANCEL];

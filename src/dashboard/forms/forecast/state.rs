@@ -21,11 +21,11 @@ impl VolumePreview {
     /// Returns the preview of the selection in the form that frees space.
     pub(crate) fn of_selection(state: &State, form: &FreeDialog) -> Option<Self> {
         let row = row_of(&state.shown().volumes.as_ref()?.report, &form.dir)?;
-        if let Some(list) = &form.fields.live {
+        if let Some(list) = &form.live {
             let change = list.selected().fold(Change::default(), |change, way| way.added_to(change));
             return Self::of(state, row, &list.all.pressure, &change);
         }
-        let startup = form.fields.candidates.as_ref()?.others.budget.startup;
+        let startup = form.candidates.as_ref()?.others.budget.startup;
         let files: u64 = form.marked_ways().map(crate::plan::cleanup::Remedy::gain).sum();
         let change = Change { records: form.gain().saturating_sub(files), files, startup, ..Change::default() };
         Self::of(state, row, state.view.volumes.loads.of(row)?, &change)

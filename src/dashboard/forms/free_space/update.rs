@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::state::{ADD_RECORDS, AfterRead, CANCEL, FreeDialog, FreeFacts, FreeFocus, FreeStage};
+use super::state::{ADD_RECORDS, AfterRead, FreeDialog, FreeFacts, FreeFocus, FreeStage};
 use crate::dashboard::action::{Action, FormKind, Operation, PaneId};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::forms::retention;
@@ -44,9 +44,9 @@ pub(crate) fn open(state: &mut State, target: Option<u64>, dir: Option<PathBuf>,
 
     let mut dialog = FreeDialog::new(PathBuf::new(), "");
     dialog.propose(target);
-    dialog.fields.is_given = dialog.fields.target.is_some();
+    dialog.is_given = dialog.target.is_some();
     if target.is_some() {
-        dialog.fields.focus = FreeFocus::Lines;
+        dialog.focus = FreeFocus::Lines;
     }
     state.view.overlays = vec![Overlay::FreeSpace(dialog)];
     if let Some(dir) = dir {
@@ -105,23 +105,23 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
     let volume = |dir: &Path| row_of(report?, dir)?.facts.volume.as_ref();
     let marks = view.marks_in(|it| it == dir || volume(it).is_some() && volume(it) == volume(&dir));
     let Some(dialog) = form(state) else { return };
-    (dialog.fields.marks, dialog.fields.left_out) = (marks, None);
-    if !dialog.fields.is_given {
+    (dialog.marks, dialog.left_out) = (marks, None);
+    if !dialog.is_given {
         dialog.propose(reclaimable.filter(|bytes| *bytes > 0));
     }
-    dialog.fields.volume_size = space.map(|space| space.total);
-    if dialog.fields.amount.value().contains('%') {
-        dialog.fields.target = dialog.amount().ok();
+    dialog.volume_size = space.map(|space| space.total);
+    if dialog.amount.value().contains('%') {
+        dialog.target = dialog.amount().ok();
     }
     let share = space.map_or(0, |space| space.total / DEFAULT_SHARE);
-    let target = dialog.fields.target.unwrap_or(share.max(1));
+    let target = dialog.target.unwrap_or(share.max(1));
     dialog.dir.clone_from(&dir);
     dialog.stage = FreeStage::Looking;
-    (dialog.fields.candidates, dialog.fields.live) = (None, None);
+    (dialog.candidates, dialog.live) = (None, None);
     dialog.lines.clear();
-    dialog.fields.ways.clear();
+    dialog.ways.clear();
     dialog.error = None;
-    effects.push(AppEffect::OfferFree { dir, target });
+    effects.push(Effect::OfferFree { dir, target });
 }
 
 /// Takes the facts of the volume. With the ways of a running broker, no offer follows.
@@ -130,8 +130,8 @@ pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effect
     let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking && it.dir == facts.dir) else {
         return;
     };
-    dialog.fields.real_dirs = facts.real_dirs;
-    dialog.fields.backup_space = Some(facts.backup_space);
+    dialog.real_dirs = facts.real_dirs;
+    dialog.backup_space = Some(facts.backup_space);
     if let Some(ways) = facts.live {
         dialog.show_live(ways, facts.amount, step.as_ref());
         if std::mem::replace(&mut dialog.next, AfterRead::Show) == AfterRead::Plan {
@@ -146,7 +146,7 @@ pub(crate) fn on_candidates(state: &mut State, candidates: Arc<CleanupCandidates
         && dialog.stage == FreeStage::Looking
         && dialog.dir == candidates.dir
     {
-        dialog.fields.candidates = Some(candidates);
+        dialog.candidates = Some(candidates);
     }
 }
 
@@ -188,7 +188,7 @@ pub(crate) fn on_offer(state: &mut State, offer: Result<Arc<FreeOffer>, String>,
 fn select(dialog: &mut FreeDialog) {
     dialog.reselect();
     dialog.propose_backup();
-    if dialog.fields.focus == FreeFocus::Lines {
+    if dialog.focus == FreeFocus::Lines {
         dialog.focus_row(0);
     }
 }
@@ -197,10 +197,10 @@ fn select(dialog: &mut FreeDialog) {
 pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let Some(dialog) = form(state) else { return };
     dialog.next = AfterRead::Show;
-    match (action, dialog.fields.focus) {
+    match (action, dialog.focus) {
         (Action::Enter, _) => submit(state, effects),
-        (Action::Choose('d'), _) => dialog.fields.is_unfolded = !dialog.fields.is_unfolded,
-        (Action::Choose(CANCEL), _) => close(state),
+        (Action::Choose('d'), _) => dialog.is_unfolded = !dialog.is_unfolded,
+        (Action::Back, _) => close(state),
         (Action::OpenForm(FormKind::Retention), _) => {
             let topic = dialog.focused_topic();
             close(state);
@@ -212,9 +212,9 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
             select(dialog);
         }
         (Action::Edit(request), _) => {
-            let before = dialog.fields.target;
+            let before = dialog.target;
             dialog.edit(*request);
-            if dialog.fields.target != before {
+            if dialog.target != before {
                 select(dialog);
             }
         }
@@ -227,7 +227,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::Choose(' ' | '+' | 'l'), FreeFocus::Volume) => next_volume(state, 1, effects),
         (Action::Choose('-' | 'h'), FreeFocus::Volume) => next_volume(state, -1, effects),
         (Action::Choose(' ' | '+' | '-' | 'h' | 'l'), FreeFocus::Backup) | (Action::Choose('n'), _) => {
-            dialog.fields.backup = Some(match dialog.copies {
+            dialog.backup = Some(match dialog.copies {
                 Copies::Kept => Copies::None,
                 Copies::None => Copies::Kept,
             });
@@ -262,10 +262,10 @@ fn close(state: &mut State) {
 
 /// Moves the focus. Typing replaces the amount each time that the field gets it.
 fn set_focus(dialog: &mut FreeDialog, focus: FreeFocus) {
-    if focus == FreeFocus::Amount && dialog.fields.focus != focus {
-        dialog.fields.amount = Field::proposed(dialog.fields.amount.value());
+    if focus == FreeFocus::Amount && dialog.focus != focus {
+        dialog.amount = Field::proposed(dialog.amount.value());
     }
-    dialog.fields.focus = focus;
+    dialog.focus = focus;
 }
 
 const FIELDS: [FreeFocus; 3] = [FreeFocus::Volume, FreeFocus::Amount, FreeFocus::Backup];
@@ -279,7 +279,7 @@ fn next_section(dialog: &mut FreeDialog, step: isize) {
     let mut sections = FIELDS.to_vec();
     sections.extend((dialog.row_count() > 0).then_some(FreeFocus::Lines));
     sections.extend((note_count(dialog) > 0).then_some(FreeFocus::Note(0)));
-    let focus = match dialog.fields.focus {
+    let focus = match dialog.focus {
         FreeFocus::Way(_) => FreeFocus::Lines,
         focus => focus,
     };
@@ -294,7 +294,7 @@ fn next_section(dialog: &mut FreeDialog, step: isize) {
 /// Moves the focus by `rows` through the fields, each row of the list and each note.
 fn move_focus(dialog: &mut FreeDialog, rows: isize) {
     let first_note = FIELDS.len() + dialog.row_count();
-    let current = match dialog.fields.focus {
+    let current = match dialog.focus {
         FreeFocus::Lines | FreeFocus::Way(_) => FIELDS.len() + dialog.focused_row().unwrap_or(0),
         FreeFocus::Note(index) => first_note + index,
         field => FIELDS.iter().position(|it| *it == field).unwrap_or(0),
@@ -333,13 +333,13 @@ fn next_volume(state: &mut State, step: isize, effects: &mut Effects) {
 /// Asks for the plan of the marked lines, or says why there is none.
 fn submit(state: &mut State, effects: &mut Effects) {
     let Some(dialog) = form(state) else { return };
-    let (amount, target) = (dialog.fields.amount.value(), dialog.fields.target);
+    let (amount, target) = (dialog.amount.value(), dialog.target);
     if target.is_none() && !amount.trim().is_empty() {
         dialog.error = dialog.amount().err();
         return set_focus(dialog, FreeFocus::Amount);
     }
     let mut offered = dialog.offer().map(|offer| offer.target);
-    if let Some(live) = &dialog.fields.live {
+    if let Some(live) = &dialog.live {
         if live.amount != target {
             let dir = dialog.dir.clone();
             return read(state, dir, effects);
@@ -350,7 +350,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
             state.view.dialogs.lasting_request = is_lasting.then(|| request.clone());
             state.view.dialogs.origin = state.view.overlays.pop();
             return match request {
-                ChangeRequest::Live(request) => state.follow_with(Action::Do(Operation::Live(request))),
+                ChangeRequest::Live(_) => state.follow_with(Action::Do(Operation::Change(request))),
                 several => request::plan_change(state, several, effects),
             };
         }
@@ -376,7 +376,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
         };
         dialog.error = Some(text.to_owned());
     } else if dialog.backup_obstacle().is_some() {
-        dialog.fields.focus = FreeFocus::Backup;
+        dialog.focus = FreeFocus::Backup;
     } else {
         // If the target cannot be reached, the plan is for what is marked.
         dialog.is_changed |= dialog.gain() < offered;

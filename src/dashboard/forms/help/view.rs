@@ -3,7 +3,7 @@
 use ratatui::text::Span;
 use tui_input::Input;
 
-use crate::dashboard::forms::command::help::all_commands;
+use crate::dashboard::forms::command::help::COMMANDS;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::view::{CLOSE, Dialog, KeyHint, Prose, Theme, input_spans};
 use crate::dashboard::screen::keymap;
@@ -11,6 +11,8 @@ use crate::dashboard::screen::keymap::Binding;
 use crate::dashboard::state::State;
 
 const TERM_WIDTH: usize = 18;
+/// The keys that sort a table are listed after this many global keys.
+const KEYS_BEFORE_SORT: usize = 7;
 
 const DIALOG_KEYS: [(&str, &str); 9] = [
     ("↑ ↓ k j", "Move to another row, or scroll"),
@@ -40,14 +42,15 @@ const GLOSSARY: [(&str, &str); 10] = [
 pub(crate) fn dialog(input: &Input, scroll: usize, of_pane: &[&Binding], state: &State, theme: &Theme) -> Dialog {
     let entry = |(term, text): (&str, &str)| (term.to_owned(), text.to_owned());
     let key = |binding: &Binding| entry((binding.shown, binding.words));
-    let commands = all_commands().map(|command| {
+    let commands = COMMANDS.iter().map(|command| {
         let usage = match command.arguments {
             "" => String::new(),
             arguments => format!(". Takes {arguments}"),
         };
         (format!(":{}", command.name), format!("{}{usage}", command.does))
     });
-    let everywhere = keymap::ROW.iter().chain(&keymap::SORT).chain(&keymap::GLOBAL);
+    let (before_sort, after_sort) = keymap::GLOBAL.split_at(KEYS_BEFORE_SORT);
+    let everywhere = before_sort.iter().chain(&keymap::SORT).chain(after_sort);
     let mut sections: [(_, Vec<_>); 6] = [
         ("Actions", keymap::FORMS.iter().map(key).collect()),
         ("This pane", of_pane.iter().copied().filter(|binding| !keymap::is_alias(binding)).map(key).collect()),

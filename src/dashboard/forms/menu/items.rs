@@ -2,19 +2,22 @@
 //!
 //! No letter is a key that means something else everywhere: c, d, g, h, j, k, l, o, q, x and y.
 
-use crate::dashboard::action::{CHANGES_NOTHING, MenuItem, Operation, PaneId, RISK_IN_PLAN, Target};
+use crate::dashboard::action::{MenuItem, Operation, PaneId, Target};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::operation;
 use crate::dashboard::operation::rules::{item, repair_choices, tried};
 use crate::dashboard::panes::{cluster_volumes, volumes};
+use crate::dashboard::query::{Report, ReportKind, Rescue, RescueSubject};
 use crate::dashboard::selection::{selected_partition, selected_topic, selected_volume};
 use crate::dashboard::state::State;
+use crate::dashboard::state::logs::partition_dir::PartitionDir;
 use crate::dashboard::state::logs::row::LogRow;
-use crate::plan::{AdminRequest, Class, OnLoss};
+use crate::plan::salvage::choices::SalvageChoices;
+use crate::plan::{AdminRequest, ChangeRequest, Class, OnLoss};
 use crate::present::cleanup::request::{CleanupAsk, Copies};
 use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
-use crate::terms::shell;
+use crate::terms::Offset;
 
 /// Returns the dialog with the actions that can apply now. If there is none, it says why.
 pub(crate) fn dialog(state: &State) -> Overlay {
@@ -36,7 +39,7 @@ fn shown_key(state: &State, act: &Operation) -> Option<char> {
         Operation::Recover(Target::All) if !has_other_step => 'R',
         Operation::Scan => 'S',
         Operation::AskTruncate(_) => 'T',
-        Operation::AskLive(line) if line.split_whitespace().next() == Some("retention") && is_on_this_host => 'W',
+        Operation::AskRetention(_) if is_on_this_host => 'W',
         Operation::AskFree => 'F',
         Operation::ListKept => 'U',
         // On a pane, `v` switches the view.
@@ -53,12 +56,9 @@ fn can_apply(state: &State, act: &Operation) -> bool {
     let is_replica = state.view.pane == PaneId::Replicas;
     match act {
         Operation::Balance => has_other_dir,
-        Operation::Live(AdminRequest::Move { .. }) => is_replica,
-        Operation::AskLive(line) => match line.split_whitespace().next() {
-            Some("move") => is_replica || has_other_dir,
-            Some("preflight") => !is_stopped,
-            _ => true,
-        },
+        Operation::Change(ChangeRequest::Live(AdminRequest::Move { .. })) => is_replica,
+        Operation::AskMove(_) => is_replica || has_other_dir,
+        Operation::Report(Report { kind: ReportKind::SafeToStop, .. }) => !is_stopped,
         _ => true,
     }
 }
@@ -68,7 +68,7 @@ pub fn menu(state: &State) -> Vec<MenuItem> {
     let (view, partition) = (&state.view, selected_partition(state));
     let of_partition = || partition.map_or_else(Vec::new, |row| partition_menu(state, row));
     match view.pane {
-        _ if view.dialogs.viewer.is_some() => of_partition(),
+        _ if view.viewer.is_some() => of_partition(),
         PaneId::Mirror => {
             let requests = operation::failover::menu_requests(state).into_iter();
             requests.map(|(letter, it)| item(state, letter, Operation::Failover(it))).collect()
@@ -86,7 +86,7 @@ pub fn menu(state: &State) -> Vec<MenuItem> {
         PaneId::Volumes if view.cluster_volumes.is_some() => cluster_volumes_menu(state),
         PaneId::Volumes if selected_topic(state).is_some() => operation::admin::items(state),
         PaneId::Volumes => log_dir_menu(state),
-        PaneId::Overview | PaneId::Recovery | PaneId::Log => broker_menu(state),
+        PaneId::Overview | PaneId::Recovery | PaneId::Log | PaneId::KafkaLog => broker_menu(state),
     }
 }
 
@@ -94,7 +94,7 @@ pub fn menu(state: &State) -> Vec<MenuItem> {
 pub(crate) fn subject(state: &State) -> String {
     let partition = selected_partition(state).map(|row| row.dir_name.clone());
     let name = partition.or_else(|| selected_topic(state)).or_else(|| match state.view.pane {
-        PaneId::Overview | PaneId::Recovery | PaneId::Log => Some("this broker".to_owned()),
+        PaneId::Overview | PaneId::Recovery | PaneId::Log | PaneId::KafkaLog => Some("this broker".to_owned()),
         PaneId::Volumes if state.view.cluster_volumes.is_none() => {
             Some(volumes::text::label(state.shown(), &selected_volume(state)?))
         }
@@ -103,23 +103,13 @@ pub(crate) fn subject(state: &State) -> String {
     name.unwrap_or_else(|| "the selected row".to_owned())
 }
 
-/// Returns the row of a `:` command.
-fn command_item(state: &State, letter: char, line: String, text: &str, class: &'static str) -> MenuItem {
-    MenuItem { text: text.to_owned(), class, ..item(state, letter, Operation::AskLive(line)) }
-}
-
-/// Returns the start of the command that salvages a partition from another copy.
-pub(crate) fn donor_command(dir_name: &str) -> String {
-    format!("salvage {} --from ", shell::quote(dir_name))
-}
-
 fn partition_menu(state: &State, row: &LogRow) -> Vec<MenuItem> {
     let name = &row.dir_name;
-    let reading = |letter, command: &str, verb: &str| {
-        let line = format!("{command} {}", shell::quote(name));
-        command_item(state, letter, line, &format!("{verb} the records of {name}"), CHANGES_NOTHING)
-    };
-    let mut items = vec![reading('V', "records", "Show"), reading('E', "export", "Export")];
+    let mut items = Vec::new();
+    if let Some(partition) = PartitionDir::of_row(&state.shown().logs, row) {
+        items.push(item(state, 'V', Operation::Records(partition.clone(), String::new())));
+        items.push(item(state, 'E', Operation::Export(partition, Offset::ZERO)));
+    }
     if row.is_metadata_log() {
         items.push(item(state, 'r', Operation::RepairMetadata));
         return items;
@@ -139,19 +129,12 @@ fn partition_menu(state: &State, row: &LogRow) -> Vec<MenuItem> {
         };
         items.push(item(state, letter, Operation::Decide(row.id, option)));
     }
-    let donor = format!("{name}: Salvage from another copy (a donor)");
     items.extend([
-        command_item(state, 'f', donor_command(name), &donor, RISK_IN_PLAN),
+        item(state, 'f', Operation::AskDonor(name.clone())),
         item(state, 'r', Operation::Recover(Target::Log(row.id))),
         item(state, 'v', Operation::Verify(Target::Log(row.id))),
         item(state, 't', Operation::AskTruncate(row.id)),
-        command_item(
-            state,
-            'm',
-            format!("move {name} to "),
-            &format!("Move {name} to another log dir"),
-            class_word(Some(Class::A)),
-        ),
+        item(state, 'm', Operation::AskMove(name.clone())),
     ]);
     if state.view.pane == PaneId::Recovery && !state.view.table.marks.is_empty() {
         items.push(item(state, 'a', Operation::Recover(Target::Marked)));
@@ -171,8 +154,15 @@ fn log_dir_menu(state: &State) -> Vec<MenuItem> {
     if let Some(path) = selected_volume(state)
         && let Some(dir) = logs.dir_at(&path)
     {
-        let (line, text) = (format!("evacuate {}", shell::quote(&path)), format!("Evacuate {}", subject(state)));
-        items.push(command_item(state, 'e', line, &text, RISK_IN_PLAN));
+        let rescue = Rescue {
+            subject: RescueSubject::LogDir(path, Vec::new()),
+            bootstrap: None,
+            choices: SalvageChoices::default(),
+        };
+        items.push(MenuItem {
+            text: format!("Evacuate {}", subject(state)),
+            ..item(state, 'e', Operation::Rescue(rescue))
+        });
         items.push(item(state, 'v', Operation::Verify(Target::Dir(dir))));
         items.push(item(state, 'a', Operation::Recover(Target::Dir(dir))));
     }
@@ -184,30 +174,33 @@ fn cluster_volumes_menu(state: &State) -> Vec<MenuItem> {
     let cordon = |(letter, on)| {
         let volume = cluster_volumes::rows::selected(state)?;
         let (broker, dir) = (volume.broker, volume.dir.clone());
-        let act = Operation::Live(AdminRequest::Cordon { broker, dir, on });
+        let act = Operation::Change(AdminRequest::Cordon { broker, dir, on }.into());
         Some(MenuItem { class: class_word(Some(Class::A)), ..item(state, letter, act) })
     };
     [('C', true), ('u', false)].into_iter().filter_map(cordon).collect()
 }
 
 fn broker_menu(state: &State) -> Vec<MenuItem> {
-    let report = |letter, line: &str, text| command_item(state, letter, line.to_owned(), text, CHANGES_NOTHING);
+    let report = |letter, kind, argument: Option<&str>, text: &str| {
+        let report = Report::new(kind, argument.map(str::to_owned));
+        MenuItem { text: text.to_owned(), ..item(state, letter, Operation::Report(report)) }
+    };
     let mode = if state.session.is_armed() { Operation::Disarm } else { Operation::Arm };
     vec![
         item(state, 's', Operation::Scan),
         item(state, 'v', Operation::Verify(Target::All)),
         item(state, 'i', Operation::Preflight),
-        report('b', "preflight --stop", "Check whether it is safe to stop"),
+        report('b', ReportKind::SafeToStop, Some("--stop"), "Check whether it is safe to stop"),
         item(state, 'a', Operation::Recover(Target::All)),
         item(state, 'f', Operation::Mend),
         item(state, 'u', Operation::ListKept),
         item(state, 'p', Operation::ShowPlan),
         item(state, 't', Operation::Stop),
         item(state, 'w', mode),
-        report('C', "groups", "Show the consumer groups"),
-        report('H', "transactions", "Find hanging transactions"),
-        report('A', "audit", "Show the audit log"),
-        report('J', "jobs", "List the jobs"),
-        report('B', "quarantine", "List the backups in the quarantine"),
+        report('C', ReportKind::Groups, None, "Show the consumer groups"),
+        report('H', ReportKind::Transactions, None, "Find hanging transactions"),
+        report('A', ReportKind::Audit, None, "Show the audit log"),
+        report('J', ReportKind::Jobs, None, "List the jobs"),
+        report('B', ReportKind::Quarantine, Some("ls"), "List the backups in the quarantine"),
     ]
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::state::{MoveForm, MoveTarget};
 use crate::dashboard::action::{Action, Operation};
 use crate::dashboard::effect::Effects;
-use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::forms::stack;
 use crate::dashboard::forms::submission::Submission;
@@ -52,7 +52,7 @@ pub(crate) fn open(state: &mut State, partition: TopicPartition, broker: i32) {
     let corrupt_at = findings.find_map(|finding| Some(finding.damage?.first_offset));
     stack::open(
         state,
-        OpenForm::Move(MoveForm { partition, broker, is_offline, corrupt_at, from, bytes, targets, selected: 0 }),
+        Overlay::Move(MoveForm { partition, broker, is_offline, corrupt_at, from, bytes, targets, selected: 0 }),
     );
 }
 
@@ -78,7 +78,7 @@ fn as_reported<'a>(state: &'a State, partition: &TopicPartition, broker: i32) ->
 pub(crate) fn on_action(state: &mut State, mut form: MoveForm, action: &Action, effects: &mut Effects) {
     let Some(target) = form.targets.get(form.selected).filter(|_| *action == Action::Enter) else {
         stack::shift(&mut form.selected, action, form.targets.len());
-        return stack::replace(state, OpenForm::Move(form));
+        return stack::replace(state, Overlay::Move(form));
     };
     let (partition, to) = (form.partition.clone(), target.dir.clone());
     if form.is_offline {
@@ -88,7 +88,7 @@ pub(crate) fn on_action(state: &mut State, mut form: MoveForm, action: &Action, 
     } else {
         let wanted = AdminRequest::Move { partition, broker: form.broker, to: Some(to) };
         stack::close(state);
-        state.follow_with(Action::Do(Operation::Live(wanted)));
+        state.follow_with(Action::Do(Operation::Change(wanted.into())));
     }
-    stack::leave(state, OpenForm::Move(form));
+    stack::leave(state, Overlay::Move(form));
 }

@@ -3,8 +3,8 @@
 use super::state::{Resume, VersionForm};
 use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::dashboard::action::{Action, Operation, PaneId, Target};
-use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::effect::{Effect, Effects};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::forms::recover::state::{Follows, RecoverForm, Step};
 use crate::dashboard::forms::stack::{current, explain, push, replace};
@@ -38,7 +38,7 @@ fn open_step_or_form(state: &mut State, form: RecoverForm, effects: &mut Effects
 
 /// Opens the step that the check has just chosen, if a form waits for it.
 pub(crate) fn on_advised(state: &mut State, effects: &mut Effects) {
-    if let Some(OpenForm::Recover(form)) = current(state).cloned()
+    if let Some(Overlay::Recover(form)) = current(state).cloned()
         && form.follows != Follows::Nothing
         && form.step == Step::Scanning
         && follow_advice(state, &form, effects)
@@ -91,7 +91,7 @@ pub(crate) fn open_step(state: &mut State, step: &NextStep, then: Resume, effect
         StepKind::Plan { arguments, .. } => request::submit(state, Submission::Step(arguments.clone()), effects),
         _ if step.asks_for_version() => {
             let form = VersionForm { version: Field::default(), error: None, then };
-            push(state, OpenForm::Version(form), effects);
+            push(state, Overlay::Version(form), effects);
         }
         _ => {
             if let Some(SpaceStep::NameTopic { arguments, .. }) = step.on_volume() {
@@ -133,7 +133,7 @@ pub(crate) fn on_version_action(state: &mut State, mut form: VersionForm, action
         }
         (Action::Enter, Err(why)) => form.error = Some(why),
         (Action::Enter, Ok(version)) => {
-            effects.push(AppEffect::UseVersion(version));
+            effects.push(Effect::UseVersion(version));
             // The verdict and its step were made for a guessed version.
             state.world.logs.on_check_started();
             state.world.plan.take_if(|shown| !shown.applied);
@@ -145,5 +145,5 @@ pub(crate) fn on_version_action(state: &mut State, mut form: VersionForm, action
         }
         _ => {}
     }
-    replace(state, OpenForm::Version(form));
+    replace(state, Overlay::Version(form));
 }

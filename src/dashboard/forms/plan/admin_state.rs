@@ -1,8 +1,5 @@
-//! Changes to the running cluster: the plan dialog, the request in progress, and temporary changes.
+//! Changes to the running cluster: the checked plan, the request in progress, and temporary changes.
 
-use std::sync::Arc;
-
-use crate::dashboard::kit::Prompt;
 use crate::plan::{AdminPlan, LiveAction, LivePlan};
 use crate::terms::Timestamp;
 
@@ -17,34 +14,14 @@ pub(crate) struct CheckedPlan {
 }
 
 /// The changes to the running cluster whose old values are saved.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ActiveChanges {
+    /// The oldest comes first.
     pub(crate) all: Vec<TemporaryChange>,
     /// Those that are meant to stay.
     pub(crate) lasting: Vec<TemporaryChange>,
     /// The changes in effect of each plan for several topics.
     pub(crate) combined: Vec<Vec<LivePlan>>,
-}
-
-/// The dialog of a plan for the running cluster.
-#[derive(Debug, Clone)]
-pub struct LiveDialog {
-    /// The hash that identifies the plan.
-    pub hash: String,
-    /// The plan.
-    pub plan: Arc<LivePlan>,
-    /// The plan as the command line prints it.
-    pub lines: Arc<[String]>,
-    /// The first line shown.
-    pub scroll: usize,
-    /// The confirmation, while it is open.
-    pub prompt: Option<Prompt>,
-    /// Why the plan cannot be applied now.
-    pub refused: Option<String>,
-    /// Whether the plan was sent to the brokers.
-    pub applied: bool,
-    /// The result, once the brokers have answered.
-    pub outcome: Option<Result<Vec<String>, String>>,
 }
 
 /// The request to the cluster that is in progress.

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use super::admin_state::{ActiveChanges, CheckedPlan, LiveDialog, LiveWork, TemporaryChange};
+use super::admin_state::{ActiveChanges, CheckedPlan, LiveWork, TemporaryChange};
 use super::open;
 use super::request::{ask_brokers, plan_change};
 use super::state::{PlanDialog, Review};
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::{AppEffect, Effects, Target};
+use crate::dashboard::effect::{Effect, Effects, Target};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::operation;
 use crate::dashboard::panes::{mirror, segments, volumes};
@@ -27,13 +27,13 @@ const THROTTLES: [u64; 5] = [200 << 20, 100 << 20, 50 << 20, 10 << 20, 1 << 20];
 
 /// Plans the balance on screen again, with the next lower throttle. After the lowest comes none.
 pub(super) fn next_throttle(state: &mut State, effects: &mut Effects) {
-    if let Some(Overlay::Live(dialog)) = state.view.top()
-        && let LiveAction::Balance(planned) = &dialog.plan.act
+    if let Some(dialog) = state.view.plan_dialog()
+        && let Some(LivePlan { act: LiveAction::Balance(planned), .. }) = dialog.live()
         && !dialog.applied
         && state.world.live_work.is_none()
     {
         let is_lower = |rate: &u64| planned.throttle.is_none_or(|it| *rate < it);
-        let request = AppEffect::PlanBalance { broker: planned.broker, throttle: THROTTLES.into_iter().find(is_lower) };
+        let request = Effect::PlanBalance { broker: planned.broker, throttle: THROTTLES.into_iter().find(is_lower) };
         // The dialog stays until the new plan replaces it, so that the next key does not reach the pane.
         let overlays = std::mem::take(&mut state.view.overlays);
         ask_brokers(state, request, effects);
@@ -66,7 +66,7 @@ fn is_short_of_space(state: &State) -> bool {
 
 /// Switches the plan on screen between a lasting and a temporary change.
 pub(super) fn toggle_lasting(state: &mut State) {
-    if !matches!(state.view.top(), Some(Overlay::Live(dialog)) if dialog.applied)
+    if !state.view.plan_dialog().is_some_and(|dialog| dialog.applied)
         && let Some(checked) = state.shown_change()
         && state.may_last(&checked.plan)
     {
@@ -78,31 +78,17 @@ pub(super) fn toggle_lasting(state: &mut State) {
     }
 }
 
-fn open(state: &mut State, checked: &CheckedPlan, refused: Option<String>, effects: &mut Effects) {
+fn open(state: &mut State, checked: &Arc<CheckedPlan>, refused: Option<String>, effects: &mut Effects) {
     let content = Review::new(&PlanReview::of_admin(&checked.plan), &state.review_context(), checked.command.clone());
-    let hash = checked.plan.hash.clone();
-    // The released dialog for the running cluster can hold only one format of plan.
-    let dialog = match checked.plan.live() {
-        Some(live) => Overlay::Live(LiveDialog {
-            lines: admin::plan_lines(&hash, live).into(),
-            hash,
-            plan: Arc::clone(live),
-            scroll: 0,
-            prompt: None,
-            refused,
-            applied: false,
-            outcome: None,
-        }),
-        None => Overlay::Plan(PlanDialog { hash, lines: content.details.clone(), scroll: 0, prompt: None, refused }),
-    };
+    let dialog = PlanDialog::new(checked.plan.hash.clone(), Some(Arc::clone(checked)), refused);
     open::open(state, dialog, content, effects);
 }
 
 /// Plans to keep the change whose result is on screen.
 pub(super) fn keep(state: &mut State, effects: &mut Effects) {
-    if let Some(Overlay::Live(dialog)) = state.view.top()
+    if let Some(dialog) = state.view.plan_dialog()
         && state.may_keep(dialog)
-        && let Some(request) = dialog.plan.keep_request()
+        && let Some(request) = dialog.live().and_then(LivePlan::keep_request)
     {
         plan_change(state, request, effects);
     }
@@ -121,7 +107,7 @@ pub(super) fn obstacle(state: &State, checked: &CheckedPlan) -> Option<String> {
 
 /// Sends the confirmed plan to the brokers. Its dialog stays open if it can show the result.
 pub(super) fn apply(state: &mut State, plan: &AdminPlan, effects: &mut Effects) {
-    if let Some(dialog) = open_dialog(state, &plan.hash) {
+    if let Some(dialog) = result_dialog(state, &plan.hash) {
         dialog.applied = true;
     } else {
         state.view.overlays.clear();
@@ -130,7 +116,7 @@ pub(super) fn apply(state: &mut State, plan: &AdminPlan, effects: &mut Effects) 
     }
     state.world.live_work = Some(LiveWork { what: action_text(plan), since: state.now });
     let is_lasting = state.view.dialogs.is_lasting;
-    effects.push(AppEffect::ApplyChange { hash: plan.hash.clone(), format: plan.format(), is_lasting });
+    effects.push(Effect::ApplyChange { hash: plan.hash.clone(), format: plan.format(), is_lasting });
 }
 
 /// Reports the result of an applied plan.
@@ -140,12 +126,12 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
         Ok(lines) => (Level::Note, format!("Applied: {}", lines.join("; "))),
         Err(cause) => (Level::Error, cause.clone()),
     };
-    effects.push(AppEffect::Log { target: Target::Audit, level, text: text.clone() });
+    effects.push(Effect::Log { target: Target::Audit, level, text: text.clone() });
     let is_combined =
         state.view.dialogs.checked_plans.get(hash).is_some_and(|it| matches!(it.plan.change, AdminChange::Combined(_)));
     // The result of several changes does not fit in a notice.
     let needs_dialog = is_combined && state.view.overlays.is_empty() && state.route().run.is_none();
-    match open_dialog(state, hash) {
+    match result_dialog(state, hash) {
         Some(dialog) => (dialog.outcome, dialog.scroll) = (Some(result), 0),
         None if needs_dialog => {
             let (title, lines) = result.map_or_else(|cause| ("Failed", vec![cause]), |lines| ("Applied", lines));
@@ -153,7 +139,7 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
         }
         None => state.view.tell(level, text, state.now),
     }
-    effects.push(AppEffect::AskCluster);
+    effects.push(Effect::AskCluster);
     if state.world.retention.is_some() {
         // This also outdates a read that is under way, which may have the old settings.
         state.view.segments.last_read.after_job = Some(state.now);
@@ -174,7 +160,7 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
         || logs.report().is_some_and(|it| it.pressure.iter().any(Pressure::is_tight));
     if is_about_space || may_change_leaders && state.world.presence() == Some(&Presence::Down) {
         state.world.logs.on_check_started();
-        effects.push(AppEffect::List);
+        effects.push(Effect::List);
     }
     if state.view.pane == PaneId::Mirror && state.world.mirror.is_some() {
         mirror::update::read(state, effects);
@@ -184,9 +170,7 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
 /// Takes the changes that are in effect. A change that was restored frees nothing more.
 pub(crate) fn on_active_changes(state: &mut State, changes: ActiveChanges) {
     state.world.freeing.retain(|freeing| is_in_effect(freeing, &changes.all));
-    state.world.in_force = changes.all;
-    state.view.dialogs.lasting = changes.lasting;
-    state.view.dialogs.combined = changes.combined;
+    state.world.changes = changes;
 }
 
 fn is_in_effect(freeing: &Freeing, kept: &[TemporaryChange]) -> bool {
@@ -196,7 +180,7 @@ fn is_in_effect(freeing: &Freeing, kept: &[TemporaryChange]) -> bool {
 /// Takes what a change has freed so far, and reports it once the deletion has finished.
 pub(crate) fn on_freed(state: &mut State, freeing: Freeing, brokers: Vec<BrokerResult>, effects: &mut Effects) {
     state.view.dialogs.broker_results.insert(freeing.hash.clone(), brokers);
-    if !is_in_effect(&freeing, &state.world.in_force) {
+    if !is_in_effect(&freeing, &state.world.changes.all) {
         return;
     }
     if let Some(stays) = &freeing.stays {
@@ -204,12 +188,12 @@ pub(crate) fn on_freed(state: &mut State, freeing: Freeing, brokers: Vec<BrokerR
         let freed = brokers.iter().map(admin::freed::line);
         let freed = freed.map(|line| format!("Freed on {line}"));
         let remains = stays.iter().map(|line| format!("Remains: {line}"));
-        effects.extend(freed.chain(remains).map(|text| AppEffect::Log {
+        effects.extend(freed.chain(remains).map(|text| Effect::Log {
             target: Target::Krescue,
             level: Level::Note,
             text,
         }));
-        if open_dialog(state, &freeing.hash).is_none() {
+        if result_dialog(state, &freeing.hash).is_none() {
             let text = state.freed_summary(&freeing);
             state.view.tell(Level::Note, text, state.now);
         }
@@ -234,31 +218,24 @@ pub(crate) fn show_freed(state: &mut State, effects: &mut Effects) {
         return notify(state, effects, Level::Note, text);
     };
     let outcome = Some(Ok(freeing.done.clone()));
-    // Another program's event loop may report on a plan that it has never shown.
-    let checked = state.view.dialogs.checked_plans.entry(freeing.hash.clone()).or_insert_with(|| {
-        let plan = AdminPlan::without_account(freeing.hash.clone(), Arc::clone(&freeing.plan));
-        Arc::new(CheckedPlan { plan, command: String::new(), refusal: None })
-    });
-    let checked = Arc::clone(checked);
+    let Some(checked) = state.view.dialogs.checked_plans.get(&freeing.hash).cloned() else {
+        return;
+    };
     open(state, &checked, None, effects);
-    if let Some(dialog) = open_dialog(state, &checked.plan.hash) {
+    if let Some(dialog) = result_dialog(state, &checked.plan.hash) {
         (dialog.applied, dialog.outcome) = (true, outcome);
     }
 }
 
-fn open_dialog<'a>(state: &'a mut State, hash: &str) -> Option<&'a mut LiveDialog> {
-    let mut overlays = state.view.overlays.iter_mut();
-    overlays.find_map(|overlay| match overlay {
-        Overlay::Live(dialog) if dialog.hash == hash => Some(dialog),
-        _ => None,
-    })
+/// Returns the open dialog of the plan `hash`, if it can show the result.
+fn result_dialog<'a>(state: &'a mut State, hash: &str) -> Option<&'a mut PlanDialog> {
+    let mut dialogs = state.view.overlays.iter_mut().filter_map(Overlay::as_plan_mut);
+    dialogs.find(|dialog| dialog.hash == hash && dialog.live().is_some())
 }
 
 /// Returns the number of result lines, if the dialog on top shows a result.
 pub(super) fn outcome_len(state: &State) -> Option<usize> {
-    let Overlay::Live(dialog) = state.view.top()? else {
-        return None;
-    };
+    let dialog = state.view.plan_dialog()?;
     let done = dialog.outcome.as_ref()?.as_ref().ok()?;
     Some(state.result_lines(dialog, done).len())
 }

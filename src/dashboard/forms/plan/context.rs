@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use super::admin_state::{CheckedPlan, LiveDialog, TemporaryChange};
+use super::admin_state::{CheckedPlan, TemporaryChange};
+use super::state::PlanDialog;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::retention::text::tries_limits;
 use crate::dashboard::forms::route::limits;
@@ -20,19 +21,14 @@ use crate::present::review::ReviewContext;
 impl State {
     /// Returns the plan of the dialog on top, if it changes the running cluster.
     pub(crate) fn shown_change(&self) -> Option<Arc<CheckedPlan>> {
-        let hash = match self.view.top()? {
-            Overlay::Live(dialog) => &dialog.hash,
-            Overlay::Plan(dialog) => &dialog.hash,
-            _ => return None,
-        };
-        self.view.dialogs.checked_plans.get(hash).cloned()
+        self.view.plan_dialog()?.change.clone()
     }
 
     /// Returns the changes in effect that the operator should restore from this dashboard.
     pub(crate) fn emergency_settings(&self) -> impl Iterator<Item = &TemporaryChange> {
-        self.world.in_force.iter().filter(|it| {
+        self.world.changes.all.iter().filter(|it| {
             !it.plan.only_keeps_more()
-                && self.view.dialogs.lasting.iter().all(|lasting| lasting.plan != it.plan)
+                && self.world.changes.lasting.iter().all(|lasting| lasting.plan != it.plan)
                 && !self.world.is_of_another_cluster(it)
         })
     }
@@ -47,42 +43,45 @@ impl State {
 
     /// Returns the changes in effect that were made together with `change`, including itself.
     pub(crate) fn made_with<'a>(&'a self, change: &'a LivePlan) -> &'a [LivePlan] {
-        let parts = self.view.dialogs.combined.iter().find(|it| it.contains(change));
+        let parts = self.world.changes.combined.iter().find(|it| it.contains(change));
         parts.map_or(std::slice::from_ref(change), Vec::as_slice)
     }
 
     /// Checks whether `dialog` shows the result of a change that has yet to be kept or restored.
-    pub(crate) fn may_keep(&self, dialog: &LiveDialog) -> bool {
+    pub(crate) fn may_keep(&self, dialog: &PlanDialog) -> bool {
+        let Some(plan) = dialog.live() else { return false };
         matches!(dialog.outcome, Some(Ok(_)))
-            && dialog.plan.is_temporary()
-            && self.view.dialogs.lasting.iter().all(|lasting| lasting.plan != *dialog.plan)
+            && plan.is_temporary()
+            && self.world.changes.lasting.iter().all(|lasting| lasting.plan != *plan)
     }
 
     /// Summarizes what a change has freed so far.
     pub(crate) fn freed_summary(&self, freeing: &Freeing) -> String {
-        freed::summary(freeing, &self.view.dialogs.results_of(freeing), self.now)
+        freed::summary(freeing, self.view.dialogs.results_of(freeing), self.now)
     }
 
     /// Returns the result of the plan in `dialog`, whose apply reported `done`.
     pub(crate) fn result_lines(
         &self,
-        dialog: &LiveDialog,
+        dialog: &PlanDialog,
         done: &[String],
     ) -> Vec<(OutcomeKind, &'static str, String)> {
-        let (dialogs, freeing) = (&self.view.dialogs, self.freeing(&dialog.hash));
-        let checked = dialogs.checked_plans.get(&dialog.hash);
-        let loss = checked.map_or_else(|| LossAccount::of_admin_plan(&dialog.plan), |it| it.plan.loss.clone());
-        let mut brokers = freeing.map_or_else(Vec::new, |it| dialogs.results_of(it));
+        let (Some(checked), Some(plan)) = (&dialog.change, dialog.live()) else {
+            return Vec::new();
+        };
+        let loss = &checked.plan.loss;
+        let freeing = self.freeing(&dialog.hash);
+        let mut brokers = freeing.map_or_else(Vec::new, |freeing| self.view.dialogs.results_of(freeing).to_vec());
         if freeing.is_some_and(|it| it.stays.is_none()) {
             // The countdown stands for these brokers.
             brokers.retain(|it| it.pending.is_some() || it.reason != Some(NothingFreed::CheckPending));
         }
         let freeing = freeing.map(|it| (it, brokers.as_slice()));
-        let mut lines = vec![(OutcomeKind::Act, "Changed", change_text(&dialog.plan))];
+        let mut lines = vec![(OutcomeKind::Act, "Changed", change_text(plan))];
         if !loss.entries.is_empty() {
-            lines.push((OutcomeKind::Act, "Records", brief::result_text(&loss)));
+            lines.push((OutcomeKind::Act, "Records", brief::result_text(loss)));
         }
-        let all = result_lines((&dialog.plan, &loss), done, freeing, self.now);
+        let all = result_lines((plan, loss), done, freeing, self.now);
         lines.extend(all.into_iter().filter(|it| it.0 != OutcomeKind::Act));
         lines
     }
@@ -121,9 +120,7 @@ impl State {
 }
 
 impl DialogsView {
-    /// Returns the result of each broker. Without a report, that is what the last sample alone shows.
-    pub(crate) fn results_of(&self, freeing: &Freeing) -> Vec<BrokerResult> {
-        let reported = self.broker_results.get(&freeing.hash).cloned();
-        reported.unwrap_or_else(|| BrokerResult::all(&freeing.so_far))
+    pub(crate) fn results_of(&self, freeing: &Freeing) -> &[BrokerResult] {
+        self.broker_results.get(&freeing.hash).map_or(&[], Vec::as_slice)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::state::{PlanDialog, Review};
 use crate::dashboard::action::{Operation, Target};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::shell_commands;
 use crate::dashboard::operation;
@@ -29,32 +29,26 @@ pub(crate) fn open_offline(state: &mut State, effects: &mut Effects) {
         is_recovery: shown.plan.act == PlanKind::Recover && shown.plan.undoes.is_none(),
         ..Review::new(&content, &state.offline_review_context(shown), shell_commands::text::plan_command(state, shown))
     };
-    let dialog = PlanDialog {
-        hash: shown.hash.clone(),
-        lines: review.details.clone(),
-        scroll: 0,
-        prompt: None,
-        refused: offline_obstacle(state, shown),
-    };
+    let dialog = PlanDialog::new(shown.hash.clone(), None, offline_obstacle(state, shown));
     // A plan must not be shown over an older, frozen screen.
     state.frozen = None;
     state.view.table.touch();
-    open(state, Overlay::Plan(dialog), review, effects);
+    open(state, dialog, review, effects);
 }
 
 /// Opens a plan dialog in place of any other plan dialog or waiting form.
-pub(super) fn open(state: &mut State, dialog: Overlay, review: Review, effects: &mut Effects) {
+pub(super) fn open(state: &mut State, dialog: PlanDialog, review: Review, effects: &mut Effects) {
     forget(state);
     let view = &mut state.view;
-    if let Some(viewer) = &mut view.dialogs.viewer {
+    if let Some(viewer) = &mut view.viewer {
         // Only one plan is open at a time.
         (viewer.covered, viewer.plan_loss) = (Vec::new(), None);
     }
-    view.overlays.retain(|overlay| !overlay.is_plan() && !matches!(overlay, Overlay::Form(_)));
-    view.overlays.push(dialog);
+    view.overlays.retain(|overlay| !overlay.is_plan() && !overlay.is_form());
+    view.overlays.push(Overlay::Plan(dialog));
     view.dialogs.review = Some(review);
     view.notice.take_if(|notice| notice.level == Level::Note);
-    effects.push(AppEffect::DrainInput);
+    effects.push(Effect::DrainInput);
 }
 
 /// Drops the content of a closed plan dialog, and ends write mode if it was enabled there.

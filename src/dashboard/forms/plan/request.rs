@@ -1,8 +1,8 @@
 //! Asks for a plan.
 
 use super::admin_state::LiveWork;
-use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::effect::{Effect, Effects};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::recover::state::{RecoverForm, Step};
 use crate::dashboard::forms::stack::{open, request};
 use crate::dashboard::forms::submission::Submission;
@@ -25,7 +25,7 @@ pub(crate) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut
     state.view.pending = Pending::ShowPlan;
     state.view.tell(Level::Note, "Preparing the plan…", state.now);
     let request = request_without_hand_over(Scope::Cleanup(request));
-    effects.push(AppEffect::Plan(request));
+    effects.push(Effect::Plan(request));
 }
 
 pub(crate) fn recovery_request(state: &State, scope: Scope) -> PlanRequest {
@@ -53,11 +53,11 @@ pub(crate) fn is_planned(state: &State, request: &PlanRequest) -> bool {
 }
 
 pub(crate) fn plan(state: &mut State, request: PlanRequest, effects: &mut Effects) {
-    plan_for_form(state, OpenForm::Planning, request, effects);
+    plan_for_form(state, Overlay::Planning, request, effects);
 }
 
 /// Requests a plan, and shows `form` until the plan is ready.
-pub(crate) fn plan_for_form(state: &mut State, form: OpenForm, request: PlanRequest, effects: &mut Effects) {
+pub(crate) fn plan_for_form(state: &mut State, form: Overlay, request: PlanRequest, effects: &mut Effects) {
     state.view.pending = Pending::ShowPlan;
     state.view.dialogs.progress = None;
     open(state, form);
@@ -67,13 +67,13 @@ pub(crate) fn plan_for_form(state: &mut State, form: OpenForm, request: PlanRequ
 pub(crate) fn send(state: &mut State, request: PlanRequest, effects: &mut Effects) {
     let is_read_only = state.session.forbidden().is_some();
     state.world.logs.on_requested(&request, is_read_only);
-    effects.push(AppEffect::Plan(request));
+    effects.push(Effect::Plan(request));
 }
 
 /// Waits for the plan that answers `wanted`.
 pub(crate) fn submit(state: &mut State, wanted: Submission, effects: &mut Effects) {
     let form = RecoverForm { step: Step::Planning, ..RecoverForm::default() };
-    open(state, OpenForm::Recover(form));
+    open(state, Overlay::Recover(form));
     request(state, wanted, effects);
 }
 
@@ -81,12 +81,12 @@ pub(crate) fn submit(state: &mut State, wanted: Submission, effects: &mut Effect
 pub(crate) fn plan_change(state: &mut State, request: impl Into<ChangeRequest>, effects: &mut Effects) {
     match operation::admin::busy(state) {
         Some(why) => notify(state, effects, Level::Warn, &why),
-        None => ask_brokers(state, AppEffect::PlanChange(request.into()), effects),
+        None => ask_brokers(state, Effect::PlanChange(request.into()), effects),
     }
 }
 
 /// Requests a plan with the effect that makes it.
-pub(crate) fn ask_brokers(state: &mut State, make: AppEffect, effects: &mut Effects) {
+pub(crate) fn ask_brokers(state: &mut State, make: Effect, effects: &mut Effects) {
     state.view.overlays.clear();
     state.world.live_work = Some(LiveWork { what: "preparing a plan".to_owned(), since: state.now });
     let text = "Asking the brokers for the effect of the change…";

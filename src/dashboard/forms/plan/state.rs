@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use super::admin_state::CheckedPlan;
 use crate::dashboard::kit::Prompt;
+use crate::plan::LivePlan;
 use crate::present::confirm::Confirmation;
 use crate::present::plan_line::PlanLine;
 use crate::present::review::{BriefReview, PlanReview, ReviewContext};
@@ -91,24 +93,32 @@ impl Review {
     }
 }
 
-/// The dialog of an offline plan.
+/// The dialog of an offline plan, or of a plan for the running cluster.
 #[derive(Debug, Clone)]
-pub struct PlanDialog {
+pub(crate) struct PlanDialog {
     /// The hash of the plan that is shown. No other plan can be confirmed here.
-    pub hash: String,
-    /// The details of the plan.
-    pub lines: Arc<[PlanLine]>,
+    pub(crate) hash: String,
+    /// The plan, if it changes the running cluster.
+    pub(crate) change: Option<Arc<CheckedPlan>>,
     /// The first line shown.
-    pub scroll: usize,
+    pub(crate) scroll: usize,
     /// The confirmation, while it is open.
-    pub prompt: Option<Prompt>,
+    pub(crate) prompt: Option<Prompt>,
     /// Why the plan cannot be applied now.
-    pub refused: Option<String>,
+    pub(crate) refused: Option<String>,
+    /// Whether the plan was sent to the brokers.
+    pub(crate) applied: bool,
+    /// The result, once the brokers have answered.
+    pub(crate) outcome: Option<Result<Vec<String>, String>>,
 }
 
-/// The fields that both kinds of plan dialog have.
-pub(crate) struct PlanControls<'a> {
-    pub(crate) scroll: &'a mut usize,
-    pub(crate) prompt: &'a mut Option<Prompt>,
-    pub(crate) refused: &'a mut Option<String>,
+impl PlanDialog {
+    pub(crate) fn new(hash: String, change: Option<Arc<CheckedPlan>>, refused: Option<String>) -> Self {
+        Self { hash, change, scroll: 0, prompt: None, refused, applied: false, outcome: None }
+    }
+
+    /// Returns the plan if it is one change to a topic, a quota or a log dir. Only then does the dialog show the result.
+    pub(crate) fn live(&self) -> Option<&LivePlan> {
+        Some(self.change.as_ref()?.plan.live()?)
+    }
 }

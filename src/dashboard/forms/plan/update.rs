@@ -7,7 +7,7 @@ use super::open::{ALREADY_APPLIED, forget, offline_obstacle};
 use super::state::{Blocker, EnabledBy, Review, Unfolded};
 use crate::check::step::NextStep;
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::route::limits;
 use crate::dashboard::forms::stack::shift;
@@ -23,11 +23,10 @@ use crate::present::confirm::{Confirmation, Phrase};
 
 /// Handles a key of the plan dialog.
 pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) {
-    let controls = state.view.top_mut().and_then(Overlay::plan_controls);
-    if controls.is_some_and(|controls| controls.prompt.is_some()) {
+    if state.view.top().is_some_and(Overlay::has_prompt) {
         return on_prompt(state, action, effects);
     }
-    let is_applied = matches!(state.view.top(), Some(Overlay::Live(dialog)) if dialog.applied);
+    let is_applied = state.view.plan_dialog().is_some_and(|dialog| dialog.applied);
     let leads_on = |step: &NextStep| match action {
         Action::Choose('R') => true,
         Action::Enter | Action::Choose('a' | 'w' | 'y') => step.asks_for_version(),
@@ -78,8 +77,8 @@ fn close(state: &mut State) {
 fn scroll(state: &mut State, action: &Action) {
     let review = state.view.dialogs.review.as_ref();
     let len = admin_update::outcome_len(state).or(review.map(Review::len));
-    if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
-        shift(controls.scroll, action, len.unwrap_or(0));
+    if let Some(dialog) = state.view.plan_dialog_mut() {
+        shift(&mut dialog.scroll, action, len.unwrap_or(0));
     }
 }
 
@@ -94,8 +93,8 @@ fn toggle_details(state: &mut State) {
         Unfolded::Details | Unfolded::DetailsOnly => (Unfolded::Nothing, 0),
     };
     review.unfolded = unfolded;
-    if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
-        *controls.scroll = scroll;
+    if let Some(dialog) = state.view.plan_dialog_mut() {
+        dialog.scroll = scroll;
     }
 }
 
@@ -103,7 +102,7 @@ fn toggle_details(state: &mut State) {
 fn toggle_limit(state: &mut State, effects: &mut Effects) {
     if state.shown_change().is_none()
         && limits::of_plan(state).is_some()
-        && let Some(wanted) = &mut state.view.dialogs.route.wanted
+        && let Some(wanted) = &mut state.view.route.wanted
     {
         wanted.is_sent = !wanted.is_sent;
         super::open::open_offline(state, effects);
@@ -133,8 +132,8 @@ pub(crate) fn enable_by_command(state: &mut State, effects: &mut Effects) {
     enable(state, EnabledBy::Command);
     let review = state.view.dialogs.review.as_ref();
     let is_lifted = review.is_some_and(Review::needs_write_mode);
-    if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
-        controls.refused.take_if(|_| is_lifted);
+    if let Some(dialog) = state.view.plan_dialog_mut() {
+        dialog.refused.take_if(|_| is_lifted);
         return;
     }
     let text = "Changes are enabled until the next plan is applied.";
@@ -152,12 +151,12 @@ fn ask(state: &mut State, effects: &mut Effects) {
         // The effect is in view while the plan is confirmed.
         review.unfolded = Unfolded::Nothing;
     }
-    if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
+    if let Some(dialog) = state.view.plan_dialog_mut() {
         if refusal.is_none() {
-            (*controls.prompt, *controls.scroll) = (Some(prompt), 0);
+            (dialog.prompt, dialog.scroll) = (Some(prompt), 0);
         }
-        *controls.refused = refusal;
-        effects.push(AppEffect::DrainInput);
+        dialog.refused = refusal;
+        effects.push(Effect::DrainInput);
     }
 }
 
@@ -178,7 +177,7 @@ fn check(state: &mut State) -> Option<String> {
 /// Returns why the plan in the dialog cannot be applied even in write mode.
 fn obstacle(state: &State) -> Option<String> {
     match (state.view.top(), &state.world.plan) {
-        (Some(Overlay::Live(dialog)), _) if dialog.applied => Some(ALREADY_APPLIED.to_owned()),
+        (Some(Overlay::Plan(dialog)), _) if dialog.applied => Some(ALREADY_APPLIED.to_owned()),
         _ if let Some(checked) = state.shown_change() => admin_update::obstacle(state, &checked),
         (Some(Overlay::Plan(dialog)), Some(shown)) if shown.hash == dialog.hash => offline_obstacle(state, shown),
         _ => Some("A newer plan replaced this one. Type :plan to review it.".to_owned()),
@@ -198,11 +197,11 @@ fn on_prompt(state: &mut State, action: &Action, effects: &mut Effects) {
         _ => {}
     }
     let view = &mut state.view;
-    let controls = view.overlays.last_mut().and_then(Overlay::plan_controls);
-    let (Some(controls), Some(review)) = (controls, &mut view.dialogs.review) else {
+    let dialog = view.overlays.last_mut().and_then(Overlay::as_plan_mut);
+    let (Some(dialog), Some(review)) = (dialog, &mut view.dialogs.review) else {
         return;
     };
-    let Some(prompt) = controls.prompt else {
+    let Some(prompt) = &mut dialog.prompt else {
         return;
     };
     if prompt.is_deaf(state.now) && *action != Action::Back {
@@ -211,13 +210,13 @@ fn on_prompt(state: &mut State, action: &Action, effects: &mut Effects) {
     match answer(prompt, &review.confirmation, action) {
         Answer::Typing => {}
         Answer::No => {
-            *controls.prompt = None;
+            dialog.prompt = None;
             if review.write_mode.take_if(|by| *by == EnabledBy::Key).is_some() {
                 state.session.disarm();
             }
         }
         Answer::Yes => {
-            *controls.prompt = None;
+            dialog.prompt = None;
             apply(state, effects);
         }
     }
@@ -255,8 +254,8 @@ fn answer(prompt: &mut Prompt, confirmation: &Confirmation, action: &Action) -> 
 fn apply(state: &mut State, effects: &mut Effects) {
     // The broker may have started while the phrase was typed.
     if let Some(why) = check(state) {
-        if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
-            *controls.refused = Some(why);
+        if let Some(dialog) = state.view.plan_dialog_mut() {
+            dialog.refused = Some(why);
         }
         return;
     }
@@ -286,7 +285,7 @@ fn apply(state: &mut State, effects: &mut Effects) {
         _ => PaneId::Recovery,
     };
     let plan = shown.hash.clone();
-    effects.push(AppEffect::Apply { plan });
+    effects.push(Effect::Apply { plan });
 }
 
 /// Returns to the form that led to the dialog that was just closed.

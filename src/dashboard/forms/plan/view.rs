@@ -17,9 +17,7 @@
 use crossterm::event::KeyCode;
 use ratatui::text::Span;
 
-use super::admin_state::LiveDialog;
 use super::state::{PlanDialog, Review, Unfolded};
-use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::route::limits;
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::kit::view::drawn::Target;
@@ -37,49 +35,24 @@ const WIDTH: u16 = 100;
 /// Only this many details before and after the scroll position are formatted. A plan can have 100,000.
 const DETAILS_MARGIN: usize = 200;
 
-/// The state of either kind of plan dialog.
 struct PlanView<'a> {
+    plan: &'a PlanDialog,
     state: &'a State,
     theme: &'a Theme,
-    scroll: usize,
-    prompt: Option<&'a Prompt>,
-    refused: Option<&'a str>,
-    /// Whether another step leads on from the refusal.
-    has_next_step: bool,
 }
 
-pub(crate) fn offline(dialog: &PlanDialog, state: &State, theme: &Theme) -> Dialog {
-    let view = PlanView {
-        state,
-        theme,
-        scroll: dialog.scroll,
-        prompt: dialog.prompt.as_ref(),
-        refused: dialog.refused.as_deref(),
-        has_next_step: state.view.dialogs.step_after(&dialog.hash).is_some(),
-    };
-    view.dialog()
-}
-
-pub(crate) fn live(live: &LiveDialog, state: &State, theme: &Theme) -> Dialog {
-    let view = PlanView {
-        state,
-        theme,
-        scroll: live.scroll,
-        prompt: live.prompt.as_ref(),
-        refused: live.refused.as_deref(),
-        has_next_step: false,
-    };
-    let mut dialog = view.dialog();
-    if live.applied {
+pub(crate) fn dialog(plan: &PlanDialog, state: &State, theme: &Theme) -> Dialog {
+    let mut dialog = PlanView { plan, state, theme }.dialog();
+    if plan.applied {
         dialog = Dialog::new(dialog.title, WIDTH);
-        dialog.scroll = live.scroll;
-        add_outcome(&mut dialog, live, state, theme);
+        dialog.scroll = plan.scroll;
+        add_outcome(&mut dialog, plan, state, theme);
     }
     dialog
 }
 
-fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Theme) {
-    let (badge, style) = match &live.outcome {
+fn add_outcome(dialog: &mut Dialog, plan: &PlanDialog, state: &State, theme: &Theme) {
+    let (badge, style) = match &plan.outcome {
         None => {
             let text = "Waiting for the brokers. If you close this dialog, the result appears in the Log pane.";
             dialog.body.text(text, theme.text);
@@ -90,8 +63,8 @@ fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Th
             ("FAILED", theme.danger)
         }
         Some(Ok(done)) => {
-            for (kind, label, mut text) in state.result_lines(live, done) {
-                if kind == OutcomeKind::Next && live.plan.restore_request().is_some() {
+            for (kind, label, mut text) in state.result_lines(plan, done) {
+                if kind == OutcomeKind::Next && plan.live().is_some_and(|live| live.restore_request().is_some()) {
                     "Close this dialog and press U.".clone_into(&mut text);
                 }
                 let tone = match kind {
@@ -105,10 +78,10 @@ fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Th
         }
     };
     dialog.badge = Some(Span::styled(format!(" {badge} "), Theme::badge(style)));
-    if let Some(why) = &live.refused {
+    if let Some(why) = &plan.refused {
         dialog.pinned.text(why, theme.warn);
     }
-    if state.may_keep(live) {
+    if state.may_keep(plan) {
         dialog.keys.push(KeyHint::new("K", "Keep the change"));
     }
     dialog.keys.extend([KeyHint::new("s", "Save the screen"), CLOSE]);
@@ -126,7 +99,7 @@ impl PlanView<'_> {
         dialog.badge = Some(Span::styled(badge, Theme::badge(style)));
         dialog.border = (text.risk.tone == Tone::Danger).then_some(style);
         self.add_body(&mut dialog, review);
-        match self.prompt {
+        match &self.plan.prompt {
             Some(prompt) => {
                 let meaning = review.confirmation.meaning.as_deref();
                 add_prompt(&mut dialog, prompt, ["Apply", "this plan"], meaning, self.state, theme);
@@ -148,13 +121,13 @@ impl PlanView<'_> {
         let mut lines = review.effect().iter();
         let last_warning = lines.rposition(|it| matches!(it.tone, Tone::Warn | Tone::Danger));
         dialog.essential = last_warning.map_or(0, |index| index + 1);
-        dialog.scroll = self.scroll;
+        dialog.scroll = self.plan.scroll;
         for note in &text.notes {
             let mark = Span::styled("• ", theme.dim);
             let note = Span::styled(note.text.clone(), theme.tone(note.tone));
             body.hanging(vec![mark], vec![note]);
         }
-        if self.prompt.is_some() && !is_unfolded {
+        if self.plan.prompt.is_some() && !is_unfolded {
             return;
         }
         body.blank();
@@ -164,7 +137,7 @@ impl PlanView<'_> {
         match review.unfolded {
             Unfolded::Nothing => {}
             Unfolded::Details | Unfolded::DetailsOnly => {
-                let skipped = self.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
+                let skipped = self.plan.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
                 for line in review.details.iter().skip(skipped).take(2 * DETAILS_MARGIN) {
                     add_aligned(body, line, label_width, theme);
                 }
@@ -174,7 +147,7 @@ impl PlanView<'_> {
     }
 
     fn add_keys(&self, dialog: &mut Dialog, review: &Review) {
-        if let Some(why) = self.refused {
+        if let Some(why) = &self.plan.refused {
             dialog.pinned.text(why, self.theme.warn);
         }
         let details = match review.unfolded {
@@ -188,9 +161,9 @@ impl PlanView<'_> {
         } else {
             KeyHint::new("w", "Enable changes")
         };
-        let switch = match self.state.view.top() {
-            Some(Overlay::Live(live)) if matches!(live.plan.act, LiveAction::Balance(_)) => Some("Throttle"),
-            Some(Overlay::Plan(_)) if let Some(wanted) = limits::of_plan(self.state) => {
+        let switch = match self.plan.live() {
+            Some(live) if matches!(live.act, LiveAction::Balance(_)) => Some("Throttle"),
+            None if let Some(wanted) = limits::of_plan(self.state) => {
                 Some(if wanted.is_sent { "Only this once" } else { "Also set the limit" })
             }
             _ if self.state.shown_change().is_none_or(|it| !self.state.may_last(&it.plan)) => None,
@@ -203,10 +176,10 @@ impl PlanView<'_> {
             HandOver::Verify => "Let Kafka repeat a part",
             HandOver::Clean => "Let Kafka skip recovery",
         });
-        let can_proceed = self.refused.is_none() || review.needs_write_mode();
+        let can_proceed = self.plan.refused.is_none() || review.needs_write_mode();
         let keys = [
             can_proceed.then_some(proceed),
-            self.has_next_step.then_some(NEXT_STEP),
+            self.state.view.dialogs.step_after(&self.plan.hash).is_some().then_some(NEXT_STEP),
             has_records.then_some(KeyHint::new("V", "Records")),
             Some(KeyHint::new("d", details)),
             Some(KeyHint::new("c", "Show command")),

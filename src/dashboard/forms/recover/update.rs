@@ -2,13 +2,13 @@
 
 use super::state::{RecoverForm, RepairChoice, Step};
 use crate::dashboard::action::{Action, Operation, Target};
-use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::effect::{Effect, Effects};
+use crate::dashboard::forms::overlay::Overlay;
+use crate::dashboard::forms::plan;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::forms::plan::request::submit;
 use crate::dashboard::forms::stack::{current, explain, leave, open, replace, request, shift};
 use crate::dashboard::forms::submission::{FormResult, Submission};
-use crate::dashboard::forms::{menu, plan};
 use crate::dashboard::operation;
 use crate::dashboard::panes::records;
 use crate::dashboard::state::State;
@@ -34,14 +34,14 @@ pub(crate) fn start(state: &mut State, form: RecoverForm, effects: &mut Effects)
     match state.world.logs.advice().cloned() {
         Some(advice) if !advice.repairs.is_empty() => choose_advised(state, form, &advice, effects),
         _ if request::is_planned(state, &scan) => after_scan(state, form, effects),
-        _ => request::plan_for_form(state, OpenForm::Recover(form), scan, effects),
+        _ => request::plan_for_form(state, Overlay::Recover(form), scan, effects),
     }
 }
 
 /// Continues with the newest plan. Returns `false` if the recovery form does not wait for it.
 pub(crate) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
     match current(state).cloned() {
-        Some(OpenForm::Recover(form)) if form.step == Step::Scanning => {
+        Some(Overlay::Recover(form)) if form.step == Step::Scanning => {
             // The plan may answer an earlier request that was cancelled too late.
             let scan = request::recovery_request(state, Scope::All);
             let newest = state.world.plan.as_ref();
@@ -69,7 +69,7 @@ fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Effects) {
 
 fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<PartitionDir>, effects: &mut Effects) {
     form.step = Step::Comparing;
-    open(state, OpenForm::Recover(form));
+    open(state, Overlay::Recover(form));
     let hand_over = state.view.hand_over.unless_clean();
     let repairs = Submission::Repairs { partitions, hand_over };
     request(state, repairs, effects);
@@ -95,8 +95,8 @@ fn choose(state: &mut State, mut form: RecoverForm, mut repairs: Vec<PartitionRe
     let choice = |repairs| RepairChoice { repairs, selected: 0 };
     form.choices = repairs.into_iter().map(choice).collect();
     form.step = Step::Choosing(0);
-    open(state, OpenForm::Recover(form));
-    effects.push(AppEffect::DrainInput);
+    open(state, Overlay::Recover(form));
+    effects.push(Effect::DrainInput);
 }
 
 pub(crate) fn on_action(state: &mut State, mut form: RecoverForm, action: &Action, effects: &mut Effects) {
@@ -113,8 +113,7 @@ pub(crate) fn on_action(state: &mut State, mut form: RecoverForm, action: &Actio
             return records::update::open_at(state, partition, "", effects);
         }
         Action::Choose('f') => {
-            let line = menu::items::donor_command(&choice.repairs.dir_name);
-            return state.follow_with(Action::Do(Operation::AskLive(line)));
+            return state.follow_with(Action::Do(Operation::AskDonor(choice.repairs.dir_name.clone())));
         }
         Action::Back | Action::Complete(-1) => *index = index.saturating_sub(1),
         Action::Enter if is_available && *index + 1 < count => *index += 1,
@@ -122,12 +121,12 @@ pub(crate) fn on_action(state: &mut State, mut form: RecoverForm, action: &Actio
         Action::Enter | Action::Choose('a') if is_available => {
             let decisions = form.choices.iter().filter_map(RepairChoice::decision);
             let decisions = decisions.collect();
-            leave(state, OpenForm::Recover(form));
+            leave(state, Overlay::Recover(form));
             return plan_recovery(state, decisions, effects);
         }
         _ => shift(&mut choice.selected, action, choice.repairs.options.len()),
     }
-    replace(state, OpenForm::Recover(form));
+    replace(state, Overlay::Recover(form));
 }
 
 /// Plans a form's request again, with the hand-over that is selected now.

@@ -5,7 +5,7 @@ use crate::dashboard::action::Operation;
 use crate::dashboard::operation;
 use crate::dashboard::state::State;
 use crate::plan::retention::{WhatIf, WhatIfScope};
-use crate::plan::{AdminRequest, ChangeRequest, PendingLimit};
+use crate::plan::{ChangeRequest, PendingLimit};
 use crate::present::cleanup::request::{CleanupAsk, Shorten};
 use crate::present::facts::Presence;
 
@@ -32,7 +32,7 @@ pub(crate) enum Obstacle {
 }
 
 impl RetentionForm {
-    /// Returns the change of all chosen topics. The released [`Operation`] holds only that of the first.
+    /// Returns the change of all chosen topics.
     pub(crate) fn change_request(&self) -> ChangeRequest {
         ChangeRequest::topic_configs(
             self.topic_limits().into_iter().map(|(topic, limits)| (topic, settings(limits))).collect(),
@@ -63,9 +63,7 @@ impl RetentionForm {
         let mut topics = facts.host.logs.iter().map(|it| &it.facts.topic_partition.topic);
         let act = match (presence, &self.scope) {
             (Presence::Unknown { why }, _) => Err(Obstacle::BrokerStateUnknown(why.clone())),
-            (Presence::Running { .. }, WhatIfScope::Topic(_)) => {
-                Ok(Operation::Live(AdminRequest::Configs { topic: name, set: settings(limits), reset: Vec::new() }))
-            }
+            (Presence::Running { .. }, WhatIfScope::Topic(_)) => Ok(Operation::Change(self.change_request())),
             (Presence::Running { .. }, _) => Err(Obstacle::NeedsTopic),
             _ if self.impact.partitions == 0 => Err(Obstacle::EmptyScope),
             (_, WhatIfScope::Topic(_)) if self.impact.offline.segments == 0 && state.world.logs.has_check() => {

@@ -2,7 +2,7 @@
 
 use tui_input::{Input, InputRequest};
 
-use super::what_if::{WhatIfEdit, WhatIfExtent, WhatIfField};
+use super::what_if::{WhatIfEdit, WhatIfExtent};
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::{Field, NameChoice, cursor, is_internal};
 use crate::dashboard::panes::segments::state::impact::Impact;
@@ -186,15 +186,7 @@ impl RetentionForm {
         let input = |field: &Field| {
             if field.is_proposed() { Input::default() } else { Input::new(field.value().to_owned()) }
         };
-        WhatIfEdit {
-            ms: input(&self.time),
-            bytes: input(&self.size),
-            field: match self.focus {
-                FormRow::Size => WhatIfField::Bytes,
-                _ => WhatIfField::Ms,
-            },
-            reach: self.reach(),
-        }
+        WhatIfEdit { ms: input(&self.time), bytes: input(&self.size), reach: self.reach() }
     }
 
     /// Checks whether the typed limits apply to `partition`.

@@ -87,7 +87,7 @@ pub(crate) fn exceptions(impact: &Impact) -> String {
 
 /// Says which plan Enter leads to.
 pub(crate) fn next_step(form: &RetentionForm, act: &Operation) -> String {
-    if let Operation::Live(_) = act {
+    if let Operation::Change(_) = act {
         let object = if form.more_topics.is_empty() { "topic" } else { "topics" };
         return format!("Changes the {object} on all brokers. The plan counts all data past the limit.");
     }

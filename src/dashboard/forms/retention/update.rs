@@ -6,17 +6,16 @@ use super::what_if::WhatIfEdit;
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::forms::plan::request;
 use crate::dashboard::forms::route::limits;
 use crate::dashboard::kit::is_internal;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::dashboard::panes::segments::text::no_facts;
 use crate::dashboard::panes::volumes::state::marks::Mark;
 use crate::dashboard::panes::{segments, volumes};
+use crate::dashboard::selection;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::view::Pending;
-use crate::dashboard::{action, selection};
 use crate::plan::retention::WhatIfScope;
 use crate::plan::volumes::Cause;
 use crate::present::cleanup::request::Copies;
@@ -47,7 +46,9 @@ pub(crate) fn open_form(state: &mut State, partition: Option<String>, topic: Opt
     };
     let of_map = facts.as_ref().and_then(|it| segments::update::selected_or_first(state, it));
     let anchor = selected.or(of_map.map(|log| log.facts.topic_partition.clone()));
-    let mut form = RetentionForm::new(scope, anchor, state.view.pane);
+    // Kafka's log closes when another pane comes to the front, so Esc cannot return to it.
+    let opened_from = if state.view.pane == PaneId::KafkaLog { PaneId::Log } else { state.view.pane };
+    let mut form = RetentionForm::new(scope, anchor, opened_from);
     if let Some(facts) = &facts {
         form.propose(&facts.host);
     }
@@ -170,7 +171,6 @@ fn submit(state: &mut State, effects: &mut Effects) {
     match (route, &mut view.form) {
         (Some(Ok(act)), Some(form)) => {
             form.status = FormStatus::Planning;
-            let change = matches!(act, action::Operation::Live(_)).then(|| form.change_request());
             // The map behind the plan stays the one that the form showed.
             if !matches!(form.scope, WhatIfScope::Partition(_)) {
                 view.open = None;
@@ -178,10 +178,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
             view.submitted = view.form.take();
             view.touch();
             state.view.dialogs.origin = state.view.overlays.pop();
-            match change {
-                Some(request) => request::plan_change(state, request, effects),
-                None => state.follow_with(Action::Do(act)),
-            }
+            state.follow_with(Action::Do(act));
         }
         (_, Some(form)) => form.status = FormStatus::Refused,
         (_, None) => {}

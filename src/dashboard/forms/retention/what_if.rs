@@ -5,16 +5,6 @@ use tui_input::Input;
 use super::values::{parse_size_limit, parse_time_limit};
 use crate::plan::retention::WhatIf;
 
-/// The limit that has the keyboard focus.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum WhatIfField {
-    /// The input field for `retention.ms`.
-    #[default]
-    Ms,
-    /// The input field for `retention.bytes`.
-    Bytes,
-}
-
 /// The partitions that tried limits apply to, relative to the selected row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum WhatIfExtent {
@@ -38,15 +28,6 @@ impl WhatIfExtent {
             _ => Self::Partition,
         }
     }
-
-    /// Returns a label such as "this topic".
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Partition => "this partition",
-            Self::Topic => "this topic",
-            Self::Host => "this host",
-        }
-    }
 }
 
 /// The limits that are tried.
@@ -56,21 +37,11 @@ pub struct WhatIfEdit {
     pub ms: Input,
     /// `retention.bytes` as typed. An empty value keeps the current setting.
     pub bytes: Input,
-    /// The limit that has the keyboard focus.
-    pub field: WhatIfField,
     /// The partitions that the limits apply to.
     pub reach: WhatIfExtent,
 }
 
 impl WhatIfEdit {
-    /// Returns the value that has the keyboard focus.
-    pub fn input_mut(&mut self) -> &mut Input {
-        match self.field {
-            WhatIfField::Ms => &mut self.ms,
-            WhatIfField::Bytes => &mut self.bytes,
-        }
-    }
-
     /// Returns the parsed limits and the first error. An empty or invalid value keeps the current setting.
     pub fn wish(&self) -> (WhatIf, Option<String>) {
         let (time, size) = (self.time(), self.size());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::open::open;
 use super::state::{ActiveRun, Preview, RouteTask, WantedLimits};
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::retention::text::tries_limits;
 use crate::dashboard::state::State;
 use crate::plan::PendingLimit;
@@ -19,7 +19,7 @@ pub(crate) fn is_sent_by_default(state: &State) -> bool {
 /// Remembers the `limits` of the cleanup that the form is about to ask for.
 pub(crate) fn on_requested(state: &mut State, limits: Vec<PendingLimit>) {
     let wanted = WantedLimits { limits, is_sent: is_sent_by_default(state) };
-    state.view.dialogs.route.wanted = Some(wanted).filter(|it| !it.limits.is_empty());
+    state.view.route.wanted = Some(wanted).filter(|it| !it.limits.is_empty());
 }
 
 /// Returns the limits that can follow the plan on screen.
@@ -30,10 +30,10 @@ pub(crate) fn of_plan(state: &State) -> Option<&WantedLimits> {
 /// Keeps the limits of the plan that the operator has just confirmed. This dashboard sends them without asking again.
 pub(crate) fn on_confirmed(state: &mut State, effects: &mut Effects) {
     let Some(WantedLimits { limits, .. }) = of_plan(state).filter(|wanted| wanted.is_sent).cloned() else { return };
-    effects.push(AppEffect::Route(RouteTask::KeepLimits(limits.clone())));
+    effects.push(Effect::Route(RouteTask::KeepLimits(limits.clone())));
     let step = OutlineStep { cost: StepCost::of_limits(limits), ..OutlineStep::new(Task::Limit, String::new()) };
     let outline = Arc::new(Outline { steps: vec![step], ..Outline::default() });
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     if route.run.as_ref().is_none_or(|active| active.is_for_limits) {
         route.run = Some(ActiveRun { since: Some(state.now), ..ActiveRun::new(outline, true) });
     }
@@ -41,12 +41,12 @@ pub(crate) fn on_confirmed(state: &mut State, effects: &mut Effects) {
 
 /// Makes `limits` the last step of the route, and opens that for its confirmation. They delete nothing now.
 pub(crate) fn add_to_route(state: &mut State, limits: Vec<PendingLimit>, effects: &mut Effects) {
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     for limit in &limits {
         route.spared.remove(&limit.topic);
     }
     (route.outline, route.preview) = (None, Preview::Unused);
-    effects.push(AppEffect::Route(RouteTask::KeepLimits(limits)));
-    effects.push(AppEffect::Route(RouteTask::CheckAgain));
+    effects.push(Effect::Route(RouteTask::KeepLimits(limits)));
+    effects.push(Effect::Route(RouteTask::CheckAgain));
     open(state, None, effects);
 }

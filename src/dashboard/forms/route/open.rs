@@ -1,8 +1,8 @@
 //! Opens the route, and asks for its preview while the broker must be stopped first.
 
 use super::state::{Preview, RouteForm, RouteTask};
-use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::effect::{Effect, Effects};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::stack;
 use crate::dashboard::state::State;
 use crate::dashboard::update::common;
@@ -24,24 +24,24 @@ pub(crate) fn open(state: &mut State, first: Option<String>, effects: &mut Effec
     if state.frozen.is_some() {
         common::freeze(state);
     }
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     let is_old = matches!(route.preview, Preview::Current(at) if state.now.0 - at.0 > PREVIEW_MS);
     if route.run.is_none() && (is_old || matches!(route.preview, Preview::Outdated | Preview::Failed(_))) {
         route.preview = Preview::Unused;
     }
-    stack::open(state, OpenForm::Route(Box::new(RouteForm { first, ..RouteForm::default() })));
+    stack::open(state, Overlay::Route(Box::new(RouteForm { first, ..RouteForm::default() })));
     follow_preview(state, effects);
 }
 
 pub(crate) fn is_open(state: &State) -> bool {
-    matches!(state.view.top(), Some(Overlay::Form(form)) if matches!(form.0, OpenForm::Route(_)))
+    matches!(state.view.top(), Some(Overlay::Route(_)))
 }
 
 /// Keeps the open dialog's route up to date while the broker must be stopped first.
 pub(crate) fn follow_preview(state: &mut State, effects: &mut Effects) {
     let is_open = is_open(state);
     let (must_stop, is_running) = (state.must_stop(), state.route_run().is_some());
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     match route.preview {
         _ if !must_stop || is_running => return route.preview = Preview::Unused,
         Preview::Unused => route.outline = None,
@@ -50,6 +50,6 @@ pub(crate) fn follow_preview(state: &mut State, effects: &mut Effects) {
     }
     if is_open {
         route.preview = Preview::Awaited;
-        effects.push(AppEffect::Route(RouteTask::Preview));
+        effects.push(Effect::Route(RouteTask::Preview));
     }
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::open::{follow_preview, open};
 use super::state::{ActiveRun, Phase, Preview, RouteEvent, RouteTask, RunEnd};
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
-use crate::dashboard::effect::{AppEffect, Effects, Target};
-use crate::dashboard::forms::overlay::{OpenForm, Overlay};
+use crate::dashboard::effect::{Effect, Effects, Target};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::admin_state::LiveWork;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
@@ -29,11 +29,11 @@ const PENDING_LIMIT: &str = "pending_limit";
 pub(super) fn start(state: &mut State, outline: Arc<Outline>, effects: &mut Effects) {
     let later: Vec<PendingLimit> = outline.after_start().flat_map(|step| step.cost.limits.clone()).collect();
     if !later.is_empty() {
-        effects.push(AppEffect::Route(RouteTask::KeepLimits(later)));
+        effects.push(Effect::Route(RouteTask::KeepLimits(later)));
     }
     let titles: Vec<&str> = outline.steps.iter().map(|step| step.title.as_str()).collect();
     log(effects, Level::Note, format!("The route was confirmed: {}.", titles.join("; ")));
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     if route.end.take() == Some(RunEnd::Finished) {
         route.taken.clear();
     }
@@ -60,7 +60,7 @@ impl ActiveRun {
 pub(super) fn stop(state: &mut State, effects: &mut Effects) {
     let limits = state.route().outline.iter().flat_map(|outline| outline.limits());
     let proposed: Vec<String> = limits.filter(|it| it.is_proposed).map(|it| it.topic.clone()).collect();
-    effects.push(AppEffect::Route(RouteTask::ForgetLimits(proposed)));
+    effects.push(Effect::Route(RouteTask::ForgetLimits(proposed)));
     end(state, RunEnd::Stopped, effects);
 }
 
@@ -69,8 +69,9 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     let Some(active) = &state.route().run else { return };
     let world = &state.world;
     let is_route_or_help = |overlay: &Overlay| match overlay {
-        Overlay::Form(form) => matches!(form.0, OpenForm::Route(_)),
-        other => !other.is_plan() && !matches!(other, Overlay::Quit),
+        Overlay::Route(_) => true,
+        Overlay::Plan(_) | Overlay::Quit => false,
+        other => !other.is_form(),
     };
     // The operator may be about to change something too.
     let is_busy = world.busy().is_some() || world.logs.is_at_gate() || world.live_work.is_some();
@@ -98,7 +99,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         if first.is_some_and(|step| step.code.as_deref() == Some(PENDING_LIMIT)) {
             take(state, &outline, effects);
         } else if !outline.has(Task::Limit) {
-            state.view.dialogs.route.run = None;
+            state.view.route.run = None;
         }
         return;
     }
@@ -130,7 +131,7 @@ fn end_crash_loop(state: &mut State, effects: &mut Effects) {
 /// Notes the process, and has it checked from time to time once its startup has ended.
 fn follow_process(state: &mut State, effects: &mut Effects) {
     let (now, world) = (state.now, &state.world);
-    let Some(active) = &mut state.view.dialogs.route.run else { return };
+    let Some(active) = &mut state.view.route.run else { return };
     let started = active.awaited.take_if(|step| step.task == Task::Start);
     active.run.on_process(now, started.is_some());
     if world.booting().is_some() {
@@ -146,7 +147,7 @@ fn follow_process(state: &mut State, effects: &mut Effects) {
     };
     if world.booting().is_none() && now.0 >= due {
         active.asked_at = Some(now);
-        effects.push(AppEffect::Route(RouteTask::CheckIfIdle));
+        effects.push(Effect::Route(RouteTask::CheckIfIdle));
     }
     if let Some(step) = started {
         add_taken(state, &step, None, effects);
@@ -155,7 +156,7 @@ fn follow_process(state: &mut State, effects: &mut Effects) {
 
 /// Marks the step that the run has waited for as done, once the check names another one.
 fn note_awaited(state: &mut State, first: Option<&OutlineStep>, effects: &mut Effects) {
-    let Some(active) = &mut state.view.dialogs.route.run else { return };
+    let Some(active) = &mut state.view.route.run else { return };
     let is_same = |awaited: &OutlineStep| first.is_some_and(|it| (it.task, &it.code) == (awaited.task, &awaited.code));
     let done = active.awaited.take().filter(|awaited| !is_same(awaited) && awaited.task != Task::Start);
     let is_outside = |step: &&OutlineStep| step.task == Task::Outside && active.run.consent.has_shown(step);
@@ -168,7 +169,7 @@ fn note_awaited(state: &mut State, first: Option<&OutlineStep>, effects: &mut Ef
 fn take(state: &mut State, outline: &Outline, effects: &mut Effects) {
     let (can_run, verdict) = (state.can_start_and_stop(), HostVerdict::of(state).label);
     let change = state.world.logs.advice().and_then(|advice| advice.step.change()).cloned();
-    let (Some(active), Some(step)) = (&mut state.view.dialogs.route.run, outline.steps.first()) else { return };
+    let (Some(active), Some(step)) = (&mut state.view.route.run, outline.steps.first()) else { return };
     let consent = Box::new(active.run.consent.clone());
     let task = match (step.task, change) {
         (Task::Stop | Task::Start, _) if !can_run => {
@@ -187,20 +188,20 @@ fn take(state: &mut State, outline: &Outline, effects: &mut Effects) {
         (_, None) => RouteTask::PlanOffline(Box::new(step.clone()), consent),
     };
     active.phase = Phase::Preparing(step.clone());
-    effects.push(AppEffect::Route(task));
+    effects.push(Effect::Route(task));
 }
 
 fn lift_quota(state: &mut State, effects: &mut Effects) {
-    let Some(active) = &mut state.view.dialogs.route.run else { return };
+    let Some(active) = &mut state.view.route.run else { return };
     let step = OutlineStep::new(Task::LiftQuota, "Lift the quota".to_owned());
     let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Restore }.into();
     let consent = Box::new(active.run.consent.clone());
     active.phase = Phase::Preparing(step.clone());
-    effects.push(AppEffect::Route(RouteTask::PlanChange { step: Box::new(step), consent, request }));
+    effects.push(Effect::Route(RouteTask::PlanChange { step: Box::new(step), consent, request }));
 }
 
 pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effects) {
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     match event {
         RouteEvent::Found(record) => {
             (route.taken, route.spared, route.end) = (record.taken, record.spared, Some(RunEnd::Interrupted));
@@ -224,7 +225,7 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
                 state.view.volumes.on_plan_applied();
                 state.view.segments.on_plan_applied();
                 add_taken(state, &step, Some(hash.clone()), effects);
-                effects.push(AppEffect::Apply { plan: hash });
+                effects.push(Effect::Apply { plan: hash });
             }
         }
         RouteEvent::ChangeReady { checked, cost } => {
@@ -233,12 +234,12 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
             if let Some(step) = begin(state, cost, &hash) {
                 state.view.dialogs.checked_plans.insert(hash.clone(), checked);
                 state.world.live_work = Some(LiveWork { what: step.title, since: state.now });
-                effects.push(AppEffect::ApplyChange { hash, format, is_lasting });
+                effects.push(Effect::ApplyChange { hash, format, is_lasting });
             }
         }
         RouteEvent::Needless => {
             if finish_step(state).is_some() {
-                effects.push(AppEffect::Route(RouteTask::CheckAgain));
+                effects.push(Effect::Route(RouteTask::CheckAgain));
             }
         }
         RouteEvent::ServiceRan(action) => {
@@ -248,13 +249,13 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
             if let Some(step) = finish_step(state).filter(is_new) {
                 add_taken(state, &step, None, effects);
             }
-            match (action, &mut state.view.dialogs.route.run) {
+            match (action, &mut state.view.route.run) {
                 // The polls notice the process. Until then, the last check shows that it has not appeared.
                 (ServiceAction::Start, Some(active)) => active.since = None,
                 (ServiceAction::Start, None) => {}
                 (ServiceAction::Stop, _) => {
                     state.world.logs.end_crash_loop(state.now);
-                    effects.push(AppEffect::List);
+                    effects.push(Effect::List);
                 }
             }
         }
@@ -264,7 +265,7 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
 
 /// Notes that the step which was being prepared is applied, with the `cost` of its real plan.
 fn begin(state: &mut State, cost: StepCost, hash: &str) -> Option<OutlineStep> {
-    let active = state.view.dialogs.route.run.as_mut()?;
+    let active = state.view.route.run.as_mut()?;
     let Phase::Preparing(step) = &active.phase else { return None };
     let mut step = OutlineStep { cost, ..step.clone() };
     if !step.cost.limits.is_empty() && step.cost.limits != active.phase.step()?.cost.limits {
@@ -276,7 +277,7 @@ fn begin(state: &mut State, cost: StepCost, hash: &str) -> Option<OutlineStep> {
 
 /// Ends the current step, and returns it.
 fn finish_step(state: &mut State) -> Option<OutlineStep> {
-    let active = state.view.dialogs.route.run.as_mut()?;
+    let active = state.view.route.run.as_mut()?;
     let step = active.phase.step()?.clone();
     active.run.on_taken(&step, state.now);
     (active.phase, active.since, active.asked_at) = (Phase::Checking, Some(state.now), Some(state.now));
@@ -295,7 +296,7 @@ pub(crate) fn on_job_ended(state: &mut State, hash: &str, outcome: &JobOutcome, 
 
 /// Takes the end of the plan with this `hash`, and its `failure` if it has one.
 pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, effects: &mut Effects) {
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     let is_own = matches!(&route.run, Some(ActiveRun { phase: Phase::Applying(_, own), .. }) if own == hash);
     let job = route.taken.iter().position(|taken| taken.running_plan.as_deref() == Some(hash));
     if let Some(at) = job {
@@ -310,7 +311,7 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, e
     }
     let step = finish_step(state);
     if state.route_run().is_none() {
-        state.view.dialogs.route.run = None;
+        state.view.route.run = None;
     } else if let (Some(step), None) = (step, job) {
         add_taken(state, &step, None, effects);
     } else {
@@ -318,13 +319,13 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, e
     }
     // The end of a job is followed by a check in any case.
     if job.is_none() {
-        effects.push(AppEffect::Route(RouteTask::CheckAgain));
+        effects.push(Effect::Route(RouteTask::CheckAgain));
     }
 }
 
 /// Moves `step` from the outline to the steps that were taken.
 fn add_taken(state: &mut State, step: &OutlineStep, running_plan: Option<String>, effects: &mut Effects) {
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     route.taken.push(TakenStep { title: step.title.clone(), effect: step.effect.clone(), running_plan });
     if let Some(outline) = route.outline.as_mut().filter(|it| it.steps.first().is_some_and(|it| it.task == step.task)) {
         Arc::make_mut(outline).steps.remove(0);
@@ -334,13 +335,13 @@ fn add_taken(state: &mut State, step: &OutlineStep, running_plan: Option<String>
 }
 
 fn set_phase(state: &mut State, phase: Phase) {
-    if let Some(active) = &mut state.view.dialogs.route.run {
+    if let Some(active) = &mut state.view.route.run {
         active.phase = phase;
     }
 }
 
 fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
-    let Some(active) = state.view.dialogs.route.run.take() else { return };
+    let Some(active) = state.view.route.run.take() else { return };
     let text = how.text();
     let level = if matches!(how, RunEnd::Finished | RunEnd::Stopped) { Level::Note } else { Level::Warn };
     log(effects, level, text.clone());
@@ -348,14 +349,14 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
         return state.view.tell(level, format!("The new limit was not sent. {text}"), state.now);
     }
     if level == Level::Note {
-        effects.push(AppEffect::Route(RouteTask::Save(None)));
+        effects.push(Effect::Route(RouteTask::Save(None)));
     }
     // The operator decides by the steps as they are now.
     if active.phase.step().is_some() && level == Level::Warn {
-        effects.push(AppEffect::Route(RouteTask::CheckAgain));
+        effects.push(Effect::Route(RouteTask::CheckAgain));
     }
     let is_hidden = state.view.overlays.is_empty();
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     if is_hidden && how == RunEnd::Finished {
         route.taken.clear();
         return state.view.tell(level, text, state.now);
@@ -364,7 +365,7 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
     route.has_left_quota = active.run.has_quota();
     if is_hidden {
         open(state, None, effects);
-        effects.push(AppEffect::DrainInput);
+        effects.push(Effect::DrainInput);
     }
     follow_preview(state, effects);
 }
@@ -372,9 +373,9 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
 fn save(state: &State, effects: &mut Effects) {
     let route = state.route();
     let record = RunRecord { at: state.now.0, taken: route.taken.clone(), spared: route.spared.clone() };
-    effects.push(AppEffect::Route(RouteTask::Save(Some(record))));
+    effects.push(Effect::Route(RouteTask::Save(Some(record))));
 }
 
 fn log(effects: &mut Effects, level: Level, text: String) {
-    effects.push(AppEffect::Log { target: Target::Krescue, level, text });
+    effects.push(Effect::Log { target: Target::Krescue, level, text });
 }

@@ -9,8 +9,8 @@ use super::run;
 use super::state::{Page, Preview, Question, RouteForm, RouteTask, RunEnd};
 use crate::check::outline::{Outline, Task};
 use crate::dashboard::action::{Action, FormKind};
-use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::effect::{Effect, Effects};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::stack::{self, close, replace};
 use crate::dashboard::forms::{next_step, service};
 use crate::dashboard::kit::Prompt;
@@ -50,7 +50,7 @@ pub(crate) fn topics(state: &State) -> Vec<String> {
 pub(crate) fn on_action(state: &mut State, mut form: RouteForm, action: &Action, effects: &mut Effects) {
     if let Some(question) = form.question.take() {
         form.question = answer(state, question, action, effects);
-        return replace(state, OpenForm::Route(Box::new(form)));
+        return replace(state, Overlay::Route(Box::new(form)));
     }
     match (&mut form.page, action) {
         (Page::Details(_), Action::Back | Action::Enter | Action::Choose('d')) | (Page::Topics(..), Action::Back) => {
@@ -68,7 +68,7 @@ pub(crate) fn on_action(state: &mut State, mut form: RouteForm, action: &Action,
         (Page::Steps, Action::Choose('R')) if state.route_run().is_none() => return take_first(state, form, effects),
         (Page::Steps, _) => on_steps_action(state, &mut form, action, effects),
     }
-    replace(state, OpenForm::Route(Box::new(form)));
+    replace(state, Overlay::Route(Box::new(form)));
 }
 
 fn on_steps_action(state: &mut State, form: &mut RouteForm, action: &Action, effects: &mut Effects) {
@@ -86,7 +86,7 @@ fn on_steps_action(state: &mut State, form: &mut RouteForm, action: &Action, eff
             {
                 let prompt = Prompt::new(phrase(&outline), state.now);
                 form.question = Some(Question { outline, prompt, was_armed });
-                effects.push(AppEffect::DrainInput);
+                effects.push(Effect::DrainInput);
             }
         }
         _ => stack::shift(&mut form.cursor, action, count),
@@ -139,11 +139,11 @@ fn take_first(state: &mut State, form: RouteForm, effects: &mut Effects) {
 }
 
 fn toggle_spared(state: &mut State, topic: &str, effects: &mut Effects) {
-    let route = &mut state.view.dialogs.route;
+    let route = &mut state.view.route;
     if !route.spared.remove(topic) {
         route.spared.insert(topic.to_owned());
         if route.outline.as_ref().is_some_and(|outline| outline.limits().any(|limit| limit.topic == topic)) {
-            effects.push(AppEffect::Route(RouteTask::ForgetLimits(vec![topic.to_owned()])));
+            effects.push(Effect::Route(RouteTask::ForgetLimits(vec![topic.to_owned()])));
         }
     }
     // The reason for which a run has stopped may be gone.
@@ -151,7 +151,7 @@ fn toggle_spared(state: &mut State, topic: &str, effects: &mut Effects) {
     route.preview = Preview::Unused;
     follow_preview(state, effects);
     if !state.must_stop() {
-        effects.push(AppEffect::Route(RouteTask::CheckAgain));
+        effects.push(Effect::Route(RouteTask::CheckAgain));
     }
 }
 
@@ -160,9 +160,9 @@ fn leave(state: &mut State, effects: &mut Effects) {
     let is_over = state.route().end == Some(RunEnd::Finished)
         || state.route().end.is_some() && state.route().current().is_some() && runnable(state).is_none();
     if is_over {
-        let route = &mut state.view.dialogs.route;
+        let route = &mut state.view.route;
         (route.taken, route.end) = (Vec::new(), None);
-        effects.push(AppEffect::Route(RouteTask::Save(None)));
+        effects.push(Effect::Route(RouteTask::Save(None)));
     }
     close(state);
 }

@@ -11,7 +11,7 @@ use crate::present::service::{ServiceAction, ServiceOrder, start_phrase, stop_ph
 
 impl State {
     pub(crate) fn can_start_and_stop(&self) -> bool {
-        self.view.dialogs.has_service && self.session.forbidden().is_none()
+        self.view.has_service && self.session.forbidden().is_none()
     }
 }
 

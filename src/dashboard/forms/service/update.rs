@@ -4,8 +4,8 @@ use tui_input::InputRequest;
 
 use super::state::{ServiceEvent, ServiceForm};
 use crate::dashboard::action::Action;
-use crate::dashboard::effect::{AppEffect, Effects};
-use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::effect::{Effect, Effects};
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::stack;
 use crate::dashboard::forms::stack::{close, current, explain, push, replace};
 use crate::dashboard::kit::Prompt;
@@ -29,8 +29,8 @@ pub(crate) fn open_service(state: &mut State, action: ServiceAction, effects: &m
     let id = state.view.dialogs.last_service_form;
     let was_armed = state.session.is_armed();
     let form = ServiceForm { id, action, offer: None, stop_check: None, prompt: None, was_armed, scroll: 0 };
-    push(state, OpenForm::Service(Box::new(form)), effects);
-    effects.push(AppEffect::Ask(Question::OfferService(id, action)));
+    push(state, Overlay::Service(Box::new(form)), effects);
+    effects.push(Effect::Ask(Question::OfferService(id, action)));
 }
 
 pub(crate) fn on_action(state: &mut State, mut form: ServiceForm, action: &Action, effects: &mut Effects) {
@@ -58,7 +58,7 @@ pub(crate) fn on_action(state: &mut State, mut form: ServiceForm, action: &Actio
         },
         _ => {}
     }
-    replace(state, OpenForm::Service(Box::new(form)));
+    replace(state, Overlay::Service(Box::new(form)));
 }
 
 fn ask(state: &mut State, form: &mut ServiceForm, effects: &mut Effects) {
@@ -67,7 +67,7 @@ fn ask(state: &mut State, form: &mut ServiceForm, effects: &mut Effects) {
         && state.session.arm(state.now).is_ok()
     {
         form.prompt = Some(Prompt::new(phrase, state.now));
-        effects.push(AppEffect::DrainInput);
+        effects.push(Effect::DrainInput);
     }
 }
 
@@ -83,23 +83,23 @@ fn confirm(state: &mut State, mut form: ServiceForm, given: &Phrase, effects: &m
     let confirmed = form.order(state).filter(|(_, needed)| needed == given || *needed == Phrase::Yes);
     let Some((order, _)) = confirmed.filter(|_| state.session.is_armed()) else {
         ask(state, &mut form, effects);
-        return replace(state, OpenForm::Service(Box::new(form)));
+        return replace(state, Overlay::Service(Box::new(form)));
     };
     state.session.disarm();
     close(state);
     notify(state, effects, Level::Note, &format!("Running {}", order.command));
-    effects.push(AppEffect::Ask(Question::RunService(order)));
+    effects.push(Effect::Ask(Question::RunService(order)));
 }
 
 pub(crate) fn on_service(state: &mut State, event: ServiceEvent, effects: &mut Effects) {
     match (event, current(state)) {
-        (ServiceEvent::Offered(id, offer), Some(OpenForm::Service(form))) if form.id == id => {
+        (ServiceEvent::Offered(id, offer), Some(Overlay::Service(form))) if form.id == id => {
             form.offer = Some(offer);
         }
-        (ServiceEvent::StopChecked(id, check), Some(OpenForm::Service(form))) if form.id == id => {
+        (ServiceEvent::StopChecked(id, check), Some(Overlay::Service(form))) if form.id == id => {
             form.stop_check = Some(check);
         }
-        (ServiceEvent::Available(it), _) => state.view.dialogs.has_service = it,
+        (ServiceEvent::Available(it), _) => state.view.has_service = it,
         (ServiceEvent::Ended(order, result), _) => on_ended(state, &order, result, effects),
         _ => {}
     }
@@ -112,7 +112,7 @@ fn on_ended(state: &mut State, order: &ServiceOrder, result: Result<String, Stri
         state.world.logs.end_crash_loop(state.now);
     }
     if !has_started && state.world.running().is_none() {
-        effects.push(AppEffect::List);
+        effects.push(Effect::List);
     }
     match result {
         Ok(output) => {

@@ -36,7 +36,7 @@ pub fn lines(state: &State) -> Vec<String> {
     let line = |words: &[&str]| command(state, words);
     let world = state.shown();
     let mut lines = Vec::new();
-    if let Some(viewer) = &state.view.dialogs.viewer {
+    if let Some(viewer) = &state.view.viewer {
         let dir = &viewer.partition.log_dir.join(&viewer.partition.name);
         let from = viewer.selected().map_or(0, |it| it.first.0);
         lines.push("# Print these records".to_owned());

@@ -3,7 +3,7 @@
 use super::state::CommandsPage;
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::Effects;
-use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::stack::{close, push, replace, shift};
 use crate::dashboard::query::Question;
 use crate::dashboard::state::State;
@@ -23,7 +23,7 @@ pub(crate) fn open_commands(state: &mut State, lines: Vec<String>, effects: &mut
     }
     let page = CommandsPage { commands, selected: 0 };
     copy(&page, effects);
-    push(state, OpenForm::Commands(page), &mut Effects::default());
+    push(state, Overlay::Commands(page), &mut Effects::default());
 }
 
 fn copy(page: &CommandsPage, effects: &mut Effects) {
@@ -37,11 +37,11 @@ pub(crate) fn on_action(state: &mut State, mut page: CommandsPage, action: &Acti
         Action::Enter | Action::Choose('c') => close(state),
         Action::OpenCommand => common::open_command(state),
         Action::SaveScreen => common::save_screen(state, effects),
-        Action::Choose('M') => state.follow_with(action.clone()),
+        Action::Choose('M') => state.follow_with(Action::ToggleMouse),
         Action::MoveBy(_) | Action::First | Action::Last => {
             shift(&mut page.selected, action, page.commands.len());
             copy(&page, effects);
-            replace(state, OpenForm::Commands(page));
+            replace(state, Overlay::Commands(page));
         }
         _ => {}
     }

@@ -5,7 +5,7 @@ use tui_input::InputRequest;
 use super::state::{TruncateEffect, TruncateField, TruncateForm};
 use crate::dashboard::action::{Action, Operation, Target};
 use crate::dashboard::effect::Effects;
-use crate::dashboard::forms::overlay::OpenForm;
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::stack::{cancel_request, close, explain, leave, open, replace, request};
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::kit::Field;
@@ -39,7 +39,7 @@ pub(crate) fn open_truncate(state: &mut State, partition: Option<String>, effect
         form.offset = Field::proposed(offset.to_string());
         check(state, &mut form, effects);
     }
-    open(state, OpenForm::Truncate(form));
+    open(state, Overlay::Truncate(form));
 }
 
 /// Returns what can be done while the broker is running.
@@ -97,7 +97,7 @@ pub(crate) fn on_action(state: &mut State, mut form: TruncateForm, action: &Acti
                 if form.effect == TruncateEffect::Reading {
                     form.effect = TruncateEffect::Incomplete;
                 }
-                leave(state, OpenForm::Truncate(form));
+                leave(state, Overlay::Truncate(form));
                 return state.follow_with(Action::Do(Operation::Truncate(log, target)));
             }
             (_, Err(why)) => form.effect = TruncateEffect::Invalid(why),
@@ -107,7 +107,7 @@ pub(crate) fn on_action(state: &mut State, mut form: TruncateForm, action: &Acti
         },
         _ => {}
     }
-    replace(state, OpenForm::Truncate(form));
+    replace(state, Overlay::Truncate(form));
 }
 
 /// Checks the fields, and requests the preview if they are valid.
@@ -133,5 +133,5 @@ pub(crate) fn on_answer(state: &mut State, mut form: TruncateForm, answer: FormR
         _ => return,
     };
     form.effect = preview.map_or_else(TruncateEffect::Invalid, TruncateEffect::Ready);
-    replace(state, OpenForm::Truncate(form));
+    replace(state, Overlay::Truncate(form));
 }

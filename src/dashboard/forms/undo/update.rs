@@ -1,7 +1,7 @@
 //! Opens the list of applied plans, and plans the undo of one.
 
 use crate::dashboard::action::{Action, Operation};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::operation;
@@ -32,7 +32,7 @@ pub(crate) fn show_applied_plans(state: &mut State, mut items: Vec<BackupFacts>,
     }
     let newest = items.iter().position(|item| item.why_not.is_none());
     state.view.overlays.push(Overlay::Kept { items, cursor: newest.unwrap_or(0), refused: None });
-    effects.push(AppEffect::DrainInput);
+    effects.push(Effect::DrainInput);
 }
 
 /// Plans the undo of the selected plan or of the later plan that blocks it, or shows why it cannot be undone.
@@ -51,7 +51,7 @@ pub(crate) fn choose_undo(state: &mut State, effects: &mut Effects) {
     let change = operation::admin::change_of(state, item);
     let whole = change.and_then(|it| ChangeRequest::restoring(state.made_with(&it.plan)));
     let restore = change.and_then(|it| it.plan.restore_request());
-    let act = restore.map_or_else(|| Operation::Undo(item.plan.clone()), Operation::Live);
+    let act = restore.map_or_else(|| Operation::Undo(item.plan.clone()), |request| Operation::Change(request.into()));
     let why = operation::rules::refusal(state, &act);
     if why.is_none() {
         match whole {

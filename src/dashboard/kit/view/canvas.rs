@@ -5,31 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-use super::theme::Theme;
 use crate::terms::printable::is_unprintable;
-
-/// A buffer, a theme and the area to draw in.
-#[derive(Debug)]
-pub struct Pen<'a> {
-    /// The cells of the screen.
-    pub buf: &'a mut Buffer,
-    /// The colors.
-    pub theme: &'a Theme,
-    /// The area that may be drawn in.
-    pub area: Rect,
-}
-
-impl Pen<'_> {
-    /// Writes text at a position of the area and returns the column after it.
-    pub(crate) fn put(&mut self, at: (u16, u16), text: &str, style: Style) -> u16 {
-        put(self.buf, self.area, at, text, style)
-    }
-
-    /// Gives a whole row a style.
-    pub(crate) fn fill(&mut self, y: u16, style: Style) {
-        fill(self.buf, self.area, y, style);
-    }
-}
 
 /// Writes `text` at column `x` of row `y` of `area`, both counted from its corner; what does not fit is cut.
 ///

@@ -1,7 +1,7 @@
 //! What the last frame has put where. Clicks, page keys and sort keys are answered from it.
 //!
-//! The public [`Pane`](crate::dashboard::screen::pane::Pane) trait draws into a bare buffer, so widgets add to a record that belongs to the
-//! drawing thread. Outside of [`record`], they add nothing.
+//! Widgets draw into a bare buffer, so they add to a record that belongs to the drawing thread.
+//! Outside of [`record`], they add nothing.
 
 use std::cell::RefCell;
 

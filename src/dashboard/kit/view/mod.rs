@@ -26,4 +26,4 @@ pub(crate) use line::thin_line;
 pub(crate) use order::SortOrder;
 pub(crate) use prose::Prose;
 pub(crate) use table::{Cell, Column, DataTable, Row, Rows};
-pub use theme::{Theme, ThemeError};
+pub use theme::Theme;

@@ -41,7 +41,7 @@ struct Names {
 }
 
 thread_local! {
-    /// The topics of the host that this thread draws. The public `Pane` trait has no way to pass them down.
+    /// The topics of the host that this thread draws. Every widget that shortens a name needs them.
     static NAMES: RefCell<Names> = RefCell::default();
 }
 

@@ -124,7 +124,7 @@ fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
     let complete = cluster.facts.as_ref().filter(|it| !it.is_partial);
     let missing = complete.map(crate::present::replicas::facts::ClusterFacts::without_volumes);
     match (&cluster.lost, missing) {
-        (Some(_), _) if state.view.dialogs.broker_login.offer() == LoginOffer::Connection => {
+        (Some(_), _) if state.view.broker_login.offer() == LoginOffer::Connection => {
             prose.text("The cluster needs a login.", theme.warn);
             prose.text(format!("Press {LOGIN_KEY} to {PURPOSE}, or v for the volumes of this host."), theme.text);
         }

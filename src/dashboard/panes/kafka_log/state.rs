@@ -9,10 +9,6 @@ use crate::observe::server_log::entries::{LogEntries, LogEntry};
 use crate::observe::server_log::{Level, LineTime};
 use crate::terms::Order;
 
-/// The key that opens Kafka's log in every pane.
-pub(crate) const KAFKA_LOG_KEY: char = '8';
-pub(crate) const KAFKA_LOG_TITLE: &str = "Kafka log";
-
 /// The log, or why it cannot be shown.
 pub(crate) type LogRead = Result<Arc<ShownLog>, String>;
 

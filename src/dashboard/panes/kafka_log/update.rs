@@ -1,8 +1,8 @@
 //! The keys and events of Kafka's log.
 
-use super::state::{KAFKA_LOG_KEY, KafkaLogView, LogRead};
+use super::state::{KafkaLogView, LogRead};
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::kit::Filter;
 use crate::dashboard::state::State;
 use crate::dashboard::verdict::host::is_before_serving;
@@ -12,7 +12,7 @@ pub(crate) const SCOPE_KEY: char = 'v';
 
 /// Opens the page. If it is open, this returns to the cause of a failure.
 pub(crate) fn open(state: &mut State, effects: &mut Effects) {
-    if state.view.kafka_log().is_some() {
+    if state.view.pane == PaneId::KafkaLog {
         return open_cause(state);
     }
     let mut page = KafkaLogView::new(state.view.pane);
@@ -21,28 +21,22 @@ pub(crate) fn open(state: &mut State, effects: &mut Effects) {
     } else if state.world.choices.is_empty() && state.world.broker.is_none() {
         page.set_read(Err("This host has no Kafka broker, so there is no server log.".to_owned()));
     } else {
-        effects.push(AppEffect::FollowKafkaLog(true));
+        effects.push(Effect::FollowKafkaLog(true));
     }
-    state.view.pane = PaneId::Log;
-    state.view.dialogs.kafka_log = Some(page);
-}
-
-fn close(state: &mut State, effects: &mut Effects) {
-    if state.view.dialogs.kafka_log.take().is_some() {
-        effects.push(AppEffect::FollowKafkaLog(false));
-    }
+    state.view.pane = PaneId::KafkaLog;
+    state.view.kafka_log = Some(page);
 }
 
 /// The error of an earlier run says nothing about a broker that serves.
 fn open_cause(state: &mut State) {
     let is_serving = !is_before_serving(state) && state.world.logs.crash_loop().is_none();
-    if !is_serving && let Some(page) = &mut state.view.dialogs.kafka_log {
+    if !is_serving && let Some(page) = &mut state.view.kafka_log {
         page.open_cause();
     }
 }
 
 pub(crate) fn on_read(state: &mut State, read: LogRead) {
-    let Some(page) = &mut state.view.dialogs.kafka_log else {
+    let Some(page) = &mut state.view.kafka_log else {
         return;
     };
     let is_first = page.log().is_none();
@@ -58,26 +52,21 @@ pub(crate) fn on_read(state: &mut State, read: LogRead) {
 
 /// Closes the page once another pane is in front, and shows what was read while the screen was frozen.
 pub(crate) fn after_event(state: &mut State, effects: &mut Effects) {
-    if state.view.pane != PaneId::Log {
-        close(state, effects);
+    if state.view.pane != PaneId::KafkaLog && state.view.kafka_log.take().is_some() {
+        effects.push(Effect::FollowKafkaLog(false));
     }
     if state.frozen.is_none()
-        && let Some(page) = &mut state.view.dialogs.kafka_log
+        && let Some(page) = &mut state.view.kafka_log
         && let Some(read) = page.held_read.take()
     {
         page.set_read(read);
     }
 }
 
-/// Handles an action in the Log pane or in this page. Returns `false` to leave it to the shared keys.
-pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
-    let Some(page) = &mut state.view.dialogs.kafka_log else {
-        // This page's tab follows that of the Log pane.
-        let is_next_tab = *action == Action::BesidePane(1) && state.has_kafka_log_tab();
-        if is_next_tab {
-            state.follow_with(Action::Choose(KAFKA_LOG_KEY));
-        }
-        return is_next_tab;
+/// Returns `false` to leave it to the shared keys.
+pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
+    let Some(page) = &mut state.view.kafka_log else {
+        return false;
     };
     match (action, &mut page.unfolded) {
         (Action::MoveBy(lines), Some(scroll)) => *scroll = scroll.saturating_add_signed(*lines),
@@ -91,10 +80,8 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
                 page.set_filter(Filter::default());
             } else {
                 state.view.pane = page.origin;
-                close(state, effects);
             }
         }
-        (Action::ShowPane(PaneId::Log) | Action::BesidePane(-1), _) => close(state, effects),
         // The entries are always in the order of the log.
         (Action::SortBeside(_) | Action::SortBy { .. } | Action::TurnOrder | Action::ToggleMark, _) => {}
         _ => return false,

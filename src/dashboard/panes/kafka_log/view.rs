@@ -18,9 +18,9 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
 
-use super::state::{EntryRow, KAFKA_LOG_KEY, KAFKA_LOG_TITLE, KafkaLogView, Scope, ShownLog};
+use super::state::{EntryRow, KafkaLogView, Scope, ShownLog};
 use super::update::SCOPE_KEY;
-use crate::dashboard::action::Action;
+use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::kit::view::canvas::put;
 use crate::dashboard::kit::view::names::cut_middle;
 use crate::dashboard::kit::view::{
@@ -57,10 +57,10 @@ pub(crate) struct KafkaLogPane {
 
 impl Pane for KafkaLogPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let Some(page) = state.view.kafka_log() else {
+        let Some(page) = &state.view.kafka_log else {
             return;
         };
-        let frame = PaneFrame::titled(format!("{KAFKA_LOG_KEY} {KAFKA_LOG_TITLE}")).border(theme.key);
+        let frame = PaneFrame::of(PaneId::KafkaLog).border(theme.key);
         let Some(log) = page.log() else {
             let mut text = Prose::default();
             match &page.read {
@@ -87,7 +87,7 @@ impl Pane for KafkaLogPane {
     }
 
     fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action> {
-        let scroll = state.view.kafka_log()?.unfolded;
+        let scroll = state.view.kafka_log.as_ref()?.unfolded;
         let page = scroll.map_or(self.table.page(), |_| self.unfolded.height);
         let action = [&KEYS[..], &keymap::MOVES].iter().find_map(|keys| keymap::find(keys, key, page))?;
         Some(match scroll {
@@ -101,7 +101,7 @@ impl Pane for KafkaLogPane {
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
-        let Some(page) = state.view.kafka_log().filter(|page| page.log().is_some()) else {
+        let Some(page) = state.view.kafka_log.as_ref().filter(|page| page.log().is_some()) else {
             return vec![KeyHint::new("Esc", "Back")];
         };
         let scope = KeyHint::new("v", if page.scope() == Scope::All { "Warnings" } else { "All lines" });

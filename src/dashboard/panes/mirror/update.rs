@@ -3,7 +3,7 @@
 use super::columns::MirrorPage;
 use super::text::{details, is_running};
 use crate::dashboard::action::{Action, Operation, PaneId};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::operation;
 use crate::dashboard::panes::replicas;
@@ -16,7 +16,7 @@ use crate::present::mirror::failover::{ChecklistRequest, OffsetFiles};
 /// Requests the state of MirrorMaker 2, unless it is being read.
 pub(crate) fn read(state: &mut State, effects: &mut Effects) {
     if !std::mem::replace(&mut state.view.mirror.reading, true) {
-        effects.push(AppEffect::ReadMirror);
+        effects.push(Effect::ReadMirror);
     }
 }
 
@@ -49,7 +49,7 @@ fn request_checklist(state: &mut State, files: OffsetFiles, effects: &mut Effect
         Ok(flow) => {
             let text = "Reading the offsets again for the checklist…";
             state.view.tell(Level::Note, text, state.now);
-            effects.push(AppEffect::MakeChecklist(ChecklistRequest { flow, files }));
+            effects.push(Effect::MakeChecklist(ChecklistRequest { flow, files }));
         }
         Err(reason) => notify(state, effects, Level::Warn, &reason),
     }

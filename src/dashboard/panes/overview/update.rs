@@ -2,7 +2,6 @@
 
 use crate::dashboard::action::{Action, PaneId};
 use crate::dashboard::state::State;
-use crate::dashboard::verdict::details::VERDICT_KEY;
 
 /// Handles the keys that move the focus of the overview or open the focused pane.
 pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
@@ -11,7 +10,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action) -> bool {
         Action::First => state.view.focus.set(PaneId::Recovery),
         Action::Last => state.view.focus.set(PaneId::Replicas),
         Action::Enter => state.follow_with(Action::ShowPane(state.view.focus.pane())),
-        Action::Choose('d') => state.follow_with(Action::Choose(VERDICT_KEY)),
+        Action::Choose('d') => state.follow_with(Action::ShowVerdict),
         _ => return false,
     }
     true

@@ -6,7 +6,6 @@ use crate::dashboard::action::{Action, FormKind};
 use crate::dashboard::effect::Effects;
 use crate::dashboard::forms::{retention, truncate};
 use crate::dashboard::kit::{Field, cursor};
-use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_KEY;
 use crate::dashboard::query::Question;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
@@ -19,7 +18,7 @@ const MARGIN: usize = 60;
 
 /// Handles an action while the viewer is open and no dialog covers it. Returns `false` to leave it to the shared keys.
 pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
-    let Some(viewer) = &mut state.view.dialogs.viewer else {
+    let Some(viewer) = &mut state.view.viewer else {
         return false;
     };
     if viewer.page.is_some() && *action != Action::Nothing {
@@ -34,7 +33,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
     match (action, &mut viewer.record) {
         (Action::MoveBy(lines), Some(scroll)) => *scroll = scroll.saturating_add_signed(*lines),
         (Action::Back, record @ Some(_)) => *record = None,
-        (Action::Enter | Action::Choose('d' | 'b'), Some(_)) | (Action::ToggleMark | Action::Choose('V'), _) => {}
+        (Action::Enter | Action::Choose('d' | 'b'), Some(_)) | (Action::ToggleMark | Action::ShowRecords, _) => {}
         (Action::MoveBy(rows), None) => {
             if let Some(offset) = move_by(viewer, *rows) {
                 go(state, offset, Purpose::Scroll(grain));
@@ -84,7 +83,7 @@ fn move_by(viewer: &mut Viewer, rows: isize) -> Option<Offset> {
 
 /// Handles the actions that do not move in the window.
 fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Effects) -> bool {
-    let Some(viewer) = &mut state.view.dialogs.viewer else {
+    let Some(viewer) = &mut state.view.viewer else {
         return false;
     };
     let name = viewer.partition.name.clone();
@@ -120,10 +119,6 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ef
         Action::SortBeside(_) | Action::TurnOrder => {
             viewer.message = Some("Records are always in the order of their offsets.".to_owned());
         }
-        Action::Choose(KAFKA_LOG_KEY) => {
-            close(state, effects);
-            return false;
-        }
         Action::Nothing
         | Action::Choose(_)
         | Action::OpenHelp
@@ -134,6 +129,11 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ef
         | Action::SaveScreen
         | Action::Record(_)
         | Action::Quit
+        | Action::ShowVerdict
+        | Action::Service(_)
+        | Action::SaveDeleted
+        | Action::UseBrokerLogin
+        | Action::ToggleMouse
         | Action::Do(_) => return false,
         _ => {
             close(state, effects);
@@ -144,7 +144,7 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ef
 }
 
 fn search(state: &mut State, from: Offset, effects: &mut Effects) {
-    if let Some(viewer) = &mut state.view.dialogs.viewer {
+    if let Some(viewer) = &mut state.view.viewer {
         viewer.record = None;
         let anchor = Anchor::Text(from, viewer.search.clone());
         read(state, anchor, Purpose::Search, effects);
@@ -152,7 +152,7 @@ fn search(state: &mut State, from: Offset, effects: &mut Effects) {
 }
 
 fn on_input(state: &mut State, action: &Action, effects: &mut Effects) {
-    let Some(viewer) = &mut state.view.dialogs.viewer else {
+    let Some(viewer) = &mut state.view.viewer else {
         return;
     };
     let Some((kind, mut field)) = viewer.input.take() else {

@@ -1,7 +1,6 @@
 //! Finds the loss that a record belongs to.
 
 use super::state::Viewer;
-use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::state::State;
 use crate::plan::LiveAction;
 use crate::plan::loss::{LossAccount, LossEntry};
@@ -28,10 +27,8 @@ impl Viewer {
 
     /// Returns the producer whose transaction the plan aborts. The records of other producers in its range stay.
     fn aborted_producer(&self) -> Option<i64> {
-        match self.covered.last()? {
-            Overlay::Live(dialog) if let LiveAction::AbortTransaction(abort) = &dialog.plan.act => {
-                Some(abort.producer_id.0)
-            }
+        match &self.covered.last()?.as_plan()?.live()?.act {
+            LiveAction::AbortTransaction(abort) => Some(abort.producer_id.0),
             _ => None,
         }
     }

@@ -30,13 +30,13 @@ fn open(state: &mut State, partition: PartitionDir, (anchor, grain): (Anchor, Gr
         return state.view.tell(Level::Warn, "A recording holds no records.", state.now);
     }
     let view = &mut state.view;
-    let (mut covered, plan_loss) = match view.dialogs.viewer.take() {
+    let (mut covered, plan_loss) = match view.viewer.take() {
         Some(earlier) if view.overlays.is_empty() => (earlier.covered, earlier.plan_loss),
         _ => (Vec::new(), None),
     };
     covered.append(&mut view.overlays);
     view.notice = None;
-    view.dialogs.viewer = Some(Viewer {
+    view.viewer = Some(Viewer {
         partition: partition.clone(),
         pane: view.pane,
         covered,
@@ -70,7 +70,7 @@ pub(crate) fn open_at(state: &mut State, partition: PartitionDir, place: &str, e
         Ok(anchor) => open(state, partition, (anchor, Grain::Records), effects),
         Err(why) => state.view.tell(Level::Warn, why, state.now),
     }
-    if let Some(viewer) = &mut state.view.dialogs.viewer {
+    if let Some(viewer) = &mut state.view.viewer {
         viewer.loss_index = loss.unwrap_or(0);
     }
 }
@@ -79,7 +79,7 @@ pub(crate) fn open_at(state: &mut State, partition: PartitionDir, place: &str, e
 pub(crate) fn open_export(state: &mut State, partition: PartitionDir, from: Offset, effects: &mut Effects) {
     let file = Field::proposed(format!("{}.jsonl", partition.name));
     open(state, partition, (Anchor::Offset(from), Grain::Records), effects);
-    if let Some(viewer) = &mut state.view.dialogs.viewer {
+    if let Some(viewer) = &mut state.view.viewer {
         viewer.sought = (from > Offset::ZERO).then_some(Sought::Typed(from));
         viewer.input = Some((InputKind::Export, file));
     }
@@ -147,7 +147,7 @@ pub(super) fn open_loss(state: &mut State, account: &LossAccount, from: usize, e
         return false;
     };
     open(state, partition, (Anchor::Offset(first), Grain::Records), effects);
-    if let Some(viewer) = &mut state.view.dialogs.viewer {
+    if let Some(viewer) = &mut state.view.viewer {
         (viewer.loss_index, viewer.sought) = (index, Some(Sought::Loss(first)));
     }
     true
@@ -161,29 +161,25 @@ pub(crate) fn open_plan(state: &mut State, effects: &mut Effects) {
     if !open_loss(state, &loss, 0, effects) {
         let text = "This plan names no lost records that are on this host.";
         state.view.tell(Level::Note, text, state.now);
-    } else if let Some(viewer) = &mut state.view.dialogs.viewer {
+    } else if let Some(viewer) = &mut state.view.viewer {
         viewer.plan_loss = Some(loss);
     }
 }
 
 pub(super) fn read(state: &mut State, anchor: Anchor, purpose: Purpose, effects: &mut Effects) {
-    let dialogs = &mut state.view.dialogs;
-    let Some(viewer) = &mut dialogs.viewer else {
+    let view = &mut state.view;
+    let Some(viewer) = &mut view.viewer else {
         return;
     };
-    dialogs.last_read += 1;
-    viewer.reading = Some((dialogs.last_read, purpose));
-    let question = Question::Records {
-        id: dialogs.last_read,
-        partition: viewer.partition.clone(),
-        anchor,
-        grain: purpose.grain(),
-    };
+    view.last_read += 1;
+    viewer.reading = Some((view.last_read, purpose));
+    let question =
+        Question::Records { id: view.last_read, partition: viewer.partition.clone(), anchor, grain: purpose.grain() };
     ask(question, effects);
 }
 
 pub(crate) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Window>>, String>) {
-    let Some(viewer) = &mut state.view.dialogs.viewer else {
+    let Some(viewer) = &mut state.view.viewer else {
         return;
     };
     let Some((_, purpose)) = viewer.reading.take_if(|it| it.0 == id) else {
@@ -218,7 +214,7 @@ pub(crate) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
 
 /// Closes the viewer, and returns the dialogs that it covered.
 pub(crate) fn close(state: &mut State, effects: &mut Effects) -> Vec<Overlay> {
-    let Some(viewer) = state.view.dialogs.viewer.take() else {
+    let Some(viewer) = state.view.viewer.take() else {
         return Vec::new();
     };
     if viewer.reading.is_some() {
@@ -229,7 +225,7 @@ pub(crate) fn close(state: &mut State, effects: &mut Effects) -> Vec<Overlay> {
 
 /// Closes the viewer once another pane is in front.
 pub(crate) fn after_event(state: &mut State, effects: &mut Effects) {
-    let viewer = state.view.dialogs.viewer.as_ref();
+    let viewer = state.view.viewer.as_ref();
     if viewer.is_some_and(|it| it.pane != state.view.pane) {
         close(state, effects);
     }

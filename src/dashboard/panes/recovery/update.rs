@@ -5,7 +5,7 @@ use super::state::detail::Detail;
 use super::state::digest::Entry;
 use crate::dashboard::action::Action;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::kit::{FOLD_KEY, cursor};
 use crate::dashboard::selection;
 use crate::dashboard::state::State;
@@ -97,7 +97,7 @@ pub(crate) fn read_bytes(state: &mut State, effects: &mut Effects) {
     detail.asked.clone_from(&place);
     detail.bytes = None;
     if let Some((file, position)) = place {
-        effects.push(AppEffect::ReadBytes { log: detail.log, file, position });
+        effects.push(Effect::ReadBytes { log: detail.log, file, position });
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::state::facts::key;
 use super::state::keys::{FinishedRead, RunningRead};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::query::Question;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
@@ -26,7 +26,7 @@ pub(super) fn start(state: &mut State, effects: &mut Effects) {
     view.keys.last_id += 1;
     let id = view.keys.last_id;
     view.keys.running = Some(RunningRead { id, log: key(log), is_unlimited: is_stopped, percent: 0 });
-    effects.push(AppEffect::Ask(Question::Keys { id, log: key(log), is_stopped }));
+    effects.push(Effect::Ask(Question::Keys { id, log: key(log), is_stopped }));
 }
 
 /// Cancels the read of the open partition. Returns `false` if there is none.
@@ -41,7 +41,7 @@ pub(super) fn cancel_open(state: &mut State, effects: &mut Effects) -> bool {
 
 fn cancel(state: &mut State, effects: &mut Effects) -> Option<RunningRead> {
     let read = state.view.segments.keys.running.take()?;
-    effects.push(AppEffect::Ask(Question::StopKeys));
+    effects.push(Effect::Ask(Question::StopKeys));
     Some(read)
 }
 

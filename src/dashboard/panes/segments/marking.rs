@@ -13,8 +13,7 @@ impl State {
         let start =
             world.logs.start_loss().filter(|_| world.presence() == Some(&Presence::Down) && world.booting().is_none());
         let plan = match self.view.top() {
-            Some(Overlay::Plan(dialog)) => Some(dialog.hash.clone()),
-            Some(Overlay::Live(dialog)) if !dialog.applied => Some(dialog.hash.clone()),
+            Some(Overlay::Plan(dialog)) if !dialog.applied => Some(dialog.hash.clone()),
             _ => None,
         };
         let wanted = (start.is_some(), plan);

@@ -9,7 +9,7 @@ use super::state::facts::RetentionFacts;
 use super::text::waits_for_pane;
 use crate::check::health::cluster::Membership;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::{AppEffect, Effects, Target};
+use crate::dashboard::effect::{Effect, Effects, Target};
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::{State, Subject};
 use crate::dashboard::update::sample;
@@ -56,7 +56,7 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
         is_outdated: false,
     };
     state.view.segments.is_reading = true;
-    effects.push(AppEffect::ReadRetention);
+    effects.push(Effect::ReadRetention);
 }
 
 /// Follows a new listing of the log dirs, which also comes after each applied plan.
@@ -103,7 +103,7 @@ pub(crate) fn on_read(state: &mut State, result: Result<Arc<RetentionFacts>, Str
             let before = state.world.retention.iter();
             let known: BTreeSet<_> = before.flat_map(|facts| &facts.notes).collect();
             let notes = facts.notes.iter().filter(|note| !known.contains(note));
-            effects.extend(notes.map(|note| AppEffect::Log {
+            effects.extend(notes.map(|note| Effect::Log {
                 target: Target::Finding,
                 level: Level::Warn,
                 text: note.clone(),
@@ -114,7 +114,7 @@ pub(crate) fn on_read(state: &mut State, result: Result<Arc<RetentionFacts>, Str
         }
         Err(cause) if view.error.as_ref() == Some(&cause) => {}
         Err(cause) => {
-            effects.push(AppEffect::Log {
+            effects.push(Effect::Log {
                 target: Target::Krescue,
                 level: Level::Error,
                 text: format!("Cannot read the segments: {cause}"),

@@ -255,7 +255,7 @@ pub(crate) fn operation_of(state: &State, step: &Step) -> Option<Operation> {
     };
     let world = state.shown();
     let is_running = world.retention.as_ref().is_some_and(|it| it.host.is_served);
-    let operation = Operation::Live(request.clone());
+    let operation = Operation::Change(request.clone().into());
     let is_reachable = is_running || world.cluster.facts.is_some();
     (is_reachable && operation::rules::refusal(state, &operation).is_none()).then_some(operation)
 }

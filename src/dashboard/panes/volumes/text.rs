@@ -7,15 +7,13 @@ use super::state::items::{UsageItem, UsageKey};
 use crate::dashboard::state::State;
 use crate::dashboard::state::world::World;
 use crate::log::{Finding, UsageKind};
-use crate::plan::volumes::{
-    DirProblem, DirState, Forecast, Growth, GrowthSource, Pressure, SOON_SECONDS, VolumeLoad, VolumeRow,
-};
+use crate::plan::volumes::{DirProblem, DirState, Forecast, Pressure, SOON_SECONDS, VolumeLoad, VolumeRow};
 use crate::present::facts::Presence;
 use crate::present::pressure::{cause_text, rough_duration};
 use crate::present::text;
 use crate::present::urgency::Urgency;
-use crate::present::volumes::{self, FILLING_UP, NEARLY_FULL, UNKNOWN, known};
-use crate::terms::{Order, Timestamp};
+use crate::present::volumes::{self, FILLING_UP, NEARLY_FULL, known};
+use crate::terms::Timestamp;
 
 /// A projection further ahead than this many seconds is not worth a headline.
 const HORIZON_SECONDS: u64 = 30 * 86_400;
@@ -46,25 +44,8 @@ fn rows(world: &World) -> impl DoubleEndedIterator<Item = &VolumeRow> {
     world.volumes.iter().flat_map(|facts| &facts.report.rows)
 }
 
-fn free(row: &VolumeRow) -> String {
-    known(row.facts.space.map(|space| space.free))
-}
-
 fn used_percent(row: &VolumeRow) -> Option<u64> {
     row.facts.space.map(|space| space.used_percent())
-}
-
-/// Returns when the volume is full at the rates of the last 10 minutes and the last 24 hours.
-pub fn full_in(row: &VolumeRow) -> String {
-    if row.is_exhausted() || row.full_in.contains(&Some(0)) {
-        return "FULL".to_owned();
-    }
-    let times = row.full_in.iter().zip(row.growth).map(|pair| match pair {
-        (Some(seconds), _) => span(*seconds),
-        (None, Some(_)) => "never".to_owned(),
-        (None, None) => UNKNOWN.to_owned(),
-    });
-    times.collect::<Vec<_>>().join(" / ")
 }
 
 /// Returns a duration in its largest unit: `3 h`.
@@ -82,21 +63,6 @@ pub(crate) fn span(seconds: u64) -> String {
 pub(crate) fn signed_bytes(bytes: i64) -> String {
     let sign = if bytes < 0 { "-" } else { "+" };
     format!("{sign}{}", text::bytes(bytes.unsigned_abs()))
-}
-
-/// Returns a growth rate per hour: `+18.0 GiB/h`.
-pub(crate) fn hourly(growth: Growth) -> String {
-    format!("{}/h", signed_bytes(growth.bytes_per_s.saturating_mul(3600)))
-}
-
-/// Returns the growth rates of the last 10 minutes and the last 24 hours, with their sources.
-pub fn rates(row: &VolumeRow) -> String {
-    let [minutes, day] = row.growth.map(|growth| match growth {
-        Some(it) if it.source == GrowthSource::Samples => format!("{} (measured)", hourly(it)),
-        Some(it) => format!("{} (estimated from segments)", hourly(it)),
-        None => UNKNOWN.to_owned(),
-    });
-    format!("Growth in the last 10 min: {minutes}. In the last 24 h: {day}.")
 }
 
 /// Returns the newest projection for the volume of `row`, with the newest space.
@@ -133,17 +99,6 @@ pub(crate) fn outlook_urgency(forecast: &Forecast) -> Urgency {
         _ if forecast.percent(forecast.final_usage()) >= NEARLY_FULL => Urgency::Work,
         _ => Urgency::Fine,
     }
-}
-
-/// Returns what fills a log dir, in one line.
-pub fn fills(row: &VolumeRow) -> String {
-    let stale = row.leftovers().allocated;
-    format!(
-        "topics {}, stale Kafka files {}, other files {}",
-        text::bytes(row.kafka().saturating_sub(stale)),
-        text::bytes(stale),
-        known(row.foreign)
-    )
 }
 
 /// Returns what an operator should know about an item besides its size.
@@ -315,65 +270,6 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
     Some((urgency.unwrap_or(Urgency::Fine), soonest.map_or(usage, full_text)))
 }
 
-/// Returns the worst problem of the volumes: a failed log dir, a full volume, or one that will be full soon.
-pub fn trouble(world: &World) -> Option<(Urgency, String)> {
-    failed(world).or_else(|| full(world)).or_else(|| filling(world))
-}
-
-/// Returns which log dir failed worst, since when and why.
-pub fn failed(world: &World) -> Option<(Urgency, String)> {
-    let failed = || rows(world).filter(|row| has_failed(row));
-    let worst = failed().max_by_key(|row| row.state)?;
-    let cause = |problem: &DirProblem| match problem {
-        DirProblem::Offline { since, cause } => {
-            let since = since.map(|since| format!(" since {}", since.rfc3339()));
-            let cause = cause.as_ref().map(|cause| format!(": {cause}"));
-            Some(since.into_iter().chain(cause).collect())
-        }
-        DirProblem::Failing { errors, .. } => Some(format!(" with {errors} I/O errors")),
-        DirProblem::Missing { cause } => Some(format!(": {cause}")),
-        _ => None,
-    };
-    let cause: Option<String> = worst.facts.problems.iter().find_map(cause);
-    let count = match failed().count() {
-        1 => String::new(),
-        count => format!(" ({count} of {} log dirs failed)", rows(world).count()),
-    };
-    let (name, state) = (label(world, &worst.facts.dir), worst.state.label());
-    let text = format!("{name} is {state}{}{count}", cause.unwrap_or_default());
-    Some((Urgency::Danger, text))
-}
-
-/// Returns which volume has no space or no inodes left for the broker.
-pub fn full(world: &World) -> Option<(Urgency, String)> {
-    let row = rows(world).find(|row| row.is_exhausted() || is_out_of_inodes(row))?;
-    let name = label(world, &row.facts.dir);
-    let text = if row.is_exhausted() {
-        format!("{name} is full ({} free)", free(row))
-    } else {
-        format!("{name} is out of inodes")
-    };
-    Some((Urgency::Danger, text))
-}
-
-/// Returns which volume will be full within a day at the rate of the last 10 minutes.
-fn filling(world: &World) -> Option<(Urgency, String)> {
-    let is_measured = |growth: &Growth| growth.source == GrowthSource::Samples;
-    let trends = rows(world).filter(|_| !is_stopped(world)).filter_map(|row| {
-        let growth = row.growth[0].filter(|it| is_measured(it) || !row.growth[1].iter().any(is_measured))?;
-        Some((row.full_in[0].filter(|it| *it <= SOON_SECONDS)?, growth, row))
-    });
-    let (seconds, growth, row) = trends.min_by_key(|it| it.0)?;
-    let name = volume_label(world, row);
-    Some((Urgency::Work, format!("{name} will be full in {} ({} free, {})", span(seconds), free(row), hourly(growth))))
-}
-
-/// Returns the free share of the fullest volume: `24% free on the fullest volume`.
-pub fn fullest(world: &World) -> Option<String> {
-    let free = 100_u64.saturating_sub(rows(world).filter_map(used_percent).max()?);
-    Some(format!("{free}% free on the fullest volume"))
-}
-
 /// Returns the log dir that most needs space.
 pub(crate) fn fullest_dir(world: &World) -> Option<&Path> {
     let need = |row: &&VolumeRow| {
@@ -381,22 +277,4 @@ pub(crate) fn fullest_dir(world: &World) -> Option<&Path> {
         (row.is_exhausted(), is_out_of_inodes(row), used_percent(row), free)
     };
     rows(world).rev().max_by_key(need).map(|row| &*row.facts.dir)
-}
-
-/// Returns one line for each of the `most` worst log dirs, and a line that counts the rest.
-pub fn summary(world: &World, most: usize) -> Vec<(Urgency, String)> {
-    let mut rows: Vec<&VolumeRow> = rows(world).collect();
-    rows.order_by_key(|row| Reverse((row.state, row.is_exhausted(), used_percent(row))));
-    let line = |row: &&VolumeRow| {
-        let (urgency, condition) = condition(row);
-        let name = label(world, &row.facts.dir);
-        let total = known(row.facts.space.map(|space| space.total));
-        (urgency, format!("{name} is {condition}: {} of {total} free", free(row)))
-    };
-    let mut lines: Vec<(Urgency, String)> = rows.iter().take(most).map(line).collect();
-    if rows.len() > most {
-        let more = text::plural((rows.len() - most) as u64, "more log dir", "more log dirs");
-        lines.push((Urgency::Fine, format!("and {more}")));
-    }
-    lines
 }

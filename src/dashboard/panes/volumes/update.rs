@@ -8,7 +8,7 @@ use super::state::VolumesView;
 use super::state::items::{FilesOfLog, UsageKey};
 use super::text;
 use crate::dashboard::action::{Action, PaneId};
-use crate::dashboard::effect::{AppEffect, Effects};
+use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::kit::Filter;
 use crate::dashboard::panes::cluster_volumes;
@@ -50,7 +50,7 @@ pub(crate) fn read(state: &mut State, effects: &mut Effects) {
     } else if state.world.broker.is_some() {
         view.is_reading = true;
         view.polling.walked_at = Some(state.now);
-        effects.push(AppEffect::ReadVolumes);
+        effects.push(Effect::ReadVolumes);
     }
 }
 
@@ -71,7 +71,7 @@ pub(crate) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
     let view = &mut state.view.volumes;
     // The time is cleared until the answer arrives, so that a hanging disk does not collect threads.
     if view.polling.sampled_at.take_if(|at| is_older(*at, SAMPLE_MS)).is_some() {
-        effects.push(AppEffect::SampleVolumes);
+        effects.push(Effect::SampleVolumes);
     }
     if !view.is_reading && view.polling.walked_at.is_some_and(|at| is_older(at, walk_ms)) {
         read(state, effects);
@@ -238,7 +238,7 @@ pub(crate) fn enter(state: &mut State, effects: &mut Effects) {
             let cause = "a recording has no file lists".to_owned();
             return on_files(state, dir, name, Err(cause));
         }
-        effects.push(AppEffect::ListFiles { dir, name });
+        effects.push(Effect::ListFiles { dir, name });
     }
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::message::Message;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
 use crate::dashboard::state::notice::Level;
 use crate::host::Host;
@@ -42,7 +42,7 @@ impl BootObserver {
     ) -> Option<Self> {
         if simulation::is_active() && host.presence.is_running() {
             let messages = messages.clone();
-            simulation::watch_startup(move |it| drop(messages.send(Message::Event(AppEvent::Boot(Box::new(it))))));
+            simulation::watch_startup(move |it| drop(messages.send(Message::Event(Event::Boot(Box::new(it))))));
         }
         let process = broker_process(host.presence.pid())?;
         let stop = Arc::new(AtomicBool::new(false));
@@ -52,11 +52,11 @@ impl BootObserver {
         watch_lifecycle(process, Arc::clone(&host), [&has_ended, &has_failed, &stop].map(Arc::clone), messages.clone());
         std::thread::spawn(move || {
             // The receiver is dropped when the dashboard ends.
-            let send = |event: AppEvent| drop(messages.send(Message::Event(event)));
+            let send = |event: Event| drop(messages.send(Message::Event(event)));
             let checks = messages.clone();
             let checker = Cell::new(launched_at(&host, process).map(|_| {
                 StartupChecker::start(&context, &host, bans, move |it| {
-                    drop(checks.send(Message::Event(AppEvent::StartupChecked(it))));
+                    drop(checks.send(Message::Event(Event::StartupChecked(it))));
                 })
             }));
             let watch = BackgroundWatch {
@@ -71,13 +71,13 @@ impl BootObserver {
                     // After a fatal error, Kafka shuts down for seconds without a signal.
                     let is_fatal = matches!(&report.end, Some(BootEnd::Died { cause }) if !is_hang(cause));
                     has_failed.store(is_fatal, Ordering::Relaxed);
-                    send(AppEvent::Boot(Box::new(report.clone())));
+                    send(Event::Boot(Box::new(report.clone())));
                 },
             };
             if let Err(error) = watch.run() {
                 let text = format!("Cannot read the broker's server log: {error}");
                 let level = Level::Warn;
-                send(AppEvent::Notice { level, text });
+                send(Event::Notice { level, text });
             }
             has_ended.store(true, Ordering::Relaxed);
         });
@@ -108,7 +108,7 @@ fn watch_lifecycle(
                 (false, ..) => Phase::Running,
             };
             if last.replace(phase) != Some(phase) {
-                let event = AppEvent::Lifecycle(Lifecycle { pid: Some(process.pid), phase });
+                let event = Event::Lifecycle(Lifecycle { pid: Some(process.pid), phase });
                 drop(messages.send(Message::Event(event)));
             }
             std::thread::sleep(SHUTDOWN_INTERVAL);

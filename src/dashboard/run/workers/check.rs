@@ -13,7 +13,7 @@ use super::host_watch::RuleDigest;
 use super::message::{CheckMessage, Message, Reported};
 use super::planning::Task;
 use crate::check::health::cluster::ClusterBasis;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::Advice;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
 use crate::host::{Host, HostAccess, Network, presence_of};
@@ -144,9 +144,9 @@ impl CheckWorker {
             let has_ended = matches!(first, Err(RecvTimeoutError::Disconnected));
             if is_shown {
                 let events = first.into_iter().chain(handle.events().try_iter());
-                let mut events: Vec<AppEvent> = events.map(AppEvent::Work).collect();
+                let mut events: Vec<Event> = events.map(Event::Work).collect();
                 let (progress, at) = (handle.progress(), now());
-                events.push(AppEvent::Progress { progress, at });
+                events.push(Event::Progress { progress, at });
                 self.send(CheckMessage::Progress(events));
             }
             if has_ended {

@@ -8,7 +8,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::inspect::{Opened, with_current_time};
 use super::message::Message;
 use super::request::is_beside_broker;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::free_space::state::FreeFacts;
 use crate::host::{Host, HostAccess};
 use crate::ops::cleanup::{CleanupInspection, KeyReading, backup_place, dirs_of_volume, is_served, live_ways};
@@ -36,7 +36,7 @@ pub(crate) fn offer(
     let messages = messages.clone();
     std::thread::spawn(move || {
         if let Err(error) = send_offer(&context, &opened, &dir, amount, &messages) {
-            let _ = messages.send(Message::Event(AppEvent::FreeOffer(Err(error.in_one_line()))));
+            let _ = messages.send(Message::Event(Event::FreeOffer(Err(error.in_one_line()))));
         }
     });
 }
@@ -55,7 +55,7 @@ fn send_offer(
     let host = opened.for_plan(context, HostAccess::PLAN_WITH_METADATA)?;
     let facts = facts(context, &host, dir, amount)?;
     let is_live = facts.live.is_some();
-    let _ = messages.send(Message::Event(AppEvent::FreeFacts(Box::new(facts))));
+    let _ = messages.send(Message::Event(Event::FreeFacts(Box::new(facts))));
     if is_live {
         return Ok(());
     }
@@ -70,10 +70,10 @@ fn send_offer(
     let mut offer = cleanup.offer(context, host, &made, dir);
     offer.at = now();
     let candidates = Arc::new(cleanup.candidates(host, &made, dir));
-    let _ = messages.send(Message::Event(AppEvent::CleanupCandidates(candidates)));
-    let _ = messages.send(Message::Event(AppEvent::FreeOffer(Ok(Arc::new(offer.clone())))));
+    let _ = messages.send(Message::Event(Event::CleanupCandidates(candidates)));
+    let _ = messages.send(Message::Event(Event::FreeOffer(Ok(Arc::new(offer.clone())))));
     cleanup.add_alternatives(context, host, &mut offer);
-    let _ = messages.send(Message::Event(AppEvent::CleanupAlternatives(Box::new(offer))));
+    let _ = messages.send(Message::Event(Event::CleanupAlternatives(Box::new(offer))));
     Ok(())
 }
 

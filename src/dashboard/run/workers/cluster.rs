@@ -9,7 +9,7 @@ use super::message::Message;
 use super::pause::{PAUSE, pause_after};
 use super::stored::StoredWatch;
 use crate::cluster::MetadataImage;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::disk::Snapshot;
 use crate::host::ports::is_dedicated_controller;
 use crate::host::{Candidate, Host};
@@ -87,8 +87,8 @@ impl Drop for ClusterWatch {
 }
 
 fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: watch::Receiver<Demand>) {
-    let send = |event: AppEvent| messages.send(Message::Event(event)).is_ok();
-    let lost = |cause: String| AppEvent::ClusterLost { cause, at: now() };
+    let send = |event: Event| messages.send(Message::Event(event)).is_ok();
+    let lost = |cause: String| Event::ClusterLost { cause, at: now() };
     // A running broker is asked first: it is expected to answer, and it is still writing its metadata log.
     let is_stopped = sampler.candidate.as_ref().is_some_and(|it| it.pid.is_none());
     let is_controller = sampler.candidate.as_ref().is_some_and(|it| is_dedicated_controller(&it.broker));
@@ -124,9 +124,9 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
                     // This goes first, so that no frame shows the visible replicas as all in sync.
                     if reported.as_ref() != Some(&hidden) {
                         reported = Some(hidden.clone());
-                        send(AppEvent::HiddenTopics(hidden));
+                        send(Event::HiddenTopics(hidden));
                     }
-                    (pause_after(&facts.rows), Some(AppEvent::Cluster(Box::new(facts))))
+                    (pause_after(&facts.rows), Some(Event::Cluster(Box::new(facts))))
                 }
                 // A controller has no listener for clients, and its verdict needs no broker.
                 Err(error) if is_controller && error.code == ErrorCode::BrokerNotFound => (PAUSE, None),

@@ -7,7 +7,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::advice::error_text;
 use super::inspect::with_current_time;
 use super::message::{Message, spawn_event};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::notice::Level;
 use crate::host::Host;
 use crate::ops::Context;
@@ -27,10 +27,10 @@ pub(crate) fn make_checklist(
         Ok(checklist) => {
             if let Some(text) = checklist.written {
                 let level = Level::Note;
-                let _ = listener.send(Message::Event(AppEvent::Notice { level, text }));
+                let _ = listener.send(Message::Event(Event::Notice { level, text }));
             }
-            AppEvent::Checklist(request, checklist.lines)
+            Event::Checklist(request, checklist.lines)
         }
-        Err(error) => AppEvent::Notice { level: Level::Error, text: error_text(&error) },
+        Err(error) => Event::Notice { level: Level::Error, text: error_text(&error) },
     });
 }

@@ -8,7 +8,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::host_watch::{Modified, reread};
 use super::log_view;
 use super::message::Message;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::service::state::ServiceEvent;
 use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
 use crate::dashboard::state::notice::Level;
@@ -112,7 +112,7 @@ impl InspectionThread {
         if may_be_job {
             let other = locking_krescue(&host.presence);
             let phase = other.map_or(Phase::Running, Phase::OtherKrescue);
-            self.emit(AppEvent::Lifecycle(Lifecycle { pid: None, phase }));
+            self.emit(Event::Lifecycle(Lifecycle { pid: None, phase }));
         }
         let facts = broker_facts_with_job(context, &host, job.as_ref(), now());
         let job = job.and_then(|job| job_message(context, job));
@@ -121,24 +121,24 @@ impl InspectionThread {
             && let Some(at) = launched_at(&host, process)
         {
             let (pid, phase) = (Some(process.pid), Phase::Launching(at));
-            self.emit(AppEvent::Lifecycle(Lifecycle { pid, phase }));
+            self.emit(Event::Lifecycle(Lifecycle { pid, phase }));
         }
         self.send(Message::Inspected(Arc::clone(&host)));
-        self.emit(AppEvent::Opened(Box::new(facts)));
+        self.emit(Event::Opened(Box::new(facts)));
         let is_available = control::is_available(context, &host);
-        self.emit(AppEvent::Service(ServiceEvent::Available(is_available)));
+        self.emit(Event::Service(ServiceEvent::Available(is_available)));
         let checks = host.presence.is_down() && !is_job_running;
         if checks {
-            self.emit(AppEvent::CheckStarted);
+            self.emit(Event::CheckStarted);
         }
         let listed = list_log_dirs(context, &host);
         // On a refresh, a listing without the preflight problems would hide them until the second listing arrives.
         match &listed {
             Ok(listed) if self.purpose == Purpose::First || !checks => {
-                self.emit(AppEvent::Listed(listed.clone()));
+                self.emit(Event::Listed(listed.clone()));
             }
             Ok(_) => {}
-            Err(error) => self.emit(AppEvent::ListFailed(error.sentence())),
+            Err(error) => self.emit(Event::ListFailed(error.sentence())),
         }
         if let Some(job) = job {
             // A newer inspection does not look for jobs, so this news must not be ignored.
@@ -151,7 +151,7 @@ impl InspectionThread {
         }
         if let (Some(unit), broker::Presence::Down) = (&host.candidate.unit, &host.presence) {
             let history = History::of_unit(Path::new("/"), unit);
-            self.emit(AppEvent::PastBoots(Box::new(history)));
+            self.emit(Event::PastBoots(Box::new(history)));
         }
     }
 
@@ -161,10 +161,10 @@ impl InspectionThread {
         if let Some(host) = host.ok().filter(|host| host.presence.is_down()) {
             self.send(Message::Listed(Arc::new(host), Vec::new()));
         }
-        self.emit(AppEvent::ListFailed(cause));
+        self.emit(Event::ListFailed(cause));
     }
 
-    fn emit(&self, event: AppEvent) {
+    fn emit(&self, event: Event) {
         self.send(Message::Event(event));
     }
 
@@ -185,7 +185,7 @@ pub(crate) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, mes
                     _ => Level::Warn,
                 };
                 let text = finding.text.clone();
-                let _ = messages.send(Message::Event(AppEvent::Notice { level, text }));
+                let _ = messages.send(Message::Event(Event::Notice { level, text }));
             }
             Arc::new(host)
         });
@@ -212,7 +212,7 @@ pub(crate) fn poll_presence(
 fn job_message(context: &Context, last: JobSummary) -> Option<Message> {
     match last.state {
         JobState::Running => Some(Message::JobRuns(last.id)),
-        JobState::Killed => Some(Message::Event(AppEvent::JobKilled(KilledJob {
+        JobState::Killed => Some(Message::Event(Event::JobKilled(KilledJob {
             job: last.id.to_string(),
             act: find_plan(context, &last.spec.plan).ok().map(|stored| stored.plan.act),
             plan: last.spec.plan,

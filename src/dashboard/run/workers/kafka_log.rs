@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::message::Message;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::kafka_log::state::{LogRead, ShownLog};
 use crate::host::Host;
 use crate::host::last_run::journal_of;
@@ -35,7 +35,7 @@ impl KafkaLogWatch {
         let messages = messages.clone();
         std::thread::spawn(move || {
             // Sending fails only after the dashboard has closed.
-            watch(&receiver, |read| drop(messages.send(Message::Event(AppEvent::KafkaLog(read)))));
+            watch(&receiver, |read| drop(messages.send(Message::Event(Event::KafkaLog(read)))));
         });
         Self { hosts }
     }

@@ -7,7 +7,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::inspect::with_current_time;
 use super::message::{Message, spawn_event};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan, TemporaryChange};
 use crate::dashboard::state::notice::Level;
 use crate::engine::{Confirmed, LiveStore};
@@ -81,8 +81,8 @@ fn spawn_planning(
     plan: impl FnOnce() -> Result<CheckedPlan, OpError> + Send + 'static,
 ) {
     spawn_event(messages, move || match plan() {
-        Ok(checked) => AppEvent::ChangePlanned(Arc::new(checked)),
-        Err(error) => AppEvent::ChangeNotPlanned(one_line(&error)),
+        Ok(checked) => Event::ChangePlanned(Arc::new(checked)),
+        Err(error) => Event::ChangeNotPlanned(one_line(&error)),
     });
 }
 
@@ -114,7 +114,7 @@ pub(crate) fn apply_change(
     spawn_event(messages, move || {
         let applied = find_plan(&context, format, &hash)
             .and_then(|plan| apply(&context, candidate.clone(), &plan, is_lasting, &listener));
-        let _ = listener.send(Message::Event(AppEvent::ChangesListed(active_changes(&context))));
+        let _ = listener.send(Message::Event(Event::ChangesListed(active_changes(&context))));
         let result = applied.map_err(|error| one_line(&error)).map(|applied| {
             let done = result_lines(&applied);
             if let Some(applied) = applied.change {
@@ -127,7 +127,7 @@ pub(crate) fn apply_change(
             }
             done
         });
-        AppEvent::ChangeEnded { hash, result }
+        Event::ChangeEnded { hash, result }
     });
 }
 
@@ -140,7 +140,7 @@ fn apply(
 ) -> Result<AppliedPlan, OpError> {
     let live = client_for(context, candidate, plan)?;
     // A balance can take hours, and must not hold up other changes meanwhile.
-    let mut started = Some(AppEvent::ChangeEnded { hash: plan.hash.clone(), result: Ok(vec![BALANCING.to_owned()]) });
+    let mut started = Some(Event::ChangeEnded { hash: plan.hash.clone(), result: Ok(vec![BALANCING.to_owned()]) });
     let mut on_progress = |_: i64, _: Option<u64>| {
         if let Some(event) = started.take() {
             let _ = messages.send(Message::Event(event));
@@ -209,7 +209,7 @@ fn follow_freed(
                     so_far: sample.so_far,
                     stays,
                 };
-                let reported = AppEvent::ChangeFreed(Box::new(freeing), sample.brokers);
+                let reported = Event::ChangeFreed(Box::new(freeing), sample.brokers);
                 // The receiver is dropped when the dashboard ends.
                 if messages.send(Message::Event(reported)).is_err() || is_over {
                     return Ok(());
@@ -220,7 +220,7 @@ fn follow_freed(
         if let Err(error) = followed {
             let text = format!("Cannot measure the freed space: {}", one_line(&error));
             let level = Level::Warn;
-            let _ = messages.send(Message::Event(AppEvent::Notice { level, text }));
+            let _ = messages.send(Message::Event(Event::Notice { level, text }));
         }
     });
 }
@@ -246,9 +246,9 @@ pub(crate) fn list_in_force(context: &Arc<Context>, messages: &UnboundedSender<M
         let unreadable = dir.flat_map(|dir| LiveStore::new(&dir.value).unreadable());
         for text in unreadable.chain(throttle::reminders(&context)) {
             let level = Level::Warn;
-            let _ = notices.send(Message::Event(AppEvent::Notice { level, text }));
+            let _ = notices.send(Message::Event(Event::Notice { level, text }));
         }
-        AppEvent::ChangesListed(active_changes(&context))
+        Event::ChangesListed(active_changes(&context))
     });
 }
 

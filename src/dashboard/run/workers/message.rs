@@ -9,7 +9,7 @@ use super::advice::Offered;
 use super::host_watch::{Modified, RuleDigest};
 use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::HostReport;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::Advice;
 use crate::engine::JobId;
 use crate::host::{Candidate, Host};
@@ -21,7 +21,7 @@ use crate::present::facts::LogDirFacts;
 /// What a thread reports to the event loop.
 pub(crate) enum Message {
     /// An event for the state.
-    Event(AppEvent),
+    Event(Event),
     /// News from the inspection with this number.
     Inspection(u64, Box<Message>),
     /// The inspection has reported everything.
@@ -50,7 +50,7 @@ pub(crate) enum Message {
 
 /// What the check reports.
 pub(crate) enum CheckMessage {
-    Progress(Vec<AppEvent>),
+    Progress(Vec<Event>),
     /// What later runs of the rules are compared with, and the number of files that a run lists.
     Digest(Box<RuleDigest>, usize),
     Report(Reported),
@@ -73,7 +73,7 @@ pub(crate) struct Reported {
 }
 
 /// Makes an event in a thread of its own, and sends it.
-pub(crate) fn spawn_event(messages: &UnboundedSender<Message>, make: impl FnOnce() -> AppEvent + Send + 'static) {
+pub(crate) fn spawn_event(messages: &UnboundedSender<Message>, make: impl FnOnce() -> Event + Send + 'static) {
     let messages = messages.clone();
     std::thread::spawn(move || {
         // Sending fails only after the dashboard has closed.

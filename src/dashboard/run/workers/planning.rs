@@ -11,7 +11,7 @@ use super::advice::{Offered, error_text, refused};
 use super::inspect::Opened;
 use super::message::Message;
 use super::request::{arguments, cleanup_request, partition_of, request_of, rescue_request};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::submission::{FormResult, Submission};
 use crate::dashboard::state::advice::{PlanFacts, Refused, RepairChoices};
 use crate::dashboard::state::logs::partition_dir::PartitionDir;
@@ -145,7 +145,7 @@ impl Worker {
             Err(error) => {
                 match self.refused(&host, &request, &error.into()) {
                     Refused { cause, step: None } => self.fail(cause),
-                    refused => self.emit(AppEvent::PlanRefused(refused)),
+                    refused => self.emit(Event::PlanRefused(refused)),
                 }
                 return Ok(());
             }
@@ -159,7 +159,7 @@ impl Worker {
         } else {
             None
         };
-        self.emit(AppEvent::PlanFacts(Arc::new(PlanFacts {
+        self.emit(Event::PlanFacts(Arc::new(PlanFacts {
             gate,
             backup: backup_evidence(context, &plan),
             copy: moves::of_plan(&plan),
@@ -169,7 +169,7 @@ impl Worker {
         let plan = Arc::new(plan);
         match &self.asked {
             Asked::Plan(request) => {
-                self.emit(AppEvent::Planned { plan, hash, request: request.clone(), unstored, at: now() });
+                self.emit(Event::Planned { plan, hash, request: request.clone(), unstored, at: now() });
             }
             Asked::Form(_) => self.answer(FormResult::Planned { plan, hash, unstored }),
         }
@@ -227,7 +227,7 @@ impl Worker {
 
     fn fail(&self, cause: String) {
         match self.asked {
-            Asked::Plan(_) => self.emit(AppEvent::PlanFailed(cause)),
+            Asked::Plan(_) => self.emit(Event::PlanFailed(cause)),
             Asked::Form(_) => self.answer(FormResult::Failed(cause)),
         }
     }
@@ -235,16 +235,16 @@ impl Worker {
     fn answer(&self, answer: FormResult) {
         match (&self.asked, answer) {
             (Asked::Form(request), answer) => {
-                self.emit(AppEvent::FormAnswered(request.clone(), Box::new(answer)));
+                self.emit(Event::FormAnswered(request.clone(), Box::new(answer)));
             }
             (Asked::Plan(_), FormResult::Progress { done, total }) => {
-                self.emit(AppEvent::PlanProgress { done, total });
+                self.emit(Event::PlanProgress { done, total });
             }
             (Asked::Plan(_), _) => {}
         }
     }
 
-    fn emit(&self, event: AppEvent) {
+    fn emit(&self, event: Event) {
         self.send(Message::Event(event));
     }
 
@@ -297,7 +297,7 @@ impl Observer for Progress<'_> {
         let why_empty = read.shortfall_text().filter(|_| read.selection.is_empty());
         for text in warnings.chain(sizes.chain(too_full).map(|it| it.text)).chain(why_empty) {
             let level = Level::Warn;
-            self.0.emit(AppEvent::Notice { level, text });
+            self.0.emit(Event::Notice { level, text });
         }
         Ok(())
     }

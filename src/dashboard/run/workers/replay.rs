@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::message::Message;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::notice::Level;
 use crate::present::recording::Recorded;
 use crate::terms::Timestamp;
@@ -67,6 +67,6 @@ pub(crate) fn spawn_replay(facts: Vec<Recorded>, clock: ReplayClock, messages: &
         }
         let text = "The recording ends here.".to_owned();
         let level = Level::Note;
-        let _ = messages.send(Message::Event(AppEvent::Notice { level, text }));
+        let _ = messages.send(Message::Event(Event::Notice { level, text }));
     });
 }

@@ -7,7 +7,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::inspect::Opened;
 use super::live::with_cluster;
 use super::message::{Message, spawn_event};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::host::{Host, Presence};
 use crate::ops::cleanup::backup_place;
@@ -29,7 +29,7 @@ pub(crate) fn read_retention(
     let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let host = opened.for_pane(&context);
-        let _ = listener.send(Message::Event(AppEvent::BackupPlace(backup_place(&context, &host))));
+        let _ = listener.send(Message::Event(Event::BackupPlace(backup_place(&context, &host))));
         let is_wanted = || !listener.is_closed();
         let (answer, failure) = match &host.presence {
             Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => (None, None),
@@ -40,7 +40,7 @@ pub(crate) fn read_retention(
         };
         let earlier: Vec<_> = sampled.iter().flat_map(|it| &it.host.logs).map(|it| &it.facts).collect();
         let read = read_logs(&context, &host, (None, answer.as_ref()), Extent::Since(&earlier), &is_wanted);
-        AppEvent::Retention(
+        Event::Retention(
             read.map(|mut read| {
                 read.sources.silence = failure;
                 add_cleaner_facts(&host, &mut read.host);

@@ -12,7 +12,7 @@ use super::message::Message;
 use super::pause::pause_after;
 use crate::check::cluster_facts::ClusterFacts;
 use crate::cluster::MetadataImage;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::replicas::state::stored::StoredReplicas;
 use crate::host::ports::is_dedicated_controller;
 use crate::host::{Candidate, Host, HostAccess, Identity};
@@ -94,11 +94,11 @@ impl Reader {
                 let facts = ClusterFacts::of_image(image, if is_whole { None } else { node_id }, node_id);
                 is_outdated = false;
                 due = Instant::now() + pause_after(&facts.rows).saturating_sub(SLACK);
-                self.send(AppEvent::StoredReplicas(Arc::new(StoredReplicas { facts })));
+                self.send(Event::StoredReplicas(Arc::new(StoredReplicas { facts })));
             }
             if let Some(sampler) = &mut sampler {
                 let voters = follower.as_ref().map(MetadataFollower::voters).unwrap_or_default();
-                self.send(AppEvent::ControllerSampled(Arc::new(sampler.sample(MetadataView { image, voters }))));
+                self.send(Event::ControllerSampled(Arc::new(sampler.sample(MetadataView { image, voters }))));
             }
         }
     }
@@ -108,7 +108,7 @@ impl Reader {
         Some(ControllerSampler::of(&host))
     }
 
-    fn send(&self, event: AppEvent) {
+    fn send(&self, event: Event) {
         // Sending fails only after the dashboard has closed.
         let _ = self.messages.send(Message::Event(event));
     }

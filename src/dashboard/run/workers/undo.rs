@@ -7,7 +7,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::live::active_changes;
 use super::message::{Message, spawn_event};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::notice::Level;
 use crate::engine::{PlanBackup, PlanStore, list_backups, undo_order};
 use crate::ops::Context;
@@ -20,28 +20,28 @@ pub(crate) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Me
     let (context, sender) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         // A command may have changed a setting since the dashboard was opened.
-        let _ = sender.send(Message::Event(AppEvent::ChangesListed(active_changes(&context))));
+        let _ = sender.send(Message::Event(Event::ChangesListed(active_changes(&context))));
         let state_dir = context.state_dir().map_err(|error| error.to_string());
         let kept = state_dir.and_then(|dir| {
             let kept = list_backups(&dir.value, now()).map_err(|error| error.sentence())?;
             // The receiver is gone once the dashboard has closed.
             let _ = sender.send(Message::Event(titles(&dir.value, &kept)));
             let order = undo_order(&dir.value, &kept).into_iter().collect();
-            let _ = sender.send(Message::Event(AppEvent::UndoOrder(order)));
+            let _ = sender.send(Message::Event(Event::UndoOrder(order)));
             Ok(kept)
         });
         match kept {
-            Ok(kept) => AppEvent::Kept(kept.into_iter().rev().map(facts).collect()),
-            Err(text) => AppEvent::Notice { level: Level::Error, text },
+            Ok(kept) => Event::Kept(kept.into_iter().rev().map(facts).collect()),
+            Err(text) => Event::Notice { level: Level::Error, text },
         }
     });
 }
 
-fn titles(state_dir: &Path, kept: &[PlanBackup]) -> AppEvent {
+fn titles(state_dir: &Path, kept: &[PlanBackup]) -> Event {
     let store = PlanStore::new(state_dir);
     let stored = kept.iter().filter_map(|kept| store.find(&kept.plan).ok());
     let titles = stored.map(|stored| (stored.hash, title(&stored.plan)));
-    AppEvent::AppliedTitles(titles.collect())
+    Event::AppliedTitles(titles.collect())
 }
 
 fn facts(kept: PlanBackup) -> BackupFacts {

@@ -11,7 +11,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::inspect::{Opened, with_current_time};
 use super::message::{Message, spawn_event};
 use super::outside;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::disk::RealStorage;
 use crate::engine::log_files;
 use crate::ops::Context;
@@ -30,7 +30,7 @@ use crate::terms::Timestamp;
 const REPORT_INTERVAL: Duration = Duration::from_millis(150);
 
 /// Sends facts to the state. Sending fails only after the dashboard has ended.
-fn send(messages: &UnboundedSender<Message>, event: AppEvent) {
+fn send(messages: &UnboundedSender<Message>, event: Event) {
     let _ = messages.send(Message::Event(event));
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn read_volumes(
 ) {
     let (context, messages) = (with_current_time(context), messages.clone());
     let failures = Arc::clone(failures);
-    send(&messages, AppEvent::ProjectionBegun);
+    send(&messages, Event::ProjectionBegun);
     std::thread::spawn(move || {
         let host = opened.for_pane(&context);
 
@@ -52,7 +52,7 @@ pub(crate) fn read_volumes(
             usage::reinspect_volumes(&host, &mut failures)
         };
         let mut walk = Walk::new(&context, facts);
-        send(&messages, AppEvent::StoredUsage(walk.samples.clone()));
+        send(&messages, Event::StoredUsage(walk.samples.clone()));
         let mut next_report = send_progress(&walk, &messages);
         walk.run(host.disk(), |walk| {
             if Instant::now() >= next_report {
@@ -65,13 +65,13 @@ pub(crate) fn read_volumes(
             facts.usage.is_whole = true;
         }
         let proved = reclaimable(&context, &host, &walk.facts);
-        send(&messages, AppEvent::Reclaimable(proved));
+        send(&messages, Event::Reclaimable(proved));
         send_progress(&walk, &messages);
         let dirs = walk.facts.into_iter().map(|facts| facts.dir);
         send(&messages, measure(dirs, with_current_time(&context).now));
         let (pressures, past) = read_pressures_and_past(&context, &host, Examine::Once);
-        send(&messages, AppEvent::VolumesPast(past));
-        send(&messages, AppEvent::Pressures(pressures));
+        send(&messages, Event::VolumesPast(past));
+        send(&messages, Event::Pressures(pressures));
     });
 }
 
@@ -94,7 +94,7 @@ pub(crate) fn list_files(
         } else {
             log_files(&RealStorage, &dir, &name)
         };
-        AppEvent::Files { dir, name, files }
+        Event::Files { dir, name, files }
     });
 }
 
@@ -104,16 +104,16 @@ pub(crate) fn sample_volumes(context: &Context, volumes: Option<&VolumesFacts>, 
     spawn_event(messages, move || measure(dirs.into_iter(), at));
 }
 
-fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> AppEvent {
+fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> Event {
     let dirs: BTreeMap<PathBuf, SpaceFacts> = dirs.filter_map(|dir| space_of(&dir).map(|it| (dir, it))).collect();
-    AppEvent::SpaceMeasured { at, dirs }
+    Event::SpaceMeasured { at, dirs }
 }
 
 /// Sends what the walk has counted so far. Returns when the next report is due.
 fn send_progress(walk: &Walk, messages: &UnboundedSender<Message>) -> Instant {
     let begun = Instant::now();
     let facts = VolumesFacts { report: walk.report(100), dirs_done: walk.done, dirs_total: walk.total, at: now() };
-    send(messages, AppEvent::Volumes(Ok(Arc::new(facts))));
+    send(messages, Event::Volumes(Ok(Arc::new(facts))));
     // A report that takes long to build is sent less often.
     Instant::now() + REPORT_INTERVAL + begun.elapsed() * 4
 }

@@ -7,7 +7,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::inspect::with_current_time;
 use super::message::{Message, spawn_event};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::plan_request::{PlanRequest, Scope};
@@ -51,10 +51,10 @@ impl RunningScan {
     }
 
     /// Returns the new events and the progress.
-    pub(crate) fn poll(&self) -> Vec<AppEvent> {
-        let reported = self.handle.events().try_iter().map(AppEvent::Work);
-        let mut events: Vec<AppEvent> = reported.collect();
-        events.push(AppEvent::Progress { progress: self.handle.progress(), at: now() });
+    pub(crate) fn poll(&self) -> Vec<Event> {
+        let reported = self.handle.events().try_iter().map(Event::Work);
+        let mut events: Vec<Event> = reported.collect();
+        events.push(Event::Progress { progress: self.handle.progress(), at: now() });
         events
     }
 
@@ -72,16 +72,16 @@ impl RunningScan {
         spawn_event(messages, move || {
             let Self { handle, request } = self;
             match handle.join() {
-                Ok(made) if request.verifies => AppEvent::Verified(verified(&made.plan)),
-                Ok(made) => AppEvent::Planned {
+                Ok(made) if request.verifies => Event::Verified(verified(&made.plan)),
+                Ok(made) => Event::Planned {
                     hash: made.hash(),
                     plan: Arc::new(made.plan),
                     request,
                     unstored: Some("the broker was not known to be stopped".to_owned()),
                     at: now(),
                 },
-                Err(EngineError::Cancelled) => AppEvent::PlanCancelled,
-                Err(error) => AppEvent::PlanFailed(error.sentence()),
+                Err(EngineError::Cancelled) => Event::PlanCancelled,
+                Err(error) => Event::PlanFailed(error.sentence()),
             }
         });
     }
@@ -134,7 +134,7 @@ impl WatchedJob {
     }
 
     /// Opens a running job and the plan that it applies.
-    pub(crate) fn open(state_dir: &Path, id: &JobId) -> Result<(Self, [AppEvent; 2]), EngineError> {
+    pub(crate) fn open(state_dir: &Path, id: &JobId) -> Result<(Self, [Event; 2]), EngineError> {
         let jobs = crate::engine::list_jobs(state_dir)?;
         let handle = JobHandle::open(state_dir, id)?;
         let summary = jobs.into_iter().find(|job| &job.id == id);
@@ -143,9 +143,9 @@ impl WatchedJob {
         let store = PlanStore::new(state_dir);
         let stored = store.find(&hash)?;
         let facts = PlanFacts::of_loss(&stored.hash, store.loss_of(&stored));
-        let facts = AppEvent::PlanFacts(Arc::new(facts));
+        let facts = Event::PlanFacts(Arc::new(facts));
         let event =
-            AppEvent::JobFound { kind: kind(id, &stored.hash), plan: Arc::new(stored.plan), hash: stored.hash, at };
+            Event::JobFound { kind: kind(id, &stored.hash), plan: Arc::new(stored.plan), hash: stored.hash, at };
         Ok((Self::new(handle), [facts, event]))
     }
 
@@ -165,31 +165,31 @@ impl WatchedJob {
     }
 
     /// Returns the new events and the progress.
-    pub(crate) fn poll(&mut self) -> Vec<AppEvent> {
+    pub(crate) fn poll(&mut self) -> Vec<Event> {
         if self.ended {
             return Vec::new();
         }
         let events = self.new_events();
         let freed = self.ended.then(|| self.handle.freed()).flatten();
-        freed.map(AppEvent::SpaceFreed).into_iter().chain(events).collect()
+        freed.map(Event::SpaceFreed).into_iter().chain(events).collect()
     }
 
-    fn new_events(&mut self) -> Vec<AppEvent> {
+    fn new_events(&mut self) -> Vec<Event> {
         let tail = match self.handle.tail() {
             Ok(tail) => tail,
             Err(error) => {
                 let text = format!("Cannot follow the job: {}", error.sentence());
                 let level = Level::Error;
-                return vec![AppEvent::Notice { level, text }];
+                return vec![Event::Notice { level, text }];
             }
         };
-        let mut events: Vec<AppEvent> = Vec::new();
+        let mut events: Vec<Event> = Vec::new();
         if let Some(progress) = tail.progress {
-            events.push(AppEvent::Progress { progress, at: now() });
+            events.push(Event::Progress { progress, at: now() });
         }
         for event in tail.events {
             self.ended |= matches!(event, JobEvent::Ended { .. });
-            events.push(AppEvent::Work(event));
+            events.push(Event::Work(event));
         }
         let outcome = match tail.state {
             JobState::Running => None,
@@ -198,7 +198,7 @@ impl WatchedJob {
         };
         if let Some(outcome) = outcome.filter(|_| !self.ended) {
             self.ended = true;
-            events.push(AppEvent::Work(JobEvent::Ended { outcome }));
+            events.push(Event::Work(JobEvent::Ended { outcome }));
         }
         events
     }

@@ -1,6 +1,6 @@
 //! Holds the newest report of the automatic check.
 //!
-//! A recording and the event loop of another program have no report. `compat` makes one from their rows.
+//! A recording has no report, so one is made from its rows.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::results::is_problem;
 use super::row::{LogId, LogRow};
 use super::status::Status;
-use super::{Check, Derived, HeldVerdict, Logs, RuleResults, Rules, Source};
+use super::{Check, Derived, HeldVerdict, Logs, Rules, Source};
 use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
 use crate::check::health::startup::StartupCheck;
 use crate::check::label::Label;
@@ -19,7 +19,7 @@ use crate::check::verdict::StartVerdict;
 use crate::dashboard::state::advice::Advice;
 use crate::dashboard::state::lifecycle::{Lifecycle, Phase};
 use crate::dashboard::state::plan_request::PlanRequest;
-use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText};
+use crate::dashboard::verdict::{CheckStage, HostVerdict, StartText, recorded};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::present::crash_cost::CrashCost;
@@ -97,7 +97,7 @@ impl Logs {
 
     /// Checks whether the preflight rules and a scan have covered the host since its last change.
     pub(crate) fn is_checked(&self) -> bool {
-        self.rule_results().is_some() && self.results.summary.is_some() && self.results.check.stage == CheckStage::Done
+        self.rule_problems().is_some() && self.results.summary.is_some() && self.results.check.stage == CheckStage::Done
     }
 
     /// Checks whether the check has yet to give its verdict or its next step.
@@ -110,9 +110,9 @@ impl Logs {
     }
 
     /// Returns what the preflight rules found, if they have run since the last change.
-    pub(crate) fn rule_results(&self) -> Option<&RuleResults> {
+    pub(crate) fn rule_problems(&self) -> Option<&[Problem]> {
         match &self.results.check.rules {
-            Rules::Known(rules) => Some(rules),
+            Rules::Known(problems) => Some(problems),
             Rules::FromListing | Rules::Outdated => None,
         }
     }
@@ -290,8 +290,8 @@ impl Logs {
         self.results.check.invalidate();
     }
 
-    pub(crate) fn on_rules(&mut self, rules: Arc<RuleResults>) {
-        self.results.check.rules = Rules::Known(rules);
+    pub(crate) fn on_rules(&mut self, problems: Arc<[Problem]>) {
+        self.results.check.rules = Rules::Known(problems);
         self.results.check.invalidate();
     }
 
@@ -338,7 +338,7 @@ impl Logs {
 
     fn derived(&self) -> &Derived {
         self.results.check.cache.0.get_or_init(|| {
-            let of_rows = (!self.has_check()).then(|| crate::compat::row_verdict::report(self));
+            let of_rows = (!self.has_check()).then(|| recorded::report(self));
             let report = self.report().or(of_rows.as_ref()).filter(|it| it.verdict().is_some());
             Derived {
                 text: report.map(|it| StartText::of(self, it)),

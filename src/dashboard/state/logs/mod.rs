@@ -325,15 +325,6 @@ impl Logs {
     }
 }
 
-/// What the preflight rules found on a host whose broker is stopped.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct RuleResults {
-    /// The problems, worst first, and one entry for each check that was skipped.
-    pub problems: Vec<Problem>,
-    /// Whether krescue runs as the broker's user, so that Kafka would meet the same permission errors.
-    pub is_broker_user: bool,
-}
-
 /// A byte counter at one moment.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct Reading {
@@ -465,7 +456,8 @@ enum Rules {
     FromListing,
     /// The disk has changed since the rules ran and since the listing.
     Outdated,
-    Known(Arc<RuleResults>),
+    /// What the rules found on a host whose broker is stopped, worst first.
+    Known(Arc<[Problem]>),
 }
 
 /// What is derived from all rows. It is computed on first use after a change, and not in every frame.
@@ -481,7 +473,7 @@ impl PartialEq for Cache {
 
 #[derive(Debug, Clone)]
 struct Derived {
-    /// The report that stands in where no check runs.
+    /// The report that stands in for the check in a recording.
     of_rows: Option<HostReport>,
     /// The reason for the verdict, once there is one.
     text: Option<StartText>,

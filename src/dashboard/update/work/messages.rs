@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::dashboard::effect::{AppEffect, Target};
+use crate::dashboard::effect::{Effect, Target};
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::is_log;
 use crate::dashboard::state::notice::Level;
@@ -101,7 +101,7 @@ fn partition_outcome(log: &PartitionPlan) -> Option<String> {
 }
 
 /// Returns the log line of an event. Routine steps and findings that the rows already have get none.
-pub(super) fn log_line(logs: &Logs, event: &JobEvent) -> Option<AppEffect> {
+pub(super) fn log_line(logs: &Logs, event: &JobEvent) -> Option<Effect> {
     let (target, level, text) = match event {
         JobEvent::Finding { log_dir, dir_name, finding } => {
             let (level, text) = finding_line(logs, log_dir, dir_name.as_deref(), finding)?;
@@ -113,7 +113,7 @@ pub(super) fn log_line(logs: &Logs, event: &JobEvent) -> Option<AppEffect> {
         JobEvent::Note { text } => (Target::Job, Level::Note, sentence(text)),
         _ => return None,
     };
-    Some(AppEffect::Log { target, level, text })
+    Some(Effect::Log { target, level, text })
 }
 
 fn finding_line(logs: &Logs, log_dir: &Path, dir_name: Option<&str>, finding: &Finding) -> Option<(Level, String)> {

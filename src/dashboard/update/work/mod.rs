@@ -7,8 +7,8 @@ use std::sync::Arc;
 use super::common::notify;
 use super::operations;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::{AppEffect, Effects, Target};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::{Effect, Effects, Target};
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::{retention, route};
 use crate::dashboard::panes::volumes;
@@ -31,27 +31,27 @@ use crate::terms::Timestamp;
 const LIMIT_WAITS: &str = "krescue sends the limit once the broker answers.";
 
 /// Handles an event of a scan, a plan or a job.
-pub(super) fn on_event(state: &mut State, event: AppEvent, effects: &mut Effects) {
+pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
     match event {
-        AppEvent::WorkStarted { kind, at } => on_started(state, kind, at),
-        AppEvent::JobFound { kind, plan, hash, at } => {
+        Event::WorkStarted { kind, at } => on_started(state, kind, at),
+        Event::JobFound { kind, plan, hash, at } => {
             adopt_plan(state, plan, hash, at);
             on_started(state, kind, at);
         }
-        AppEvent::JobKilled(killed) => {
+        Event::JobKilled(killed) => {
             let text = format!("Job {} was killed before it finished. Run krescue jobs for details.", killed.job);
             notify(state, effects, Level::Warn, &text);
             state.world.killed = Some(killed);
         }
-        AppEvent::Progress { progress, at } => {
+        Event::Progress { progress, at } => {
             state.world.logs.on_progress(&progress.dirs);
             if let Some(work) = state.world.work.as_mut().filter(|work| work.runs()) {
                 work.on_progress(progress, at);
                 state.world.logs.measure(work);
             }
         }
-        AppEvent::Work(event) => on_job_event(state, &event, effects),
-        AppEvent::Planned { plan, hash, request, unstored, at } => {
+        Event::Work(event) => on_job_event(state, &event, effects),
+        Event::Planned { plan, hash, request, unstored, at } => {
             let shown = ShownPlan {
                 sum: PlanSummary::of(&plan),
                 plan,
@@ -67,29 +67,29 @@ pub(super) fn on_event(state: &mut State, event: AppEvent, effects: &mut Effects
             };
             on_planned(state, shown, effects);
         }
-        AppEvent::Verified(verified) => {
+        Event::Verified(verified) => {
             finish_request(state);
             let (level, text) = messages::verified(verified);
             notify(state, effects, level, &text);
         }
-        AppEvent::Preflight(counts) => {
+        Event::Preflight(counts) => {
             finish_request(state);
             let (level, text) = messages::preflight(counts);
             notify(state, effects, level, &text);
         }
-        AppEvent::PlanFailed(cause) => {
+        Event::PlanFailed(cause) => {
             finish_request(state);
             state.view.pending = Pending::Nothing;
             let text = sentence(&cause);
             notify(state, effects, Level::Error, &text);
             retention::update::on_plan_failed(state, &text);
         }
-        AppEvent::PlanCancelled => {
+        Event::PlanCancelled => {
             finish_request(state);
             state.view.pending = Pending::Nothing;
             notify(state, effects, Level::Note, "Stopped. Nothing was changed.");
         }
-        AppEvent::ApplyFailed(cause) => {
+        Event::ApplyFailed(cause) => {
             state.world.logs.set_at_gate(false);
             if let Some(shown) = &mut state.world.plan {
                 shown.applied = false;
@@ -112,12 +112,12 @@ fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Effects) {
     } else {
         logs.on_preview(&shown.plan);
     }
-    effects.push(AppEffect::Log {
+    effects.push(Effect::Log {
         target: Target::Krescue,
         level: Level::Note,
         text: messages::planned(short_hash(&shown.hash), &shown.sum),
     });
-    let is_other_plan = |overlay: &Overlay| matches!(overlay, Overlay::Plan(dialog) if dialog.hash != shown.hash);
+    let is_other_plan = |overlay: &Overlay| matches!(overlay, Overlay::Plan(dialog) if dialog.hash != shown.hash && dialog.live().is_none());
     state.view.overlays.retain(|overlay| !is_other_plan(overlay));
     state.world.plan = Some(shown);
     state.view.table.touch();
@@ -216,7 +216,7 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     });
     if let Some(facts) = facts.filter(|_| !matches!(outcome, JobOutcome::Refused { .. })) {
         let due = crate::present::account::reports_after(&facts.loss);
-        state.view.dialogs.due_reports.extend(due);
+        state.view.due_reports.extend(due);
     }
     state.world.ended = Some(FinishedJob {
         job,
@@ -232,14 +232,14 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     notify(state, effects, level, &text);
     route::run::on_job_ended(state, &plan, outcome, effects);
     if state.view.pending == Pending::Quit {
-        effects.push(AppEffect::Quit);
+        effects.push(Effect::Quit);
         return;
     }
     // The listing starts the automatic check, so the next verdict rests on the disk and not on the plan.
-    effects.push(AppEffect::List);
+    effects.push(Effect::List);
     if !was_refused {
         volumes::update::read(state, effects);
-        effects.push(AppEffect::AskCluster);
+        effects.push(Effect::AskCluster);
     } else if let Some(shown) = &mut state.world.plan {
         shown.applied = false;
     }

@@ -1,7 +1,7 @@
 //! The Segments pane explains an unexpected verdict, and offers its steps.
 
 use crate::cluster::{CleanupPolicy, LogConfig};
-use crate::dashboard::effect::AppEffect;
+use crate::dashboard::effect::Effect;
 use crate::plan::{AdminRequest, RecordsTo};
 use crate::terms::{Offset, TopicPartition};
 
@@ -19,7 +19,7 @@ fn f_plans_the_deletion_that_unblocks_retention() {
         partition: TopicPartition::new("clicks", 0),
         to: RecordsTo::Offset(Offset(2000)),
     };
-    assert_eq!(session.take_acts(), [AppEffect::PlanChange(request.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(request.into())]);
 }
 
 #[test]

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use crate::cluster::LogConfig;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::state::plan_request::{PlanRequest, Scope};
 use crate::plan::cleanup::BackupPlace;
 use crate::plan::retention::WhatIf;
@@ -22,7 +22,7 @@ use super::host::{assert_shows, facts, line_with, log, map_of, on_pane, set_pres
 /// Returns the cleanups that were asked for since the last call.
 fn cleanups(session: &mut Session) -> Vec<CleanupRequest> {
     let cleanup = |effect| match effect {
-        AppEffect::Plan(PlanRequest { scope: Scope::Cleanup(request), .. }) => Some(request),
+        Effect::Plan(PlanRequest { scope: Scope::Cleanup(request), .. }) => Some(request),
         _ => None,
     };
     session.take().into_iter().filter_map(cleanup).collect()
@@ -136,7 +136,7 @@ fn esc_leaves_no_trace() {
         session.type_keys("W1d");
         session.press(KeyCode::Up);
         assert_ne!(session.screen(120, 32), before);
-        session.event(AppEvent::Retention(Ok(Arc::new(facts()))));
+        session.event(Event::Retention(Ok(Arc::new(facts()))));
         session.press(KeyCode::Esc);
         assert_eq!(session.screen(120, 32), before);
         session.type_keys("3:shorten\n");
@@ -213,7 +213,7 @@ fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
     // One day deletes 700 MiB of the partition.
     for (mib, copies) in [(0, Copies::None), (600, Copies::None), (800, Copies::Kept)] {
         let mut session = on_pane();
-        session.event(AppEvent::BackupPlace(BackupPlace { free: mib << 20, log_dirs: Vec::new() }));
+        session.event(Event::BackupPlace(BackupPlace { free: mib << 20, log_dirs: Vec::new() }));
         session.type_keys("W1d");
         session.assert_readable(if copies == Copies::None { "cannot be undone" } else { "Copying takes about 8 s." });
         session.type_keys("\n");
@@ -224,13 +224,13 @@ fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
 #[test]
 fn the_segments_are_read_when_the_form_opens_and_while_it_is_open() {
     let mut session = on_pane();
-    let is_read = |session: &mut Session| session.take().contains(&AppEffect::ReadRetention);
+    let is_read = |session: &mut Session| session.take().contains(&Effect::ReadRetention);
     session.take();
     session.type_keys("W1d");
     assert!(is_read(&mut session));
     let mut fewer = facts();
     fewer.host.logs.retain(|log| log.facts.dir_name != "orders-2");
-    session.event(AppEvent::Retention(Ok(Arc::new(fewer))));
+    session.event(Event::Retention(Ok(Arc::new(fewer))));
     session.assert_readable("This broker holds no segments of orders-2.");
     session.later(5_000);
     assert!(is_read(&mut session));
@@ -242,7 +242,7 @@ fn a_failed_plan_returns_to_the_form_with_the_reason() {
     session.type_keys("W1d\n");
     session.take();
     let cause = "A backup on the same volume frees nothing, and the quarantine is /var/lib/krescue/quarantine.";
-    session.event(AppEvent::PlanFailed(cause.to_owned()));
+    session.event(Event::PlanFailed(cause.to_owned()));
     session.assert_readable(cause);
     session.type_keys(" \n");
     assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], Copies::None)]);
@@ -273,7 +273,7 @@ fn with_a_running_broker_enter_plans_a_config_change_of_one_topic() {
         set: vec![("retention.ms".to_owned(), "86400000".to_owned())],
         reset: Vec::new(),
     };
-    assert_eq!(session.take_acts(), [AppEffect::PlanChange(change.into())]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(change.into())]);
 }
 
 #[test]
@@ -291,7 +291,7 @@ fn a_comma_adds_a_topic_to_the_plan() {
         set: vec![("retention.ms".to_owned(), "86400000".to_owned())],
         reset: Vec::new(),
     });
-    assert_eq!(session.take_acts(), [AppEffect::PlanChange(ChangeRequest::Topics(changes.into()))]);
+    assert_eq!(session.take_acts(), [Effect::PlanChange(ChangeRequest::Topics(changes.into()))]);
 }
 
 #[test]
@@ -328,7 +328,7 @@ fn a_form_that_opens_before_the_facts_arrive_keeps_what_was_typed() {
     let mut session = listed();
     session.type_keys("W1d");
     assert_eq!(session.state.view.pane, PaneId::Segments);
-    session.event(AppEvent::Retention(Ok(Arc::new(facts()))));
+    session.event(Event::Retention(Ok(Arc::new(facts()))));
     widen(&mut session);
     assert_shows(&mut session, "1000 MiB in 10 segments");
 }
@@ -352,8 +352,8 @@ fn a_change_to_the_running_cluster_reads_the_settings_again() {
     let mut session = with_facts(facts());
     session.take();
     let (hash, result) = (String::new(), Ok(Vec::new()));
-    session.event(AppEvent::ChangeEnded { hash, result });
-    assert!(session.take().contains(&AppEffect::ReadRetention));
+    session.event(Event::ChangeEnded { hash, result });
+    assert!(session.take().contains(&Effect::ReadRetention));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::cluster::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, SettingsTable};
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::segments::state::facts::RetentionFacts;
 use crate::plan::retention::{
     BrokerRules, CheckpointTimes, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, Placement, RetainedLog,
@@ -125,7 +125,7 @@ fn times() -> CheckpointTimes {
 /// Returns the overview of a stopped broker whose segments were read.
 pub(super) fn with_facts(facts: RetentionFacts) -> Session {
     let mut session = listed();
-    session.event(AppEvent::Retention(Ok(Arc::new(facts))));
+    session.event(Event::Retention(Ok(Arc::new(facts))));
     session.take();
     session
 }
@@ -140,7 +140,7 @@ pub(super) fn on_pane() -> Session {
 pub(super) fn set_presence(session: &mut Session, presence: Presence) {
     let mut broker = broker();
     broker.presence = presence;
-    session.event(AppEvent::Opened(Box::new(broker)));
+    session.event(Event::Opened(Box::new(broker)));
 }
 
 /// Returns the first line of `screen` that contains `text`, with single spaces between its words.

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use crate::cluster::LogConfig;
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::panes::segments::state::facts::{HostRow, RetentionFacts};
 use crate::dashboard::panes::segments::state::marks::{OpenPlan, SegmentMarks};
 use crate::dashboard::panes::segments::text::explain_row;
@@ -38,15 +38,15 @@ use host::{MIB, assert_shows, facts, line_with, log, map_of, on_pane, set_presen
 /// Returns how many reads were asked for since the last call.
 fn reads(session: &mut Session) -> usize {
     let effects = session.take().into_iter();
-    effects.filter(|it| *it == AppEffect::ReadRetention).count()
+    effects.filter(|it| *it == Effect::ReadRetention).count()
 }
 
 fn answer(session: &mut Session, facts: RetentionFacts) {
-    session.event(AppEvent::Retention(Ok(Arc::new(facts))));
+    session.event(Event::Retention(Ok(Arc::new(facts))));
 }
 
 fn list(session: &mut Session) {
-    session.event(AppEvent::Listed(listing(StopState::Unclean)));
+    session.event(Event::Listed(listing(StopState::Unclean)));
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn the_facts_are_read_once_at_launch_without_a_key() {
     session.type_keys("313");
     assert_eq!(reads(&mut session), 1);
     session.assert_readable("Reading the sizes and timestamps of all segments");
-    session.event(AppEvent::Retention(Err("no such dir".to_owned())));
+    session.event(Event::Retention(Err("no such dir".to_owned())));
     session.assert_readable("Cannot read the segments: no such dir. Press r to try again.");
     session.type_keys("r");
     assert_eq!(reads(&mut session), 1);
@@ -104,12 +104,12 @@ fn an_idle_dashboard_reads_at_most_once_a_minute_and_less_often_if_that_is_slow(
 }
 
 /// Returns a sample in which this host's broker 3 is alive, and `leader` leads `orders-2`.
-fn cluster(leader: Option<i32>) -> AppEvent {
+fn cluster(leader: Option<i32>) -> Event {
     let mut facts = super::replicas::healthy(3);
     for row in &mut facts.rows {
         row.leader = leader;
     }
-    AppEvent::Cluster(Box::new(facts))
+    Event::Cluster(Box::new(facts))
 }
 
 #[test]
@@ -161,7 +161,7 @@ fn a_refresh_logs_only_new_findings_and_a_failed_one_marks_the_map_as_outdated()
     let mut session = with_facts(noted.clone());
     answer(&mut session, noted);
     assert_eq!(session.take(), []);
-    session.event(AppEvent::Retention(Err("no such dir".to_owned())));
+    session.event(Event::Retention(Err("no such dir".to_owned())));
     assert_shows(&mut session, "outdated");
     session.type_keys("3");
     session.assert_readable("The last refresh failed: no such dir");
@@ -171,7 +171,7 @@ fn a_refresh_logs_only_new_findings_and_a_failed_one_marks_the_map_as_outdated()
 fn a_recording_says_why_it_has_no_map() {
     let setup = Setup { subject: Subject::Recording, ..setup() };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
-    session.event(AppEvent::Opened(Box::new(broker())));
+    session.event(Event::Opened(Box::new(broker())));
     list(&mut session);
     session.type_keys("3W");
     assert_eq!(reads(&mut session), 0);
@@ -233,7 +233,7 @@ fn the_size_of_a_partition_includes_its_torn_tail_and_says_so() {
         ..Default::default()
     }];
     let mut session = with_facts(facts);
-    session.event(AppEvent::Listed(dirs));
+    session.event(Event::Listed(dirs));
     session.type_keys("3");
     let row = line_with(&session.screen(120, 32), "› orders ");
     assert!(row.contains("orders 765 MiB"), "{row}");

@@ -1,7 +1,7 @@
 //! The levels of the Segments pane, the actions on their rows, and long names.
 
 use crate::cluster::LogConfig;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::event::Event;
 use crate::plan::StopState;
 use crate::present::facts::PartitionFacts;
 
@@ -22,7 +22,7 @@ fn with_partitions(names: &[impl AsRef<str>]) -> Session {
         dirs[0].partitions.push(PartitionFacts { dir_name: name.to_owned(), ..Default::default() });
     }
     let mut session = with_facts(facts);
-    session.event(AppEvent::Listed(dirs));
+    session.event(Event::Listed(dirs));
     session.type_keys("3");
     session
 }

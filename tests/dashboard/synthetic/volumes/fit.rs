@@ -8,8 +8,8 @@ use super::super::fixtures::{NOW, dirs};
 use super::super::screens::keep;
 use super::super::session::Session;
 use super::{GIB, assert_shows, measure, orders, start_broker, volume, with_volumes};
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::free_space::state::FreeFacts;
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
 use crate::plan::volumes::{Cause, Pressure, ReplicaLoad, SegmentTimes, SizeLimits, TopicChoices, VolumeLoad};
@@ -33,7 +33,7 @@ fn growing(days: u64) -> (Session, Pressure) {
         Pressure::of(&VolumeLoad { replicas, ..VolumeLoad::new(vec![facts.dir.clone()], facts.space.unwrap(), NOW) });
     let mut session = with_volumes(vec![facts]);
     start_broker(&mut session);
-    session.event(AppEvent::Pressures(vec![pressure.clone()]));
+    session.event(Event::Pressures(vec![pressure.clone()]));
     for _ in 0..2 {
         measure(&mut session, 120 << 10);
         session.later(60_000);
@@ -53,7 +53,7 @@ fn the_pane_shows_the_time_left_or_the_level() {
 #[test]
 fn a_typed_limit_shows_the_future_after_it() {
     let (mut session, _) = growing(7);
-    session.event(AppEvent::Retention(Ok(super::super::segments::host::facts().into())));
+    session.event(Event::Retention(Ok(super::super::segments::host::facts().into())));
     session.type_keys("W");
     assert!(!session.screen(80, 24).contains("Afterwards"));
     session.type_keys("2d");
@@ -73,7 +73,7 @@ fn one_plan_shortens_the_topics_that_the_operator_has_not_left_out() {
         RemedyList { target: 240 * GIB, ways: vec![way], best: Some(0), ..RemedyList::new(dir.clone(), pressure) };
     session.type_keys("F");
     let facts = FreeFacts { dir, real_dirs: BTreeMap::new(), backup_space: 0, amount: None, live: Some(live) };
-    session.event(AppEvent::FreeFacts(Box::new(facts)));
+    session.event(Event::FreeFacts(Box::new(facts)));
     session.type_keys(" ");
     assert_shows(
         &mut session,
@@ -86,7 +86,7 @@ fn one_plan_shortens_the_topics_that_the_operator_has_not_left_out() {
     }
     session.take();
     session.type_keys(" \n");
-    let [AppEffect::PlanChange(request)] = &session.take()[..] else { panic!("{}", session.screen(80, 24)) };
+    let [Effect::PlanChange(request)] = &session.take()[..] else { panic!("{}", session.screen(80, 24)) };
     // A week of audit leaves 1,104 GiB, or 4.6 days of the others.
     let limit = |topic: &str| (topic.to_owned(), vec![("retention.ms".to_owned(), "388800000".to_owned())]);
     assert_eq!(*request, crate::plan::ChangeRequest::topic_configs(vec![limit("clicks"), limit("orders")]));

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::plan::volumes::VolumeReport;
 use crate::present::volumes::VolumesFacts;
 
@@ -47,7 +47,7 @@ fn a_stopped_broker_has_no_forecast_although_the_volume_grows() {
     start_broker(&mut session);
     let free = write(&mut session, 3_000, 20);
     assert!(has_forecast(&mut session));
-    session.event(AppEvent::Opened(Box::new(broker())));
+    session.event(Event::Opened(Box::new(broker())));
     assert!(!has_forecast(&mut session));
     write(&mut session, free, 20);
     assert!(!has_forecast(&mut session));
@@ -69,15 +69,15 @@ fn growth_is_uncounted_until_a_prompt_walk_shows_whose_it_is() {
     assert_eq!(topic_cells(&mut session), before);
     assert_shows(&mut session, (200, 50), &["uncounted 1.42 TiB"]);
     session.later(4_000);
-    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
-    session.event(AppEvent::Volumes(Ok(Arc::new(VolumesFacts {
+    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
+    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(vec![volume(0, 100_000, orders(200_000))], &[], NOW, 100),
         ..facts(false)
     }))));
     assert_shows(&mut session, (200, 50), &["other files 1.47 TiB"]);
     measure(&mut session, 100_000);
     session.later(10_000);
-    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
+    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
 }
 
 #[test]

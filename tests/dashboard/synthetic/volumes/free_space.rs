@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::dashboard::action::PaneId;
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::state::plan_request::Scope;
 use crate::dashboard::state::work::WorkKind;
@@ -129,8 +129,8 @@ fn offer(target: u64) -> FreeOffer {
 
 /// Answers the request of the form, as the dashboard does.
 fn answer(session: &mut Session, offer: FreeOffer) {
-    session.event(AppEvent::CleanupCandidates(Arc::new(candidates())));
-    session.event(AppEvent::FreeOffer(Ok(Arc::new(offer))));
+    session.event(Event::CleanupCandidates(Arc::new(candidates())));
+    session.event(Event::FreeOffer(Ok(Arc::new(offer))));
     session.take();
 }
 
@@ -146,7 +146,7 @@ fn form() -> Session {
 fn requested(session: &mut Session) -> CleanupRequest {
     let effects = session.take_acts();
     let mut plans = effects.iter().filter_map(|effect| match effect {
-        AppEffect::Plan(request) => Some(request.scope.clone()),
+        Effect::Plan(request) => Some(request.scope.clone()),
         _ => None,
     });
     match (plans.next(), plans.next()) {
@@ -155,9 +155,9 @@ fn requested(session: &mut Session) -> CleanupRequest {
     }
 }
 
-fn offer_free(dir: usize, target: u64) -> AppEffect {
+fn offer_free(dir: usize, target: u64) -> Effect {
     let dir = dirs()[dir].clone();
-    AppEffect::OfferFree { dir, target }
+    Effect::OfferFree { dir, target }
 }
 
 #[test]
@@ -228,14 +228,14 @@ fn an_amount_that_cannot_be_reached_says_what_is_missing() {
 fn the_form_works_before_the_volumes_are_known_and_during_a_scan() {
     let mut session = listed();
     let (kind, at) = (WorkKind::Scan, NOW);
-    session.event(AppEvent::WorkStarted { kind, at });
+    session.event(Event::WorkStarted { kind, at });
     session.take();
     session.type_keys("F500k\n");
     assert_eq!(session.take_acts(), []);
-    session.event(AppEvent::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
     assert_eq!(session.take_acts(), [offer_free(0, 512_000)]);
-    session.event(AppEvent::CleanupCandidates(Arc::new(candidates())));
-    session.event(AppEvent::FreeOffer(Ok(Arc::new(offer(512_000)))));
+    session.event(Event::CleanupCandidates(Arc::new(candidates())));
+    session.event(Event::FreeOffer(Ok(Arc::new(offer(512_000)))));
     assert_eq!(requested(&mut session).ask, CleanupAsk::Free(512_000));
 }
 
@@ -310,7 +310,7 @@ fn the_form_is_usable_before_the_other_ways_are_found() {
     answer(&mut session, first);
     session.type_keys("73g");
     assert!(!session.screen(200, 50).contains("krescue move"));
-    session.event(AppEvent::CleanupAlternatives(Box::new(offer(180 * GIB))));
+    session.event(Event::CleanupAlternatives(Box::new(offer(180 * GIB))));
     assert_shows(&mut session, (200, 50), &["krescue move", "Frees 73.0 GiB."]);
 }
 
@@ -406,7 +406,7 @@ fn marked_segments_are_selected_only_from_the_oldest_on() {
         usage: Usage { files: 1, len: GIB, allocated: GIB },
         written_at: NOW,
     };
-    session.event(AppEvent::Files {
+    session.event(Event::Files {
         dir: dirs()[0].clone(),
         name: "audit-0".to_owned(),
         files: Ok([0, 1000, 2000, 3000].map(file).into()),
@@ -426,7 +426,7 @@ fn the_form_opens_on_the_volume_of_the_selected_partition() {
         let mut session = with_volumes(volumes.into());
         session.type_keys(&format!("2:{name}\nF"));
         let asked = session.take().into_iter().filter_map(|it| match it {
-            AppEffect::OfferFree { dir, .. } => Some(dir),
+            Effect::OfferFree { dir, .. } => Some(dir),
             _ => None,
         });
         assert_eq!(asked.collect::<Vec<_>>(), [dirs()[at].clone()], "{name}");
@@ -450,7 +450,7 @@ fn the_menu_of_the_pane_offers_cleanups() {
     session.take();
     session.type_keys("xs");
     let effects = session.take_acts();
-    let [AppEffect::Plan(request)] = effects.as_slice() else { panic!("{effects:?}") };
+    let [Effect::Plan(request)] = effects.as_slice() else { panic!("{effects:?}") };
     let want = Scope::Cleanup(CleanupRequest {
         ask: CleanupAsk::Leftovers,
         on: Some(dirs()[0].clone()),
@@ -459,7 +459,7 @@ fn the_menu_of_the_pane_offers_cleanups() {
     assert_eq!(request.scope, want);
     session.type_keys(":cleanup past-retention orders\n");
     let effects = session.take_acts();
-    assert!(matches!(effects.as_slice(), [AppEffect::Plan(_)]), "{effects:?}");
+    assert!(matches!(effects.as_slice(), [Effect::Plan(_)]), "{effects:?}");
 }
 
 #[test]
@@ -496,8 +496,8 @@ fn notes_and_rows_that_do_not_bear_on_the_selection_are_folded() {
     offer.notes = vec![all.groups.gaps().unwrap(), "Topic old was deleted.".to_owned()];
     let mut session = on_pane(false);
     session.type_keys("F");
-    session.event(AppEvent::CleanupCandidates(Arc::new(all)));
-    session.event(AppEvent::FreeOffer(Ok(Arc::new(offer))));
+    session.event(Event::CleanupCandidates(Arc::new(all)));
+    session.event(Event::FreeOffer(Ok(Arc::new(offer))));
     let folded = ["of __consumer_offsets", "krescue move", "at an assumed"];
     let screen = session.screen(200, 50);
     assert!(!folded.iter().any(|it| screen.contains(it)), "{screen}");

@@ -8,10 +8,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::dashboard::effect::AppEffect;
-use crate::dashboard::event::AppEvent;
+use crate::dashboard::effect::Effect;
+use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::panes::volumes::text as volume_pane;
 use crate::log::{FindingCode, Usage, UsageByKind, UsageKind};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::volumes::{
@@ -128,7 +127,7 @@ pub(super) fn facts(offline: bool) -> VolumesFacts {
 
 fn on_pane(offline: bool) -> Session {
     let mut session = listed();
-    session.event(AppEvent::Volumes(Ok(Arc::new(facts(offline)))));
+    session.event(Event::Volumes(Ok(Arc::new(facts(offline)))));
     session.type_keys("4");
     session
 }
@@ -146,7 +145,7 @@ fn checked(offline: bool) -> Session {
 
 fn with_volumes(volumes: Vec<VolumeFacts>) -> Session {
     let mut session = listed();
-    session.event(AppEvent::Volumes(Ok(Arc::new(VolumesFacts {
+    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(volumes, &[], NOW, 100),
         ..facts(false)
     }))));
@@ -156,7 +155,7 @@ fn with_volumes(volumes: Vec<VolumeFacts>) -> Session {
 /// Lets the first volume fill at 1 MiB/s, with `seconds` left at the end.
 pub(super) fn fill_in(session: &mut Session, seconds: u64) {
     let volumes = vec![volume(0, seconds, orders(1_000))];
-    session.event(AppEvent::Volumes(Ok(Arc::new(VolumesFacts {
+    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(volumes, &[], NOW, 100),
         ..facts(false)
     }))));
@@ -168,18 +167,17 @@ pub(super) fn fill_in(session: &mut Session, seconds: u64) {
 }
 
 fn start_broker(session: &mut Session) {
-    session
-        .event(AppEvent::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
+    session.event(Event::Opened(Box::new(BrokerFacts { presence: Presence::Running { pid: Some(812) }, ..broker() })));
 }
 
 /// Measures the first volume with this much free space.
 fn measure(session: &mut Session, free_mib: u64) {
     let space = volume(0, free_mib, vec![]).space.unwrap();
     let (at, dirs) = (session.state.now, BTreeMap::from([(dirs()[0].clone(), space)]));
-    session.event(AppEvent::SpaceMeasured { at, dirs });
+    session.event(Event::SpaceMeasured { at, dirs });
 }
 
-fn count(session: &Session, effect: &AppEffect) -> usize {
+fn count(session: &Session, effect: &Effect) -> usize {
     session.effects.iter().filter(|it| *it == effect).count()
 }
 
@@ -242,7 +240,7 @@ fn enter_drills_down_to_the_segments_of_a_partition() {
     assert!(screen.contains("data1 › topics"), "{screen}");
     session.take();
     session.type_keys("\nj\n");
-    let wanted = AppEffect::ListFiles { dir: dirs()[0].clone(), name: "orders-2".to_owned() };
+    let wanted = Effect::ListFiles { dir: dirs()[0].clone(), name: "orders-2".to_owned() };
     assert_eq!(session.take_acts(), [wanted]);
     assert!(session.screen(80, 24).contains("Listing the files"));
     let file = |base: i64, suffix: &str, mib: u64| FileUsage {
@@ -253,7 +251,7 @@ fn enter_drills_down_to_the_segments_of_a_partition() {
         usage: Usage { files: 1, len: mib * MIB, allocated: mib * MIB },
         written_at: Timestamp(NOW.0 - 3_600_000),
     };
-    session.event(AppEvent::Files {
+    session.event(Event::Files {
         dir: dirs()[0].clone(),
         name: "orders-2".to_owned(),
         files: Ok(vec![file(0, "log", 1024), file(0, "index", 1), file(48_211_904, "log", 600)]),
@@ -291,24 +289,24 @@ fn a_selected_partition_shows_its_allocated_bytes_and_its_log_bytes() {
 fn a_walk_shows_its_progress_and_a_later_one_is_shown_only_when_complete() {
     let mut session = listed();
     session.type_keys("4");
-    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
+    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
     assert_shows(&mut session, (80, 24), &["Measuring the volumes"]);
     let mut half = facts(false);
     half.dirs_done = 4;
     for row in &mut half.report.rows {
         row.facts.usage.is_whole = false;
     }
-    session.event(AppEvent::Volumes(Ok(Arc::new(half.clone()))));
+    session.event(Event::Volumes(Ok(Arc::new(half.clone()))));
     assert_shows(&mut session, (80, 24), &["4 of 9 dirs"]);
-    session.event(AppEvent::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
     assert_shows(&mut session, (80, 24), &["xfs, 1.75 TiB ┤"]);
     session.later(59_000);
-    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
+    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
     session.later(1_000);
-    assert_eq!(count(&session, &AppEffect::ReadVolumes), 2);
-    session.event(AppEvent::Volumes(Ok(Arc::new(half))));
+    assert_eq!(count(&session, &Effect::ReadVolumes), 2);
+    session.event(Event::Volumes(Ok(Arc::new(half))));
     assert_shows(&mut session, (80, 24), &["counting again"]);
-    session.event(AppEvent::Volumes(Err("no such dir".to_owned())));
+    session.event(Event::Volumes(Err("no such dir".to_owned())));
     assert_shows(&mut session, (120, 32), &["no such dir"]);
 }
 
@@ -316,9 +314,9 @@ fn a_walk_shows_its_progress_and_a_later_one_is_shown_only_when_complete() {
 fn a_refresh_during_a_walk_starts_another_walk_after_it() {
     let mut session = listed();
     session.type_keys("4r");
-    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
-    session.event(AppEvent::Volumes(Ok(Arc::new(facts(false)))));
-    assert_eq!(count(&session, &AppEffect::ReadVolumes), 2);
+    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
+    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
+    assert_eq!(count(&session, &Effect::ReadVolumes), 2);
 }
 
 #[test]
@@ -330,13 +328,13 @@ fn the_overview_samples_often_and_walks_rarely() {
         session.later(5_000);
         measure(&mut session, 9000);
     }
-    assert_eq!(count(&session, &AppEffect::SampleVolumes), 59);
-    assert_eq!(count(&session, &AppEffect::ReadVolumes), 0);
+    assert_eq!(count(&session, &Effect::SampleVolumes), 59);
+    assert_eq!(count(&session, &Effect::ReadVolumes), 0);
     // A sample that does not return is not followed by another one.
     session.later(5_000);
     session.later(5_000);
-    assert_eq!(count(&session, &AppEffect::SampleVolumes), 60);
-    assert_eq!(count(&session, &AppEffect::ReadVolumes), 1);
+    assert_eq!(count(&session, &Effect::SampleVolumes), 60);
+    assert_eq!(count(&session, &Effect::ReadVolumes), 1);
 }
 
 #[test]
@@ -350,8 +348,6 @@ fn samples_give_a_history_and_the_time_until_the_volume_is_full() {
     }
     let headline = "data1 is full in 3 h";
     assert_shows(&mut session, (120, 32), &[headline, "55.6 GiB free", "▇█  +2.92 GiB in 10 min"]);
-    let (_, text) = volume_pane::trouble(&session.state.world).unwrap();
-    assert_eq!(text, "data1 will be full in 3 h (55.6 GiB free, +17.5 GiB/h)");
     session.type_keys("4");
     for size in SIZES {
         let texts = [headline, "USED  measured", "• full in 3 h", "10 min ago"];
@@ -374,7 +370,7 @@ fn a_volume_at_its_retention_limit_is_steady_and_has_a_day_of_writes() {
     };
     let load = VolumeLoad::new(vec![facts.dir.clone()], facts.space.unwrap(), NOW);
     let mut session = with_volumes(vec![facts]);
-    session.event(AppEvent::VolumesPast(vec![Past::of(&VolumeLoad { replicas: Some(vec![replica]), ..load })]));
+    session.event(Event::VolumesPast(vec![Past::of(&VolumeLoad { replicas: Some(vec![replica]), ..load })]));
     assert_shows(&mut session, (120, 32), &["steady for 24 h (estimated)"]);
     session.type_keys("4");
     assert_shows(&mut session, (120, 32), &["+24.0 GiB", "USED  estimated", "••••"]);
@@ -427,10 +423,10 @@ fn only_proved_bytes_are_promised() {
         second.volume = Some("disk 0".to_owned());
         let mut session = with_volumes(vec![volume(0, 9000, orders(100_000)), second]);
         let proved = proved.iter().map(|&(dir, gib)| (dirs()[dir].clone(), gib * GIB));
-        session.event(AppEvent::Reclaimable(proved.collect()));
+        session.event(Event::Reclaimable(proved.collect()));
         session.type_keys("4F");
         match session.state.view.overlays.last() {
-            Some(Overlay::FreeSpace(form)) => form.input.value().to_owned(),
+            Some(Overlay::FreeSpace(form)) => form.amount.value().to_owned(),
             _ => panic!("F opened no form"),
         }
     };
@@ -438,15 +434,6 @@ fn only_proved_bytes_are_promised() {
     // The second log dir was not checked, so the volume has no total.
     assert_eq!(amount(&[(0, 69)]), "");
     assert_eq!(amount(&[(0, 69), (1, 2)]), "71.0 GiB");
-}
-
-#[test]
-fn the_verdict_gets_the_worst_problem() {
-    let trouble = |session: &Session| volume_pane::trouble(&session.state.world).unwrap().1;
-    assert_eq!(trouble(&on_pane(false)), "data1 is full (0 B free)");
-    let offline = trouble(&on_pane(true));
-    assert!(offline.starts_with("data1 is offline since 2026-"), "{offline}");
-    assert!(offline.ends_with("No space left on device"), "{offline}");
 }
 
 #[test]
@@ -541,6 +528,6 @@ fn the_bar_names_no_files_between_a_cleanup_and_the_next_count() {
     measure(&mut session, 93_000);
     let screen = session.screen(120, 32);
     assert!(!screen.contains('▓') && screen.contains("▒ uncounted"), "{screen}");
-    session.event(AppEvent::Volumes(Ok(Arc::new(facts(false)))));
+    session.event(Event::Volumes(Ok(Arc::new(facts(false)))));
     assert_shows(&mut session, (120, 32), &["▓"]);
 }

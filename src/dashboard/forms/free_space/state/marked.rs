@@ -12,16 +12,16 @@ use crate::plan::cleanup::{Candidates, Marks, Remedy, StaleProof};
 impl FreeDialog {
     /// Checks whether a mark contains all files of a way.
     pub(super) fn is_way_in(&self, mark: &Mark, way: &Remedy) -> bool {
-        let real = self.fields.real_dirs.get(&mark.log_dir);
+        let real = self.real_dirs.get(&mark.log_dir);
         mark.contains_way(way, real.unwrap_or(&mark.log_dir))
     }
 
     /// Returns the rows inside the marks, up to a given amount, and notes the marks that contain no row.
     pub(super) fn rows_of_marks(&mut self, list: &Candidates<'_>) -> Marks {
         let mut used = BTreeSet::new();
-        let mut missing = self.fields.target.filter(|_| self.fields.is_given).unwrap_or(u64::MAX);
+        let mut missing = self.target.filter(|_| self.is_given).unwrap_or(u64::MAX);
         let mut take = |contains: &dyn Fn(&Mark) -> bool, freed: u64| {
-            let marks = self.fields.marks.iter().enumerate();
+            let marks = self.marks.iter().enumerate();
             let found: Vec<_> = marks.filter(|it| contains(it.1)).map(|it| it.0).collect();
             let is_taken = !found.is_empty() && missing > 0;
             used.extend(found);
@@ -59,15 +59,15 @@ impl FreeDialog {
 
     /// Says which marks select nothing, and why.
     pub(super) fn note_unused_marks(&mut self, is_unused: impl Fn(usize) -> bool) {
-        let marks = self.fields.marks.iter().enumerate();
+        let marks = self.marks.iter().enumerate();
         let mut unused = marks.filter(|it| is_unused(it.0)).map(|it| it.1);
-        self.fields.left_out = unused.next().and_then(|mark| {
+        self.left_out = unused.next().and_then(|mark| {
             let key = mark.path.last()?;
             let why = match key {
                 UsageKey::Entry(_) | UsageKey::Kind(UsageKind::Foreign) => {
                     "krescue offers only large, closed files that no program seems to need."
                 }
-                _ if self.fields.live.is_some() => "A running broker takes one of these rows at a time.",
+                _ if self.live.is_some() => "A running broker takes one of these rows at a time.",
                 UsageKey::Segment(_) => "A closed segment can be deleted only with all older ones.",
                 _ => "No row deletes exactly that.",
             };

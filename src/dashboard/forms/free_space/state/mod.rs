@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use tui_input::{Input, InputRequest};
+use tui_input::InputRequest;
 
 use self::live::{LiveList, LiveRow};
 use crate::dashboard::kit::Field;
@@ -21,16 +21,14 @@ use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeC
 use crate::present::cleanup::{parse_amount, parse_target};
 use crate::present::text;
 
-/// The key that cancels the form, as the letter of an `Action::Choose`: Esc.
-pub(crate) const CANCEL: char = '\u{1b}';
-
 /// The key that adds the oldest valid records until the amount is reached.
 pub(crate) const ADD_RECORDS: char = 'A';
 
 /// Whether the form knows what can be deleted.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Default)]
 pub enum FreeStage {
     /// There is no offer: the volumes are not known yet, reading failed, or the broker serves the volume.
+    #[default]
     Asking,
     /// The files are being read.
     Looking,
@@ -53,10 +51,36 @@ pub(crate) enum FreeFocus {
     Note(usize),
 }
 
-/// The fields of the form.
+/// What the form needs to know about a volume beside its offer.
+#[derive(Debug)]
+pub(crate) struct FreeFacts {
+    pub(crate) dir: PathBuf,
+    /// The path of each log dir without links.
+    pub(crate) real_dirs: BTreeMap<PathBuf, PathBuf>,
+    pub(crate) backup_space: u64,
+    /// The amount that the operator gave.
+    pub(crate) amount: Option<u64>,
+    pub(crate) live: Option<RemedyList>,
+}
+
+/// The form that frees space.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct FreeFields {
+pub struct FreeDialog {
+    /// A log dir on the volume. It is empty until the volumes are known.
+    pub dir: PathBuf,
+    /// Whether the offer was read.
+    pub stage: FreeStage,
+    /// The lines with their marks.
+    pub lines: Vec<FreeLine>,
+    /// The line under the cursor.
+    pub cursor: usize,
+    /// Whether the marks differ from the automatic selection.
+    pub is_changed: bool,
+    /// Whether deleted files are kept for an undo.
+    pub copies: Copies,
+    /// What is wrong with the input, or why there is no plan.
+    pub error: Option<String>,
     pub(crate) focus: FreeFocus,
     /// Whether all details of the focused row are shown.
     pub(crate) is_unfolded: bool,
@@ -82,47 +106,14 @@ pub(crate) struct FreeFields {
     pub(crate) backup_space: Option<u64>,
     /// The backup that the operator has chosen.
     pub(crate) backup: Option<Copies>,
-}
-
-/// What the form needs to know about a volume beside its offer.
-#[derive(Debug)]
-pub(crate) struct FreeFacts {
-    pub(crate) dir: PathBuf,
-    /// The path of each log dir without links.
-    pub(crate) real_dirs: BTreeMap<PathBuf, PathBuf>,
-    pub(crate) backup_space: u64,
-    /// The amount that the operator gave.
-    pub(crate) amount: Option<u64>,
-    pub(crate) live: Option<RemedyList>,
-}
-
-/// The form that frees space.
-#[derive(Debug, Clone)]
-pub struct FreeDialog {
-    /// A log dir on the volume. It is empty until the volumes are known.
-    pub dir: PathBuf,
-    /// A copy of the text in the amount field.
-    pub input: Input,
-    /// Whether the offer was read.
-    pub stage: FreeStage,
-    /// The lines with their marks.
-    pub lines: Vec<FreeLine>,
-    /// The line under the cursor.
-    pub cursor: usize,
-    /// Whether the marks differ from the automatic selection.
-    pub is_changed: bool,
-    /// Whether deleted files are kept for an undo.
-    pub copies: Copies,
-    /// What is wrong with the input, or why there is no plan.
-    pub error: Option<String>,
-    pub(crate) fields: FreeFields,
     /// What to do when the offer arrives.
     pub(crate) next: AfterRead,
 }
 
 /// What the form does when the offer arrives.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum AfterRead {
+    #[default]
     Show,
     /// Enter was pressed while the files were read.
     Plan,
@@ -131,47 +122,30 @@ pub(crate) enum AfterRead {
 impl FreeDialog {
     /// Returns the form for the volume of `dir`, with `input` as the proposed amount.
     pub fn new(dir: PathBuf, input: &str) -> Self {
-        Self {
-            dir,
-            input: Input::new(input.to_owned()),
-            stage: FreeStage::Asking,
-            lines: Vec::new(),
-            cursor: 0,
-            is_changed: false,
-            copies: Copies::Kept,
-            error: None,
-            fields: FreeFields {
-                amount: Field::proposed(input),
-                target: parse_target(input).ok(),
-                ..FreeFields::default()
-            },
-            next: AfterRead::Show,
-        }
+        Self { dir, amount: Field::proposed(input), target: parse_target(input).ok(), ..Self::default() }
     }
 
     /// Puts an amount into the field, for typing to replace.
     pub(crate) fn propose(&mut self, target: Option<u64>) {
         let text = target.map_or_else(String::new, text::bytes);
-        self.input = Input::new(text.clone());
-        self.fields.amount = Field::proposed(text);
-        self.fields.target = target;
+        self.amount = Field::proposed(text);
+        self.target = target;
     }
 
     /// Applies a key to the amount field.
     pub(crate) fn edit(&mut self, request: InputRequest) {
-        self.fields.amount.edit(request);
-        self.fields.is_given = true;
+        self.amount.edit(request);
+        self.is_given = true;
         self.allow_records(false);
-        let text = self.fields.amount.value();
-        self.input = Input::new(text.to_owned());
+        let text = self.amount.value();
         let parsed = self.amount();
-        self.fields.target = parsed.as_ref().ok().copied();
+        self.target = parsed.as_ref().ok().copied();
         self.error = parsed.err().filter(|_| !text.trim().is_empty());
     }
 
     /// Returns the bytes that the amount field stands for.
     pub(crate) fn amount(&self) -> Result<u64, String> {
-        parse_amount(self.fields.amount.value(), self.fields.volume_size)
+        parse_amount(self.amount.value(), self.volume_size)
     }
 
     /// Returns the offer, once it is read.
@@ -232,31 +206,6 @@ impl FreeDialog {
         self.cursor = (self.cursor + 1).min(self.lines.len().saturating_sub(1));
     }
 
-    /// Selects for the target only among the lines that `is_wanted` accepts, if there are any.
-    pub fn prefer(&mut self, is_wanted: impl Fn(&FreeLine) -> bool) {
-        let wanted: Vec<usize> =
-            (0..self.lines.len()).filter(|at| self.lines.get(*at).is_some_and(&is_wanted)).collect();
-        if wanted.is_empty() {
-            return;
-        }
-        for line in &mut self.lines {
-            line.marked = 0;
-        }
-        for way in &mut self.fields.ways {
-            way.is_marked = false;
-        }
-        let target = self.offer().map_or(0, |offer| offer.target);
-        for at in wanted {
-            self.cursor = at;
-            let is_open = self.lines.get(at).is_some_and(|line| line.marked == 0);
-            if is_open && self.freed() < target {
-                self.toggle();
-            }
-        }
-        self.cursor = 0;
-        self.is_changed = true;
-    }
-
     /// Marks `step` more pieces of the line under the cursor.
     pub fn mark_by(&mut self, step: isize) {
         if let Some(line) = self.lines.get(self.cursor) {
@@ -275,7 +224,7 @@ impl FreeDialog {
         line.marked = wanted;
         let line = line.clone();
         let is_part = wanted < line.pieces.len();
-        for way in &mut self.fields.ways {
+        for way in &mut self.ways {
             way.is_marked &= wanted == 0 || !way.takes(&line.log_dir, &line.dir_name);
         }
         for other in self.lines.iter_mut().filter(|other| other.is_same_partition(&line)) {
@@ -345,15 +294,14 @@ impl FreeDialog {
     /// Shows the ways of a running broker. `amount` is the one that was asked for, and `step` is the next step.
     pub(crate) fn show_live(&mut self, all: RemedyList, amount: Option<u64>, step: Option<&ChangeRequest>) {
         self.stage = FreeStage::Asking;
-        if !self.fields.is_given {
+        if !self.is_given {
             self.propose(Some(all.target).filter(|it| *it > 0));
         }
-        let amount = if self.fields.is_given { amount } else { self.fields.target };
-        let step = step.filter(|_| !self.fields.is_given);
+        let amount = if self.is_given { amount } else { self.target };
+        let step = step.filter(|_| !self.is_given);
         let may_select = |way: &Remedy| way.is_harmless() || step.is_some_and(|it| is_named_by(way, it));
-        let mut list =
-            LiveList { all, marked: BTreeSet::new(), amount, asked: amount.filter(|_| self.fields.is_given) };
-        let marks = &self.fields.marks;
+        let mut list = LiveList { all, marked: BTreeSet::new(), amount, asked: amount.filter(|_| self.is_given) };
+        let marks = &self.marks;
         let rows = list.all.ways.iter().enumerate().filter(|(at, way)| match marks.as_slice() {
             [] => list.all.recommended() == Some(*at) && may_select(way),
             marks => marks.iter().any(|mark| self.is_live_way_in(mark, way)),
@@ -366,13 +314,13 @@ impl FreeDialog {
         let used: Vec<bool> = marks.iter().map(is_used).collect();
         let way = list.marked.first().copied().or(list.all.recommended());
         let focused = list.rows().position(|it| matches!(it, LiveRow::Way(at, _) if Some(at) == way));
-        let is_typing = self.fields.target != amount;
-        self.fields.focus = if list.all.ways.is_empty() || is_typing {
+        let is_typing = self.target != amount;
+        self.focus = if list.all.ways.is_empty() || is_typing {
             FreeFocus::Amount
         } else {
             FreeFocus::Way(focused.unwrap_or(0))
         };
-        self.fields.live = Some(list);
+        self.live = Some(list);
         self.note_unused_marks(|at| used.get(at) != Some(&true));
         self.propose_backup();
     }
@@ -491,7 +439,7 @@ mod tests {
     fn a_percentage_is_a_share_of_the_volume() {
         let mut dialog = FreeDialog::new("/d1".into(), "2.5%");
         assert!(dialog.amount().is_err());
-        dialog.fields.volume_size = Some(4000);
+        dialog.volume_size = Some(4000);
         assert_eq!(dialog.amount(), Ok(100));
     }
 

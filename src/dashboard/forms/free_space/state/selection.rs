@@ -19,79 +19,77 @@ impl FreeDialog {
         self.cursor = 0;
         self.is_changed = false;
         self.stage = FreeStage::Ranked(offer);
-        self.fields.choices = Choices::all(true);
-        let Some(all) =
-            self.fields.candidates.clone().filter(|_| !self.fields.is_given && self.fields.marks.is_empty())
-        else {
+        self.choices = Choices::all(true);
+        let Some(all) = self.candidates.clone().filter(|_| !self.is_given && self.marks.is_empty()) else {
             return;
         };
         let missing = all.missing.max(all.others.budget.missing());
         if missing == 0 {
-            self.fields.choices.also.clear();
+            self.choices.also.clear();
             return self.propose(all.safe_amount());
         }
         let proposal = amount::choose(&all.list(), missing, Size::WithHeadroom, &Choices::all(true));
         self.propose(Some(proposal.target));
-        self.fields.choices = proposal.choices;
+        self.choices = proposal.choices;
         let mut ways = all.others.ways.iter();
         if let Some(at) = ways.position(|it| Some(it) == proposal.files.first() && !it.is_unrecognized()) {
-            self.fields.focus = FreeFocus::Way(at);
+            self.focus = FreeFocus::Way(at);
         }
     }
 
     /// Sets whether a given amount may take valid records. While a topic floods the volume, only its records count.
     pub(crate) fn allow_records(&mut self, is_allowed: bool) {
-        let all = self.fields.candidates.as_ref();
-        let choices = &mut self.fields.choices;
+        let all = self.candidates.as_ref();
+        let choices = &mut self.choices;
         (choices.also, choices.is_lossless) = (Also::ALL.into(), !is_allowed);
         choices.topic = all.and_then(|it| it.others.budget.growing_topic()).map(str::to_owned);
     }
 
     /// Checks whether valid records could make up what the selection lacks.
     pub(crate) fn can_add_records(&self) -> bool {
-        self.fields.choices.is_lossless
-            && self.fields.marks.is_empty()
+        self.choices.is_lossless
+            && self.marks.is_empty()
             && self.offer().is_some_and(|it| self.gain() < it.target)
             && self.lines.iter().any(|it| it.cost == DeletionCost::Records)
     }
 
     /// Selects what is marked in the Volumes pane, or else rows for the amount, without reading the files again.
     pub(crate) fn reselect(&mut self) {
-        let Some(all) = self.fields.candidates.clone().filter(|_| self.offer().is_some()) else {
+        let Some(all) = self.candidates.clone().filter(|_| self.offer().is_some()) else {
             return;
         };
-        let (list, choices) = (all.list(), self.fields.choices.clone());
-        self.is_changed = !self.fields.marks.is_empty();
+        let (list, choices) = (all.list(), self.choices.clone());
+        self.is_changed = !self.marks.is_empty();
         let selection = if self.is_changed {
             list.select(0, &choices, &self.rows_of_marks(&list))
         } else {
             let marks = list.marks(&choices.rows).unwrap_or_default();
-            list.select(self.fields.target.unwrap_or(0), &choices, &marks)
+            list.select(self.target.unwrap_or(0), &choices, &marks)
         };
-        if self.is_changed && !self.fields.is_given {
+        if self.is_changed && !self.is_given {
             self.propose(Some(selection.gain).filter(|it| *it > 0));
         }
         self.lines = ranked_lines(&list, &selection.plan, |it| all.elsewhere.get(it).cloned());
         if let FreeStage::Ranked(offer) = &mut self.stage {
             let offer = Arc::make_mut(offer);
-            offer.target = self.fields.target.unwrap_or(0);
+            offer.target = self.target.unwrap_or(0);
             offer.lines.clone_from(&self.lines);
         }
-        self.fields.ways = selection.ways;
+        self.ways = selection.ways;
         self.cursor = 0;
     }
 
     /// Marks or unmarks a way. A file takes the place of whatever the automatic selection needed for the amount.
     pub(crate) fn toggle_way(&mut self, at: usize) {
         self.error = None;
-        if let Some(live) = &mut self.fields.live {
+        if let Some(live) = &mut self.live {
             return live.toggle_row(at);
         }
-        let Some(way) = self.fields.ways.get(at).cloned() else {
+        let Some(way) = self.ways.get(at).cloned() else {
             return;
         };
         if way.also().is_none() {
-            let rows = &mut self.fields.choices.rows;
+            let rows = &mut self.choices.rows;
             rows.retain(|it| Some(it) != way.name().as_ref());
             rows.extend(way.name().filter(|_| !way.is_marked));
             if !self.is_changed {
@@ -103,7 +101,7 @@ impl FreeDialog {
                 line.marked = 0;
             }
         }
-        for (index, other) in self.fields.ways.iter_mut().enumerate() {
+        for (index, other) in self.ways.iter_mut().enumerate() {
             if index == at {
                 other.is_marked = !way.is_marked;
             } else if way.partition().is_some() && other.partition() == way.partition() {
@@ -114,8 +112,8 @@ impl FreeDialog {
     }
 
     pub(crate) fn marked_ways(&self) -> impl Iterator<Item = &Remedy> + Clone {
-        let live = self.fields.live.iter().flat_map(LiveList::selected);
-        let offline = self.fields.ways.iter().filter(|it| it.is_marked);
+        let live = self.live.iter().flat_map(LiveList::selected);
+        let offline = self.ways.iter().filter(|it| it.is_marked);
         offline.chain(live.filter(|way| way.is_outside_kafka()))
     }
 
@@ -130,7 +128,7 @@ impl FreeDialog {
         let is_unranked = |it: &FreeLine| it.cost == DeletionCost::Records && it.marked > 0 && it.groups_unasked;
         !self.is_changed
             && self.marked_ways().next().is_none()
-            && (self.fields.choices.topic.is_none() || self.lost() == 0)
+            && (self.choices.topic.is_none() || self.lost() == 0)
             && !self.lines.iter().any(is_unranked)
     }
 
@@ -148,19 +146,19 @@ impl FreeDialog {
 
     pub(crate) fn backup_room(&self) -> BackupRoom {
         let is_here = self.offer().is_some_and(|it| it.copies_here);
-        BackupRoom { bytes: self.freed(), space: is_here.then_some(0).or(self.fields.backup_space) }
+        BackupRoom { bytes: self.freed(), space: is_here.then_some(0).or(self.backup_space) }
     }
 
     /// Sets the backup for the selection, unless the operator has chosen one.
     pub(crate) fn propose_backup(&mut self) {
         let proposal = self.class().map(|_| Copies::proposed_for(self.backup_room()));
-        self.copies = self.fields.backup.or(proposal).unwrap_or_default();
+        self.copies = self.backup.or(proposal).unwrap_or_default();
     }
 
     /// Returns the topic of the row that has the focus.
     pub(crate) fn focused_topic(&self) -> Option<String> {
-        match self.fields.focus {
-            FreeFocus::Way(at) => self.fields.live.as_ref()?.topic_of(at).map(str::to_owned),
+        match self.focus {
+            FreeFocus::Way(at) => self.live.as_ref()?.topic_of(at).map(str::to_owned),
             FreeFocus::Lines => {
                 let line = self.lines.get(self.cursor)?;
                 Some(parse_partition(&line.dir_name).ok()?.topic)
@@ -171,7 +169,7 @@ impl FreeDialog {
 
     /// Returns why the selection cannot be planned with the chosen backup.
     pub(crate) fn backup_obstacle(&self) -> Option<BackupObstacle> {
-        let has_quarantine = self.fields.candidates.as_ref().is_none_or(|it| it.quarantine.is_some());
+        let has_quarantine = self.candidates.as_ref().is_none_or(|it| it.quarantine.is_some());
         if self.copies == Copies::None || !has_quarantine {
             return None;
         }
@@ -182,18 +180,18 @@ impl FreeDialog {
     pub(crate) fn list(&self) -> List<'_> {
         List {
             lines: &self.lines,
-            ways: &self.fields.ways,
-            candidates: self.fields.candidates.as_ref().map(|it| it.list()),
+            ways: &self.ways,
+            candidates: self.candidates.as_ref().map(|it| it.list()),
             now: self.offer().map_or(Timestamp(0), |it| it.at),
         }
     }
 
     /// Returns the position in [`List::rows`] of the row that has the focus.
     pub(crate) fn focused_row(&self) -> Option<usize> {
-        if let (Some(_), FreeFocus::Way(at)) = (&self.fields.live, self.fields.focus) {
+        if let (Some(_), FreeFocus::Way(at)) = (&self.live, self.focus) {
             return Some(at);
         }
-        let has_focus = |row: &Row<'_>| match (row, self.fields.focus) {
+        let has_focus = |row: &Row<'_>| match (row, self.focus) {
             (Row::Line(at, _), FreeFocus::Lines) => *at == self.cursor,
             (Row::Way(at, _), FreeFocus::Way(focused)) => *at == focused,
             _ => false,
@@ -203,12 +201,12 @@ impl FreeDialog {
 
     /// Gives the focus to the row at a position of [`List::rows`], or to the last row.
     pub(crate) fn focus_row(&mut self, position: usize) {
-        if let (Some(_), Some(last)) = (&self.fields.live, self.row_count().checked_sub(1)) {
-            self.fields.focus = FreeFocus::Way(position.min(last));
+        if let (Some(_), Some(last)) = (&self.live, self.row_count().checked_sub(1)) {
+            self.focus = FreeFocus::Way(position.min(last));
             return;
         }
         let rows = self.list().rows();
-        (self.fields.focus, self.cursor) = match rows.get(position).or(rows.last()) {
+        (self.focus, self.cursor) = match rows.get(position).or(rows.last()) {
             Some(Row::Line(at, _)) => (FreeFocus::Lines, *at),
             Some(Row::Way(at, _)) => (FreeFocus::Way(*at), self.cursor),
             None => return,
@@ -216,7 +214,7 @@ impl FreeDialog {
     }
 
     pub(crate) fn row_count(&self) -> usize {
-        let live = self.fields.live.as_ref().map_or(0, |it| it.rows().count());
-        self.lines.len() + self.fields.ways.len() + live
+        let live = self.live.as_ref().map_or(0, |it| it.rows().count());
+        self.lines.len() + self.ways.len() + live
     }
 }

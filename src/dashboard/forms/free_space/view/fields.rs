@@ -15,28 +15,28 @@ use crate::present::text;
 
 impl Page<'_> {
     fn choice(&self, value: &str, field: FreeFocus) -> Span<'static> {
-        let has_focus = self.form.fields.focus == field;
+        let has_focus = self.form.focus == field;
         let style = if has_focus { self.theme.selected } else { self.theme.title };
         Span::styled(format!("‹ {value} ›"), style)
     }
 
     pub(super) fn fields(&mut self) {
         let (form, theme) = (self.form, self.theme);
-        let focus = form.fields.focus;
+        let focus = form.focus;
         self.entry("Volume", focus == FreeFocus::Volume, self.volume());
         self.clickable_field(0, FreeFocus::Volume);
-        let mut amount = field_spans(&form.fields.amount, focus == FreeFocus::Amount, theme);
+        let mut amount = field_spans(&form.amount, focus == FreeFocus::Amount, theme);
         let freed = form.freed();
         let is_exceeded = |target| freed > target && text::bytes(freed) != text::bytes(target);
-        if form.fields.target.is_some_and(is_exceeded) {
+        if form.target.is_some_and(is_exceeded) {
             amount.push(Span::styled(" or more", theme.text));
         }
-        if focus == FreeFocus::Amount && form.fields.target.is_none() {
+        if focus == FreeFocus::Amount && form.target.is_none() {
             let hint = "  such as 500k or 1.5 GiB";
             amount.push(Span::styled(hint, theme.dim));
-        } else if let Some(all) = &form.fields.candidates
-            && (1..form.fields.target.unwrap_or(0)).contains(&all.missing)
-            && !form.fields.is_given
+        } else if let Some(all) = &form.candidates
+            && (1..form.target.unwrap_or(0)).contains(&all.missing)
+            && !form.is_given
         {
             let needed = text::bytes(all.missing);
             let hint = format!("  {needed} needed, plus headroom");
@@ -50,11 +50,8 @@ impl Page<'_> {
 
     /// Makes a click select a field, or change the selected one.
     fn clickable_field(&mut self, place: usize, field: FreeFocus) {
-        let target = if self.form.fields.focus == field {
-            Target::Key(KeyCode::Right)
-        } else {
-            Target::row(place, self.place())
-        };
+        let target =
+            if self.form.focus == field { Target::Key(KeyCode::Right) } else { Target::row(place, self.place()) };
         self.dialog.body.clickable(target);
     }
 
@@ -76,7 +73,7 @@ impl Page<'_> {
 
     fn backup(&self) -> Vec<Span<'static>> {
         let form = self.form;
-        let mut live = form.fields.live.iter().flat_map(LiveList::selected);
+        let mut live = form.live.iter().flat_map(LiveList::selected);
         let field = if live.any(|it| it.request().is_some()) {
             BackupField::of_admin_change()
         } else {

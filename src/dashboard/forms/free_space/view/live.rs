@@ -79,7 +79,7 @@ impl Page<'_> {
         if self.form.error.is_some() {
             return;
         }
-        if list.amount != self.form.fields.target {
+        if list.amount != self.form.target {
             dialog.pinned.text("Press Enter to list the ways for this amount.", theme.title);
         } else if !list.marked.is_empty() {
             let class = if list.selected().any(Remedy::loses_records) {

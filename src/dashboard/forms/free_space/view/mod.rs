@@ -58,7 +58,7 @@ const ADD_WAY: &str = "Press Space if this is no longer needed here.";
 
 /// Draws the form over `screen`, or over `tall` if its list needs the room.
 pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, tall): (Rect, Rect), buf: &mut Buffer) {
-    let lines = form.row_count() * if form.fields.live.is_some() { 2 } else { 1 };
+    let lines = form.row_count() * if form.live.is_some() { 2 } else { 1 };
     let preview = VolumePreview::of_selection(state, form);
     let preview_lines = preview.as_ref().map_or(0, |_| forecast::view::height(tall));
     let fits = lines + usize::from(OTHER_LINES + DETAIL_LINES + preview_lines) <= usize::from(screen.height);
@@ -71,7 +71,7 @@ pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, t
     }
     page.dialog.badge = claim_of(form).map(|it| Span::styled(claim::label(&it), risk_style(it.class(), theme)));
     page.dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
-    if let Some(list) = &form.fields.live {
+    if let Some(list) = &form.live {
         page.live_rows(list, rest);
         page.live_effect(list);
     } else if let Some(offer) = form.offer() {
@@ -92,7 +92,7 @@ pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, t
 }
 
 fn key_hints(form: &FreeDialog) -> Vec<KeyHint> {
-    let focus = form.fields.focus;
+    let focus = form.focus;
     let is_stale = form.lines.get(form.cursor).is_some_and(|it| it.log_start.is_none());
     let mut keys = vec![("Enter", "Review the plan"), ("↑↓", "Move")];
     match focus {
@@ -143,7 +143,7 @@ impl Page<'_> {
 
     /// Returns the place of the focus among the fields, the rows and the notes.
     fn place(&self) -> usize {
-        match self.form.fields.focus {
+        match self.form.focus {
             FreeFocus::Volume => 0,
             FreeFocus::Amount => 1,
             FreeFocus::Backup => 2,
@@ -201,7 +201,7 @@ impl Page<'_> {
         let loses_records = row.risk().1 == Class::C && row.is_marked();
         let mut details = list.details(*row);
         // The last line is about the next startup. It warns only for valid records, replicas and other programs' files.
-        if !form.fields.is_unfolded && matches!(row, Row::Line(..)) && row.risk().1 != Class::C {
+        if !form.is_unfolded && matches!(row, Row::Line(..)) && row.risk().1 != Class::C {
             details.pop();
         }
         for (index, (label, text)) in details.into_iter().enumerate() {
@@ -244,7 +244,7 @@ impl Page<'_> {
     /// Checks whether a note bears on the selection. The others are folded until `d` or the focus opens them.
     fn is_relevant(&self, note: &Note, offer: &FreeOffer) -> bool {
         let form = self.form;
-        let unknown_groups = form.fields.candidates.as_ref().and_then(|it| it.groups.gaps());
+        let unknown_groups = form.candidates.as_ref().and_then(|it| it.groups.gaps());
         match note.label {
             _ if unknown_groups.is_some_and(|it| finding_sentence(&it) == note.text) => form.class() > Some(Class::A),
             Note::WARNING => true,
@@ -259,13 +259,13 @@ impl Page<'_> {
     }
 
     fn notes(&mut self, offer: &FreeOffer) {
-        let fields = &self.form.fields;
-        let is_open = fields.is_unfolded || matches!(fields.focus, FreeFocus::Note(_));
+        let form = self.form;
+        let is_open = form.is_unfolded || matches!(form.focus, FreeFocus::Note(_));
         let (shown, folded): (Vec<_>, Vec<_>) =
             words::notes(offer).into_iter().partition(|it| is_open || self.is_relevant(it, offer));
         self.dialog.body.blank();
         for (index, note) in shown.into_iter().enumerate() {
-            let has_focus = self.form.fields.focus == FreeFocus::Note(index);
+            let has_focus = self.form.focus == FreeFocus::Note(index);
             self.entry(note.label, has_focus, vec![Span::raw(note.text)]);
             if let Some(command) = note.command {
                 if has_focus {
@@ -278,7 +278,7 @@ impl Page<'_> {
             let count = text::plural(folded.len() as u64, "note", "notes");
             let target = Target::row(FIELD_COUNT + self.form.row_count(), self.place());
             // A typed amount takes `d` as text.
-            let is_typing = fields.focus == FreeFocus::Amount && fields.amount.is_typed();
+            let is_typing = form.focus == FreeFocus::Amount && form.amount.is_typed();
             let text = format!("  ▸ {count} ({})", if is_typing { "Tab" } else { "d" });
             self.dialog.body.text(text, self.theme.dim).clickable(target);
         }
@@ -289,9 +289,9 @@ impl Page<'_> {
         let (form, theme) = (self.form, self.theme);
         let pinned: &mut Prose = &mut self.dialog.pinned;
         let Some(claim) = claim_of(form) else {
-            let text = match form.fields.focus {
+            let text = match form.focus {
                 FreeFocus::Way(_) => format!("Nothing is selected. {ADD_WAY}"),
-                _ if offer.target > 0 || !form.fields.marks.is_empty() => "Nothing is selected.".to_owned(),
+                _ if offer.target > 0 || !form.marks.is_empty() => "Nothing is selected.".to_owned(),
                 _ => "Type an amount to see what would be deleted.".to_owned(),
             };
             if form.error.is_none() && form.row_count() > 0 {
@@ -311,12 +311,12 @@ impl Page<'_> {
             Span::styled(format!("Frees {}. ", text::bytes(freed)), theme.title),
             Span::styled(loss, risk_style(claim.class(), theme)),
         ];
-        let all = form.fields.candidates.as_ref();
+        let all = form.candidates.as_ref();
         let blocking = all.filter(|it| it.missing > 0).map(|it| it.blocking);
         let missing = words::still_missing(offer, blocking, gain);
         if gain < offer.target && missing.is_none() {
             let short = text::bytes(offer.target - gain);
-            let text = if blocking.is_some() && !form.fields.is_given {
+            let text = if blocking.is_some() && !form.is_given {
                 format!(" That is enough space to start. The other {short} is headroom.")
             } else {
                 format!(" That is {short} less than the amount.")
@@ -330,9 +330,9 @@ impl Page<'_> {
         if let Some(missing) = missing {
             pinned.text(format!("{missing}."), theme.warn);
         }
-        if let FreeFocus::Way(at) = form.fields.focus
+        if let FreeFocus::Way(at) = form.focus
             && gain < offer.target
-            && form.fields.ways.get(at).is_some_and(|it| !it.is_marked)
+            && form.ways.get(at).is_some_and(|it| !it.is_marked)
         {
             pinned.text(ADD_WAY, theme.title);
         }
@@ -341,10 +341,10 @@ impl Page<'_> {
     /// Pins why the selection cannot be planned or applied.
     fn problems(&mut self) {
         let pinned = &mut self.dialog.pinned;
-        for text in self.form.error.iter().chain(&self.form.fields.left_out) {
+        for text in self.form.error.iter().chain(&self.form.left_out) {
             pinned.text(text.clone(), self.theme.warn);
         }
-        if self.form.can_add_records() && !matches!(self.form.fields.focus, FreeFocus::Way(_)) {
+        if self.form.can_add_records() && !matches!(self.form.focus, FreeFocus::Way(_)) {
             pinned.text(format!("Press {ADD_RECORDS} to add the oldest valid records."), self.theme.text);
         }
         let world = &self.state.world;

@@ -30,17 +30,6 @@ use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::present::text::plural;
 
-/// Keys of the mirror pane.
-pub static MIRROR: [Binding; 7] = [
-    binding(&[KeyCode::Enter], "Enter", "Open the selected row", act(Action::Enter)),
-    binding(&[KeyCode::Esc], "Esc", "Go back", act(Action::Back)),
-    NEXT_COLUMN,
-    PREVIOUS_COLUMN,
-    REVERSE_ORDER,
-    binding(&[KeyCode::Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
-    binding(&[KeyCode::Char('r')], "r", "Read the topics of MirrorMaker 2 again", act(Action::Refresh)),
-];
-
 /// From this width on, the findings are beside the groups.
 const SIDE_BY_SIDE: u16 = 150;
 /// From this height on, the findings are below the groups. A lower frame shows only one of the two.
@@ -50,7 +39,7 @@ const MIN_TEXT_HEIGHT: u16 = 4;
 /// The lines of a frame around a table: two borders and the header.
 const TABLE_MARGINS: u16 = 3;
 
-static KEYS: [Binding; 5] = [
+static KEYS: [Binding; 12] = [
     binding(
         &[KeyCode::Char('f')],
         "f",
@@ -66,6 +55,13 @@ static KEYS: [Binding; 5] = [
     ),
     binding(&[KeyCode::Char('n')], "n", "Go to the findings, or back to the flows", act(Action::Choose('n'))),
     notes::DETAILS,
+    binding(&[KeyCode::Enter], "Enter", "Open the selected row", act(Action::Enter)),
+    binding(&[KeyCode::Esc], "Esc", "Go back", act(Action::Back)),
+    NEXT_COLUMN,
+    PREVIOUS_COLUMN,
+    REVERSE_ORDER,
+    binding(&[KeyCode::Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
+    binding(&[KeyCode::Char('r')], "r", "Read the topics of MirrorMaker 2 again", act(Action::Refresh)),
 ];
 
 /// The Mirror pane.
@@ -116,13 +112,12 @@ impl Pane for MirrorPane {
             Section::Partitions => self.partitions.page(),
             Section::Findings => self.findings.page(),
         };
-        let tables = [&KEYS[..], &MIRROR, &keymap::MOVES];
+        let tables = [&KEYS[..], &keymap::MOVES];
         tables.iter().find_map(|it| keymap::find(it, key, page))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
-        let own = KEYS.iter().chain(&MIRROR);
-        own.chain(&keymap::MOVES).collect()
+        KEYS.iter().chain(&keymap::MOVES).collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {

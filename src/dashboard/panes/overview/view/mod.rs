@@ -25,11 +25,8 @@ use crate::dashboard::screen::pane::{Pane, Summary};
 use crate::dashboard::state::State;
 use crate::plan::loss::RecordState;
 
-/// Keys of the overview.
-pub static OVERVIEW: [Binding; 1] = [binding(&[KeyCode::Enter], "Enter", "Open the focused pane", act(Action::Enter))];
-
-/// The keys that move the focus of the overview.
-static FOCUS: [Binding; 2] = [
+static KEYS: [Binding; 3] = [
+    binding(&[KeyCode::Enter], "Enter", "Open the focused pane", act(Action::Enter)),
     binding(&[KeyCode::Tab, KeyCode::Down], "Tab ↓", "Focus the next pane", act(Action::BesidePane(1))),
     binding(&[KeyCode::BackTab, KeyCode::Up], "Shift-Tab ↑", "Focus the previous pane", act(Action::BesidePane(-1))),
 ];
@@ -111,13 +108,11 @@ impl Pane for OverviewPane {
     }
 
     fn on_key(&self, _state: &State, key: KeyEvent) -> Option<Action> {
-        keymap::find(&OVERVIEW, key, 1)
-            .or_else(|| keymap::find(&FOCUS, key, 1))
-            .or_else(|| keymap::find(&keymap::MOVES, key, 1))
+        keymap::find(&KEYS, key, 1).or_else(|| keymap::find(&keymap::MOVES, key, 1))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
-        OVERVIEW.iter().chain(&FOCUS).collect()
+        KEYS.iter().collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {

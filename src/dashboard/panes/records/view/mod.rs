@@ -60,7 +60,7 @@ pub(crate) struct ViewerPane {
 
 impl Pane for ViewerPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let Some(viewer) = &state.view.dialogs.viewer else {
+        let Some(viewer) = &state.view.viewer else {
             return;
         };
         let shown = Shown { state, viewer, theme };
@@ -107,7 +107,7 @@ impl Pane for ViewerPane {
     }
 
     fn on_key(&self, state: &State, key: KeyEvent) -> Option<Action> {
-        let scroll = state.view.dialogs.viewer.as_ref()?.record;
+        let scroll = state.view.viewer.as_ref()?.record;
         let page = scroll.map_or(self.table.page(), |_| self.record.height);
         let tables = [&KEYS[..], &keymap::SORT, &keymap::MOVES];
         let action = tables.iter().find_map(|it| keymap::find(it, key, page))?;
@@ -122,7 +122,7 @@ impl Pane for ViewerPane {
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
-        let Some(viewer) = &state.view.dialogs.viewer else {
+        let Some(viewer) = &state.view.viewer else {
             return Vec::new();
         };
         let (hint, back) = (KeyHint::new, KeyHint::new("Esc", "Back"));

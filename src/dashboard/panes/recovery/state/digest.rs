@@ -105,10 +105,6 @@ pub(crate) struct Digest {
 }
 
 impl Digest {
-    pub(crate) fn of(logs: &Logs) -> Self {
-        Self::of_rows(logs, &logs.sorted_by_name(&mut Vec::new()))
-    }
-
     /// Sums up `rows`, which are all listed rows in the order of their names.
     pub(super) fn of_rows(logs: &Logs, rows: &[&LogRow]) -> Self {
         let mut digest = Self { dirs: vec![Tally::default(); logs.dirs.len()], ..Self::default() };

@@ -3,7 +3,6 @@
 use super::{Note, age, current_startup, elapsed, severity_urgency};
 use crate::check::crash_loop::while_down;
 use crate::check::label::Label;
-use crate::dashboard::panes::kafka_log::state::KAFKA_LOG_KEY;
 use crate::dashboard::panes::recovery::state::Page;
 use crate::dashboard::state::State;
 use crate::dashboard::state::boot::Boot;
@@ -62,7 +61,7 @@ fn failure(state: &State, end: &BootEnd, description: impl AsRef<str>) -> Vec<No
     let mut notes = vec![Note::new("Failed", sentence(description.as_ref())).with(Urgency::Danger)];
     if let BootEnd::Died { cause } = end {
         if state.has_kafka_log_tab() {
-            notes.push(Note::new("Log", format!("Press {KAFKA_LOG_KEY} to see this error in Kafka's log.")));
+            notes.push(Note::new("Log", "Press 8 to see this error in Kafka's log."));
         }
         notes.extend(remedy::remedy(cause).map(|it| Note::new("Fix", sentence(it))));
     }

@@ -11,8 +11,7 @@ use crate::dashboard::state::logs::status::{Loss, Status};
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::World;
 use crate::log::{Finding, Severity};
-use crate::plan::{PartitionPlan, Verdict};
-use crate::present::recovery::{finding, finding_label, offset};
+use crate::present::recovery::{finding, finding_label};
 use crate::present::text::{self, capitalized};
 use crate::present::urgency::Urgency;
 use crate::terms::Timestamp;
@@ -62,16 +61,6 @@ pub(crate) fn loss_urgency(logs: &Logs, row: &LogRow) -> Option<Urgency> {
     if logs.is_refetched(row) { Some(Urgency::Work) } else { status_urgency(row.status()) }
 }
 
-/// Returns why a partition is refused or skipped, what startup did to it, or else its worst finding.
-pub fn row_finding(row: &LogRow) -> String {
-    match (&row.verdict, row.boot.as_ref().and_then(|it| it.worst.as_ref())) {
-        (Some(Verdict::Refused { cause } | Verdict::Unreadable { cause }), _) => cause.clone(),
-        (Some(Verdict::Skipped { why }), _) => why.clone(),
-        (_, Some((_, text))) => text.clone(),
-        _ => row.worst().map(finding).unwrap_or_default(),
-    }
-}
-
 /// Returns a label for the worst finding of a partition that always fits a table cell.
 pub(crate) fn row_finding_label(row: &LogRow) -> String {
     row_label(row, |it| capitalized(&finding(it)))
@@ -92,13 +81,6 @@ fn row_label(row: &LogRow, describe: fn(&Finding) -> String) -> String {
         (_, Status::Waiting) => String::new(),
         _ => row.worst().map(describe).unwrap_or_default(),
     }
-}
-
-/// Returns what a partition loses, or else the range of its offsets.
-pub fn row_offsets(row: &LogRow, plan: Option<&PartitionPlan>) -> String {
-    let range = plan.and_then(|plan| plan.log_start_offset.zip(plan.log_end_offset));
-    let range = range.map(|(start, end)| format!("{} to {}", offset(start), offset(end)));
-    loss_label(row.loss()).or(range).unwrap_or_default()
 }
 
 /// Returns a loss in records, or in bytes if it has no valid records or they were not counted. `None` if nothing is lost.

@@ -6,7 +6,7 @@ use crate::dashboard::action::Action;
 use crate::dashboard::screen::keymap::{Binding, FOLD, NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER, act, binding};
 
 /// Keys of the table of partitions.
-pub static TABLE: [Binding; 7] = [
+pub(super) static TABLE: [Binding; 10] = [
     binding(&[Enter], "Enter", "Show the findings and segments of the partition", act(Action::Enter)),
     binding(&[Char(' ')], "Space", "Mark or unmark the partition", act(Action::ToggleMark)),
     NEXT_COLUMN,
@@ -14,20 +14,14 @@ pub static TABLE: [Binding; 7] = [
     REVERSE_ORDER,
     binding(&[Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
     binding(&[Esc], "Esc", "Clear the filter, or go back to the overview", act(Action::Back)),
-];
-
-/// Keys of an open partition.
-pub static DETAIL: [Binding; 1] = [binding(&[Esc], "Esc", "Go back to the table", act(Action::Back))];
-
-/// The keys of the table, in addition to those of `TABLE`.
-pub(super) static MORE_TABLE: [Binding; 3] = [
     binding(&[Char('d'), Char('i')], "d", "Show the findings, segments and bytes of the row", act(Action::Choose('d'))),
     FOLD,
     binding(&[Char('b')], "b", "Show the broker, its startups and the last job", act(Action::Choose('b'))),
 ];
 
-/// The keys of an open partition, in addition to those of `DETAIL`.
-pub(super) static MORE_DETAIL: [Binding; 3] = [
+/// Keys of an open partition.
+pub(super) static DETAIL: [Binding; 4] = [
+    binding(&[Esc], "Esc", "Go back to the table", act(Action::Back)),
     binding(&[Enter], "Enter", "Show the records of the finding, or the batches of the segment", act(Action::Enter)),
     binding(&[Char('J')], "J", "Scroll the text down", act(Action::Choose('J'))),
     binding(&[Char('K')], "K", "Scroll the text up", act(Action::Choose('K'))),

@@ -17,7 +17,7 @@ mod detail;
 mod grid;
 mod head;
 mod hex;
-pub(crate) mod keys;
+mod keys;
 pub(crate) mod notes;
 mod rows;
 pub(crate) mod summary;
@@ -33,7 +33,7 @@ use self::head::{Head, Trend, lines};
 use self::notes::{TextBox, Viewport};
 use self::rows::Listing;
 use super::state::Page;
-use super::state::digest::{Digest, Entry};
+use super::state::digest::Entry;
 use super::text::{Note, broker, explain, progress};
 use crate::dashboard::action::FormKind;
 use crate::dashboard::action::{Action, PaneId};
@@ -45,7 +45,6 @@ use crate::dashboard::screen::keymap::Binding;
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::status::Status;
-use crate::dashboard::state::world::World;
 use crate::present::text;
 use crate::present::urgency::Urgency;
 
@@ -148,24 +147,6 @@ impl Pane for RecoveryPane {
 }
 
 impl RecoveryPane {
-    /// Draws the bars of the log dirs alone.
-    pub(crate) fn render_dirs(world: &World, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        bars::render(world, &Digest::of(&world.logs), theme, area, buf);
-    }
-
-    /// Draws the table alone.
-    pub(crate) fn render_table(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        listing(state, theme).render(&mut DataTable::default(), area, buf);
-    }
-
-    /// Draws the partitions in progress alone.
-    pub(crate) fn render_in_progress(world: &World, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let digest = &Digest::of(&world.logs);
-        let entries: Vec<Entry> = digest.in_progress.iter().copied().map(Entry::Partition).collect();
-        let listing = Listing { world, digest, entries: &entries, view: None, theme };
-        listing.render(&mut DataTable::default(), area, buf);
-    }
-
     fn render_page(&mut self, state: &State, page: Page, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let (title, notes) = match page {
             Page::Broker => ("Broker".to_owned(), [broker::startup_alerts(state), broker::facts(state)].concat()),
@@ -223,11 +204,11 @@ impl RecoveryPane {
     }
 }
 
-fn key_tables(state: &State) -> [&'static [Binding]; 3] {
+fn key_tables(state: &State) -> [&'static [Binding]; 2] {
     match (&state.view.detail, state.view.table.page) {
-        (Some(_), _) => [&keys::DETAIL, &keys::MORE_DETAIL, &keymap::MOVES],
-        (None, Some(_)) => [&keys::PAGE, &[], &keymap::MOVES],
-        (None, None) => [&keys::TABLE, &keys::MORE_TABLE, &keymap::MOVES],
+        (Some(_), _) => [&keys::DETAIL, &keymap::MOVES],
+        (None, Some(_)) => [&keys::PAGE, &keymap::MOVES],
+        (None, None) => [&keys::TABLE, &keymap::MOVES],
     }
 }
 

@@ -84,7 +84,7 @@ pub(crate) fn connection(state: &State) -> Vec<Note> {
             let since = clock(*since, &state.setup.zone);
             let reason = format!("No broker has answered since {since}: {cause}");
             let next = "Press r to retry now. To ask other brokers, start krescue with --bootstrap HOST:PORT.";
-            let next = match state.view.dialogs.broker_login.offer() {
+            let next = match state.view.broker_login.offer() {
                 LoginOffer::Connection => Some(login_note()),
                 LoginOffer::Permissions | LoginOffer::Nothing => (!is_replay).then(|| Tone::Next.note(next)),
             };
@@ -101,7 +101,7 @@ pub(crate) fn connection(state: &State) -> Vec<Note> {
 
 /// Returns how to see the topics that ACLs hide.
 fn hidden_topics_remedy(state: &State) -> Note {
-    match state.view.dialogs.broker_login.offer() {
+    match state.view.broker_login.offer() {
         LoginOffer::Nothing => Tone::Next.note(HIDDEN_TOPICS_REMEDY),
         LoginOffer::Permissions | LoginOffer::Connection => login_note(),
     }

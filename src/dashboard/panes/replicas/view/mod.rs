@@ -34,8 +34,16 @@ use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::present::text::{count, plural};
 
-/// Keys of the table of replicas.
-pub static REPLICAS: [Binding; 6] = [
+/// From this inner width on, a chart is beside the text or the list that it belongs to.
+const SIDE_BY_SIDE: u16 = 104;
+/// A table keeps this many lines, its header included, however long the text below it is.
+const MIN_TABLE_HEIGHT: u16 = 4;
+
+static KEYS: [Binding; 10] = [
+    binding(&[KeyCode::Enter], "Enter", "List the partitions of the broker", act(Action::Enter)),
+    binding(&[KeyCode::Esc], "Esc", "Clear the filter, or go back", act(Action::Back)),
+    notes::DETAILS,
+    keymap::FOLD,
     binding(
         &[KeyCode::Char('v')],
         "v",
@@ -47,18 +55,6 @@ pub static REPLICAS: [Binding; 6] = [
     REVERSE_ORDER,
     binding(&[KeyCode::Char('/')], "/", "Filter by partition or \"broker N\" (! inverts it)", act(Action::OpenFilter)),
     QUERY_BROKERS,
-];
-
-/// From this inner width on, a chart is beside the text or the list that it belongs to.
-const SIDE_BY_SIDE: u16 = 104;
-/// A table keeps this many lines, its header included, however long the text below it is.
-const MIN_TABLE_HEIGHT: u16 = 4;
-
-static KEYS: [Binding; 4] = [
-    binding(&[KeyCode::Enter], "Enter", "List the partitions of the broker", act(Action::Enter)),
-    binding(&[KeyCode::Esc], "Esc", "Clear the filter, or go back", act(Action::Back)),
-    notes::DETAILS,
-    keymap::FOLD,
 ];
 
 /// The Replicas pane.
@@ -89,13 +85,12 @@ impl Pane for ReplicasPane {
             ReplicaPage::Brokers => self.brokers.page(),
             _ => self.replicas.page(),
         };
-        let tables = [&KEYS[..], &REPLICAS, &keymap::MOVES];
+        let tables = [&KEYS[..], &keymap::MOVES];
         tables.iter().find_map(|it| keymap::find(it, key, page))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
-        let own = KEYS.iter().chain(&REPLICAS);
-        own.chain(&keymap::MOVES).collect()
+        KEYS.iter().chain(&keymap::MOVES).collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {

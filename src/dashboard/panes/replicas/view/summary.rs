@@ -87,7 +87,7 @@ impl Summary for ReplicasSummary {
 /// Says why there is no current answer. The pane itself has the cause.
 fn status(state: &State) -> Vec<Note> {
     if state.shown().cluster.lost.is_some() {
-        return vec![Tone::Warn.note(match state.view.dialogs.broker_login.offer() {
+        return vec![Tone::Warn.note(match state.view.broker_login.offer() {
             LoginOffer::Connection => format!("Press {LOGIN_KEY} to {PURPOSE}."),
             LoginOffer::Permissions | LoginOffer::Nothing => "No broker answers.".to_owned(),
         })];

@@ -1,7 +1,7 @@
 //! The state of the Segments pane: the verdicts on what was read, the selection and the retention form.
 
 pub(crate) mod expiry;
-pub(crate) mod facts;
+pub mod facts;
 pub(crate) mod impact;
 pub(crate) mod keys;
 pub(crate) mod map;

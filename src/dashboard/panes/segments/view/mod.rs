@@ -23,17 +23,13 @@ use crate::dashboard::screen::keymap::{Binding, act, binding};
 use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 
-/// Keys of the segments pane.
-pub static SEGMENTS: [Binding; 6] = [
+static KEYS: [Binding; 10] = [
     binding(&[KeyCode::Enter], "Enter", "Open the topic, the partition or the segment", act(Action::Enter)),
     binding(&[KeyCode::Char('b')], "b", "Scale the map by bytes", act(Action::SetScale(MapScale::Bytes))),
     binding(&[KeyCode::Char('e')], "e", "Show the topic's settings and their sources", act(Action::OpenSettings)),
     binding(&[KeyCode::Char('t')], "t", "Scale the map by time", act(Action::SetScale(MapScale::Time))),
     binding(&[KeyCode::Char('w')], "w", "Try other retention limits", act(Action::OpenWhatIf)),
     binding(&[KeyCode::Esc], "Esc", "Go back", act(Action::Back)),
-];
-
-static KEYS: [Binding; 4] = [
     keymap::FOLD,
     binding(&[KeyCode::Char('K')], "K", "Read the keys of a compacted partition", act(Action::Choose('K'))),
     binding(&[KeyCode::Char('f')], "f", "Plan the step that the pane advises", act(Action::Choose('f'))),
@@ -66,14 +62,11 @@ impl Pane for SegmentsPane {
             Some(_) => self.segments.page(),
             None => self.host.page(),
         };
-        keymap::find(&SEGMENTS, key, page)
-            .or_else(|| keymap::find(&KEYS, key, page))
-            .or_else(|| keymap::find(&keymap::MOVES, key, page))
+        keymap::find(&KEYS, key, page).or_else(|| keymap::find(&keymap::MOVES, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
-        let own = SEGMENTS.iter().chain(&KEYS);
-        own.chain(&keymap::MOVES).collect()
+        KEYS.iter().chain(&keymap::MOVES).collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {

@@ -34,8 +34,7 @@ use crate::dashboard::screen::pane::Pane;
 use crate::dashboard::state::State;
 use crate::plan::balance::is_uneven;
 
-/// Keys of the volumes pane.
-pub static VOLUMES: [Binding; 9] = [
+static KEYS: [Binding; 12] = [
     binding(&[KeyCode::Enter], "Enter", "Drill down to topics, partitions and files", act(Action::Enter)),
     binding(&[KeyCode::Char('f')], "f", "Free disk space", act(Action::FreeSpace { target: None, dir: None })),
     binding(
@@ -50,9 +49,6 @@ pub static VOLUMES: [Binding; 9] = [
     REVERSE_ORDER,
     binding(&[KeyCode::Char('/')], "/", "Filter by a regular expression (! inverts it)", act(Action::OpenFilter)),
     binding(&[KeyCode::Esc], "Esc", "Clear the filter, or go up one level", act(Action::Back)),
-];
-
-static OWN_KEYS: [Binding; 3] = [
     binding(
         &[KeyCode::Char('d'), KeyCode::Char('i')],
         "d",
@@ -102,12 +98,12 @@ impl Pane for VolumesPane {
             Some(_) => self.items.page(),
             None => self.dirs.page(),
         };
-        let tables: [&[Binding]; 3] = [&VOLUMES, &OWN_KEYS, &keymap::MOVES];
+        let tables: [&[Binding]; 2] = [&KEYS, &keymap::MOVES];
         tables.iter().find_map(|it| keymap::find(it, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
-        VOLUMES.iter().chain(&OWN_KEYS).chain(&keymap::MOVES).collect()
+        KEYS.iter().chain(&keymap::MOVES).collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {

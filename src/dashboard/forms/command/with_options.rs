@@ -1,35 +1,20 @@
-//! The commands for which [`Action`](crate::dashboard::action::Action) has no variant. Their line is carried as text until they run.
+//! Parses the `:` commands that take quoted words and the options of the command line.
 
 use std::path::PathBuf;
 
 use super::arguments::{log, log_dir};
 use super::options::Arguments;
-use crate::dashboard::query::{Report, Rescue, RescueSubject};
+use crate::dashboard::action::{Action, Operation};
+use crate::dashboard::operation::admin;
+use crate::dashboard::query::{Report, ReportKind, Rescue, RescueSubject};
+use crate::dashboard::selection;
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::partition_dir::PartitionDir;
-use crate::dashboard::{operation, selection};
 use crate::plan::salvage::choices::{SalvageChoices, parse_transaction};
 use crate::plan::{AdminRequest, ClusterRequest, parse_partition};
 use crate::terms::Offset;
-use crate::terms::TopicPartition;
 
-#[derive(Debug, Clone)]
-pub(crate) enum Task {
-    /// Opens the viewer, at an offset or a time if the text is not empty.
-    Records(PartitionDir, String),
-    Export(PartitionDir, Offset),
-    Report(Report),
-    /// Runs `quarantine save` with these arguments.
-    Save(Vec<String>),
-    Rescue(Rescue),
-    Cluster(ClusterRequest),
-    Admin(AdminRequest),
-    /// Opens the form that moves the replica of this broker.
-    Move(TopicPartition, i32),
-    Mouse,
-}
-
-/// Returns the options of a command, as [`Arguments::parse`] takes them; `None` if the command is never a task.
+/// Returns the options of a command, as [`Arguments::parse`] takes them; `None` if another module parses it.
 fn options_of(command: &str) -> Option<&'static str> {
     Some(match command {
         "records" | "jobs" | "explain" | "mouse" => "",
@@ -48,22 +33,30 @@ fn options_of(command: &str) -> Option<&'static str> {
     })
 }
 
-/// Returns the task of a command line, or `None` for any other command.
-pub(crate) fn parse_task(line: &str, state: &State) -> Option<Result<Task, String>> {
+/// Returns the action of a command line, or `None` for any other command.
+pub(super) fn parse(line: &str, state: &State) -> Result<Option<Action>, String> {
     let plain = || line.split_whitespace().map(str::to_owned).collect();
     let words: Vec<String> = shlex::split(line).unwrap_or_else(plain);
-    let (command, words) = words.split_first()?;
-    if let Some(request) = operation::admin::parse_keep(command, words, state) {
-        return Some(Ok(Task::Cluster(request)));
+    let Some((command, words)) = words.split_first() else {
+        return Ok(None);
+    };
+    if let Some(request) = admin::parse_keep(command, words, state) {
+        return Ok(Some(Action::Do(Operation::Change(request.into()))));
     }
-    if let Some((partition, broker)) = operation::admin::replica_to_move(command, words, state) {
-        return Some(Ok(Task::Move(partition, broker)));
+    if let Some(partition) = admin::replica_to_move(command, words, state) {
+        return Ok(Some(Action::Do(Operation::AskMove(partition.to_string()))));
     }
-    let arguments = Arguments::parse(command, options_of(command)?, words);
-    arguments.and_then(|it| task(command, it, state)).transpose()
+    let Some(options) = options_of(command) else {
+        return Ok(None);
+    };
+    let given = Arguments::parse(command, options, words)?;
+    if command == "mouse" && given.names.is_empty() {
+        return Ok(Some(Action::ToggleMouse));
+    }
+    Ok(operation(command, given, state)?.map(Action::Do))
 }
 
-fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option<Task>, String> {
+fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option<Operation>, String> {
     match command {
         "groups" => (given.options).extend(given.names.drain(..).map(|it| ("group", Some(it)))),
         "quarantine" if given.names.is_empty() => given.names.push("ls"),
@@ -75,47 +68,43 @@ fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option
         let dir = row.and_then(|row| PartitionDir::of_row(logs, row));
         dir.ok_or_else(|| "This partition no longer exists.".to_owned())
     };
-    let report = |title| {
-        let arguments = [command.to_owned()].into_iter().chain(given.for_command_line()).collect();
-        Task::Report(Report { title, arguments })
-    };
+    let report = |kind| Operation::Report(Report::new(kind, given.for_command_line()));
     let (names, has_options) = (given.names.as_slice(), !given.options.is_empty());
     Ok(Some(match (command, names) {
         ("records", _) => {
             let (name, place) = names.split_at(names.len().min(1));
-            Task::Records(partition(name)?, place.join(" "))
+            Operation::Records(partition(name)?, place.join(" "))
         }
-        ("export", _) => Task::Export(partition(names)?, offset(given.value("from-offset").unwrap_or("0"))?),
-        ("audit", []) => report("Audit"),
-        ("jobs", []) => report("Jobs"),
-        ("quarantine", ["ls"]) => report("Quarantine"),
+        ("export", _) => Operation::Export(partition(names)?, offset(given.value("from-offset").unwrap_or("0"))?),
+        ("audit", []) => report(ReportKind::Audit),
+        ("jobs", []) => report(ReportKind::Jobs),
+        ("quarantine", ["ls"]) => report(ReportKind::Quarantine),
         ("quarantine", ["save", topic @ ..]) => {
             let options = given.options.iter().map(|(name, value)| format!("--{name}={}", value.unwrap_or_default()));
-            Task::Save(options.chain(topic.iter().map(ToString::to_string)).collect())
+            Operation::SaveDeleted(options.chain(topic.iter().map(ToString::to_string)).collect())
         }
         ("preflight", _) if given.has("fix") => return Ok(None),
-        ("preflight", []) if given.has("stop") => report("Is it safe to stop?"),
-        ("preflight", []) if given.has("failed") => report("A failed log dir"),
-        ("explain", [_, ..]) => report("Explanation"),
+        ("preflight", []) if given.has("stop") => report(ReportKind::SafeToStop),
+        ("preflight", []) if given.has("failed") => report(ReportKind::FailedDir),
+        ("explain", [_, ..]) => report(ReportKind::Explanation),
         ("groups", _) if given.has("reset") => {
             let groups = given.values("group").map(str::to_owned);
-            Task::Cluster(ClusterRequest::ResetGroups(groups.collect()))
+            Operation::Change(ClusterRequest::ResetGroups(groups.collect()).into())
         }
-        ("groups", _) => report("Consumer groups"),
+        ("groups", _) => report(ReportKind::Groups),
         ("transactions", _) => match (given.value("abort"), given.value("start-offset"), names) {
-            (None, None, _) => report("Transactions"),
+            (None, None, _) => report(ReportKind::Transactions),
             (Some(name), Some(start), []) | (Some(name), None, &[start]) => {
-                Task::Admin(AdminRequest::AbortTransaction {
-                    partition: parse_partition(name)?,
-                    start_offset: offset(start)?,
-                })
+                let abort =
+                    AdminRequest::AbortTransaction { partition: parse_partition(name)?, start_offset: offset(start)? };
+                Operation::Change(abort.into())
             }
             _ => return Ok(None),
         },
         ("elect", _) if has_options || !names.is_empty() => {
             let partitions: Result<_, _> = names.iter().map(|it| parse_partition(it)).collect();
             let broker = given.value("broker").map(broker_id).transpose()?;
-            Task::Cluster(ClusterRequest::elect(partitions?, broker))
+            Operation::Change(ClusterRequest::elect(partitions?, broker).into())
         }
         ("salvage", _) if has_options => rescue(RescueSubject::Partition(partition(names)?), &given)?,
         ("evacuate", []) if !has_options => return Ok(None),
@@ -127,7 +116,6 @@ fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option
             let targets = given.values("to").map(PathBuf::from).collect();
             rescue(RescueSubject::LogDir(dir, targets), &given)?
         }
-        ("mouse", []) => Task::Mouse,
         _ => return Ok(None),
     }))
 }
@@ -142,11 +130,11 @@ fn offset(text: &str) -> Result<Offset, String> {
     Ok(Offset(number.ok_or("The offset must be a whole number, 0 or more.")?))
 }
 
-fn rescue(subject: RescueSubject, given: &Arguments<'_>) -> Result<Task, String> {
+fn rescue(subject: RescueSubject, given: &Arguments<'_>) -> Result<Operation, String> {
     let transactions = given.values("transaction").map(parse_transaction);
     let transactions: Result<_, _> = transactions.collect();
     let bootstrap = given.value("bootstrap").or(given.value("bootstrap-server"));
-    Ok(Task::Rescue(Rescue {
+    Ok(Operation::Rescue(Rescue {
         subject,
         bootstrap: bootstrap.map(str::to_owned),
         choices: SalvageChoices {

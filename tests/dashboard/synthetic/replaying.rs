@@ -1,14 +1,15 @@
 //! The recorded cluster on the screen that shows it again.
 
-use krescue::app::state::{Setup, Subject};
-use krescue::app::{Event, PaneId};
-use krescue::cli::Recording;
-use krescue::demo::cluster_recording;
-use krescue::observe::cluster::{Cause, InSyncIn};
-use krescue::present::recording::{Fact, Recorded};
-use krescue::present::replicas::facts::ClusterFacts;
-use krescue::present::text::count;
-use krescue::tui::Charset;
+use crate::dashboard::action::PaneId;
+use crate::dashboard::event::Event;
+use crate::dashboard::screen::root::Charset;
+use crate::dashboard::state::{Setup, Subject};
+use crate::demo::cluster_recording;
+use crate::observe::cluster::{Cause, InSyncIn};
+use crate::ops::recording::Recording;
+use crate::present::recording::{Fact, Recorded};
+use crate::present::replicas::facts::ClusterFacts;
+use crate::present::text::count;
 
 use super::session::{SIZES, Session, look, setup};
 
@@ -85,7 +86,7 @@ fn the_screen_shows_the_recorded_cluster_as_it_was_seen() {
     told.reverse();
     for Recorded { at, fact } in recording.facts {
         session.event(Event::Tick(at));
-        session.event(Recorded { at, fact }.into_event());
+        session.event(Recorded { at, fact }.replayed());
         let screen = session.screen(200, 50);
         while told.last().is_some_and(|next| screen.contains(next)) {
             told.pop();
