@@ -83,7 +83,7 @@ fn a_truncation_preview_changes_nothing() {
 
 #[test]
 fn a_cleanup_preview_changes_nothing() {
-    assert_changes_nothing(&crashed_broker(), "cleanup leftovers");
+    assert_changes_nothing(&crashed_broker(), "cleanup stale-files");
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn verifying_one_partition_changes_nothing() {
 fn an_applied_cleanup_keeps_the_verdict() {
     let broker = crashed_broker();
     let mut terminal = open(&broker);
-    terminal.type_keys(":cleanup leftovers\r");
+    terminal.type_keys(":cleanup stale-files\r");
     terminal.see("w Enable changes");
     confirm(&mut terminal);
     terminal.see("Freed ");
