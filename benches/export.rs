@@ -15,9 +15,9 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::encode_batch;
 use krescue::terms::Timestamp;
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::encode_batch;
 use test_support::batch::plain_header;
 use test_support::real_kafka::kafka::{JvmExtras, Kafka, run, target};
 

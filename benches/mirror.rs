@@ -15,13 +15,13 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
-use krescue::disk::RealStorage;
-use krescue::engine::{FactsRequest, read_cluster_facts};
-use krescue::format::mirror_record::{MirrorCheckpoint, OffsetSync};
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{BatchHeader, HEADER_LEN, encode_batch};
-use krescue::mirror::Thinning;
 use krescue::terms::{Offset, Timestamp};
+use krescue::testing::disk::RealStorage;
+use krescue::testing::engine::{FactsRequest, read_cluster_facts};
+use krescue::testing::format::mirror_record::{MirrorCheckpoint, OffsetSync};
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::{BatchHeader, HEADER_LEN, encode_batch};
+use krescue::testing::mirror::Thinning;
 
 const SYNCS: i32 = 1_000_000;
 const CHECKPOINTS: i32 = 100_000;

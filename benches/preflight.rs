@@ -15,9 +15,9 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{BatchHeader, encode_batch};
 use krescue::terms::{LeaderEpoch, Timestamp};
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::{BatchHeader, encode_batch};
 use test_support::batch::plain_header;
 use test_support::bench::timed;
 use test_support::metadata_log::compact;

@@ -13,13 +13,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use krescue::cluster::{ImageFold, LogConfig};
-use krescue::format::record_batch::{BatchHeader, UncheckedBatch, encode_batch};
-use krescue::plan::retention::{
+use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
+use krescue::testing::cluster::{ImageFold, LogConfig};
+use krescue::testing::format::record_batch::{BatchHeader, UncheckedBatch, encode_batch};
+use krescue::testing::plan::retention::{
     BrokerRules, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog, RetentionLimits, SegmentFacts,
     TimeSource, WhatIf, WhatIfScope,
 };
-use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 use test_support::batch::plain_header;
 use test_support::fixture::varint;
 

@@ -19,9 +19,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::encode_batch;
 use krescue::terms::Timestamp;
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::encode_batch;
 use test_support::batch::plain_header;
 
 const ROUNDS: usize = 3;

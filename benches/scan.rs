@@ -20,11 +20,12 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use krescue::disk::{ReadOptions, ReadRateLimiter, RealStorage, SegmentBytes, Storage as _, WindowBuffer};
 use krescue::engine::{PlanSpec, start_plan};
-use krescue::format::record_batch::{BatchHeader, encode_batch};
-use krescue::log::{Feed, SegmentLimits, SegmentParser as _, SegmentScanner};
-use krescue::terms::{KafkaVersion, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::terms::{KafkaVersion, Offset, Timestamp};
+use krescue::testing::disk::{ReadOptions, ReadRateLimiter, RealStorage, SegmentBytes, Storage as _, WindowBuffer};
+use krescue::testing::format::record_batch::{BatchHeader, encode_batch};
+use krescue::testing::log::{Feed, SegmentLimits, SegmentParser as _, SegmentScanner};
+use krescue::testing::terms::{ProducerEpoch, ProducerId};
 use test_support::batch::plain_header;
 use test_support::bench::logs::median;
 use test_support::bench::timed;

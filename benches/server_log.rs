@@ -11,7 +11,7 @@
 use std::fmt::Write as _;
 use std::time::Instant;
 
-use krescue::observe::server_log::{Boots, LogReader};
+use krescue::testing::observe::server_log::{Boots, LogReader};
 
 const SIZE: usize = 1 << 30;
 const ROUNDS: usize = 5;

@@ -13,12 +13,12 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use krescue::dashboard::panes::volumes::state::VolumesView;
-use krescue::disk::RealStorage;
-use krescue::engine::{survey_all, volume_facts};
-use krescue::plan::volumes::{VolumeFacts, VolumeReport};
-use krescue::present::volumes::VolumesFacts;
 use krescue::terms::Timestamp;
+use krescue::testing::dashboard::VolumesView;
+use krescue::testing::disk::RealStorage;
+use krescue::testing::engine::{survey_all, volume_facts};
+use krescue::testing::plan::volumes::{VolumeFacts, VolumeReport};
+use krescue::testing::present::volumes::VolumesFacts;
 
 const ROUNDS: usize = 7;
 const PARTITIONS: usize = 10_000;

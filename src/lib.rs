@@ -11,7 +11,8 @@
 //! 3. **Apply.** [`engine::PlanStore`] stores the plan under its hash, and [`engine::start_job`] applies it in a
 //!    process of its own. Deleted data goes to a quarantine, so that the plan can be undone.
 //!
-//! These pages show the items that this flow needs. The other public items are hidden, and keep compiling.
+//! The items on these pages keep working from one release to the next. A type that is marked non-exhaustive can get
+//! more fields or variants. A type that a signature names without a link is internal, and can change.
 //!
 //! # Scan a log dir
 //!
@@ -98,8 +99,13 @@
 //! | `dashboard` | The state, the keys and the view of each pane and form. No I/O | terms, log, cluster, plan, mirror, engine (events), observe, check, route, present |
 //! | `dashboard::run` | The event loop: threads and channels over `ops` | all that `ops` uses, ops |
 //! | `cli` | Arguments, prompts, and text and JSON output | all that `ops` uses, ops |
-//! | `compat` | The released paths and adapters, for other programs. The other layers only re-export them | all that `cli` uses, dashboard, cli |
 
+#![cfg_attr(feature = "testing", expect(private_interfaces, reason = "the tests need only some variants of an enum"))]
+#![cfg_attr(
+    not(feature = "testing"),
+    warn(missing_docs),
+    expect(unreachable_pub, reason = "the module `testing` exports these items")
+)]
 #![cfg_attr(
     not(feature = "tui"),
     expect(dead_code, unused_imports, reason = "some crate-private state and text are used only by the dashboard")
@@ -107,32 +113,24 @@
 
 mod check;
 pub mod cli;
-#[doc(hidden)]
-pub mod client;
-#[doc(hidden)]
-pub mod cluster;
-mod compat;
+mod client;
+mod cluster;
 mod context;
-#[doc(hidden)]
-pub mod dashboard;
+mod dashboard;
 pub mod demo;
-#[doc(hidden)]
-pub mod disk;
+mod disk;
 pub mod engine;
-#[doc(hidden)]
-pub mod format;
+mod format;
 mod host;
 pub mod log;
-#[doc(hidden)]
-pub mod mirror;
-#[doc(hidden)]
-pub mod observe;
-#[doc(hidden)]
-pub mod ops;
+mod mirror;
+mod observe;
+mod ops;
 pub mod plan;
-#[doc(hidden)]
-pub mod present;
+mod present;
 mod route;
-#[doc(hidden)]
-pub mod settings;
+mod settings;
 pub mod terms;
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub mod testing;

@@ -17,7 +17,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use krescue::present::text::bytes;
+use krescue::testing::present::text::bytes;
 use test_support::fixture::{BatchSpec, file_name};
 use test_support::terminal::Terminal;
 

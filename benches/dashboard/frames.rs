@@ -9,27 +9,25 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crossterm::event::KeyCode;
-use krescue::client::PartitionMetadata;
-use krescue::cluster::LogConfig;
-use krescue::dashboard::event::Event;
-use krescue::dashboard::kit::view::Theme;
-use krescue::dashboard::panes::segments::state::facts::RetentionFacts;
-use krescue::dashboard::screen::root::{Appearance, Charset, Root};
-use krescue::dashboard::state::{Setup, State, Subject};
-use krescue::dashboard::update::handle;
-use krescue::disk::RealStorage;
-use krescue::engine::{JobEvent, PlanSpec, start_plan, survey_all, volume_facts};
-use krescue::observe::cluster::{ClusterSample, ReplicaMeter};
-use krescue::plan::retention::{
+use krescue::engine::{JobEvent, PlanSpec, start_plan};
+use krescue::plan::{PartitionPlan, RecoveryPlan};
+use krescue::terms::{KafkaVersion, Offset, Timestamp};
+use krescue::testing::client::PartitionMetadata;
+use krescue::testing::cluster::LogConfig;
+use krescue::testing::dashboard::{
+    Appearance, Charset, Event, RetentionFacts, Root, Setup, State, Subject, Theme, handle,
+};
+use krescue::testing::disk::RealStorage;
+use krescue::testing::engine::{survey_all, volume_facts};
+use krescue::testing::observe::cluster::{ClusterSample, ReplicaMeter};
+use krescue::testing::plan::retention::{
     BrokerRules, FactSources, HighWatermark, HostRetention, LogFacts, LogRole, RetainedLog, RetentionLimits,
     SegmentFacts, TimeSource,
 };
-use krescue::plan::volumes::VolumeReport;
-use krescue::plan::{PartitionPlan, RecoveryPlan};
-use krescue::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence};
-use krescue::present::replicas::facts::ClusterFacts;
-use krescue::present::volumes::VolumesFacts;
-use krescue::terms::{KafkaVersion, Offset, Timestamp};
+use krescue::testing::plan::volumes::VolumeReport;
+use krescue::testing::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence};
+use krescue::testing::present::replicas::facts::ClusterFacts;
+use krescue::testing::present::volumes::VolumesFacts;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -157,6 +155,7 @@ fn broker() -> BrokerFacts {
         cluster_id: None,
         version: KafkaVersion::NEWEST_KNOWN,
         version_source: "--kafka-version".to_owned(),
+        is_version_guessed: false,
         config: None,
         presence: Presence::Down,
         supervisor: None,

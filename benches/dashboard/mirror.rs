@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use krescue::dashboard::event::Event;
-use krescue::format::mirror_record::OffsetSync;
-use krescue::mirror::{
+use krescue::terms::Offset;
+use krescue::testing::dashboard::Event;
+use krescue::testing::format::mirror_record::OffsetSync;
+use krescue::testing::mirror::{
     ClusterFacts, CommitFact, Content, Facts, GroupFacts, InternalRecord, InternalTopic, LogFacts, Thinning,
     known_flows,
 };
-use krescue::present::mirror::MirrorState;
-use krescue::terms::Offset;
+use krescue::testing::present::mirror::MirrorState;
 
 use crate::frame_times;
 use crate::frames::{NOW, SIZES, Screen};

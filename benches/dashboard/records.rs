@@ -5,7 +5,7 @@ use std::io::{BufWriter, Write as _};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use krescue::present::text;
+use krescue::testing::present::text;
 use rustix::fs::{Advice, fadvise};
 use test_support::fixture::{BATCH, BatchSpec, TOPIC_ID, file_name};
 use test_support::terminal::Terminal;

@@ -9,9 +9,9 @@ use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{Attributes, BatchHeader, HEADER_LEN, MAGIC, encode_batch};
 use krescue::terms::Timestamp;
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::{Attributes, BatchHeader, HEADER_LEN, MAGIC, encode_batch};
 use test_support::bench::logs::{RECOVER, fill, forget, log_dir};
 use test_support::bench::node::{Node, krescue, partition_dirs};
 use test_support::bench::slow_disk::SlowDisk;

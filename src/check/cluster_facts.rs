@@ -77,13 +77,13 @@ impl ClusterFacts {
     }
 
     /// Returns what a replica will truncate, if that is known.
-    pub fn forecast(&self, row: &ReplicaRow) -> Option<&ReplicaForecast> {
+    pub(crate) fn forecast(&self, row: &ReplicaRow) -> Option<&ReplicaForecast> {
         let is_here = Some(row.broker) == self.node_id;
         self.forecasts.get(&row.partition).filter(|_| is_here)
     }
 
     /// Returns the ids of the listed or assigned brokers that reported no log dir, in ascending order.
-    pub fn without_volumes(&self) -> Vec<i32> {
+    pub(crate) fn without_volumes(&self) -> Vec<i32> {
         let listed = self.brokers.iter().map(|(id, _)| *id);
         let mut ids: BTreeSet<i32> = listed.chain(self.rows.iter().map(|row| row.broker)).collect();
         for volume in &self.volumes {
@@ -93,7 +93,7 @@ impl ClusterFacts {
     }
 
     /// Counts the problems. This walks all rows.
-    pub fn sums(&self) -> ClusterTotals {
+    pub(crate) fn sums(&self) -> ClusterTotals {
         self.sums_of(self.rows.iter())
     }
 

@@ -25,7 +25,7 @@ const DISK_RATE: u64 = ASSUMED_RATES.disk as u64;
 
 /// What is known about the current startup.
 #[derive(Debug, Clone, Copy)]
-pub struct ForecastInput<'a> {
+pub(crate) struct ForecastInput<'a> {
     /// The earlier startups and the supervisor.
     pub history: &'a History,
     /// When the process began.
@@ -40,7 +40,7 @@ pub struct ForecastInput<'a> {
 
 /// The basis of the estimate for an offline recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Basis {
+pub(crate) enum Basis {
     /// krescue has read batches here.
     Measured,
     /// It is at least as fast as the broker.
@@ -51,7 +51,7 @@ pub enum Basis {
 
 /// The forecast for a startup.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Forecast {
+pub(crate) struct Forecast {
     /// The crash loop, as a sentence; `None` if there is none.
     pub crash_loop: Option<String>,
     /// The kill that will end this startup before it finishes.
@@ -64,7 +64,7 @@ pub struct Forecast {
 
 /// A kill of the starting broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Kill {
+pub(crate) struct Kill {
     /// The time of the kill.
     pub at: Timestamp,
     /// What kills the broker, and its limit.
@@ -74,7 +74,7 @@ pub struct Kill {
 }
 
 /// Returns the forecast for a startup that is in progress or has just ended.
-pub fn forecast(prospect: &ForecastInput<'_>) -> Forecast {
+pub(crate) fn forecast(prospect: &ForecastInput<'_>) -> Forecast {
     let mut foresight = Forecast { killed: kill(prospect), limit: possible_kill(prospect), ..Forecast::default() };
     foresight.crash_loop = crash_loop(prospect, foresight.killed.as_ref()).map(|it| format!("{LABEL}{it}"));
     foresight.advice = advice(prospect, foresight.killed.as_ref());
@@ -82,7 +82,7 @@ pub fn forecast(prospect: &ForecastInput<'_>) -> Forecast {
 }
 
 /// Returns the forecast for a report. `rate` is krescue's read rate on this host, if it was measured.
-pub fn forecast_report(report: &BootReport, history: &History, rate: Option<u64>) -> Forecast {
+pub(crate) fn forecast_report(report: &BootReport, history: &History, rate: Option<u64>) -> Forecast {
     let mut foresight = forecast(&input_of(report, history, rate));
     foresight.limit.take_if(|_| report.phase > BootPhase::Loading);
     foresight
@@ -99,7 +99,7 @@ fn input_of<'a>(report: &BootReport, history: &'a History, rate: Option<u64>) ->
 }
 
 /// Returns the crash loop of a broker that is down, as a sentence; `None` if there is none.
-pub fn while_down(history: &History) -> Option<String> {
+pub(crate) fn while_down(history: &History) -> Option<String> {
     failures_in_a_row(history).map(|it| format!("{LABEL}{it}"))
 }
 
@@ -365,7 +365,9 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
 mod tests {
     use super::*;
     use crate::observe::server_log::LineTime;
-    use crate::observe::{Cgroup, Supervision, UnitLimits};
+    use crate::observe::supervisor::Supervision;
+    use crate::observe::supervisor::cgroup::Cgroup;
+    use crate::observe::supervisor::systemd::UnitLimits;
 
     const MIN: i64 = 60_000;
 

@@ -11,7 +11,7 @@ use crate::terms::Timestamp;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(Default))]
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
-pub struct LastStop {
+pub(crate) struct LastStop {
     /// The time in RFC 3339.
     pub(crate) at: Option<String>,
     pub(crate) outcome: &'static str,

@@ -16,7 +16,7 @@ pub(crate) mod problems;
 pub(crate) mod report;
 pub(crate) mod step;
 mod stored_facts;
-pub mod urgency;
+pub(crate) mod urgency;
 pub(crate) mod verdict;
 pub(crate) mod voters;
 

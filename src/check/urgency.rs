@@ -2,7 +2,7 @@
 
 /// How urgent the situation is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Urgency {
+pub(crate) enum Urgency {
     /// There is nothing to do.
     Fine,
     /// Something is in progress.

@@ -20,6 +20,7 @@ use crate::ops::next_step::Proposal;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, ClusterRequest, LivePlan, PlanFormat};
+use crate::present::admin::ResultLine;
 use crate::present::admin::report::kafka_instructions;
 use crate::present::admin::review::{headline, nothing_text};
 use crate::present::command_line::short_hash;
@@ -376,7 +377,7 @@ impl<'a> AdminRun<'a> {
         } else {
             verdict::write(self.out, Style::Warning, "Not finished.")?;
         }
-        for line in done.left.iter().chain(&done.lines) {
+        for line in done.left.iter().map(String::as_str).chain(done.lines.iter().map(ResultLine::text)) {
             output::paragraph(self.out, 2, sentence(line))?;
         }
         output::paragraph(self.out, 2, account::result_text(loss))?;

@@ -17,7 +17,7 @@ impl Context {
     /// # Errors
     ///
     /// A settings file or a value that cannot be used.
-    pub fn read(global: &GlobalArgs, flags: Flags) -> Result<Self, OpError> {
+    pub(crate) fn read(global: &GlobalArgs, flags: Flags) -> Result<Self, OpError> {
         let mut switches = flags.switches;
         for (on, name) in
             [(global.read_only, "--read-only"), (global.allow_write, "--allow-write"), (global.ascii, "--ascii")]

@@ -2,16 +2,14 @@
 
 mod admin_run;
 mod apply;
-#[doc(hidden)]
-pub mod args;
+pub(crate) mod args;
 mod choices;
-#[doc(hidden)]
-pub mod command;
+pub(crate) mod command;
 mod confirm;
 mod context;
 mod error;
 mod freed_report;
-mod help;
+pub(crate) mod help;
 mod incomplete;
 mod output;
 mod plan_run;
@@ -23,11 +21,4 @@ mod run;
 mod signals;
 mod value;
 
-#[doc(hidden)]
-pub use crate::compat::cli::*;
-
 pub use run::run;
-
-// Rustdoc shows only what a program needs. These items are released too.
-#[doc(hidden)]
-pub use self::value::HashPrefix;

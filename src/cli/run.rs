@@ -6,6 +6,7 @@ use std::io::{self, IsTerminal as _, Write};
 use super::args::GlobalArgs;
 use super::args::command::Command;
 use super::args::invocation::Invocation;
+use super::args::login::choose_login;
 use super::choices::list_choices;
 use super::command::dump::DumpDepth;
 use super::command::metadata::args::{MetadataArgs, MetadataCommand};
@@ -94,7 +95,7 @@ fn print_usage_error(error: &clap::Error, words: &[OsString]) {
 }
 
 fn execute(invocation: &mut Invocation, words: &[OsString], out: &mut dyn Write) -> Result<Exit, OpError> {
-    let log_file = invocation.output.log_file.as_deref();
+    let log_file = invocation.global.log_file.as_deref();
     output::start_logging(log_file, invocation.console())?;
     if invocation.console() == output::Console::Text {
         crate::disk::report_hangs_to(output::warn);
@@ -111,11 +112,11 @@ fn execute(invocation: &mut Invocation, words: &[OsString], out: &mut dyn Write)
         pid = std::process::id(),
         "Starting"
     );
-    invocation.login.prepare(&invocation.global, invocation.console(), words)?;
+    choose_login(&invocation.global, invocation.console(), words)?;
     let unreported = check_options(invocation)?;
     let is_terminal = io::stdout().is_terminal();
     let exit = narrow(invocation).and_then(|()| match &invocation.command {
-        Some(command) => dispatch(command, invocation, out),
+        Some(command) => dispatch(command, &invocation.global, out),
         None => without_command(&invocation.global, out).map_err(suggest_demo),
     });
     let exit = exit.inspect_err(|_| unreported.iter().for_each(warn))?;
@@ -127,22 +128,24 @@ fn execute(invocation: &mut Invocation, words: &[OsString], out: &mut dyn Write)
 
 /// Adds the topics and partitions among the plain arguments to the command's own selection.
 fn narrow(invocation: &mut Invocation) -> Result<(), OpError> {
-    let names = &invocation.names;
-    let selected = match invocation.command.as_mut().filter(|_| !names.is_empty()) {
-        Some(Command::Scan(args)) => &mut args.partition,
-        Some(Command::Verify(args)) => &mut args.partition,
-        Some(Command::Segments { args, .. }) => &mut args.partition,
-        Some(Command::Recover { args, .. }) => &mut args.partition,
-        Some(Command::Cleanup { args, .. }) => {
+    let (names, selected) = match &mut invocation.command {
+        Some(Command::Scan(args)) => (&args.names, &mut args.partition),
+        Some(Command::Verify(args)) => (&args.names, &mut args.partition),
+        Some(Command::Segments(args)) => (&args.names, &mut args.partition),
+        Some(Command::Recover(args)) => (&args.names, &mut args.partition),
+        Some(Command::Cleanup(args)) if !args.names.is_empty() => {
             let only = args.what.past_retention.as_mut().ok_or_else(|| {
                 OpError::usage("only cleanup --past-retention can be narrowed to a topic or partition")
                     .hint("With --free, --from-topic TOPIC names the topic that may lose valid records.")
             })?;
-            only.extend_from_slice(names);
+            only.extend_from_slice(&args.names);
             return Ok(());
         }
         _ => return Ok(()),
     };
+    if names.is_empty() {
+        return Ok(());
+    }
     select_on_host(&Context::read(&invocation.global, Flags::default())?, names, selected)
 }
 
@@ -153,7 +156,7 @@ fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
         return Ok(None);
     }
     // A command that also works without a broker must not take a wrong name for none. A job has its log dirs already.
-    if invocation.node.is_some() && !matches!(command, Some(Command::Job(_))) {
+    if global.node.is_some() && !matches!(command, Some(Command::Job(_))) {
         SearchResult::to_check(&Context::read(global, Flags::default())?)?;
     }
     warn_of_unused_topic_config(invocation);
@@ -164,10 +167,7 @@ fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
         let context = Context::read(global, Flags::default())?;
         check_partition_paths(&context, &invocation.partition_paths)?;
     }
-    // Scripts may pass the option to these commands, which accept and ignore it.
-    let ignores_record =
-        matches!(command, Some(Command::AcceptLoss(_) | Command::Evacuate(_) | Command::Elect(_) | Command::Groups(_)));
-    if global.record.is_some() && !ignores_record && !matches!(command, None | Some(Command::Watch(_))) {
+    if global.record.is_some() && !matches!(command, None | Some(Command::Watch(_))) {
         return Err(OpError::usage(format!(
             "--record works only with the dashboard and with `{}`",
             CommandLine::watch()
@@ -182,11 +182,11 @@ fn lists_setting_findings(args: &Invocation) -> bool {
         args.command,
         Some(
             Command::Scan(_)
-                | Command::Recover { .. }
+                | Command::Recover(_)
                 | Command::Truncate(_)
                 | Command::Salvage(_)
-                | Command::Cleanup { .. }
-                | Command::Segments { .. }
+                | Command::Cleanup(_)
+                | Command::Segments(_)
                 | Command::Metadata(MetadataArgs {
                     command: MetadataCommand::Repair { .. } | MetadataCommand::Rebuild(_) | MetadataCommand::Quorum(_),
                     ..
@@ -261,8 +261,7 @@ fn print_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {
     Ok(Exit::Ok)
 }
 
-fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let global = &invocation.global;
+fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let with_rate = |rate, quarantine| {
         let flags = Flags { quarantine, rate, ..Flags::default() };
         Context::read(global, flags)
@@ -271,10 +270,7 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
     let plain = || with_quarantine(None);
     match command {
         Command::Scan(args) => command::scan(&with_rate(args.rate, None)?, args, out),
-        Command::Recover { args, more } => {
-            let context = with_quarantine(args.quarantine.clone())?;
-            command::recover(&context, (args, more), out)
-        }
+        Command::Recover(args) => command::recover(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Salvage(args) => command::salvage(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Truncate(args) => command::truncate(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Verify(args) => command::verify(&with_rate(args.rate, args.quarantine.clone())?, args, out),
@@ -282,7 +278,7 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Prescan(args) => command::prescan(&with_rate(args.rate, None)?, args, out),
         Command::Undo(args) => command::undo(&plain()?, args, out),
         Command::Metadata(args) => command::metadata(&with_quarantine(args.quarantine())?, args, out),
-        Command::Segments { args, more } => command::segments(&with_rate(more.rate, None)?, args, more.keys, out),
+        Command::Segments(args) => command::segments(&with_rate(args.rate, None)?, args, out),
         Command::Dump(args) => {
             let depth = if args.records { DumpDepth::Records } else { DumpDepth::Batches };
             command::dump::dump(&args.file, depth, args.json, out)
@@ -290,21 +286,19 @@ fn dispatch(command: &Command, invocation: &Invocation, out: &mut dyn Write) -> 
         Command::Export(args) => command::export(args, global),
         Command::RescuePod(args) => command::rescue_pod(args, global, out),
         Command::Status(args) => command::status(&plain()?, args, out),
-        Command::Cleanup { args, choices } => {
-            command::cleanup(&with_quarantine(args.quarantine.clone())?, (args, choices), out)
-        }
+        Command::Cleanup(args) => command::cleanup(&with_quarantine(args.quarantine.clone())?, args, out),
         Command::Volumes(args) => command::volumes(&plain()?, args, out),
-        Command::Replicas { args, reassignment } => command::replicas(&plain()?, (args, reassignment), out),
+        Command::Replicas(args) => command::replicas(&plain()?, args, out),
         Command::Watch(args) => command::watch(&plain()?, args, global.record.as_deref(), out),
         Command::Replay(args) => command::replay(args, global, out),
-        Command::Retention { args, more } => command::retention(&plain()?, args, more, out),
+        Command::Retention(args) => command::retention(&plain()?, args, out),
         Command::DeleteRecords(args) => command::delete_records(&plain()?, args, out),
-        Command::Quota { args, more } => command::quota(&plain()?, args, more.keep, out),
+        Command::Quota(args) => command::quota(&plain()?, args, out),
         Command::Move(args) => command::move_replica(&plain()?, args, out),
         Command::Balance(args) => command::balance(&plain()?, args, out),
         Command::Transactions(args) => command::transactions(&plain()?, args, out),
         Command::Cordon(args) => command::cordon(&plain()?, args, out),
-        Command::Quarantine(action) => command::quarantine(action, global, invocation.is_dry_run, out),
+        Command::Quarantine(action) => command::quarantine(action, global, out),
         Command::Mirror(args) => command::mirror(&plain()?, args, out),
         Command::Audit(args) => command::audit(&plain()?, args, out),
         Command::Jobs(args) => command::jobs(&plain()?, args, out),

@@ -14,7 +14,7 @@ use crate::terms::{CommandLine, TopicPartition};
 
 /// The leading digits of a plan's hash, lower case.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HashPrefix(pub String);
+pub(crate) struct HashPrefix(pub String);
 
 /// Parses at least 8 and at most 64 hex digits.
 pub(super) fn parse_hash(text: &str) -> Result<HashPrefix, String> {

@@ -22,7 +22,6 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
 
-use super::message::{MessageError, decode_response};
 use super::shape::Kind::{Array, Bytes, Fixed, Numbers, Optional, Struct, TaggedArray, Text, Texts};
 use super::shape::{Field, Shape, all, between, since};
 
@@ -313,7 +312,10 @@ api!(FetchSnapshotRequest => FetchSnapshotResponse, 59, "FetchSnapshot", 0, &[
 /// # Errors
 ///
 /// Fails if the frame is not such a response or krescue does not use the API.
-pub fn decode_any(key: i16, version: i16, frame: &[u8]) -> Result<(), MessageError> {
+#[cfg(feature = "testing")]
+pub fn decode_any(key: i16, version: i16, frame: &[u8]) -> Result<(), super::message::MessageError> {
+    use super::message::{MessageError, decode_response};
+
     type Decode = fn(&[u8], i16, i32) -> Result<(), MessageError>;
     fn decode<A: Api>(frame: &[u8], version: i16, correlation: i32) -> Result<(), MessageError> {
         decode_response::<A>(frame, version, correlation).map(|_| ())

@@ -82,17 +82,7 @@ enum Key {
 }
 
 impl Client {
-    /// Creates a client without connecting.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a TLS certificate or key cannot be loaded.
-    pub fn new(config: ClientConfig) -> Result<Self, ClientError> {
-        let security = Security::of(&config)?;
-        Ok(Self::with_security(config, Arc::new(security)))
-    }
-
-    pub(super) fn with_security(config: ClientConfig, security: Arc<Security>) -> Self {
+    pub(super) fn new(config: ClientConfig, security: Arc<Security>) -> Self {
         Self {
             config,
             security,
@@ -107,7 +97,7 @@ impl Client {
 
     /// Returns a client that skips brokers of other clusters. An old address may have been reused by another cluster.
     #[must_use]
-    pub fn restricted_to(self, cluster_id: String) -> Self {
+    pub(crate) fn restricted_to(self, cluster_id: String) -> Self {
         self.restricted(vec![cluster_id], None)
     }
 
@@ -156,7 +146,7 @@ impl Client {
     }
 
     /// Returns how many requests were sent.
-    pub fn requests(&self) -> u64 {
+    pub(crate) fn requests(&self) -> u64 {
         self.requests.load(Ordering::Relaxed)
     }
 

@@ -6,11 +6,10 @@ use std::time::Duration;
 use super::address::Address;
 use super::error::ClientError;
 use super::jaas::Login;
-use super::keys::{Keys, SettingsOwner};
+use super::keys::Keys;
 use super::sasl::Authenticator;
 use super::secret::Secret;
 use super::tls::{TlsOptions, read_settings};
-use crate::format::properties::Properties;
 
 /// The addresses, security and timeouts for connecting to brokers.
 #[derive(Debug, Clone)]
@@ -21,8 +20,6 @@ pub struct ClientConfig {
     pub client_id: String,
     /// Whether connections use TLS.
     pub transport: Transport,
-    /// The credentials for PLAIN or SCRAM, or `None` without these.
-    pub sasl: Option<Sasl>,
     /// `request.timeout.ms`: the timeout of one request.
     pub request_timeout: Duration,
     /// `socket.connection.setup.timeout.ms`: the timeout for connecting including TLS, and for each step of the login.
@@ -60,7 +57,7 @@ pub enum Pem {
 
 /// A SASL mechanism and its credentials.
 #[derive(Debug, Clone)]
-pub struct Sasl {
+pub(crate) struct Sasl {
     /// The value of `sasl.mechanism`.
     pub mechanism: Mechanism,
     /// The credentials from `sasl.jaas.config`.
@@ -69,7 +66,7 @@ pub struct Sasl {
 
 /// A SASL mechanism that takes a user name and a password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mechanism {
+pub(crate) enum Mechanism {
     /// SASL with `sasl.mechanism=PLAIN`.
     Plain,
     /// SASL with `sasl.mechanism=SCRAM-SHA-256`.
@@ -80,7 +77,7 @@ pub enum Mechanism {
 
 impl Mechanism {
     /// Returns the name used in `sasl.mechanism`.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Plain => "PLAIN",
             Self::ScramSha256 => "SCRAM-SHA-256",
@@ -96,37 +93,17 @@ const DEFAULT_CONNECT_TIMEOUT_MS: u64 = 10_000;
 
 impl ClientConfig {
     /// Returns the configuration that connects to `bootstrap` without security.
-    pub fn plaintext(bootstrap: Vec<Address>) -> Self {
+    pub(crate) fn plaintext(bootstrap: Vec<Address>) -> Self {
         Self {
             bootstrap,
             client_id: "krescue".to_owned(),
             transport: Transport::Plain,
-            sasl: None,
             request_timeout: Duration::from_millis(DEFAULT_REQUEST_TIMEOUT_MS),
             connect_timeout: Duration::from_millis(DEFAULT_CONNECT_TIMEOUT_MS),
         }
     }
 
-    /// Builds a configuration from Kafka client properties. Unrelated keys, such as producer settings, are ignored.
-    ///
-    /// This type holds no store passwords, and no settings of OAUTHBEARER or GSSAPI. For these, use
-    /// [`Client::of_properties`](super::Client::of_properties).
-    ///
-    /// # Errors
-    ///
-    /// Fails on a value that is invalid or that this type cannot hold.
-    pub fn of_properties(bootstrap: Vec<Address>, properties: &Properties) -> Result<Self, ClientError> {
-        let keys = Keys(properties, &SettingsOwner::Operator);
-        match Self::read(bootstrap, keys)? {
-            (config, _, Some(other)) if config.sasl.is_none() => {
-                let cause = format!("{} needs Client::of_properties", other.mechanism());
-                Err(keys.invalid("sasl.mechanism", cause))
-            }
-            (config, ..) => Ok(config),
-        }
-    }
-
-    /// Reads the configuration, and the TLS and SASL settings that it has no fields for.
+    /// Reads the configuration and the credentials. Unrelated keys, such as producer settings, are ignored.
     pub(super) fn read(
         bootstrap: Vec<Address>,
         keys: Keys<'_>,
@@ -160,9 +137,6 @@ impl ClientConfig {
             config.transport = Transport::Tls(tls);
         }
         let authenticator = uses_sasl.then(|| Authenticator::read(keys)).transpose()?;
-        if let Some(Authenticator::Password(sasl)) = &authenticator {
-            config.sasl = Some(sasl.clone());
-        }
         Ok((config, options, authenticator))
     }
 
@@ -180,10 +154,15 @@ impl ClientConfig {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::client::SettingsOwner;
+    use crate::format::properties::Properties;
 
-    fn config(text: &str) -> Result<ClientConfig, ClientError> {
+    fn config(text: &str) -> Result<(ClientConfig, Option<Authenticator>), String> {
         let properties = Properties::parse(text.as_bytes()).unwrap();
-        ClientConfig::of_properties(Vec::new(), &properties)
+        match ClientConfig::read(Vec::new(), Keys(&properties, &SettingsOwner::Operator)) {
+            Ok((config, _, authenticator)) => Ok((config, authenticator)),
+            Err(error) => Err(format!("{error} {error:?}")),
+        }
     }
 
     #[test]
@@ -191,8 +170,8 @@ mod tests {
         let text = "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n\
             sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"a\" password=\"b;c\";\n\
             ssl.truststore.type=PEM\nssl.truststore.location=/t.pem\nssl.endpoint.identification.algorithm=\nrequest.timeout.ms=5000\n";
-        let config = config(text).unwrap();
-        let sasl = config.sasl.unwrap();
+        let (config, authenticator) = config(text).unwrap();
+        let Some(Authenticator::Password(sasl)) = authenticator else { panic!("a password is set") };
         assert_eq!(sasl.mechanism, Mechanism::ScramSha512);
         assert_eq!(sasl.login.password.expose(), "b;c");
         assert_eq!(config.request_timeout, Duration::from_secs(5));
@@ -204,7 +183,7 @@ mod tests {
     #[test]
     fn an_unsupported_setting_names_its_key_and_a_workaround() {
         let iam = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=AWS_MSK_IAM\n";
-        let error = config(iam).unwrap_err().to_string();
+        let error = config(iam).err().unwrap();
         assert!(error.starts_with("sasl.mechanism in line 2: "), "{error}");
         assert!(error.contains("AWS_MSK_IAM") && error.contains("kafka-topics.sh"), "{error}");
         assert!(config("security.protocol=TLS\n").is_err());
@@ -214,7 +193,7 @@ mod tests {
     #[test]
     fn a_jaas_error_does_not_show_the_password() {
         let text = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=M required username=\"a\" password=\"hunter2\n";
-        let error = config(text).unwrap_err();
-        assert!(!format!("{error} {error:?}").contains("hunter2"), "{error}");
+        let error = config(text).err().unwrap();
+        assert!(!error.contains("hunter2"), "{error}");
     }
 }

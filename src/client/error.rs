@@ -153,12 +153,12 @@ pub struct KafkaError(pub i16);
 
 impl KafkaError {
     /// Kafka error code -1, `UNKNOWN_SERVER_ERROR`.
-    pub const UNKNOWN_SERVER_ERROR: Self = Self(-1);
+    pub(crate) const UNKNOWN_SERVER_ERROR: Self = Self(-1);
     pub(crate) const OFFSET_OUT_OF_RANGE: Self = Self(1);
     /// Kafka error code 3, `UNKNOWN_TOPIC_OR_PARTITION`.
-    pub const UNKNOWN_TOPIC_OR_PARTITION: Self = Self(3);
+    pub(crate) const UNKNOWN_TOPIC_OR_PARTITION: Self = Self(3);
     /// Kafka error code 5, `LEADER_NOT_AVAILABLE`.
-    pub const LEADER_NOT_AVAILABLE: Self = Self(5);
+    pub(crate) const LEADER_NOT_AVAILABLE: Self = Self(5);
     /// The node does not lead the partition. A controller that is not the active one answers this too.
     pub(crate) const NOT_LEADER_OR_FOLLOWER: Self = Self(6);
     pub(crate) const TOPIC_AUTHORIZATION_FAILED: Self = Self(29);
@@ -167,9 +167,9 @@ impl KafkaError {
     pub(crate) const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: Self = Self(53);
     pub(crate) const TRANSACTIONAL_ID_NOT_FOUND: Self = Self(105);
     /// `SECURITY_DISABLED`: there is no authorizer.
-    pub const SECURITY_DISABLED: Self = Self(54);
+    pub(crate) const SECURITY_DISABLED: Self = Self(54);
     /// Kafka error code 69, `GROUP_ID_NOT_FOUND`.
-    pub const GROUP_ID_NOT_FOUND: Self = Self(69);
+    pub(crate) const GROUP_ID_NOT_FOUND: Self = Self(69);
     pub(crate) const ELECTION_NOT_NEEDED: Self = Self(84);
 
     /// Returns the error of `code`; `None` for 0.
@@ -190,7 +190,7 @@ impl KafkaError {
     }
 
     /// Returns whether Kafka's own clients retry after this error.
-    pub fn is_retriable(self) -> bool {
+    pub(crate) fn is_retriable(self) -> bool {
         ResponseError::try_from_code(self.0).is_some_and(|error| error.is_retriable())
     }
 }
@@ -215,7 +215,7 @@ impl std::fmt::Display for KafkaError {
 
 impl ClientError {
     /// Returns whether the same request may succeed later or on another broker.
-    pub fn is_retriable(&self) -> bool {
+    pub(crate) fn is_retriable(&self) -> bool {
         match self {
             Self::Connect { .. }
             | Self::Broken { .. }
@@ -238,7 +238,7 @@ impl ClientError {
     }
 
     /// Returns the error with its sources in one line.
-    pub fn in_one_line(&self) -> String {
+    pub(crate) fn in_one_line(&self) -> String {
         let mut text = self.to_string();
         let mut next = std::error::Error::source(self);
         while let Some(error) = next {

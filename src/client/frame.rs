@@ -62,11 +62,6 @@ impl FrameReader {
         frame.drain(..LENGTH_LEN);
         Ok(Some(frame))
     }
-
-    /// Returns the number of buffered bytes that no returned frame contains.
-    pub fn pending(&self) -> usize {
-        self.pending.len()
-    }
 }
 
 #[cfg(test)]
@@ -86,7 +81,7 @@ mod tests {
                 }
             }
             assert_eq!(frames, [vec![1, 2, 3, 4], vec![9, 8, 7, 6, 5]]);
-            assert_eq!(reader.pending(), 0);
+            assert_eq!(reader.pending.len(), 0);
         }
     }
 

@@ -16,7 +16,7 @@ use crate::format::properties::{Properties, Property};
 
 /// The credentials of a SASL login.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Login {
+pub(crate) struct Login {
     /// The user name, or the id of a delegation token.
     pub username: String,
     /// The password, or the HMAC of a delegation token.

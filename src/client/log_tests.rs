@@ -11,7 +11,7 @@ use kafka_protocol::messages::ApiVersionsRequest;
 use ring::{hmac, pbkdf2};
 use tracing_subscriber::fmt::format::FmtSpan;
 
-use super::{Address, Client, ClientConfig, ClientError, Recipient};
+use super::{Address, Client, ClientError, Recipient};
 use crate::format::Cursor;
 use crate::format::plain::put_string;
 use crate::format::properties::Properties;
@@ -132,7 +132,7 @@ fn log_of_login(mechanism: &str, outcome: Outcome) -> (String, Vec<String>) {
              sasl.jaas.config=M required username=\"anna\" password=\"{PASSWORD}\";\n"
         );
         let properties = Properties::parse(text.as_bytes()).unwrap();
-        let client = Client::new(ClientConfig::of_properties(vec![address], &properties).unwrap()).unwrap();
+        let client = Client::of_properties(vec![address], &properties, std::time::Duration::from_mins(1)).unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(client.ask(Recipient::Any, |_| ApiVersionsRequest::default()))
     });

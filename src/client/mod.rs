@@ -8,15 +8,15 @@
 //! password or a key.
 
 mod address;
-mod admin;
-mod api;
-mod cluster;
-mod config;
+pub(crate) mod admin;
+pub(crate) mod api;
+pub(crate) mod cluster;
+pub(crate) mod config;
 mod connection;
 mod error;
-mod frame;
-#[doc(hidden)]
-pub mod fuzzing;
+pub(crate) mod frame;
+#[cfg(feature = "testing")]
+pub(crate) mod fuzzing;
 pub(crate) mod http;
 mod jaas;
 mod keys;
@@ -24,7 +24,7 @@ mod keystore;
 pub(crate) mod linking;
 #[cfg(test)]
 mod log_tests;
-mod message;
+pub(crate) mod message;
 pub(crate) mod network;
 mod node;
 pub(crate) mod recorded;
@@ -39,22 +39,12 @@ mod versions;
 pub(crate) mod zookeeper;
 
 pub use address::Address;
-pub(crate) use admin::topic_names;
-pub use admin::*;
-pub use api::{Api, decode_any};
+pub(crate) use admin::*;
+pub use api::Api;
 pub(crate) use cluster::FindBrokers;
-pub use cluster::{BrokerNode, Client, Recipient};
-pub use config::{ClientConfig, Mechanism, Pem, Sasl, TlsConfig, Transport};
-pub use error::{ClientError, KafkaError};
-pub use frame::{FrameError, FrameReader, MAX_FRAME};
-pub use jaas::Login;
+pub use cluster::{Client, Recipient};
+pub use error::ClientError;
+pub(crate) use error::KafkaError;
 pub(crate) use keys::{OpenFile, SettingsOwner};
-pub use message::{MessageError, decode_response};
 pub(crate) use sasl::use_kerberos_config;
-pub use secret::Secret;
 pub(crate) use security::Connector;
-pub use shape::Shape;
-pub use versions::Versions;
-
-#[doc(hidden)]
-pub use crate::compat::client::*;

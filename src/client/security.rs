@@ -37,12 +37,6 @@ impl std::fmt::Debug for Connector {
 }
 
 impl Security {
-    /// Returns the security that `config` describes by itself.
-    pub(super) fn of(config: &ClientConfig) -> Result<Self, ClientError> {
-        let sasl = config.sasl.clone().map(Authenticator::Password);
-        Self::open(config, &TlsOptions::default(), sasl)
-    }
-
     fn open(config: &ClientConfig, options: &TlsOptions, sasl: Option<Authenticator>) -> Result<Self, ClientError> {
         let (tls, subject) = match &config.transport {
             Transport::Plain => None,
@@ -56,7 +50,11 @@ impl Security {
 }
 
 impl Connector {
-    /// Reads `properties` as [`Client::of_properties`] does, and opens the files that they name for their `owner`.
+    /// Reads the properties of Kafka's clients, and opens the files that they name for their `owner`. `default_timeout`
+    /// applies where they set no timeout.
+    ///
+    /// Config providers must be resolved already, as `settings::read_client_properties` does. The key
+    /// `-Djava.security.auth.login.config` names a JAAS file.
     pub(crate) fn read(
         properties: &Properties,
         owner: &SettingsOwner,
@@ -71,7 +69,7 @@ impl Connector {
 
     /// Creates a client without connecting.
     pub(crate) fn client(&self, bootstrap: Vec<Address>) -> Client {
-        Client::with_security(ClientConfig { bootstrap, ..self.config.clone() }, Arc::clone(&self.security))
+        Client::new(ClientConfig { bootstrap, ..self.config.clone() }, Arc::clone(&self.security))
     }
 
     /// Returns the user name or the subject of the certificate, if the settings are a broker's.
@@ -94,16 +92,9 @@ impl Connector {
     }
 }
 
+#[cfg(feature = "testing")]
 impl Client {
-    /// Creates a client from the properties of Kafka's clients, without connecting. `default_timeout` applies where
-    /// they set no timeout.
-    ///
-    /// Config providers must be resolved already, as `settings::read_client_properties` does. The key
-    /// `-Djava.security.auth.login.config` names a JAAS file.
-    ///
-    /// # Errors
-    ///
-    /// Fails on a value that is invalid or unsupported, and on a store, JAAS file or keytab that cannot be opened.
+    /// Creates a client from the properties of an operator, without connecting.
     pub fn of_properties(
         bootstrap: Vec<Address>,
         properties: &Properties,

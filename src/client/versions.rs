@@ -29,7 +29,7 @@ impl Versions {
     }
 
     /// Returns the highest version that both sides support, or `None` if there is none.
-    pub fn highest<A: Api>(&self) -> Option<i16> {
+    pub(crate) fn highest<A: Api>(&self) -> Option<i16> {
         let (min, max) = self.of_api::<A>()?;
         let VersionRange { min: our_min, max: our_max } = A::VERSIONS;
         let version = max.min(our_max).min(A::MOST);
@@ -37,18 +37,13 @@ impl Versions {
     }
 
     /// Returns the broker's lowest and highest version; `None` if it lacks the API.
-    pub fn of_api<A: Api>(&self) -> Option<(i16, i16)> {
+    pub(crate) fn of_api<A: Api>(&self) -> Option<(i16, i16)> {
         self.apis.get(&A::KEY).copied()
     }
 
     /// Returns the levels of the features that the cluster has finalized, as they were when the connection was made.
-    pub fn features(&self) -> &BTreeMap<String, i16> {
+    pub(crate) fn features(&self) -> &BTreeMap<String, i16> {
         &self.features
-    }
-
-    /// Returns the level of a feature that the cluster has finalized, such as `metadata.version`.
-    pub fn feature(&self, name: &str) -> Option<i16> {
-        self.features.get(name).copied()
     }
 }
 

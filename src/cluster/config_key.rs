@@ -5,7 +5,7 @@
 
 /// The unit of a broker key, relative to the unit of the topic key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum ConfigUnit {
+pub(crate) enum ConfigUnit {
     /// Both keys use the same unit.
     Same,
     /// Minutes, where the topic's key counts milliseconds.
@@ -16,7 +16,7 @@ pub enum ConfigUnit {
 
 impl ConfigUnit {
     /// Returns the factor that converts a broker value to the topic key's unit.
-    pub fn factor(self) -> i64 {
+    pub(crate) fn factor(self) -> i64 {
         match self {
             Self::Same => 1,
             Self::Minutes => 60_000,
@@ -27,7 +27,7 @@ impl ConfigUnit {
 
 /// The keys and the default of one log setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ConfigKey {
+pub(crate) struct ConfigKey {
     /// The topic-level config key, such as `retention.ms`.
     pub topic: &'static str,
     /// The broker keys, in order of precedence.
@@ -40,79 +40,82 @@ use ConfigUnit::{Hours, Minutes, Same};
 
 impl ConfigKey {
     /// The topic setting `index.interval.bytes`. The default is `4096`.
-    pub const INDEX_INTERVAL_BYTES: Self =
+    pub(crate) const INDEX_INTERVAL_BYTES: Self =
         Self { topic: "index.interval.bytes", broker: &[("log.index.interval.bytes", Same)], default: "4096" };
     /// The topic setting `segment.index.bytes`. The default is `10485760`.
-    pub const SEGMENT_INDEX_BYTES: Self =
+    pub(crate) const SEGMENT_INDEX_BYTES: Self =
         Self { topic: "segment.index.bytes", broker: &[("log.index.size.max.bytes", Same)], default: "10485760" };
     /// The topic setting `segment.bytes`. The default is `1073741824`.
-    pub const SEGMENT_BYTES: Self =
+    pub(crate) const SEGMENT_BYTES: Self =
         Self { topic: "segment.bytes", broker: &[("log.segment.bytes", Same)], default: "1073741824" };
     /// `internal.segment.bytes` (Kafka 4.1 and later), which overrides `segment.bytes` if set.
-    pub const INTERNAL_SEGMENT_BYTES: Self = Self { topic: "internal.segment.bytes", broker: &[], default: "" };
+    pub(crate) const INTERNAL_SEGMENT_BYTES: Self = Self { topic: "internal.segment.bytes", broker: &[], default: "" };
     /// The topic setting `preallocate`. The default is `false`.
-    pub const PREALLOCATE: Self = Self { topic: "preallocate", broker: &[("log.preallocate", Same)], default: "false" };
+    pub(crate) const PREALLOCATE: Self =
+        Self { topic: "preallocate", broker: &[("log.preallocate", Same)], default: "false" };
     /// The topic setting `segment.ms`. The default is `604800000`.
-    pub const SEGMENT_MS: Self =
+    pub(crate) const SEGMENT_MS: Self =
         Self { topic: "segment.ms", broker: &[("log.roll.ms", Same), ("log.roll.hours", Hours)], default: "604800000" };
     /// The topic setting `segment.jitter.ms`. The default is `0`.
-    pub const SEGMENT_JITTER_MS: Self = Self {
+    pub(crate) const SEGMENT_JITTER_MS: Self = Self {
         topic: "segment.jitter.ms",
         broker: &[("log.roll.jitter.ms", Same), ("log.roll.jitter.hours", Hours)],
         default: "0",
     };
     /// The topic setting `retention.ms`. The default is `604800000`.
-    pub const RETENTION_MS: Self = Self {
+    pub(crate) const RETENTION_MS: Self = Self {
         topic: "retention.ms",
         broker: &[("log.retention.ms", Same), ("log.retention.minutes", Minutes), ("log.retention.hours", Hours)],
         default: "604800000",
     };
     /// The topic setting `retention.bytes`. The default is `-1`.
-    pub const RETENTION_BYTES: Self =
+    pub(crate) const RETENTION_BYTES: Self =
         Self { topic: "retention.bytes", broker: &[("log.retention.bytes", Same)], default: "-1" };
     /// The topic setting `local.retention.ms`. The default is `-2`.
-    pub const LOCAL_RETENTION_MS: Self =
+    pub(crate) const LOCAL_RETENTION_MS: Self =
         Self { topic: "local.retention.ms", broker: &[("log.local.retention.ms", Same)], default: "-2" };
     /// The topic setting `local.retention.bytes`. The default is `-2`.
-    pub const LOCAL_RETENTION_BYTES: Self =
+    pub(crate) const LOCAL_RETENTION_BYTES: Self =
         Self { topic: "local.retention.bytes", broker: &[("log.local.retention.bytes", Same)], default: "-2" };
     /// The topic setting `file.delete.delay.ms`. The default is `60000`.
-    pub const FILE_DELETE_DELAY_MS: Self =
+    pub(crate) const FILE_DELETE_DELAY_MS: Self =
         Self { topic: "file.delete.delay.ms", broker: &[("log.segment.delete.delay.ms", Same)], default: "60000" };
     /// The topic setting `cleanup.policy`. The default is `delete`.
-    pub const CLEANUP_POLICY: Self =
+    pub(crate) const CLEANUP_POLICY: Self =
         Self { topic: "cleanup.policy", broker: &[("log.cleanup.policy", Same)], default: "delete" };
     /// The topic setting `min.insync.replicas`. The default is `1`.
-    pub const MIN_INSYNC_REPLICAS: Self =
+    pub(crate) const MIN_INSYNC_REPLICAS: Self =
         Self { topic: "min.insync.replicas", broker: &[("min.insync.replicas", Same)], default: "1" };
     /// The topic setting `delete.retention.ms`. The default is `86400000`.
-    pub const DELETE_RETENTION_MS: Self = Self {
+    pub(crate) const DELETE_RETENTION_MS: Self = Self {
         topic: "delete.retention.ms",
         broker: &[("log.cleaner.delete.retention.ms", Same)],
         default: "86400000",
     };
     /// The topic setting `min.compaction.lag.ms`. The default is `0`.
-    pub const MIN_COMPACTION_LAG_MS: Self =
+    pub(crate) const MIN_COMPACTION_LAG_MS: Self =
         Self { topic: "min.compaction.lag.ms", broker: &[("log.cleaner.min.compaction.lag.ms", Same)], default: "0" };
     /// The topic setting `max.compaction.lag.ms`. The default is `9223372036854775807`.
-    pub const MAX_COMPACTION_LAG_MS: Self = Self {
+    pub(crate) const MAX_COMPACTION_LAG_MS: Self = Self {
         topic: "max.compaction.lag.ms",
         broker: &[("log.cleaner.max.compaction.lag.ms", Same)],
         default: "9223372036854775807",
     };
     /// The topic setting `min.cleanable.dirty.ratio`. The default is `0.5`.
-    pub const MIN_CLEANABLE_DIRTY_RATIO: Self = Self {
+    pub(crate) const MIN_CLEANABLE_DIRTY_RATIO: Self = Self {
         topic: "min.cleanable.dirty.ratio",
         broker: &[("log.cleaner.min.cleanable.ratio", Same)],
         default: "0.5",
     };
     /// The topic setting `remote.storage.enable`. The default is `false`.
-    pub const REMOTE_STORAGE_ENABLE: Self = Self { topic: "remote.storage.enable", broker: &[], default: "false" };
+    pub(crate) const REMOTE_STORAGE_ENABLE: Self =
+        Self { topic: "remote.storage.enable", broker: &[], default: "false" };
     /// The topic setting `remote.log.copy.disable`. The default is `false`.
-    pub const REMOTE_LOG_COPY_DISABLE: Self = Self { topic: "remote.log.copy.disable", broker: &[], default: "false" };
+    pub(crate) const REMOTE_LOG_COPY_DISABLE: Self =
+        Self { topic: "remote.log.copy.disable", broker: &[], default: "false" };
     /// Topic settings that krescue shows but does not base decisions on. The default is empty if it differs between
     /// releases since 3.7.
-    pub const OTHERS: &'static [Self] = &[
+    pub(crate) const OTHERS: &'static [Self] = &[
         Self { topic: "compression.type", broker: &[("compression.type", Same)], default: "producer" },
         Self {
             topic: "flush.messages",
@@ -143,7 +146,7 @@ impl ConfigKey {
         },
     ];
     /// The settings that krescue bases decisions on.
-    pub const ALL: [Self; 20] = [
+    pub(crate) const ALL: [Self; 20] = [
         Self::INDEX_INTERVAL_BYTES,
         Self::SEGMENT_INDEX_BYTES,
         Self::SEGMENT_BYTES,

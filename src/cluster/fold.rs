@@ -127,7 +127,7 @@ impl ImageFold {
     }
 
     /// Returns a fold that leaves out records from `high_watermark` on.
-    pub fn up_to(high_watermark: Offset) -> Self {
+    pub(crate) fn up_to(high_watermark: Offset) -> Self {
         Self { limit: Some(high_watermark), ..Self::default() }
     }
 
@@ -160,7 +160,7 @@ impl ImageFold {
     /// Ends the snapshot, whose file name gives `end_offset` and `epoch`.
     ///
     /// Returns whether the snapshot ended in its footer. If it did not, discard this fold and start a new one.
-    pub fn end_snapshot(&mut self, end_offset: Offset, epoch: LeaderEpoch) -> bool {
+    pub(crate) fn end_snapshot(&mut self, end_offset: Offset, epoch: LeaderEpoch) -> bool {
         self.transaction = None;
         self.image.next_offset = end_offset;
         self.image.epoch = epoch;
@@ -169,7 +169,7 @@ impl ImageFold {
     }
 
     /// Folds a batch of the log. Pass batches in log order; those that the snapshot covers are skipped.
-    pub fn log_batch(&mut self, batch: &Batch<'_>) {
+    pub(crate) fn log_batch(&mut self, batch: &Batch<'_>) {
         let header = batch.header();
         let expected = self.image.next_offset;
         let is_older = Some(header.partition_leader_epoch) < self.snapshot_epoch;
@@ -197,18 +197,18 @@ impl ImageFold {
     }
 
     /// Returns the names, by id, of the topics that were deleted after the snapshot.
-    pub fn deleted_topics(&self) -> &BTreeMap<Uuid, String> {
+    pub(crate) fn deleted_topics(&self) -> &BTreeMap<Uuid, String> {
         &self.deleted_topics
     }
 
     /// Returns the quorum's voters and the `kraft.version`, if control records set them. A static quorum has no such
     /// records.
-    pub fn quorum(&self) -> (Option<&[Voter]>, Option<i16>) {
+    pub(crate) fn quorum(&self) -> (Option<&[Voter]>, Option<i16>) {
         (self.voters.as_deref(), self.kraft_version)
     }
 
     /// Returns the image so far.
-    pub fn image(&self) -> &MetadataImage {
+    pub(crate) fn image(&self) -> &MetadataImage {
         &self.image
     }
 
@@ -279,10 +279,7 @@ impl ImageFold {
             }
         };
         if let MetadataRecord::RegisterBroker(broker) = &decoded {
-            self.image
-                .highest_levels
-                .0
-                .insert(broker.broker_id, record.value.and_then(MetadataRecord::highest_level_in));
+            self.image.highest_levels.0.insert(broker.broker_id, broker.highest_level);
         }
         match (decoded, &mut self.transaction) {
             (MetadataRecord::BeginTransaction, _) => self.transaction = Some(vec![]),

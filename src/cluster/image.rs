@@ -172,7 +172,7 @@ impl MetadataImage {
     }
 
     /// Returns the features by name.
-    pub fn features(&self) -> impl ExactSizeIterator<Item = (&str, i16)> {
+    pub(crate) fn features(&self) -> impl ExactSizeIterator<Item = (&str, i16)> {
         let features = self.features.iter();
         features.map(|(name, level)| (name.as_str(), *level))
     }

@@ -67,7 +67,7 @@ impl CleanupPolicy {
     }
 
     /// Returns whether the cleaner compacts the log.
-    pub fn compacts(self) -> bool {
+    pub(crate) fn compacts(self) -> bool {
         matches!(self, Self::Compact | Self::CompactDelete)
     }
 }

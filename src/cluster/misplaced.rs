@@ -35,7 +35,7 @@ const KEYS_REMOVED_IN_4: [&str; 3] =
 const MIN_SEGMENT_BYTES_SINCE_4: i64 = 1 << 20;
 
 /// Returns one message fragment for each ineffective or invalid override of a topic.
-pub fn misplaced_keys(topic: &str, levels: &ConfigLevels<'_>, version: KafkaVersion) -> Vec<String> {
+pub(crate) fn misplaced_keys(topic: &str, levels: &ConfigLevels<'_>, version: KafkaVersion) -> Vec<String> {
     let mut overrides: BTreeMap<&str, &str> = BTreeMap::new();
     if let Some(image) = levels.image {
         overrides.extend(image.topic_configs(topic));
@@ -85,7 +85,7 @@ impl ConfigKey {
 }
 
 /// Returns one message for each ineffective key in a broker's dynamic configs or `server.properties`.
-pub fn misplaced_broker_keys(
+pub(crate) fn misplaced_broker_keys(
     image: Option<&MetadataImage>,
     broker_id: Option<i32>,
     server_properties: &BTreeMap<String, String>,

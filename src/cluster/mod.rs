@@ -24,20 +24,17 @@ pub(crate) mod release_support;
 pub(crate) mod replay;
 mod zookeeper;
 
-pub use config_key::{ConfigKey, ConfigUnit};
-pub use effective::{EffectiveSetting, LeveledValue, SettingsTable};
-pub use fold::{FoldError, FoldFinding, ImageFold};
+pub(crate) use config_key::ConfigKey;
+pub(crate) use effective::{EffectiveSetting, LeveledValue, SettingsTable};
+pub use fold::{FoldFinding, ImageFold};
 pub use followed_dir::FollowedDir;
+pub use image::MetadataImage;
 #[cfg(test)]
 pub(crate) use image::image_of;
-pub use image::{BrokerImage, MetadataImage, TopicImage};
-pub use log_config::{
-    CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, InvalidConfig, LogConfig, LogConfigValue, ReportedConfig,
-};
+pub(crate) use image::{BrokerImage, TopicImage};
+pub use log_config::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, LogConfigValue};
+pub(crate) use log_config::{InvalidConfig, ReportedConfig};
 pub use metadata_dir::{FoldedDir, fold_dir};
-pub use misplaced::{misplaced_broker_keys, misplaced_keys};
-pub use node_metadata::{Bootstrap, NodeMetadata, VotersSource, features};
-pub use partitions::{PartitionImage, Partitions};
-
-#[doc(hidden)]
-pub use crate::compat::cluster::*;
+pub(crate) use misplaced::{misplaced_broker_keys, misplaced_keys};
+pub(crate) use node_metadata::{Bootstrap, NodeMetadata, VotersSource, features};
+pub(crate) use partitions::PartitionImage;

@@ -11,7 +11,7 @@ use crate::terms::{LeaderEpoch, Offset, Timestamp};
 
 /// A node's metadata other than topics and brokers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NodeMetadata {
+pub(crate) struct NodeMetadata {
     /// The first offset that is not in the image, and the timestamp of its last record. `None` if the metadata log was
     /// not read.
     pub as_of: Option<(Offset, Timestamp)>,
@@ -27,7 +27,7 @@ pub struct NodeMetadata {
 
 /// The source of the voter list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum VotersSource {
+pub(crate) enum VotersSource {
     /// Control records in the metadata log of a dynamic quorum (KIP-853).
     Records,
     /// A `quorum-state` file of version 0.
@@ -38,7 +38,7 @@ pub enum VotersSource {
 
 impl VotersSource {
     /// Returns the name of the source, for display.
-    pub fn label(self) -> &'static str {
+    pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Records => "the metadata log",
             Self::QuorumState => "quorum-state",
@@ -77,7 +77,7 @@ impl Bootstrap {
 }
 
 /// Returns the features of an image.
-pub fn features(image: &MetadataImage) -> BTreeMap<String, i16> {
+pub(crate) fn features(image: &MetadataImage) -> BTreeMap<String, i16> {
     let features = image.features();
     features.map(|(name, level)| (name.to_owned(), level)).collect()
 }

@@ -57,6 +57,7 @@ impl MetadataImage {
                 fenced: false,
                 log_dirs: Vec::new(),
                 endpoints: endpoints.filter_map(|it| endpoint(it, broker)).collect(),
+                highest_level: None,
             }));
         }
         image.timestamp = at;

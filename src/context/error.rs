@@ -58,7 +58,7 @@ pub struct OpError {
 
 impl OpError {
     /// Returns the message with its causes, without hints.
-    pub fn in_one_line(&self) -> String {
+    pub(crate) fn in_one_line(&self) -> String {
         let parts = std::iter::once(&self.message).chain(&self.causes);
         parts.map(String::as_str).collect::<Vec<_>>().join(": ")
     }
@@ -74,12 +74,12 @@ impl OpError {
     }
 
     /// Returns a refusal, which promises that nothing was changed.
-    pub fn refused(message: impl Into<String>) -> Self {
+    pub(crate) fn refused(message: impl Into<String>) -> Self {
         Self::new(Exit::Refused, message)
     }
 
     /// Returns an error that ends with [`Exit::Failed`].
-    pub fn failed(message: impl Into<String>) -> Self {
+    pub(crate) fn failed(message: impl Into<String>) -> Self {
         Self::new(Exit::Failed, message)
     }
 
@@ -92,7 +92,7 @@ impl OpError {
 
     /// Adds `error` and its chain of sources to the causes.
     #[must_use]
-    pub fn because(mut self, error: &dyn Error) -> Self {
+    pub(crate) fn because(mut self, error: &dyn Error) -> Self {
         let mut next = Some(error);
         while let Some(error) = next {
             let text = error.to_string();

@@ -19,6 +19,7 @@ macro_rules! error_codes {
 
         impl ErrorCode {
             /// Every error code, in the order of declaration.
+#[cfg(feature = "testing")]
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// Returns the name that is printed in text and JSON, such as `broker_running`.

@@ -7,7 +7,7 @@ use crate::terms::{CommandLine, GlobalOptions, KafkaVersion, shell};
 
 /// The files, log dirs and clusters to read. If none is named, the log dirs of this host's broker are read.
 #[derive(Debug, Clone, Default)]
-pub struct MirrorSources {
+pub(crate) struct MirrorSources {
     /// The properties file of MirrorMaker 2. Without it, the settings come from the connectors' topics.
     pub mm2: Option<PathBuf>,
     /// The clusters, each with its alias.
@@ -20,12 +20,12 @@ pub struct MirrorSources {
 
 impl MirrorSources {
     /// Returns whether no file and no cluster was given.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.mm2.is_none() && self.cluster.is_empty() && self.facts.is_empty()
     }
 
     /// Returns the arguments that select the same sources.
-    pub fn words(&self) -> Vec<String> {
+    pub(crate) fn words(&self) -> Vec<String> {
         let mut words = vec![];
         let mut add = |option: &str, value: String| words.extend(shell::option(option, value));
         if let Some(file) = &self.mm2 {
@@ -60,7 +60,7 @@ impl MirrorSources {
 
 /// One `--cluster` option.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ClusterSource {
+pub(crate) struct ClusterSource {
     /// The cluster's alias in the MirrorMaker 2 configuration.
     pub alias: String,
     /// Where the cluster is read from.
@@ -69,7 +69,7 @@ pub struct ClusterSource {
 
 /// Where a cluster is read from.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ClusterLocation {
+pub(crate) enum ClusterLocation {
     /// The log dirs of one of its brokers.
     LogDirs(Vec<PathBuf>),
     /// The comma-separated bootstrap addresses of a running cluster.

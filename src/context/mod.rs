@@ -7,7 +7,8 @@ pub(crate) mod mirror_sources;
 
 use std::path::PathBuf;
 
-pub use self::error::{Exit, OpError};
+pub use self::error::Exit;
+pub(crate) use self::error::OpError;
 pub use self::error_code::ErrorCode;
 use self::mirror_sources::MirrorSources;
 use crate::engine::Who;
@@ -16,7 +17,7 @@ use crate::terms::Timestamp;
 
 /// The settings and the environment of one run.
 #[derive(Debug, Clone)]
-pub struct Context {
+pub(crate) struct Context {
     /// All settings with their sources.
     pub settings: Settings,
     /// The clock for verdicts and producer expiry.
@@ -37,7 +38,7 @@ pub struct Context {
 
 /// The owner of the log dirs that a run works on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DataOrigin {
+pub(crate) enum DataOrigin {
     /// The log dirs belong to a real broker.
     Broker,
     /// The log dirs belong to a demo. The clock starts at the time of its data.
@@ -50,13 +51,13 @@ impl Context {
     /// # Errors
     ///
     /// None is configured, and no default location is available.
-    pub fn state_dir(&self) -> Result<&Sourced<PathBuf>, OpError> {
+    pub(crate) fn state_dir(&self) -> Result<&Sourced<PathBuf>, OpError> {
         let dir = self.settings.state_dir.as_ref();
         Ok(dir.ok_or(crate::settings::SettingsError::NoStateDir)?)
     }
 
     /// Returns the user and the session that run this process, for the audit log.
-    pub fn who(&self) -> Who {
+    pub(crate) fn who(&self) -> Who {
         let uid = nix::unistd::getuid();
         let user = nix::unistd::User::from_uid(uid).ok().flatten();
         let terminal = std::fs::read_link("/proc/self/fd/0")
@@ -72,7 +73,7 @@ impl Context {
     }
 
     /// Returns the reason why this session is read-only, if it is.
-    pub fn forbidden(&self) -> Option<String> {
+    pub(crate) fn forbidden(&self) -> Option<String> {
         self.settings.policy.forbids_changes()
     }
 }

@@ -55,7 +55,7 @@ impl PaneId {
     ];
 
     /// Returns the digit that shows the pane.
-    pub fn digit(self) -> char {
+    pub(crate) fn digit(self) -> char {
         match self {
             Self::Overview => '1',
             Self::Recovery => '2',
@@ -85,7 +85,6 @@ impl PaneId {
 
 /// What a key or a command asks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(private_interfaces, reason = "the tests outside the library need only some variants")]
 pub enum Action {
     /// Does nothing, but keeps write mode from timing out.
     Nothing,
@@ -221,8 +220,6 @@ pub enum FormKind {
     AcceptLoss,
     /// Copies the selected log dir to the other disks.
     Evacuate,
-    /// Elects the best replica of the partition that is selected in the Replicas pane.
-    Elect,
     /// Elects the best replica of every partition that has no leader.
     ElectAll,
     /// Works like [`Self::Recover`], but does not show the route first.
@@ -244,7 +241,6 @@ pub enum Target {
 
 /// An action. One that changes anything only opens a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(private_interfaces, reason = "the tests outside the library need only some variants")]
 pub enum Operation {
     /// Reads the batches that Kafka checks at startup.
     Scan,
@@ -311,7 +307,7 @@ pub enum Operation {
 
 /// A row of the menu.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MenuItem {
+pub(crate) struct MenuItem {
     /// The key that selects this row.
     pub letter: char,
     /// The operation that this row starts.

@@ -28,7 +28,6 @@ pub enum Target {
 
 /// One effect outside of the state.
 #[derive(Debug, Clone, PartialEq)]
-#[expect(private_interfaces, reason = "the tests outside the library need only some variants")]
 pub enum Effect {
     /// Opens the broker of this index among those found.
     OpenBroker(usize),

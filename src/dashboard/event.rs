@@ -33,6 +33,7 @@ use crate::observe::{BootReport, History};
 use crate::plan::cleanup::BackupPlace;
 use crate::plan::volumes::{FileUsage, Past, Pressure, SpaceFacts, UsedSample};
 use crate::plan::{BrokerResult, RecoveryPlan};
+use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts};
@@ -45,7 +46,6 @@ use crate::terms::Timestamp;
 
 /// Something that happened outside of the state.
 #[derive(Debug)]
-#[expect(private_interfaces, reason = "the tests outside the library need only some variants")]
 pub enum Event {
     /// A key was pressed or a command typed.
     Action {
@@ -200,7 +200,7 @@ pub enum Event {
     /// A change was applied with these results, or failed with this error.
     ChangeEnded {
         hash: String,
-        result: Result<Vec<String>, String>,
+        result: Result<Vec<ResultLine>, String>,
     },
     /// The space that a change has freed so far was measured, with the result of each broker.
     ChangeFreed(Box<Freeing>, Vec<BrokerResult>),

@@ -5,18 +5,18 @@
 
 pub(crate) mod action;
 pub(crate) mod effect;
-pub mod event;
-pub mod forms;
-pub mod kit;
+pub(crate) mod event;
+pub(crate) mod forms;
+pub(crate) mod kit;
 pub(crate) mod operation;
-pub mod panes;
+pub(crate) mod panes;
 pub(crate) mod query;
 pub(crate) mod recording;
 #[cfg(feature = "tui")]
-pub mod run;
+pub(crate) mod run;
 #[cfg(feature = "tui")]
-pub mod screen;
+pub(crate) mod screen;
 pub(crate) mod selection;
-pub mod state;
-pub mod update;
+pub(crate) mod state;
+pub(crate) mod update;
 pub(crate) mod verdict;

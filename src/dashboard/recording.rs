@@ -57,7 +57,7 @@ impl Fact {
 }
 
 /// Returns what is known already, for a recording that begins in the middle.
-pub fn known(world: &World) -> Vec<Fact> {
+pub(crate) fn known(world: &World) -> Vec<Fact> {
     let broker = world.broker.clone().map(|broker| Fact::Broker(Box::new(broker)));
     let boot = world.boot.as_ref().map(|boot| Fact::Boot(Box::new(boot.whole())));
     let listed = world.listed.map(|_| Fact::Listed(listing(&world.logs)));

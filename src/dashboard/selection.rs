@@ -11,7 +11,7 @@ use crate::dashboard::state::logs::row::{LogId, LogRow};
 use crate::terms::Offset;
 
 /// Returns the partition with this dir name; the first one if two log dirs have it.
-pub fn find_log(name: &str, state: &State) -> Option<LogId> {
+pub(crate) fn find_log(name: &str, state: &State) -> Option<LogId> {
     let dirs = 0..state.world.logs.dirs.len();
     dirs.into_iter().find_map(|dir| state.world.logs.id(dir, name))
 }
@@ -86,7 +86,7 @@ pub(super) fn selected_offset(state: &State) -> Option<Offset> {
 }
 
 /// Returns the log dir that is selected in the Volumes pane, if that pane is in front.
-pub fn selected_volume(state: &State) -> Option<PathBuf> {
+pub(crate) fn selected_volume(state: &State) -> Option<PathBuf> {
     let facts = state.world.volumes.as_ref();
     let facts = facts.filter(|_| state.view.pane == PaneId::Volumes)?;
     let row = state.view.volumes.dir(&facts.report)?;

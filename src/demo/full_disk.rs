@@ -5,12 +5,11 @@ use std::fs::{self, FileTimes};
 use std::path::{Path, PathBuf};
 
 use super::metadata_batch::append_batch;
-use super::tree::{DemoError, DemoTree, write_crashed};
+use super::tree::{DemoError, DemoTree};
 use crate::disk::{VolumeSpace, files, mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 use crate::format::file_name::PARTITION_METADATA;
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::terms::Uuid;
-use crate::terms::rights;
 
 /// The size of the volume while it is being filled.
 const CAPACITY: u64 = 64 << 20;
@@ -34,22 +33,11 @@ pub struct FullDisk {
 pub enum FullVolume {
     /// A private tmpfs is mounted at this path.
     Own(PathBuf),
-    /// No tmpfs could be mounted, for the given reason. The log dir is on a volume that is not full.
-    Limited(String),
+    /// No tmpfs could be mounted. The log dir is on a volume that is not full.
+    Limited,
 }
 
 impl FullVolume {
-    /// Returns a message if the volume is not really full.
-    pub fn limit(&self) -> Option<String> {
-        match self {
-            Self::Own(_) => None,
-            Self::Limited(why) => Some(format!(
-                "data1 is not full, because no volume of its own could be mounted ({why}).{}",
-                rights::by_user(" Run the demo as root to see a full disk.", "")
-            )),
-        }
-    }
-
     /// Leaves the volume mounted for a job that is still running. It disappears when the last process that uses it
     /// exits.
     pub fn keep(self) {
@@ -66,18 +54,13 @@ impl Drop for FullVolume {
     }
 }
 
-/// Unpacks the broker into the empty `folder`. If the user may mount, the first log dir is a private tmpfs, filled with
-/// deleted and stray partitions and a heap dump.
+/// Unpacks a broker with `write` into the empty `folder`. If the user may mount, the first log dir is a private tmpfs,
+/// filled with deleted and stray partitions and a heap dump. `finish` makes the last writes.
 ///
 /// # Errors
 ///
 /// Fails if a file cannot be written.
-pub fn write_full_disk(folder: &Path) -> Result<FullDisk, DemoError> {
-    fill_disk(folder, write_crashed, Ok)
-}
-
-/// Does the same as [`write_full_disk`] with the broker that `write` unpacks. `finish` makes the last writes.
-pub(crate) fn fill_disk(
+pub fn fill_disk(
     folder: &Path,
     write: fn(&Path) -> Result<DemoTree, DemoError>,
     finish: fn(DemoTree) -> Result<DemoTree, DemoError>,
@@ -86,7 +69,7 @@ pub(crate) fn fill_disk(
     files::create_dir(&dir, 0o777).map_err(DemoError::at(&dir))?;
     let volume = match mount_private_tmpfs(&dir, CAPACITY) {
         Ok(()) => FullVolume::Own(dir.clone()),
-        Err(error) => FullVolume::Limited(error.to_string()),
+        Err(_) => FullVolume::Limited,
     };
     let tree = write(folder)?;
     add_stale_files(&tree, &dir)?;

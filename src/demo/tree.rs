@@ -17,6 +17,7 @@ const AFTER_KILL_MS: i64 = 60_000;
 
 /// An error in writing a demo.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum DemoError {
     /// The embedded archive could not be written.
     #[error(transparent)]
@@ -56,6 +57,7 @@ impl DemoError {
 
 /// An unpacked demo broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct DemoTree {
     /// The path of its `server.properties`.
     pub config: PathBuf,

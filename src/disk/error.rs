@@ -97,12 +97,12 @@ impl DiskError {
     }
 
     /// Returns the error and its cause in one line.
-    pub fn message(&self) -> String {
+    pub(crate) fn message(&self) -> String {
         format!("{self}: {}", self.source)
     }
 
     /// Returns whether the file or directory does not exist.
-    pub fn is_not_found(&self) -> bool {
+    pub(crate) fn is_not_found(&self) -> bool {
         self.source.kind() == io::ErrorKind::NotFound
     }
 

@@ -3,7 +3,7 @@
 /// Moves the calling thread to the idle I/O class, so that it reads only when the disk is otherwise idle. Does nothing
 /// on a system without I/O classes.
 #[expect(unsafe_code, reason = "no crate in use wraps this system call")]
-pub fn become_idle_reader() {
+pub(crate) fn become_idle_reader() {
     const WHO_PROCESS: nix::libc::c_int = 1;
     const THIS_THREAD: nix::libc::c_int = 0;
     const CLASS_IDLE: nix::libc::c_int = 3 << 13;

@@ -16,7 +16,7 @@ use super::session::check_writable;
 use super::storage::Storage;
 
 /// The lock file's name in a log dir.
-pub const LOCK_FILE: &str = ".lock";
+pub(crate) const LOCK_FILE: &str = ".lock";
 
 /// Whether a process holds the lock of a log dir.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

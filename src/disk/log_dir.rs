@@ -8,7 +8,7 @@ use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES};
 
 /// The entries of a log dir at one moment.
 #[derive(Debug, Clone)]
-pub struct LogDirListing {
+pub(crate) struct LogDirListing {
     /// The path of the log dir, spelled as configured.
     pub path: PathBuf,
     /// The entries with metadata. Directories named like partitions are left out, to save thousands of `stat` calls.
@@ -20,7 +20,7 @@ pub struct LogDirListing {
 
 /// A subdirectory of a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SubDir {
+pub(crate) struct SubDir {
     /// The name, with U+FFFD in place of invalid UTF-8.
     pub name: String,
     /// Whether the name is UTF-8.
@@ -31,7 +31,7 @@ pub struct SubDir {
 
 impl LogDirListing {
     /// Lists a log dir.
-    pub fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
+    pub(crate) fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
         let is_numbered = |name: &str| name.ends_with(|last: char| last.is_ascii_digit());
         let (entries, spared) = storage.list_sparing(path, is_numbered)?;
         let dirs = entries.iter().filter(|entry| entry.stat.kind == EntryKind::Dir);
@@ -53,34 +53,34 @@ impl LogDirListing {
     }
 
     /// Returns whether the clean shutdown marker exists. As in Kafka, any file type counts except a dangling symlink.
-    pub fn has_marker(&self) -> bool {
+    pub(crate) fn has_marker(&self) -> bool {
         self.has_marker
     }
 
     /// Returns whether there is a `meta.properties`.
-    pub fn has_meta_properties(&self) -> bool {
+    pub(crate) fn has_meta_properties(&self) -> bool {
         self.file(META_PROPERTIES).is_some()
     }
 
     /// Returns whether the log dir has no entries.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty() && self.sub_dirs.is_empty()
     }
 
     /// Returns the metadata of the entry `name`, which must not be a partition directory.
-    pub fn entry(&self, name: &str) -> Option<&FileStat> {
+    pub(crate) fn entry(&self, name: &str) -> Option<&FileStat> {
         let first = self.entries.partition_point(|entry| entry.name.as_str() < name);
         let named = self.entries.iter().skip(first);
         named.take_while(|entry| entry.name == name).find(|entry| entry.is_utf8).map(|entry| &entry.stat)
     }
 
     /// Returns the metadata of `name` if it is a regular file.
-    pub fn file(&self, name: &str) -> Option<&FileStat> {
+    pub(crate) fn file(&self, name: &str) -> Option<&FileStat> {
         self.entry(name).filter(|stat| stat.kind == EntryKind::File)
     }
 
     /// Returns the dirs, sorted by name; links to dirs count, as in Java.
-    pub fn sub_dirs(&self) -> impl Iterator<Item = SubDir> {
+    pub(crate) fn sub_dirs(&self) -> impl Iterator<Item = SubDir> {
         self.sub_dirs.iter().map(|(name, is_utf8)| SubDir {
             name: name.clone(),
             is_utf8: *is_utf8,

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 /// One entry of the mount table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mount {
+pub(crate) struct Mount {
     /// The device's numbers, `major:minor`.
     pub device: String,
     /// The directory on which the file system is mounted.
@@ -27,13 +27,13 @@ pub struct Mount {
 }
 
 /// Reads the mounts that this process sees; empty where there is no `/proc`.
-pub fn read_mounts() -> Vec<Mount> {
+pub(crate) fn read_mounts() -> Vec<Mount> {
     let text = std::fs::read("/proc/self/mountinfo").unwrap_or_default();
     text.split(|byte| *byte == b'\n').filter_map(parse_mount).collect()
 }
 
 /// Returns the mount that holds `path`, an absolute path without links.
-pub fn mount_of<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount> {
+pub(crate) fn mount_of<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount> {
     mounts
         .iter()
         .filter(|mount| path.starts_with(&mount.mount_point))

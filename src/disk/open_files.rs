@@ -68,7 +68,7 @@ pub fn users_in(dirs: &[PathBuf]) -> Vec<Writer> {
 
 /// A deleted file that a process still has open. Its space is freed when the process closes it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DeletedOpenFile {
+pub(crate) struct DeletedOpenFile {
     /// The id of the process that has the file open.
     pub pid: u32,
     /// The command name, such as `java`.
@@ -84,7 +84,7 @@ pub struct DeletedOpenFile {
 /// Returns the deleted but open files on any of `devices`, without duplicates and largest first.
 ///
 /// Without privileges, only processes of the same user are visible.
-pub fn deleted_open_files(devices: &[u64]) -> Vec<DeletedOpenFile> {
+pub(crate) fn deleted_open_files(devices: &[u64]) -> Vec<DeletedOpenFile> {
     let mut seen = std::collections::BTreeSet::new();
     let mut held = Vec::new();
     for entry in std::fs::read_dir("/proc").into_iter().flatten().flatten() {

@@ -111,7 +111,7 @@ impl Ownership {
 
 /// The attributes of a directory that a new file inherits, and keeps when it is renamed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Inheritance {
+pub(crate) struct Inheritance {
     device: u64,
     uid: u32,
     gid: u32,
@@ -122,7 +122,7 @@ pub struct Inheritance {
 
 impl Inheritance {
     /// Reads the attributes of `dir`, following symlinks.
-    pub fn of(dir: &Path) -> io::Result<Self> {
+    pub(crate) fn of(dir: &Path) -> io::Result<Self> {
         let metadata = std::fs::metadata(dir)?;
         let with_value = |name: CString| {
             let value = attribute(dir, &name);

@@ -12,7 +12,7 @@ use nix::sched::{CloneFlags, unshare};
 /// # Errors
 ///
 /// Fails without the privilege to mount.
-pub fn mount_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
+pub(crate) fn mount_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
     unshare(CloneFlags::CLONE_NEWNS)?;
     let nothing: Option<&str> = None;
     let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
@@ -28,7 +28,7 @@ pub fn mount_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
 /// # Errors
 ///
 /// Fails if its contents exceed `bytes`.
-pub fn resize_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
+pub(crate) fn resize_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
     let nothing: Option<&str> = None;
     let size = format!("size={bytes}");
     mount(nothing, dir, nothing, MsFlags::MS_REMOUNT, Some(size.as_str()))?;
@@ -65,6 +65,6 @@ pub(crate) fn enter_user_namespace() -> io::Result<()> {
 /// # Errors
 ///
 /// Fails if `dir` is not a mount point.
-pub fn unmount_private_tmpfs(dir: &Path) -> io::Result<()> {
+pub(crate) fn unmount_private_tmpfs(dir: &Path) -> io::Result<()> {
     Ok(umount2(dir, MntFlags::MNT_DETACH)?)
 }

@@ -37,7 +37,7 @@ impl ReadRateLimiter {
     }
 
     /// Returns a limiter for the given rate. `None` means unlimited.
-    pub fn limited(bytes_per_second: Option<u64>) -> Self {
+    pub(crate) fn limited(bytes_per_second: Option<u64>) -> Self {
         Self {
             bytes_per_second: bytes_per_second.map(|rate| rate.max(1)),
             next_free: Mutex::new(Instant::now()),

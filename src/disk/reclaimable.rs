@@ -13,7 +13,6 @@ const MAX_DEPTH: usize = 4;
 const MAX_NAMES: usize = 50_000;
 /// The smallest file that is worth reporting, in bytes.
 pub(crate) const MIN_RECLAIMABLE_BYTES: u64 = 1 << 20;
-const MAX_FILES: usize = 10;
 /// ZooKeeper keeps its snapshots and transaction logs in a directory of this name.
 const ZOOKEEPER_DATA: &str = "version-2";
 
@@ -27,19 +26,6 @@ pub(crate) struct OtherFile {
     pub(crate) links: u64,
     pub(crate) uid: u32,
     pub(crate) modified: Timestamp,
-}
-
-/// Returns heap dumps, core files and rotated or compressed logs on the volume mounted at `mount`, outside the
-/// partition directories of `log_dir`. Each comes with its allocated bytes, largest first.
-pub fn reclaimable_files(mount: &Path, log_dir: &Path) -> Vec<(PathBuf, u64)> {
-    let log_dirs = [log_dir.to_owned()];
-    let files = deletable_files(mount, &log_dirs, &[], ContainerData::new(log_dirs.to_vec(), Vec::new())).into_iter();
-    files
-        .filter(|it| it.kind != OtherFileKind::Unknown && it.allocated >= MIN_RECLAIMABLE_BYTES)
-        .filter(|it| it.links == 1)
-        .map(|it| (it.dir.join(it.name), it.allocated))
-        .take(MAX_FILES)
-        .collect()
 }
 
 /// Works like [`other_files`], without the dirs in `excluded` and the files of images and of other containers.
@@ -137,8 +123,10 @@ mod tests {
         let log = write("server.log.1", 2 << 20);
         write("kafka/t-0/java_pid8.hprof", 4 << 20);
         write("small.log.1", 10);
-        let found = reclaimable_files(dir.path(), &dir.path().join("kafka"));
-        let paths: Vec<PathBuf> = found.into_iter().map(|(path, _)| path).collect();
+        let log_dirs = [dir.path().join("kafka")];
+        let found = deletable_files(dir.path(), &log_dirs, &[], ContainerData::new(log_dirs.to_vec(), Vec::new()));
+        let large = found.into_iter().filter(|file| file.allocated >= MIN_RECLAIMABLE_BYTES);
+        let paths: Vec<PathBuf> = large.map(|file| file.dir.join(file.name)).collect();
         assert_eq!(paths, [dump, log]);
     }
 }

@@ -15,7 +15,7 @@ use super::rate_limit::ReadRateLimiter;
 use super::storage::ReadAt;
 
 /// The default window size in bytes: large enough to amortize the system call, small enough for the L2 cache.
-pub const WINDOW: usize = 256 << 10;
+pub(crate) const WINDOW: usize = 256 << 10;
 /// How many bytes are dropped from the page cache at once.
 const DROP_STEP: u64 = 8 << 20;
 
@@ -126,7 +126,7 @@ impl<'a> SegmentBytes<'a> {
     /// Starts with a window of one page and doubles it up to [`WINDOW`]. This suits callers that need only a header or
     /// two from each of thousands of files.
     #[must_use]
-    pub fn growing(mut self) -> Self {
+    pub(crate) fn growing(mut self) -> Self {
         self.window = PAGE;
         self
     }
@@ -165,7 +165,7 @@ impl<'a> SegmentBytes<'a> {
     }
 
     /// Returns whether the file ended before its `len` bytes.
-    pub fn shrank(&self) -> bool {
+    pub(crate) fn shrank(&self) -> bool {
         self.shrank
     }
 

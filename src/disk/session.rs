@@ -10,13 +10,13 @@ static FORBIDDEN: OnceLock<String> = OnceLock::new();
 static CONFINED_TO: OnceLock<PathBuf> = OnceLock::new();
 
 /// Forbids all changes for the rest of this process. Every refusal includes `why`.
-pub fn forbid_changes(why: &str) {
+pub(crate) fn forbid_changes(why: &str) {
     // The first reason is kept, and the ban cannot be lifted.
     let _ = FORBIDDEN.set(why.to_owned());
 }
 
 /// Returns the reason why changes are forbidden, if they are.
-pub fn changes_forbidden() -> Option<&'static str> {
+pub(crate) fn changes_forbidden() -> Option<&'static str> {
     FORBIDDEN.get().map(String::as_str)
 }
 

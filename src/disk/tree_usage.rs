@@ -9,7 +9,7 @@ const MAX_ENTRIES: u64 = 1_000_000;
 
 /// The disk usage of everything below a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct TreeUsage {
+pub(crate) struct TreeUsage {
     /// The number of entries that are not directories.
     pub files: u64,
     /// The sum of their lengths, in bytes.
@@ -21,7 +21,7 @@ pub struct TreeUsage {
 }
 
 /// Sums everything below `path` on the same device. Symlinks are not followed, and hard links count once.
-pub fn tree_usage(path: &Path) -> TreeUsage {
+pub(crate) fn tree_usage(path: &Path) -> TreeUsage {
     let mut linked = BTreeSet::new();
     TreeUsage::of(path, |file| linked.insert(file.ino()).then_some(1))
 }

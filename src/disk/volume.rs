@@ -31,7 +31,7 @@ pub struct Volume {
 
 /// The capacity and free space of a volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct VolumeSpace {
+pub(crate) struct VolumeSpace {
     /// The capacity in bytes.
     pub total: u64,
     /// Bytes that this process may still use.
@@ -79,7 +79,7 @@ impl Volume {
     }
 
     /// Returns the mount point that `/etc/fstab` lists for `dir` if nothing is mounted there.
-    pub fn missing_mount(dir: &Path) -> Option<PathBuf> {
+    pub(crate) fn missing_mount(dir: &Path) -> Option<PathBuf> {
         let real = std::fs::canonicalize(dir).ok().or_else(|| through_link(dir)).unwrap_or_else(|| dir.to_owned());
         missing_mount(&read_mounts(), &real).filter(|_| SimulatedVolume::of(dir).is_none())
     }
@@ -90,7 +90,7 @@ impl Volume {
     }
 
     /// Returns the error count that ext4 keeps for this device, or `None` for other file systems.
-    pub fn counted_errors(&self) -> Option<u64> {
+    pub(crate) fn counted_errors(&self) -> Option<u64> {
         let name = self.device_name()?;
         let path = Path::new("/sys/fs/ext4").join(name).join("errors_count");
         std::fs::read_to_string(path).ok()?.trim().parse().ok()
@@ -104,7 +104,7 @@ impl Volume {
     }
 
     /// Returns whether this is a network file system, where locks and syncs give weaker guarantees.
-    pub fn is_network(&self) -> bool {
+    pub(crate) fn is_network(&self) -> bool {
         const NETWORK: [&str; 10] =
             ["nfs", "nfs4", "cifs", "smb3", "smbfs", "ceph", "glusterfs", "lustre", "9p", "afs"];
         NETWORK.contains(&self.fs_type.as_str())
@@ -115,14 +115,14 @@ impl Volume {
     }
 
     /// Returns whether the volume is in memory, so that a reboot loses its contents.
-    pub fn is_memory(&self) -> bool {
+    pub(crate) fn is_memory(&self) -> bool {
         matches!(self.fs_type.as_str(), "tmpfs" | "ramfs" | "devtmpfs")
     }
 }
 
 impl VolumeSpace {
     /// Reads the capacity and free space of the volume that holds `path`.
-    pub fn of(path: &Path) -> Result<Self, DiskError> {
+    pub(crate) fn of(path: &Path) -> Result<Self, DiskError> {
         let call = guarded(Care::Remote, (DiskAction::Stat, path), Self::of_here);
         call.map_err(DiskError::of(DiskAction::Stat, path))?
     }

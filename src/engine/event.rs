@@ -50,6 +50,7 @@ pub enum LogState {
 /// How a job ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "outcome", rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum JobOutcome {
     /// The plan was applied to every selected partition.
     Done,
@@ -75,6 +76,7 @@ pub enum JobOutcome {
 /// A change of state within a job; one JSON line of its events file.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum JobEvent {
     /// The job entered a phase.
     Phase {
@@ -152,6 +154,7 @@ pub struct DirProgress {
 
 /// A job's counters at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Progress {
     /// The current phase.
     pub phase: Phase,

@@ -10,22 +10,22 @@
 //! Diagnostics go to `tracing` with the target `engine`. They contain paths, offsets and sizes, but never record
 //! content.
 
-mod apply;
-mod audit;
+pub(crate) mod apply;
+pub(crate) mod audit;
 mod backup;
 mod compaction;
 mod diagnostics;
 mod error;
-mod event;
+pub(crate) mod event;
 mod export;
-mod job;
-mod mirror_facts;
-mod planning;
+pub(crate) mod job;
+pub(crate) mod mirror_facts;
+pub(crate) mod planning;
 mod prescan;
-mod read;
-mod segments;
-mod store;
-mod survey;
+pub(crate) mod read;
+pub(crate) mod segments;
+pub(crate) mod store;
+pub(crate) mod survey;
 
 pub(crate) use self::read::node_files::read_quorum_state;
 pub(crate) use apply::obstacles::{Obstacle, Shortage, check_obstacles};
@@ -44,8 +44,6 @@ pub(crate) use job::handle::start_job_for;
 pub(crate) use job::job_dir::jobs_dir;
 pub(crate) use mirror_facts::{CommitReach, read_commits};
 pub(crate) use planning::bad_sectors::is_unreadable_index;
-#[cfg(feature = "tui")]
-pub(crate) use planning::cleanup_job::draft_cleanup;
 pub(crate) use planning::evacuation::{EvacuationSpec, plan_evacuation};
 pub(crate) use planning::salvage::spec::{AcknowledgedCut, Donor, DonorError};
 pub(crate) use planning::{
@@ -89,47 +87,51 @@ pub(crate) use store::route_store::RouteStore;
 pub(crate) use store::scans::{SavedFolders, SavedScans, ScanLedger, ScanStore, StoredScan, release_scan_space};
 pub(crate) use store::throttle_store::{BalanceLock, SavedThrottle, saved_throttles};
 
-#[doc(hidden)]
-pub use crate::compat::engine::*;
-
 pub(crate) use backup::undo_order::{UndoOrder, undo_order};
 pub use error::EngineError;
 pub use event::{JobEvent, JobOutcome, Progress};
 pub use job::handle::{JobHandle, start_job};
-pub use job::job_spec::{JobId, JobSpec};
+pub use job::job_spec::{Confirmed, JobId, JobSpec, Who};
 pub use planning::plan_job::{PlanHandle, start_plan};
 pub use planning::plan_spec::{PlanSpec, Reading};
 pub use planning::undo_plan::plan_undo;
 pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 
-// Rustdoc shows only what a program needs. These items are released too.
-#[doc(hidden)]
-pub use self::{
+pub(crate) use self::{
     apply::run::apply_here,
-    audit::audit_file::{AUDIT_FILE, AuditAction, AuditContents, AuditEntry, AuditStep, AuditWho, read_audit},
-    audit::job_audit::audit_refusal,
+    audit::{
+        audit_file::{AUDIT_FILE, AuditAction, AuditEntry, AuditStep, AuditWho, read_audit},
+        job_audit::audit_refusal,
+    },
     backup::kept_plans::{PlanBackup, list_backups, purge_backup},
     event::{DirProgress, LogState, Phase},
-    job::handle::{BriefEvent, JOB_SUBCOMMAND, JobState, JobSummary, Tail, interrupted_clock, list_jobs, request_stop},
-    job::job_run::run_job,
-    job::job_spec::{Confirmed, ParseJobIdError, Who},
-    mirror_facts::{
-        FactsRequest, read_cluster_facts, read_copied_facts, read_copies, read_group_commits, read_uncopied,
+    job::{
+        handle::{JobState, JobSummary, interrupted_clock, list_jobs, request_stop},
+        job_run::run_job,
+        job_spec::ParseJobIdError,
     },
-    planning::cleanup_job::{CleanupDraft, CleanupSpec, GroupsLookup, ProofLookup, make_cleanup},
-    planning::index_repair::{WrongIndex, is_wrong_index, plan_indexes},
-    planning::plan_job::plan_here,
-    planning::plan_spec::{BrokerActivity, Decisions, Replicas, TieredTopics, TopicConfigs, TruncationSpec},
-    planning::relocation_job::{RelocationSpec, make_relocation},
-    planning::salvage::spec::SalvageSpec,
-    read::follower_logs::{ReplicaOnDisk, read_follower_logs},
-    read::metadata_dir::{follow_metadata_dir, read_metadata_dir},
-    read::node_files::{NodeFiles, read_node_files},
-    read::startup_facts::{StartupReadProgress, read_startup_facts},
-    segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention},
-    store::live_store::{ActiveChange, LiveStore, audit_live},
-    store::verify_store::{VerifiedLog, VerifyStore, verify_stamp},
-    survey::volume_facts::volume_facts,
-    survey::volume_samples::{keep_volume_samples, volume_samples},
-    survey::volume_survey::{SurveyEvent, log_files, survey, survey_all},
+    mirror_facts::{FactsRequest, read_cluster_facts, read_copied_facts, read_copies, read_uncopied},
+    planning::{
+        cleanup_job::{CleanupDraft, CleanupSpec, GroupsLookup, make_cleanup},
+        index_repair::{WrongIndex, is_wrong_index, plan_indexes},
+        plan_job::plan_here,
+        plan_spec::{BrokerActivity, Decisions, Replicas, TieredTopics, TopicConfigs, TruncationSpec},
+        relocation_job::{RelocationSpec, make_relocation},
+        salvage::spec::SalvageSpec,
+    },
+    read::{
+        follower_logs::{ReplicaOnDisk, read_follower_logs},
+        metadata_dir::{follow_metadata_dir, read_metadata_dir},
+        node_files::read_node_files,
+    },
+    segments::{RetentionSpec, read_retention},
+    store::{
+        live_store::{ActiveChange, LiveStore},
+        verify_store::{VerifiedLog, VerifyStore, verify_stamp},
+    },
+    survey::{
+        volume_facts::volume_facts,
+        volume_samples::{keep_volume_samples, volume_samples},
+        volume_survey::{SurveyEvent, log_files, survey},
+    },
 };

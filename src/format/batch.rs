@@ -12,13 +12,13 @@
 use crate::terms::Offset;
 
 /// Bytes from a batch's start to the end of its magic.
-pub const HEADER_UP_TO_MAGIC: usize = 17;
+pub(crate) const HEADER_UP_TO_MAGIC: usize = 17;
 /// Bytes that a batch's length field does not count.
-pub const LOG_OVERHEAD: usize = 12;
+pub(crate) const LOG_OVERHEAD: usize = 12;
 /// [`LOG_OVERHEAD`] as a signed integer.
-pub const LOG_OVERHEAD_I64: i64 = 12;
+pub(crate) const LOG_OVERHEAD_I64: i64 = 12;
 /// The smallest length that Kafka accepts: the overhead of a message of magic 0.
-pub const MIN_LENGTH: i32 = 14;
+pub(crate) const MIN_LENGTH: i32 = 14;
 
 const _: () = assert!(HEADER_UP_TO_MAGIC == 8 + 4 + 4 + 1);
 const _: () = assert!(LOG_OVERHEAD == 8 + 4 && LOG_OVERHEAD_I64 == 8 + 4);
@@ -37,7 +37,7 @@ pub struct Frame {
 impl Frame {
     /// Returns whether Kafka reads the batch as a message of magic 0 or 1; negative magics count.
     #[inline]
-    pub fn is_legacy(&self) -> bool {
+    pub(crate) fn is_legacy(&self) -> bool {
         self.magic < 2
     }
 }

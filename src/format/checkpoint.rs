@@ -92,7 +92,7 @@ impl CheckpointError {
     }
 
     /// Returns the message of Kafka's exception for the file at `location`, an absolute path.
-    pub fn kafka_text(&self, location: &str) -> String {
+    pub(crate) fn kafka_text(&self, location: &str) -> String {
         match self {
             Self::NotUtf8 => "Input length = 1".to_owned(),
             Self::Version { version } => {

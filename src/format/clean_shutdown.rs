@@ -34,7 +34,7 @@ fn integer(value: &Value) -> Option<i64> {
 }
 
 /// Encodes a marker with `broker_epoch`, as releases since 3.7 do; an empty file is a marker too.
-pub fn encode(broker_epoch: i64) -> Vec<u8> {
+pub(crate) fn encode(broker_epoch: i64) -> Vec<u8> {
     format!("{{\"version\":0,\"brokerEpoch\":{broker_epoch}}}").into_bytes()
 }
 

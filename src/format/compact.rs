@@ -12,13 +12,13 @@ use crate::terms::Uuid;
 
 impl<'a> Cursor<'a> {
     /// Reads a string that may not be null.
-    pub fn compact_string(&mut self) -> Result<&'a str, FormatError> {
+    pub(crate) fn compact_string(&mut self) -> Result<&'a str, FormatError> {
         let position = self.position();
         self.compact_nullable_string()?.ok_or(FormatError::UnexpectedNull { position })
     }
 
     /// Reads a string that may be null.
-    pub fn compact_nullable_string(&mut self) -> Result<Option<&'a str>, FormatError> {
+    pub(crate) fn compact_nullable_string(&mut self) -> Result<Option<&'a str>, FormatError> {
         let Some(length) = self.compact_length()? else {
             return Ok(None);
         };
@@ -28,14 +28,14 @@ impl<'a> Cursor<'a> {
 
     /// Reads an array that may not be null, of items of `N` bytes each.
     #[inline]
-    pub fn compact_chunks<const N: usize>(&mut self) -> Result<&'a [[u8; N]], FormatError> {
+    pub(crate) fn compact_chunks<const N: usize>(&mut self) -> Result<&'a [[u8; N]], FormatError> {
         let position = self.position();
         self.compact_nullable_chunks()?.ok_or(FormatError::UnexpectedNull { position })
     }
 
     /// Reads an array that may be null, of items of `N` bytes each.
     #[inline]
-    pub fn compact_nullable_chunks<const N: usize>(&mut self) -> Result<Option<&'a [[u8; N]]>, FormatError> {
+    pub(crate) fn compact_nullable_chunks<const N: usize>(&mut self) -> Result<Option<&'a [[u8; N]]>, FormatError> {
         let Some(count) = self.compact_length()? else {
             return Ok(None);
         };
@@ -43,7 +43,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads an array that may not be null, item by item; an item takes at least one byte.
-    pub fn compact_array<T>(
+    pub(crate) fn compact_array<T>(
         &mut self,
         mut item: impl FnMut(&mut Self) -> Result<T, FormatError>,
     ) -> Result<Vec<T>, FormatError> {
@@ -56,17 +56,17 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads a 16-byte id.
-    pub fn uuid(&mut self) -> Result<Uuid, FormatError> {
+    pub(crate) fn uuid(&mut self) -> Result<Uuid, FormatError> {
         self.array().map(Uuid)
     }
 
     /// Reads a bool. Kafka treats every non-zero byte as true.
-    pub fn bool(&mut self) -> Result<bool, FormatError> {
+    pub(crate) fn bool(&mut self) -> Result<bool, FormatError> {
         Ok(self.i8()? != 0)
     }
 
     /// Reads the tagged fields at the end of a struct. `field` is called for each and may leave bytes unread.
-    pub fn tagged_fields(
+    pub(crate) fn tagged_fields(
         &mut self,
         mut field: impl FnMut(u32, &mut Cursor<'a>) -> Result<(), FormatError>,
     ) -> Result<(), FormatError> {
@@ -82,12 +82,12 @@ impl<'a> Cursor<'a> {
     }
 
     /// Skips the tagged fields at the end of a struct.
-    pub fn skip_tagged_fields(&mut self) -> Result<(), FormatError> {
+    pub(crate) fn skip_tagged_fields(&mut self) -> Result<(), FormatError> {
         self.tagged_fields(|_, _| Ok(()))
     }
 
     /// Fails if bytes are left.
-    pub fn expect_end(&self) -> Result<(), FormatError> {
+    pub(crate) fn expect_end(&self) -> Result<(), FormatError> {
         if self.is_empty() {
             return Ok(());
         }

@@ -74,7 +74,7 @@ impl ControlType {
     }
 
     /// Decodes the key of a control record.
-    pub fn decode_key(key: &[u8]) -> Result<Self, InvalidControl> {
+    pub(crate) fn decode_key(key: &[u8]) -> Result<Self, InvalidControl> {
         let mut cursor = Cursor::new(key);
         let (Ok(version), Ok(id)) = (cursor.i16(), cursor.i16()) else {
             return Err(InvalidControl::ShortKey { length: key.len() });
@@ -86,7 +86,7 @@ impl ControlType {
     }
 
     /// Encodes the key of a control record of this type.
-    pub fn encode_key(self) -> [u8; KEY_LEN] {
+    pub(crate) fn encode_key(self) -> [u8; KEY_LEN] {
         let [high, low] = self.id().to_be_bytes();
         [0, 0, high, low]
     }
@@ -121,7 +121,7 @@ pub struct EndTransactionMarker {
 
 impl EndTransactionMarker {
     /// Encodes the value of the marker's record.
-    pub fn encode_value(&self) -> [u8; VALUE_LEN] {
+    pub(crate) fn encode_value(&self) -> [u8; VALUE_LEN] {
         let [a, b, c, d] = self.coordinator_epoch.to_be_bytes();
         [0, 0, a, b, c, d]
     }

@@ -81,7 +81,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Returns how many bytes are left.
-    pub fn remaining(&self) -> usize {
+    pub(crate) fn remaining(&self) -> usize {
         self.bytes.len()
     }
 
@@ -91,7 +91,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Returns the bytes that are left, without reading them.
-    pub fn rest(&self) -> &'a [u8] {
+    pub(crate) fn rest(&self) -> &'a [u8] {
         self.bytes
     }
 
@@ -104,7 +104,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads `N` bytes. Fails with `FormatError::Torn` if fewer are left.
-    pub fn array<const N: usize>(&mut self) -> Result<[u8; N], FormatError> {
+    pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], FormatError> {
         let (head, tail) = self.bytes.split_first_chunk::<N>().ok_or_else(|| self.torn(N))?;
         self.bytes = tail;
         self.position += N;
@@ -112,38 +112,38 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads an `i8`.
-    pub fn i8(&mut self) -> Result<i8, FormatError> {
+    pub(crate) fn i8(&mut self) -> Result<i8, FormatError> {
         self.array().map(i8::from_be_bytes)
     }
 
     /// Reads a big-endian `i16`.
-    pub fn i16(&mut self) -> Result<i16, FormatError> {
+    pub(crate) fn i16(&mut self) -> Result<i16, FormatError> {
         self.array().map(i16::from_be_bytes)
     }
 
     /// Reads a big-endian `u16`.
-    pub fn u16(&mut self) -> Result<u16, FormatError> {
+    pub(crate) fn u16(&mut self) -> Result<u16, FormatError> {
         self.array().map(u16::from_be_bytes)
     }
 
     /// Reads a big-endian `i32`.
-    pub fn i32(&mut self) -> Result<i32, FormatError> {
+    pub(crate) fn i32(&mut self) -> Result<i32, FormatError> {
         self.array().map(i32::from_be_bytes)
     }
 
     /// Reads a big-endian `u32`.
-    pub fn u32(&mut self) -> Result<u32, FormatError> {
+    pub(crate) fn u32(&mut self) -> Result<u32, FormatError> {
         self.array().map(u32::from_be_bytes)
     }
 
     /// Reads a big-endian `i64`.
-    pub fn i64(&mut self) -> Result<i64, FormatError> {
+    pub(crate) fn i64(&mut self) -> Result<i64, FormatError> {
         self.array().map(i64::from_be_bytes)
     }
 
     /// Reads an unsigned variable-length integer of at most 5 bytes.
     #[inline]
-    pub fn unsigned_varint(&mut self) -> Result<u32, FormatError> {
+    pub(crate) fn unsigned_varint(&mut self) -> Result<u32, FormatError> {
         // Most varints have one byte. This fast path is small enough to inline into every record decoder.
         if let [byte @ ..0x80, rest @ ..] = self.bytes {
             self.bytes = rest;
@@ -175,7 +175,7 @@ impl<'a> Cursor<'a> {
 
     /// Reads an unsigned variable-length integer of at most 10 bytes.
     #[inline]
-    pub fn unsigned_varlong(&mut self) -> Result<u64, FormatError> {
+    pub(crate) fn unsigned_varlong(&mut self) -> Result<u64, FormatError> {
         let start = self.position;
         let mut value = 0_u64;
         for shift in (0..=63).step_by(7) {
@@ -208,12 +208,12 @@ impl<'a> Cursor<'a> {
 }
 
 /// Appends an unsigned variable-length integer.
-pub fn put_unsigned_varint(out: &mut Vec<u8>, value: u32) {
+pub(crate) fn put_unsigned_varint(out: &mut Vec<u8>, value: u32) {
     put_unsigned_varlong(out, u64::from(value));
 }
 
 /// Appends an unsigned variable-length integer.
-pub fn put_unsigned_varlong(out: &mut Vec<u8>, mut value: u64) {
+pub(crate) fn put_unsigned_varlong(out: &mut Vec<u8>, mut value: u64) {
     loop {
         let [.., low] = value.to_be_bytes();
         value >>= 7;
@@ -226,12 +226,12 @@ pub fn put_unsigned_varlong(out: &mut Vec<u8>, mut value: u64) {
 }
 
 /// Appends a zigzag variable-length integer.
-pub fn put_varint(out: &mut Vec<u8>, value: i32) {
+pub(crate) fn put_varint(out: &mut Vec<u8>, value: i32) {
     put_unsigned_varint(out, (value << 1 ^ value >> 31).cast_unsigned());
 }
 
 /// Appends a zigzag variable-length integer.
-pub fn put_varlong(out: &mut Vec<u8>, value: i64) {
+pub(crate) fn put_varlong(out: &mut Vec<u8>, value: i64) {
     put_unsigned_varlong(out, (value << 1 ^ value >> 63).cast_unsigned());
 }
 

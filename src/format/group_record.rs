@@ -77,7 +77,7 @@ impl<'a> GroupRecordKey<'a> {
 
 impl<'a> GroupRecordKey<'a> {
     /// Returns the group id, or `None` for [`Self::Other`].
-    pub fn group(&self) -> Option<&'a str> {
+    pub(crate) fn group(&self) -> Option<&'a str> {
         match self {
             Self::Commit { group, .. }
             | Self::Classic { group }

@@ -14,7 +14,7 @@ const ZEROS: [u32; 37] = [
 ];
 
 /// Parses `text` as `Long.parseLong` does: a sign, then decimal digits of any script, and nothing else.
-pub fn parse_i64(text: &str) -> Option<i64> {
+pub(crate) fn parse_i64(text: &str) -> Option<i64> {
     let (negative, digits) = match text.strip_prefix('-') {
         Some(digits) => (true, digits),
         None => (false, text.strip_prefix('+').unwrap_or(text)),
@@ -32,7 +32,7 @@ pub fn parse_i64(text: &str) -> Option<i64> {
 }
 
 /// Parses `text` as `Integer.parseInt` does.
-pub fn parse_i32(text: &str) -> Option<i32> {
+pub(crate) fn parse_i32(text: &str) -> Option<i32> {
     parse_i64(text)?.try_into().ok()
 }
 
@@ -42,14 +42,14 @@ fn digit(character: char) -> Option<u32> {
 }
 
 /// Returns whether `character` is what the regular expression `\s` matches.
-pub fn is_whitespace(character: char) -> bool {
+pub(crate) fn is_whitespace(character: char) -> bool {
     matches!(character, ' ' | '\t' | '\n' | '\x0b' | '\x0c' | '\r')
 }
 
 /// Splits `text` as `Pattern.compile("\\s+").split` does.
 ///
 /// White space at the start leaves an empty first part, at the end no part.
-pub fn split_whitespace(text: &str) -> Vec<&str> {
+pub(crate) fn split_whitespace(text: &str) -> Vec<&str> {
     let mut parts = vec![];
     let mut rest = text;
     while let Some(end) = rest.find(is_whitespace) {
@@ -67,7 +67,7 @@ pub fn split_whitespace(text: &str) -> Vec<&str> {
 }
 
 /// Returns the lines of `text` as `BufferedReader.readLine` does: `\n`, `\r` and `\r\n` end one.
-pub fn lines(text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
     let mut rest = text;
     std::iter::from_fn(move || {
         if rest.is_empty() {
@@ -83,7 +83,7 @@ pub fn lines(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Parses an id as Kafka's `Uuid.fromString` does: URL-safe base64 of 16 bytes, with or without its padding.
-pub fn parse_uuid(text: &str) -> Option<Uuid> {
+pub(crate) fn parse_uuid(text: &str) -> Option<Uuid> {
     const ENGINE: GeneralPurpose = GeneralPurpose::new(
         &URL_SAFE,
         GeneralPurposeConfig::new()

@@ -17,7 +17,8 @@
 
 use std::borrow::Cow;
 
-use crate::format::batch::{LOG_OVERHEAD, LOG_OVERHEAD_I64, MIN_LENGTH};
+use crate::format::batch::{LOG_OVERHEAD, MIN_LENGTH};
+#[cfg(feature = "testing")]
 use crate::format::checksum::crc32;
 use crate::format::compression::{Compression, DecompressError, Lz4Header, decompress};
 use crate::format::cursor::{Cursor, FormatError};
@@ -25,7 +26,7 @@ use crate::format::record_batch::TimestampType;
 use crate::terms::{Offset, Timestamp};
 
 /// The size of the smallest message in bytes, including the offset and size fields.
-pub const MIN_LEN: usize = 26;
+pub(crate) const MIN_LEN: usize = 26;
 
 pub(crate) const CRC_OFFSET: usize = 12;
 pub(crate) const CHECKED_FROM: usize = 16;
@@ -34,7 +35,7 @@ const _: () = assert!(MIN_LENGTH as usize == MIN_LEN - LOG_OVERHEAD);
 
 /// The fixed fields of a message. The checksum has not been verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LegacyHeader {
+pub(crate) struct LegacyHeader {
     /// The offset. For a wrapper, that of its last inner message.
     pub offset: Offset,
     /// The declared number of bytes after the size field, not yet validated.
@@ -52,7 +53,7 @@ pub struct LegacyHeader {
 impl LegacyHeader {
     /// Decodes the first 26 bytes; `None` if there are fewer.
     #[inline]
-    pub fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let header: &[u8; MIN_LEN] = bytes.first_chunk()?;
         let (offset, rest) = header.split_first_chunk()?;
         let (size, rest) = rest.split_first_chunk()?;
@@ -74,28 +75,24 @@ impl LegacyHeader {
     }
 
     /// Returns the codec of the value, or the id as the error if Kafka has no such codec.
-    pub fn compression(&self) -> Result<Compression, u8> {
+    pub(crate) fn compression(&self) -> Result<Compression, u8> {
         Compression::from_id(self.attributes.cast_unsigned() & 0x07)
     }
 
     /// Returns the timestamp type, or `None` for magic 0, which has no timestamp.
-    pub fn timestamp_type(&self) -> Option<TimestampType> {
+    pub(crate) fn timestamp_type(&self) -> Option<TimestampType> {
         match (self.magic, self.attributes & 0x08) {
             (0, _) => None,
             (_, 0) => Some(TimestampType::CreateTime),
             _ => Some(TimestampType::LogAppendTime),
         }
     }
-
-    /// Returns the declared size of the whole message in bytes, or 0 if that is negative.
-    pub fn whole_len(&self) -> u64 {
-        u64::try_from(i64::from(self.size) + LOG_OVERHEAD_I64).unwrap_or(0)
-    }
 }
 
 /// Returns whether the stored checksum of a complete message matches its bytes.
+#[cfg(test)]
 #[inline]
-pub fn crc_matches(bytes: &[u8]) -> bool {
+fn crc_matches(bytes: &[u8]) -> bool {
     if bytes.len() < MIN_LEN {
         return false;
     }
@@ -338,6 +335,7 @@ fn nullable_bytes<'a>(cursor: &mut Cursor<'a>) -> Result<Option<&'a [u8]>, Forma
 }
 
 /// A message to be written.
+#[cfg(feature = "testing")]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NewMessage<'a> {
     /// The value of the offset field.
@@ -354,6 +352,7 @@ pub struct NewMessage<'a> {
     pub value: Option<&'a [u8]>,
 }
 
+#[cfg(feature = "testing")]
 impl NewMessage<'_> {
     /// Encodes the message, of at most 2^31−1 bytes, with its size and checksum.
     pub fn encode(&self) -> Vec<u8> {

@@ -15,6 +15,7 @@
 //! A null value removes its key. Kafka's schemas ignore bytes after the last field, and so do these decoders.
 
 use crate::format::cursor::{Cursor, FormatError};
+#[cfg(feature = "testing")]
 use crate::format::plain::put_string;
 use crate::terms::{Offset, Timestamp};
 
@@ -49,6 +50,7 @@ impl<'a> OffsetSync<'a> {
     }
 
     /// Encodes key and value.
+    #[cfg(feature = "testing")]
     pub fn encode(&self) -> (Vec<u8>, Vec<u8>) {
         let mut key = vec![];
         put_string(&mut key, self.topic);
@@ -77,7 +79,7 @@ pub struct MirrorCheckpoint<'a> {
 }
 
 /// The key of a checkpoint: group, topic, partition.
-pub type MirrorCheckpointKey<'a> = (&'a str, &'a str, i32);
+pub(crate) type MirrorCheckpointKey<'a> = (&'a str, &'a str, i32);
 
 impl<'a> MirrorCheckpoint<'a> {
     /// Decodes a record. For a tombstone, only the key is returned.
@@ -105,6 +107,7 @@ impl<'a> MirrorCheckpoint<'a> {
     }
 
     /// Encodes key and value.
+    #[cfg(feature = "testing")]
     pub fn encode(&self) -> (Vec<u8>, Vec<u8>) {
         let mut key = vec![];
         put_string(&mut key, self.group);
@@ -143,6 +146,7 @@ impl<'a> Heartbeat<'a> {
     }
 
     /// Encodes key and value.
+    #[cfg(feature = "testing")]
     pub fn encode(&self) -> (Vec<u8>, Vec<u8>) {
         let mut key = vec![];
         put_string(&mut key, self.source);

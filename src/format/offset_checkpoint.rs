@@ -34,7 +34,7 @@ impl OffsetCheckpoint {
     }
 
     /// Consumes the checkpoint and returns its entries in file order.
-    pub fn into_entries(self) -> impl Iterator<Item = (TopicPartition, Offset)> {
+    pub(crate) fn into_entries(self) -> impl Iterator<Item = (TopicPartition, Offset)> {
         self.entries.into_iter()
     }
 

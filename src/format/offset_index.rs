@@ -9,7 +9,7 @@
 //! truncation, and Kafka treats them all as entries. Bytes after the last whole entry are ignored.
 
 /// The size of an entry in bytes.
-pub const ENTRY_LEN: usize = 8;
+pub(crate) const ENTRY_LEN: usize = 8;
 const _: () = assert!(ENTRY_LEN == 4 + 4);
 
 /// An entry of an offset index.

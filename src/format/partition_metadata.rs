@@ -54,7 +54,7 @@ pub enum PartitionMetadataError {
 
 impl PartitionMetadataError {
     /// Returns whether startup fails, rather than the log dir going offline.
-    pub fn is_fatal(&self) -> bool {
+    pub(crate) fn is_fatal(&self) -> bool {
         matches!(self, Self::MissingLine { .. } | Self::TopicId(_))
     }
 }

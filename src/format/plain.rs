@@ -10,13 +10,13 @@ use crate::format::cursor::{Cursor, FormatError};
 
 impl<'a> Cursor<'a> {
     /// Reads a string that may not be null.
-    pub fn string(&mut self) -> Result<&'a str, FormatError> {
+    pub(crate) fn string(&mut self) -> Result<&'a str, FormatError> {
         let position = self.position();
         self.nullable_string()?.ok_or(FormatError::UnexpectedNull { position })
     }
 
     /// Reads a string that may be null.
-    pub fn nullable_string(&mut self) -> Result<Option<&'a str>, FormatError> {
+    pub(crate) fn nullable_string(&mut self) -> Result<Option<&'a str>, FormatError> {
         let position = self.position();
         let length = self.i16()?;
         if length == -1 {
@@ -29,7 +29,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads a length-prefixed byte array. Null yields an empty slice.
-    pub fn sized_bytes(&mut self) -> Result<&'a [u8], FormatError> {
+    pub(crate) fn sized_bytes(&mut self) -> Result<&'a [u8], FormatError> {
         match self.plain_length()? {
             Some(length) => self.bytes(length),
             None => Ok(&[]),
@@ -37,7 +37,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads the length of bytes or the count of an array; `None` for null.
-    pub fn plain_length(&mut self) -> Result<Option<usize>, FormatError> {
+    pub(crate) fn plain_length(&mut self) -> Result<Option<usize>, FormatError> {
         let position = self.position();
         let length = self.i32()?;
         if length == -1 {
@@ -50,7 +50,8 @@ impl<'a> Cursor<'a> {
 }
 
 /// Appends a length-prefixed string. It is truncated at 32,767 bytes, which no Kafka name reaches.
-pub fn put_string(out: &mut Vec<u8>, text: &str) {
+#[cfg(feature = "testing")]
+pub(crate) fn put_string(out: &mut Vec<u8>, text: &str) {
     let length = i16::try_from(text.len()).unwrap_or(i16::MAX);
     out.extend(length.to_be_bytes());
     out.extend(text.bytes().take(usize::from(length.unsigned_abs())));

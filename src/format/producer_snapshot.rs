@@ -23,11 +23,11 @@ use crate::format::cursor::{Cursor, FormatError};
 use crate::terms::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 /// The version that releases since 0.11 write and read.
-pub const VERSION: i16 = 1;
+pub(crate) const VERSION: i16 = 1;
 /// The size of an entry in bytes.
-pub const ENTRY_LEN: usize = 46;
+pub(crate) const ENTRY_LEN: usize = 46;
 /// Bytes before the first entry.
-pub const HEADER_LEN: usize = 10;
+pub(crate) const HEADER_LEN: usize = 10;
 
 const CHECKED_FROM: usize = 6;
 const _: () = assert!(ENTRY_LEN == 8 + 2 + 4 + 8 + 4 + 8 + 4 + 8);
@@ -85,7 +85,7 @@ pub enum SnapshotError {
 
 impl SnapshotError {
     /// Returns the message of Kafka's exception.
-    pub fn kafka_text(&self) -> String {
+    pub(crate) fn kafka_text(&self) -> String {
         const SCHEMA: &str = "Snapshot failed schema validation: ";
         match self {
             Self::UnknownVersion { version } => {

@@ -57,7 +57,7 @@ impl Properties {
     }
 
     /// Returns the property `key`, as it was last set.
-    pub fn property(&self, key: &str) -> Option<&Property> {
+    pub(crate) fn property(&self, key: &str) -> Option<&Property> {
         let mut latest_first = self.entries.iter().rev();
         latest_first.find(|property| property.key == key)
     }

@@ -33,7 +33,7 @@ const _: () = assert!(CHECKED_FROM + 2 + 4 + 8 + 8 + 8 + 2 + 4 + 4 == HEADER_LEN
 
 /// The source of a batch's timestamps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TimestampType {
+pub(crate) enum TimestampType {
     /// The producer set the timestamps.
     CreateTime,
     /// The broker set the timestamp when it appended the batch.
@@ -59,31 +59,31 @@ impl Attributes {
 
     /// Returns whether the producer or the broker set the timestamps.
     #[inline]
-    pub fn timestamp_type(self) -> TimestampType {
+    pub(crate) fn timestamp_type(self) -> TimestampType {
         if self.0 & Self::TIMESTAMP_TYPE == 0 { TimestampType::CreateTime } else { TimestampType::LogAppendTime }
     }
 
     /// Returns whether the batch belongs to a transaction.
     #[inline]
-    pub fn is_transactional(self) -> bool {
+    pub(crate) fn is_transactional(self) -> bool {
         self.0 & Self::TRANSACTIONAL != 0
     }
 
     /// Returns whether the records are control records.
     #[inline]
-    pub fn is_control(self) -> bool {
+    pub(crate) fn is_control(self) -> bool {
         self.0 & Self::CONTROL != 0
     }
 
     /// Returns whether the base timestamp is the time after which the cleaner may drop tombstones.
     #[inline]
-    pub fn has_delete_horizon(self) -> bool {
+    pub(crate) fn has_delete_horizon(self) -> bool {
         self.0 & Self::DELETE_HORIZON != 0
     }
 
     /// Returns the attributes with `codec`.
     #[must_use]
-    pub fn with_compression(self, codec: Compression) -> Self {
+    pub(crate) fn with_compression(self, codec: Compression) -> Self {
         Self(self.0 & !0x07 | i16::from(codec.id()))
     }
 
@@ -104,6 +104,7 @@ impl Attributes {
     }
 
     /// Returns the attributes with the timestamp type `LogAppendTime`.
+    #[cfg(feature = "testing")]
     #[must_use]
     pub fn log_append_time(self) -> Self {
         Self(self.0 | Self::TIMESTAMP_TYPE)
@@ -202,7 +203,7 @@ impl BatchHeader {
 
     /// Returns the last offset, inclusive; wraps as Java's `long` does.
     #[inline]
-    pub fn last_offset(&self) -> Offset {
+    pub(crate) fn last_offset(&self) -> Offset {
         self.base_offset.plus(i64::from(self.last_offset_delta))
     }
 
@@ -216,7 +217,7 @@ impl BatchHeader {
     ///
     /// Numbers wrap from 2^31−1 to 0 (`DefaultRecordBatch.incrementSequence`).
     #[inline]
-    pub fn last_sequence(&self) -> i32 {
+    pub(crate) fn last_sequence(&self) -> i32 {
         if self.base_sequence == -1 {
             return -1;
         }
@@ -232,7 +233,7 @@ impl BatchHeader {
 
 /// Adds `increment` to a sequence number, wrapping from 2^31−1 to 0 as Kafka does.
 #[inline]
-pub fn increment_sequence(sequence: i32, increment: i32) -> i32 {
+pub(crate) fn increment_sequence(sequence: i32, increment: i32) -> i32 {
     if sequence > i32::MAX.wrapping_sub(increment) {
         increment.wrapping_sub(i32::MAX.wrapping_sub(sequence)).wrapping_sub(1)
     } else {
@@ -338,7 +339,7 @@ impl<'a> Batch<'a> {
     }
 
     /// Returns what follows the header: records, or one compressed blob.
-    pub fn payload(&self) -> &'a [u8] {
+    pub(crate) fn payload(&self) -> &'a [u8] {
         self.bytes.get(HEADER_LEN..).unwrap_or_default()
     }
 }

@@ -10,7 +10,7 @@
 use crate::terms::Timestamp;
 
 /// The size of an entry in bytes.
-pub const ENTRY_LEN: usize = 12;
+pub(crate) const ENTRY_LEN: usize = 12;
 const _: () = assert!(ENTRY_LEN == 8 + 4);
 
 /// An entry of a time index.

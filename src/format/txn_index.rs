@@ -15,7 +15,7 @@ use crate::terms::{Offset, ProducerId};
 /// The size of an entry in bytes.
 pub const ENTRY_LEN: usize = 34;
 /// The version that every release writes.
-pub const VERSION: i16 = 0;
+pub(crate) const VERSION: i16 = 0;
 const _: () = assert!(ENTRY_LEN == 2 + 4 * 8);
 
 /// An aborted transaction.
@@ -35,7 +35,7 @@ pub struct AbortedTxn {
 
 impl AbortedTxn {
     /// Returns the version as releases below 4.4 read it: the high byte alone, sign-extended.
-    pub fn version_before_4_4(self) -> i16 {
+    pub(crate) fn version_before_4_4(self) -> i16 {
         let [high, _] = self.version.to_be_bytes();
         i16::from(high.cast_signed())
     }

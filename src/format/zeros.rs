@@ -3,12 +3,12 @@
 const PAGE: [u8; 4096] = [0; 4096];
 
 /// Returns whether all bytes are zero. It is true for an empty slice.
-pub fn are_zeros(bytes: &[u8]) -> bool {
+pub(crate) fn are_zeros(bytes: &[u8]) -> bool {
     bytes.chunks(PAGE.len()).all(|page| PAGE.starts_with(page))
 }
 
 /// Returns the length of `bytes` without the zeros at their end.
-pub fn len_before_zeros(mut bytes: &[u8]) -> usize {
+pub(crate) fn len_before_zeros(mut bytes: &[u8]) -> usize {
     while let Some(rest) = bytes.strip_suffix(&PAGE) {
         bytes = rest;
     }

@@ -10,7 +10,7 @@ use crate::settings::{BrokerConfig, canonical_path};
 
 /// A broker's configuration and how it was found.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Candidate {
+pub(crate) struct Candidate {
     /// How the broker was found: `process 812`, `unit kafka.service`, `--config`, `--log-dirs`, or a default path.
     pub found_by: String,
     /// The broker's configuration. Its `log_dirs` are the ones to use, after any `--log-dirs`.
@@ -32,12 +32,12 @@ impl Candidate {
     }
 
     /// Returns a candidate with only a configuration.
-    pub fn new(found_by: impl Into<String>, broker: BrokerConfig) -> Self {
+    pub(crate) fn new(found_by: impl Into<String>, broker: BrokerConfig) -> Self {
         Self { found_by: found_by.into(), broker, replaced_log_dirs: Vec::new(), pid: None, unit: None, jar: None }
     }
 
     /// Checks whether the log dirs are the configured ones, not replaced by `--log-dirs`.
-    pub fn has_configured_log_dirs(&self) -> bool {
+    pub(crate) fn has_configured_log_dirs(&self) -> bool {
         self.replaced_log_dirs.is_empty()
     }
 
@@ -45,7 +45,7 @@ impl Candidate {
     ///
     /// If one of `log_dirs` is a configured log dir, all configured log dirs are included, because a broker that uses
     /// one uses all. Copies of log dirs do not pull in the originals.
-    pub fn guarded(&self, log_dirs: &[PathBuf]) -> Vec<PathBuf> {
+    pub(crate) fn guarded(&self, log_dirs: &[PathBuf]) -> Vec<PathBuf> {
         let mut guarded = log_dirs.to_vec();
         let named = real_paths(log_dirs);
         let is_named = |dir: &PathBuf| named.contains(&real_path(dir));
@@ -75,7 +75,7 @@ impl Candidate {
     }
 
     /// Returns a label for a list of brokers: the node id and the configuration, or else the log dirs.
-    pub fn label(&self) -> String {
+    pub(crate) fn label(&self) -> String {
         let node = self
             .broker
             .node_id

@@ -10,7 +10,7 @@ use crate::terms::limits;
 
 /// A broker's identity according to its log dirs. A value is `None` if it is missing or the log dirs disagree.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Identity {
+pub(crate) struct Identity {
     /// `node.id`, or `broker.id` of a ZooKeeper broker.
     pub node_id: Option<i32>,
     /// The `cluster.id` in the log dirs' `meta.properties`.
@@ -20,7 +20,7 @@ pub struct Identity {
 impl Identity {
     /// Reads the identity of `log_dirs`. A missing or unreadable `meta.properties` is skipped here, and reported by the
     /// scan.
-    pub fn read(log_dirs: &[PathBuf]) -> Self {
+    pub(crate) fn read(log_dirs: &[PathBuf]) -> Self {
         let metas: Vec<MetaProperties> = log_dirs.iter().filter_map(|dir| read_meta(dir)).collect();
         Self {
             node_id: agreed(metas.iter().filter_map(|meta| meta.node_id)),

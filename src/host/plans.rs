@@ -45,6 +45,7 @@ impl Host {
         let now = self.now(context);
         let mut spec = PlanSpec::new(self.log_dirs.clone(), self.version.version, now);
         spec.version_source.clone_from(&self.version.source);
+        spec.is_version_guessed = self.version.is_guess();
         spec.producer_id_expiration_ms = self.producer_expiry_ms();
         spec.uses_zookeeper = self.topics().is_zookeeper || self.candidate.broker.uses_zookeeper();
         spec.topic_configs = self.topics().lookup();

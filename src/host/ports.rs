@@ -19,7 +19,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How ports and controllers are checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ports {
+pub(crate) enum Ports {
     /// Binds each port for a moment and connects to each controller. This is for checks that a person requested.
     Try,
     /// Looks up the listening sockets in `/proc`, and neither binds nor connects. This is for automatic checks.

@@ -19,7 +19,7 @@ const JOB_EXIT_POLL: Duration = Duration::from_millis(20);
 
 /// Whether a process uses the log dirs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Presence {
+pub(crate) enum Presence {
     /// No process uses them.
     Down,
     /// A process uses them: the broker, or a krescue job.
@@ -45,7 +45,7 @@ impl Presence {
     }
 
     /// Returns the value for JSON: `down`, `running` or `unknown`.
-    pub fn label(&self) -> &'static str {
+    pub(crate) fn label(&self) -> &'static str {
         match self {
             Self::Down => "down",
             Self::Running { .. } => "running",
@@ -54,7 +54,7 @@ impl Presence {
     }
 
     /// Returns the process id, if it is known.
-    pub fn pid(&self) -> Option<u32> {
+    pub(crate) fn pid(&self) -> Option<u32> {
         match self {
             Self::Running { pid, .. } => *pid,
             _ => None,
@@ -104,7 +104,7 @@ pub(crate) fn wait_for_job_exit(candidate: &Candidate) {
 ///
 /// A broker releases the lock of a failed log dir, so one free lock proves nothing. The evidence is, in this order: a
 /// lock on any log dir, a broker process configured with one of them, and a file that is open for writing.
-pub fn presence_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Presence {
+pub(crate) fn presence_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Presence {
     let mut locked = Vec::new();
     let mut holder = None;
     let mut unknown = None;

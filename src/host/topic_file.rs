@@ -14,7 +14,7 @@ use crate::settings::topic_config::{TopicConfigFile, TopicEntry};
 use crate::terms::CommandLine;
 
 /// The settings in effect according to a running broker, by topic and then by key.
-pub type ReportedSettings = BTreeMap<String, BTreeMap<String, ReportedConfig>>;
+pub(crate) type ReportedSettings = BTreeMap<String, BTreeMap<String, ReportedConfig>>;
 
 /// Returns the problems of the `--topic-config` file, for a command whose report has no place for them.
 pub(crate) fn topic_config_problems(context: &Context) -> Vec<Finding> {

@@ -54,7 +54,7 @@ impl MetadataDamage {
 /// The settings of the topics, and the cluster metadata that they came from.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct TopicSettings {
+pub(crate) struct TopicSettings {
     /// The settings by topic. Other topics use `default`.
     by_topic: BTreeMap<String, LogConfig>,
     /// The broker's defaults.
@@ -91,7 +91,7 @@ pub struct TopicSettings {
 
 impl TopicSettings {
     /// Returns a lookup from topic name to settings, for the engine.
-    pub fn lookup(&self) -> TopicConfigs {
+    pub(crate) fn lookup(&self) -> TopicConfigs {
         let this = self.clone();
         Arc::new(move |topic| this.by_topic.get(topic).copied().unwrap_or(this.default))
     }
@@ -179,7 +179,7 @@ impl TopicSettings {
 /// # Errors
 ///
 /// The `--topic-config` file is invalid.
-pub fn topic_settings(
+pub(crate) fn topic_settings(
     settings: &Settings,
     candidate: &Candidate,
     log_dirs: &[PathBuf],

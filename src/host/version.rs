@@ -9,7 +9,7 @@ use crate::terms::KafkaVersion;
 
 /// How a Kafka version was determined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum VersionBasis {
+pub(crate) enum VersionBasis {
     /// The operator gave it with `--kafka-version`.
     Given,
     /// It was read from the names of the broker's jars.
@@ -20,13 +20,19 @@ pub enum VersionBasis {
 
 /// A Kafka version and its origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct VersionChoice {
+pub(crate) struct VersionChoice {
     /// The version whose behavior krescue predicts.
     pub version: KafkaVersion,
     /// Where the version came from, as text for people.
     pub source: String,
     /// Whether the version was given, detected or assumed.
     pub basis: VersionBasis,
+}
+
+impl VersionChoice {
+    pub(crate) fn is_guess(&self) -> bool {
+        self.basis == VersionBasis::Assumed
+    }
 }
 
 /// The oldest level of `metadata.version` that brokers from 4.0 on read (3.3-IV3).
@@ -36,7 +42,11 @@ const NEWEST_OF_3: KafkaVersion = KafkaVersion::new(3, 9, 0);
 
 /// Chooses the Kafka version. The sources are, in this order: `--kafka-version`, the jars of the process or the unit,
 /// `metadata.version`, and the newest version that krescue knows.
-pub fn choose_version(settings: &Settings, candidate: &Candidate, metadata_version: Option<i16>) -> VersionChoice {
+pub(crate) fn choose_version(
+    settings: &Settings,
+    candidate: &Candidate,
+    metadata_version: Option<i16>,
+) -> VersionChoice {
     if let Some(given) = &settings.kafka_version {
         return VersionChoice { version: given.value, source: given.source.to_string(), basis: VersionBasis::Given };
     }

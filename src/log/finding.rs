@@ -24,6 +24,7 @@ pub enum Severity {
 /// The kind of a finding. The JSON names are stable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum FindingCode {
     /// The last batch declares more bytes than the file has, or fewer than 18 bytes follow the last batch.
     TornTail,
@@ -217,6 +218,7 @@ pub enum FindingCode {
 
 /// One problem or observation about a partition or a log dir.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
 pub struct Finding {
     /// The kind of finding.
     pub code: FindingCode,

@@ -77,19 +77,19 @@ impl OffsetIndexSearch {
 
 /// The entries of a time index. A partial entry at the end is ignored.
 #[derive(Debug, Clone)]
-pub struct TimeIndexSearch {
+pub(crate) struct TimeIndexSearch {
     base_offset: Offset,
     entries: Vec<TimeEntry>,
 }
 
 impl TimeIndexSearch {
     /// Decodes the index of the segment at `base_offset`.
-    pub fn new(bytes: &[u8], base_offset: Offset) -> Self {
+    pub(crate) fn new(bytes: &[u8], base_offset: Offset) -> Self {
         Self { base_offset, entries: time_index::decode(bytes).collect() }
     }
 
     /// Keeps the entries whose offset is below `offset` (`TimeIndex.truncateTo`).
-    pub fn truncate_to(&mut self, offset: Offset) {
+    pub(crate) fn truncate_to(&mut self, offset: Offset) {
         let order = |slot: usize| self.offset(slot).cmp(&offset);
         let floor = floor_slot(self.entries.len(), time_index::ENTRY_LEN, order);
         let kept = floor.map_or(0, |slot| slot + usize::from(order(slot).is_lt()));
@@ -97,7 +97,7 @@ impl TimeIndexSearch {
     }
 
     /// Returns the last entry's timestamp and offset; `None` if it has none.
-    pub fn last(&self) -> Option<(Timestamp, Offset)> {
+    pub(crate) fn last(&self) -> Option<(Timestamp, Offset)> {
         let last = self.entries.len().checked_sub(1)?;
         let entry = self.entries.get(last)?;
         Some((entry.timestamp, self.offset(last)))
@@ -105,7 +105,7 @@ impl TimeIndexSearch {
 
     /// Appends an entry as Kafka does when it closes a segment: only if the timestamp is larger and the offset is not
     /// smaller.
-    pub fn append(&mut self, timestamp: Timestamp, offset: Offset) {
+    pub(crate) fn append(&mut self, timestamp: Timestamp, offset: Offset) {
         let (last, last_offset) = self.last().unwrap_or((Timestamp::NONE, self.base_offset));
         let relative = i32::try_from(offset.0.wrapping_sub(self.base_offset.0));
         if let Ok(relative_offset) = relative
@@ -117,7 +117,7 @@ impl TimeIndexSearch {
     }
 
     /// Returns the index's bytes.
-    pub fn encode(&self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         time_index::encode(&self.entries)
     }
 
@@ -129,7 +129,7 @@ impl TimeIndexSearch {
 
 /// Returns the position of the first transaction index entry that ends at or after `offset`; `None` if there is none
 /// (`TransactionIndex.truncateTo`).
-pub fn txn_index_cut(bytes: &[u8], offset: Offset) -> Option<u64> {
+pub(crate) fn txn_index_cut(bytes: &[u8], offset: Offset) -> Option<u64> {
     txn_index::decode(bytes).position(|txn| txn.last_offset >= offset).map(|slot| (slot * txn_index::ENTRY_LEN) as u64)
 }
 

@@ -7,7 +7,7 @@ use crate::terms::{LeaderEpoch, Offset};
 /// Leader epochs and their start offsets in ascending order. It also tracks whether Kafka would have rewritten the
 /// checkpoint.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct LeaderEpochs {
+pub(crate) struct LeaderEpochs {
     entries: Vec<EpochStart>,
     written: bool,
 }
@@ -15,7 +15,7 @@ pub struct LeaderEpochs {
 impl LeaderEpochs {
     /// Builds the cache from a checkpoint's entries. They are assigned in order, so a later entry can remove earlier
     /// ones.
-    pub fn new(entries: impl IntoIterator<Item = impl Into<EpochStart>>) -> Self {
+    pub(crate) fn new(entries: impl IntoIterator<Item = impl Into<EpochStart>>) -> Self {
         let mut cache = Self::default();
         for entry in entries {
             cache.assign(entry.into());
@@ -25,28 +25,28 @@ impl LeaderEpochs {
     }
 
     /// Encodes the entries as a `leader-epoch-checkpoint` file.
-    pub fn to_checkpoint(&self) -> Vec<u8> {
+    pub(crate) fn to_checkpoint(&self) -> Vec<u8> {
         let entries: Vec<EpochEntry> = self.entries().iter().copied().map(Into::into).collect();
         leader_epoch_checkpoint::encode(&entries)
     }
 
     /// Returns the entries, ascending by epoch.
-    pub fn entries(&self) -> &[EpochStart] {
+    pub(crate) fn entries(&self) -> &[EpochStart] {
         &self.entries
     }
 
     /// Checks whether Kafka would have rewritten the file since loading it, even with identical entries.
-    pub fn is_written(&self) -> bool {
+    pub(crate) fn is_written(&self) -> bool {
         self.written
     }
 
     /// Returns the highest epoch.
-    pub fn latest(&self) -> Option<LeaderEpoch> {
+    pub(crate) fn latest(&self) -> Option<LeaderEpoch> {
         self.entries.last().map(|entry| entry.epoch)
     }
 
     /// Adds the epoch of a recovered batch if it is higher than all known epochs.
-    pub fn on_recovered_batch(&mut self, entry: EpochStart) {
+    pub(crate) fn on_recovered_batch(&mut self, entry: EpochStart) {
         if entry.epoch.0 >= 0 && self.latest().is_none_or(|latest| entry.epoch > latest) {
             self.assign(entry);
         }
@@ -69,7 +69,7 @@ impl LeaderEpochs {
     }
 
     /// Drops epochs that start at `end` or later (`truncateFromEnd`).
-    pub fn truncate_from_end(&mut self, end: Offset) {
+    pub(crate) fn truncate_from_end(&mut self, end: Offset) {
         if self.entries.last().is_some_and(|entry| entry.start_offset >= end) {
             while self.entries.last().is_some_and(|entry| entry.start_offset >= end) {
                 self.entries.pop();
@@ -79,7 +79,7 @@ impl LeaderEpochs {
     }
 
     /// Drops epochs that end before `start`; the one that holds it then starts there (`truncateFromStart`).
-    pub fn truncate_from_start(&mut self, start: Offset) {
+    pub(crate) fn truncate_from_start(&mut self, start: Offset) {
         let dropped = self.entries.iter().take_while(|entry| entry.start_offset <= start).count();
         if dropped == 0 {
             return;
@@ -93,7 +93,7 @@ impl LeaderEpochs {
 
     /// Returns the exclusive end offset of `epoch` in a log that ends at `log_end` (`endOffsetFor`). An unknown epoch
     /// ends where the next higher one starts. Returns `None` if `epoch` is higher than all known epochs.
-    pub fn end_offset(&self, epoch: LeaderEpoch, log_end: Offset) -> Option<Offset> {
+    pub(crate) fn end_offset(&self, epoch: LeaderEpoch, log_end: Offset) -> Option<Offset> {
         if self.latest() == Some(epoch) {
             return Some(log_end);
         }
@@ -102,7 +102,7 @@ impl LeaderEpochs {
     }
 
     /// Removes all entries (`clearAndFlush`).
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.entries.clear();
         self.written = true;
     }

@@ -4,35 +4,35 @@
 
 pub(crate) mod catch_up;
 pub(crate) mod compaction;
-mod cut_search;
+pub(crate) mod cut_search;
 mod damage;
 mod finding;
-mod header_walk;
+pub(crate) mod header_walk;
 mod index_builder;
 mod index_check;
-mod index_search;
+pub(crate) mod index_search;
 mod java_map;
 mod java_tree;
 mod leader_epochs;
 mod offset_gap;
 mod offset_order;
 mod offset_search;
-mod parser;
-mod producer_event;
+pub(crate) mod parser;
+pub(crate) mod producer_event;
 mod producer_events;
-mod producer_replay;
+pub(crate) mod producer_replay;
 mod producer_state;
 mod scan_invariants;
 mod scan_state;
-mod segment_scan;
-mod segment_scanner;
-mod split_walk;
+pub(crate) mod segment_scan;
+pub(crate) mod segment_scanner;
+pub(crate) mod split_walk;
 mod tail_search;
 mod time_walk;
 mod transaction_summary;
 mod transaction_walk;
 mod usage;
-mod walk;
+pub(crate) mod walk;
 mod whole_batches;
 
 pub(crate) use damage::{DamageCause, DamagedPlace, Surroundings};
@@ -47,19 +47,16 @@ pub(crate) use walk::{
 pub use damage::Damage;
 pub use finding::{Finding, FindingCode, Severity};
 
-// Rustdoc shows only what a program needs. These items are released too.
-#[doc(hidden)]
-pub use self::{
+pub(crate) use self::{
     cut_search::{CutFound, CutSearch},
     damage::DamageSigns,
     header_walk::{NextOffsetWalk, WalkUntil, Walked},
-    index_check::IndexFault,
     index_search::{OffsetIndexSearch, TimeIndexSearch, txn_index_cut},
     leader_epochs::LeaderEpochs,
     offset_gap::{GapSearch, OffsetGap, gap_suspects},
     offset_search::{Lookup, OffsetSearch},
     parser::{Feed, SegmentLimits, SegmentParser},
-    producer_event::{DataRun, EpochStart, Marker, ProducerEvent},
+    producer_event::{EpochStart, ProducerEvent},
     producer_replay::{ProducerReplay, Replayed},
     producer_state::ProducerState,
     segment_scan::{RebuiltIndex, ScanStop, Searched, SegmentScan, TailReport},
@@ -67,7 +64,6 @@ pub use self::{
     split_walk::{Piece, Split, SplitIndexing, SplitWalk},
     time_walk::{HeaderTimes, TimeWalk},
     usage::{Usage, UsageByKind, UsageKind},
-    walk::valid_batches,
 };
 
 /// Checks whether a partition dir has the name that Kafka gives to a stray partition.

@@ -31,7 +31,7 @@ pub struct GapSearch {
 
 impl GapSearch {
     /// Describes the segments that were not checked; `None` if there are none.
-    pub fn unread_text(&self) -> Option<String> {
+    pub(crate) fn unread_text(&self) -> Option<String> {
         let segments = match self.unread {
             0 => return None,
             1 => "the end of 1 segment was".to_owned(),
@@ -54,15 +54,10 @@ impl GapSearch {
     }
 
     /// The next step for the operator if segments were not checked.
-    pub const NEXT: &str = "Run krescue verify to read the whole partition.";
+    pub(crate) const NEXT: &str = "Run krescue verify to read the whole partition.";
 }
 
 impl OffsetGap {
-    /// Returns how many offsets are missing.
-    pub fn offsets(self) -> u64 {
-        u64::try_from(self.to.0.saturating_sub(self.from.0)).unwrap_or(0)
-    }
-
     /// Returns the next step for the operator.
     pub fn next(self) -> &'static str {
         "Other replicas may have these records. Compare their offsets before this broker becomes \
@@ -77,7 +72,7 @@ impl OffsetGap {
     }
 
     /// Returns the finding's message.
-    pub fn message(self) -> String {
+    pub(crate) fn message(self) -> String {
         if self.after == self.from {
             return format!(
                 "Offsets {} to {} are in no segment. {:020}.log is missing, but an index of it is not, so Kafka did not \
@@ -102,7 +97,7 @@ impl OffsetGap {
 /// neighbor's bytes per offset. `segments` has the base offsets and sizes in order, with the active segment last.
 ///
 /// With fewer than three closed segments, all of them are returned.
-pub fn gap_suspects(segments: &[(Offset, u64)]) -> Vec<usize> {
+pub(crate) fn gap_suspects(segments: &[(Offset, u64)]) -> Vec<usize> {
     let closed: Vec<(u128, u128)> = segments
         .windows(2)
         .map(|pair| match pair {
@@ -162,7 +157,5 @@ mod tests {
     fn offsets_of_any_size_do_not_overflow() {
         let most = [(0, u64::MAX), (i64::MAX - 1, u64::MAX), (i64::MAX, u64::MAX), (i64::MAX, 0)];
         assert!(!suspects(&most).is_empty());
-        let gap = OffsetGap { after: Offset(0), from: Offset(i64::MIN), to: Offset(i64::MAX) };
-        assert_eq!(gap.offsets(), u64::try_from(i64::MAX).unwrap());
     }
 }

@@ -84,7 +84,7 @@ impl ProducerEvent {
     }
 
     /// Returns the producer that the event belongs to.
-    pub fn producer_id(&self) -> ProducerId {
+    pub(crate) fn producer_id(&self) -> ProducerId {
         match self {
             Self::Data(run) => run.producer_id,
             Self::Marker(marker) => marker.producer_id,

@@ -71,7 +71,7 @@ struct CompletedTxn {
 
 /// The producers and open transactions of one log at one offset.
 #[derive(Debug, Clone)]
-pub struct ProducerState {
+pub(crate) struct ProducerState {
     producers: JavaMap<ProducerEntry>,
     open_txns: BTreeMap<Offset, ProducerId>,
     /// The first offset of the oldest transaction that was seen to end.
@@ -87,7 +87,7 @@ impl Default for ProducerState {
 impl ProducerState {
     /// Removes all producers and transactions (`ProducerStateManager.clearProducerIds`). As in Kafka, the earlier
     /// number of producers still affects the order of later snapshot entries.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.producers.clear();
         self.open_txns.clear();
         self.first_completed = None;
@@ -95,7 +95,7 @@ impl ProducerState {
 
     /// Adds a snapshot's entries in their order (`ProducerStateManager.loadFromSnapshot`). Entries without an open
     /// transaction that are `expiration_ms` or more older than `now` are left out.
-    pub fn load(&mut self, entries: &[SnapshotEntry], now: Timestamp, expiration_ms: i64) {
+    pub(crate) fn load(&mut self, entries: &[SnapshotEntry], now: Timestamp, expiration_ms: i64) {
         for entry in entries {
             let txn_first_offset = entry.current_txn_first_offset.filter(|offset| offset.0 >= 0);
             let age = now.0.wrapping_sub(entry.timestamp.0);
@@ -124,7 +124,7 @@ impl ProducerState {
     }
 
     /// Returns the entries of a snapshot of this state, in the order in which Kafka writes them.
-    pub fn snapshot(&self) -> Vec<SnapshotEntry> {
+    pub(crate) fn snapshot(&self) -> Vec<SnapshotEntry> {
         self.producers
             .iter()
             .map(|(producer_id, entry)| SnapshotEntry {
@@ -141,24 +141,24 @@ impl ProducerState {
     }
 
     /// Returns how many producers are known.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.producers.len()
     }
 
     /// Checks whether there are no producers.
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
     /// Returns the first offset of the oldest open or completed transaction. Completed ones count because no high
     /// watermark has confirmed them at startup (`ProducerStateManager.firstUnstableOffset`).
-    pub fn first_unstable_offset(&self) -> Option<Offset> {
+    pub(crate) fn first_unstable_offset(&self) -> Option<Offset> {
         let open = self.first_undecided_offset();
         open.into_iter().chain(self.first_completed).min()
     }
 
     /// Returns the first offset of the oldest open transaction.
-    pub fn first_undecided_offset(&self) -> Option<Offset> {
+    pub(crate) fn first_undecided_offset(&self) -> Option<Offset> {
         self.open_txns.keys().next().copied()
     }
 
@@ -167,7 +167,7 @@ impl ProducerState {
     /// # Errors
     ///
     /// Returns the error that Kafka would fail with, such as non-transactional data inside an open transaction.
-    pub fn apply(&mut self, event: &ProducerEvent, aborted: &mut Vec<AbortedTxn>) -> Result<(), String> {
+    pub(crate) fn apply(&mut self, event: &ProducerEvent, aborted: &mut Vec<AbortedTxn>) -> Result<(), String> {
         let id = event.producer_id();
         let known = self.producers.get(id.0).copied();
         let mut updated = known.unwrap_or(ProducerEntry::NEW).for_append();
@@ -208,7 +208,7 @@ impl ProducerState {
     /// # Errors
     ///
     /// Returns the error that Kafka would fail with, such as non-transactional data inside an open transaction.
-    pub fn apply_group(&mut self, events: &[ProducerEvent]) -> Result<(), String> {
+    pub(crate) fn apply_group(&mut self, events: &[ProducerEvent]) -> Result<(), String> {
         let mut updates: JavaMap<(ProducerEntry, Vec<Offset>)> = JavaMap::new(Insertion::ComputeIfAbsent);
         let mut completed = Vec::new();
         for event in events {

@@ -82,12 +82,12 @@ pub struct TailReport {
 
 impl TailReport {
     /// Checks whether valid batches follow the damage, or might because the search was incomplete.
-    pub fn may_hold_good_batches(&self) -> bool {
+    pub(crate) fn may_hold_good_batches(&self) -> bool {
         self.good_batches > 0 || self.searched == Searched::GaveUp
     }
 
     /// Returns the number of valid records in the tail; `None` if the search was incomplete.
-    pub fn countable_records(&self) -> Option<u64> {
+    pub(crate) fn countable_records(&self) -> Option<u64> {
         (self.searched == Searched::Fully).then_some(self.good_records)
     }
 }
@@ -109,21 +109,6 @@ pub enum RebuiltIndex {
         /// The index's SHA-256 in lower-case hex.
         sha256: String,
     },
-}
-
-impl RebuiltIndex {
-    /// Returns its length in bytes.
-    pub fn len(&self) -> u64 {
-        match self {
-            Self::Bytes(bytes) => bytes.len() as u64,
-            Self::OnDisk { len } | Self::Stored { len, .. } => *len,
-        }
-    }
-
-    /// Checks whether the index has no entries.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
 }
 
 /// The result of a full scan of a segment: what `LogSegment.recover` would keep and write.

@@ -91,7 +91,7 @@ impl SegmentScanner {
     }
 
     /// Verifies an offset index against the batches during the scan. Call this before the first `feed`.
-    pub fn check_index(&mut self, entries: Vec<OffsetEntry>) {
+    pub(crate) fn check_index(&mut self, entries: Vec<OffsetEntry>) {
         self.index.check(entries);
     }
 

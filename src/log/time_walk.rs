@@ -9,7 +9,7 @@ use crate::terms::{Offset, Position, Timestamp};
 
 /// The result of a [`TimeWalk`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct HeaderTimes {
+pub(crate) struct HeaderTimes {
     /// The timestamp of the first batch; `None` if there is no batch.
     pub first_timestamp: Option<Timestamp>,
     /// The largest timestamp; negative if no batch has one.
@@ -22,7 +22,7 @@ pub struct HeaderTimes {
 
 /// A parser that reads batch headers from a start position to the end of the file, or only the first one.
 #[derive(Debug)]
-pub struct TimeWalk {
+pub(crate) struct TimeWalk {
     cursor: WalkCursor,
     /// The maximum number of batches still to visit.
     batches_left: u64,
@@ -31,7 +31,7 @@ pub struct TimeWalk {
 
 impl TimeWalk {
     /// Returns a walk over the batches from `start` on, in a file of `len` bytes.
-    pub fn new(start: Position, len: u64) -> Self {
+    pub(crate) fn new(start: Position, len: u64) -> Self {
         Self {
             cursor: WalkCursor::new(start.0, len),
             batches_left: u64::MAX,
@@ -45,12 +45,12 @@ impl TimeWalk {
     }
 
     /// Returns a walk that stops after the first batch.
-    pub fn first_batch(len: u64) -> Self {
+    pub(crate) fn first_batch(len: u64) -> Self {
         Self { batches_left: 1, ..Self::new(Position(0), len) }
     }
 
     /// Returns the result. Call this once `feed` has returned [`Feed::Done`].
-    pub fn finish(self) -> HeaderTimes {
+    pub(crate) fn finish(self) -> HeaderTimes {
         self.times
     }
 }

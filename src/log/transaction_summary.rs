@@ -133,8 +133,10 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::log::ProducerState;
+    use crate::log::producer_event::DataRun;
+    use crate::log::producer_event::Marker;
     use crate::log::producer_events::ProducerEvents;
-    use crate::log::{DataRun, Marker, ProducerState};
     use crate::terms::{ProducerEpoch, Timestamp};
 
     fn event(at: i32, (id, kind, epoch): (i64, u8, i16)) -> ProducerEvent {

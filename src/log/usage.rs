@@ -55,7 +55,7 @@ impl UsageKind {
     ];
 
     /// Returns the kind of a dir in a log dir.
-    pub fn of_dir(name: &DirName) -> Self {
+    pub(crate) fn of_dir(name: &DirName) -> Self {
         match name {
             name if name.is_cluster_metadata() => Self::Metadata,
             DirName::Normal(partition) if partition.topic.starts_with("__") => Self::Internal,
@@ -71,7 +71,7 @@ impl UsageKind {
     /// Returns the category of a file in a directory of this category. In a directory that is deleted as a whole, all
     /// files have the directory's category.
     #[must_use]
-    pub fn of_file(self, file: &PartitionFile) -> Self {
+    pub(crate) fn of_file(self, file: &PartitionFile) -> Self {
         match (self, file) {
             (Self::DeleteDirs | Self::StrayDirs | Self::FutureDirs | Self::IndexCache | Self::Foreign, _) => self,
             (_, PartitionFile::Deleted) => Self::DeletedFiles,
@@ -83,7 +83,7 @@ impl UsageKind {
     }
 
     /// Checks whether the files remain from an operation that has ended or that the next startup ends.
-    pub fn is_leftover(self) -> bool {
+    pub(crate) fn is_leftover(self) -> bool {
         matches!(
             self,
             Self::DeleteDirs
@@ -97,7 +97,7 @@ impl UsageKind {
     }
 
     /// Returns the category's label for display.
-    pub fn label(self) -> &'static str {
+    pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Topics => "topics",
             Self::Internal => "__*",
@@ -149,7 +149,7 @@ impl UsageByKind {
     }
 
     /// Adds every category of `other`.
-    pub fn merge(&mut self, other: &Self) {
+    pub(crate) fn merge(&mut self, other: &Self) {
         for (slot, usage) in self.0.iter_mut().zip(other.0) {
             slot.add(usage);
         }
@@ -161,7 +161,7 @@ impl UsageByKind {
     }
 
     /// Returns the non-empty categories in display order.
-    pub fn kinds(&self) -> impl Iterator<Item = (UsageKind, Usage)> + '_ {
+    pub(crate) fn kinds(&self) -> impl Iterator<Item = (UsageKind, Usage)> + '_ {
         let all = UsageKind::ALL.into_iter().map(|kind| (kind, self.of(kind)));
         all.filter(|(_, usage)| *usage != Usage::default())
     }

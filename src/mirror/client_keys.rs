@@ -13,7 +13,7 @@ const COMMON: [&str; 4] = ["bootstrap.servers", "security.protocol", "ssl.", "sa
 /// From lowest to highest precedence: a flow's `source.cluster.` (`target.cluster.`) and `admin.` keys, the top level,
 /// the cluster's own keys, the cluster's `admin.` keys, and a flow's `source.admin.` (`target.admin.`) keys. The top
 /// level and the cluster override a flow's plain keys because MirrorMaker 2 copies them to `admin.` first.
-pub fn client_properties(mm2: &Properties, alias: &str) -> Properties {
+pub(crate) fn client_properties(mm2: &Properties, alias: &str) -> Properties {
     let aliases = mm2.entries.iter().rfind(|entry| entry.key == "clusters");
     let aliases = aliases.map_or_else(Vec::new, |entry| split_list(&entry.value));
     let others = aliases.iter().filter(|other| *other != alias);

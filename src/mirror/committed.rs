@@ -11,7 +11,7 @@ use crate::format::txn_index::AbortedTxn;
 use crate::terms::{Offset, ProducerId, Timestamp, limits};
 
 /// Extracts the committed records from a partition's batches, which must be pushed in offset order.
-pub struct CommittedRecords {
+pub(crate) struct CommittedRecords {
     transactions: Transactions,
     log_end_offset: Option<Offset>,
     newest_timestamp: Option<Timestamp>,
@@ -20,12 +20,12 @@ pub struct CommittedRecords {
 impl CommittedRecords {
     /// Creates a reader for files on disk. `aborted` comes from the transaction indexes, and the offsets before
     /// `first_dirty` are compacted.
-    pub fn on_disk(aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
+    pub(crate) fn on_disk(aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
         Self::of(Transactions::new(aborted, first_dirty))
     }
 
     /// Creates a reader for fetch responses, which end at the last stable offset.
-    pub fn of_broker() -> Self {
+    pub(crate) fn of_broker() -> Self {
         Self::of(Transactions::for_fetch())
     }
 
@@ -34,27 +34,27 @@ impl CommittedRecords {
     }
 
     /// Registers a transaction that the broker reports as aborted. Call it before pushing the transaction's records.
-    pub fn is_to_abort(&mut self, producer: ProducerId, first_offset: Offset) {
+    pub(crate) fn is_to_abort(&mut self, producer: ProducerId, first_offset: Offset) {
         self.transactions.mark_aborted(producer, first_offset);
     }
 
     /// Raises the log end offset to at least `offset`.
-    pub fn reaches(&mut self, offset: Offset) {
+    pub(crate) fn reaches(&mut self, offset: Offset) {
         self.log_end_offset = self.log_end_offset.max(Some(offset));
     }
 
     /// Returns the offset after the last batch.
-    pub fn log_end_offset(&self) -> Option<Offset> {
+    pub(crate) fn log_end_offset(&self) -> Option<Offset> {
         self.log_end_offset
     }
 
     /// Returns the largest timestamp of a batch.
-    pub fn newest_timestamp(&self) -> Option<Timestamp> {
+    pub(crate) fn newest_timestamp(&self) -> Option<Timestamp> {
         self.newest_timestamp
     }
 
     /// Returns the number of records of open transactions that were dropped because the buffer was full.
-    pub fn dropped(&self) -> u64 {
+    pub(crate) fn dropped(&self) -> u64 {
         self.transactions.dropped()
     }
 
@@ -63,7 +63,7 @@ impl CommittedRecords {
     /// # Errors
     ///
     /// Returns the reason if the batch is corrupt. The caller can continue with the next batch.
-    pub fn push(
+    pub(crate) fn push(
         &mut self,
         framed: Frame,
         batch: &[u8],

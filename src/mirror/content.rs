@@ -113,9 +113,9 @@ pub enum Folded {
 }
 
 /// Values by topic and partition.
-pub type ByPartition<T> = BTreeMap<String, BTreeMap<i32, T>>;
+pub(crate) type ByPartition<T> = BTreeMap<String, BTreeMap<i32, T>>;
 /// Values by group (or cluster), topic and partition.
-pub type ByGroup<T> = BTreeMap<String, ByPartition<T>>;
+pub(crate) type ByGroup<T> = BTreeMap<String, ByPartition<T>>;
 
 /// The latest checkpoint of a group for one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The progress of one mirror.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CopiedTo {
+pub(crate) struct CopiedTo {
     /// The target's alias, from the name of the offset syncs topic.
     pub mirror: String,
     /// The last offset of each partition that is certainly copied. More may be, because not every record has a sync.
@@ -18,19 +18,19 @@ pub struct CopiedTo {
 impl CopiedTo {
     /// Returns the last offset of `partition` that is certainly copied. The result is `Some(None)` if only other
     /// partitions of the topic have syncs, and `None` if the topic has none.
-    pub fn copied(&self, partition: &TopicPartition) -> Option<Option<Offset>> {
+    pub(crate) fn copied(&self, partition: &TopicPartition) -> Option<Option<Offset>> {
         let topic = self.partitions.get(&partition.topic)?;
         Some(topic.get(&partition.partition).copied())
     }
 }
 
 /// Returns whether [`copied_to`] needs the content of `topic`.
-pub fn records_copy_progress(topic: &str) -> bool {
+pub(crate) fn records_copy_progress(topic: &str) -> bool {
     matches!(InternalTopic::of(topic), Some(InternalTopic::OffsetSyncs | InternalTopic::Configs))
 }
 
 /// Returns the mirrors that store their offset syncs on this cluster. See [`super::hidden_mirrors`] for the others.
-pub fn copied_to(facts: &ClusterFacts) -> Vec<CopiedTo> {
+pub(crate) fn copied_to(facts: &ClusterFacts) -> Vec<CopiedTo> {
     let mut all = vec![];
     for name in facts.topics() {
         let mirror = alias(name);
@@ -53,7 +53,7 @@ pub fn copied_to(facts: &ClusterFacts) -> Vec<CopiedTo> {
 
 /// Returns the offset syncs topics that exist but were not read, so that their mirrors' progress is unknown. Syncs
 /// about another cluster's topics are excluded.
-pub fn unread_syncs(facts: &ClusterFacts) -> Vec<MissingPartition> {
+pub(crate) fn unread_syncs(facts: &ClusterFacts) -> Vec<MissingPartition> {
     let mut missing = facts.missing();
     missing.retain(|it| {
         InternalTopic::of(&it.topic) == Some(InternalTopic::OffsetSyncs)

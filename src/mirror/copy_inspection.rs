@@ -69,7 +69,7 @@ pub struct TransactionalIds {
 
 /// A request to inspect the records of a remote partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CopyInspectionRequest {
+pub(crate) struct CopyInspectionRequest {
     /// The source's alias and partition.
     pub source: (String, TopicPartition),
     /// The target's alias and partition.
@@ -81,7 +81,7 @@ pub struct CopyInspectionRequest {
 }
 
 /// Returns the remote partitions of all active flows, with the ranges to inspect.
-pub fn copy_inspection_requests(facts: &Facts, flows: &[Flow]) -> Vec<CopyInspectionRequest> {
+pub(crate) fn copy_inspection_requests(facts: &Facts, flows: &[Flow]) -> Vec<CopyInspectionRequest> {
     let mut requests = vec![];
     for flow in flows.iter().filter(|flow| flow.state == FlowState::Active) {
         for lag in flow_status(facts, flow).partitions {

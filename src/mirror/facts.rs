@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::content::{
-    ByPartition, CheckpointFact, Content, Folded, GroupFacts, HeartbeatFact, PositionFact, StatusFact,
-};
+use super::content::{ByPartition, CheckpointFact, Content, Folded, GroupFacts, HeartbeatFact, StatusFact};
 use super::copy_inspection::{CopyFact, TransactionalIds};
 use super::positions::Positions;
 use super::properties::MirrorProperties;
@@ -14,7 +12,7 @@ use super::syncs::SyncsFacts;
 use crate::terms::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 /// The version of the JSON format. Files of another version are rejected.
-pub const FACTS_SCHEMA: u32 = 1;
+pub(crate) const FACTS_SCHEMA: u32 = 1;
 
 /// The facts about all clusters.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -216,7 +214,7 @@ impl LogFacts {
 
 impl Facts {
     /// Merges the facts of another host. Of two replicas, the one with the higher leader epoch and log end offset wins.
-    pub fn merge(&mut self, other: Self) {
+    pub(crate) fn merge(&mut self, other: Self) {
         if self.properties.is_none() {
             self.properties = other.properties;
         }
@@ -229,7 +227,7 @@ impl Facts {
 
 impl Facts {
     /// Merges the facts of one cluster.
-    pub fn merge_cluster(&mut self, alias: &str, facts: ClusterFacts) {
+    pub(crate) fn merge_cluster(&mut self, alias: &str, facts: ClusterFacts) {
         self.clusters.entry(alias.to_owned()).or_default().merge(facts);
     }
 }
@@ -314,14 +312,14 @@ impl ClusterFacts {
     }
 
     /// Returns a topic's effective setting: its own, or else the inherited one; `None` if both are unknown.
-    pub fn topic_setting(&self, topic: &str, key: &str) -> Option<&str> {
+    pub(crate) fn topic_setting(&self, topic: &str, key: &str) -> Option<&str> {
         let topic = self.topic(topic)?;
         let own = topic.configs.get(key).or_else(|| topic.in_force.get(key));
         own.map(String::as_str)
     }
 
     /// Returns the content of a topic's partition.
-    pub fn content(&self, topic: &str, partition: i32) -> Option<&Content> {
+    pub(crate) fn content(&self, topic: &str, partition: i32) -> Option<&Content> {
         self.log(topic, partition)?.content.as_ref()
     }
 
@@ -354,11 +352,6 @@ impl ClusterFacts {
         }
     }
 
-    /// Returns Connect's newest source offset for a partition of cluster `source`, from any offsets topic.
-    pub fn position(&self, source: &str, topic: &str, partition: i32) -> Option<&PositionFact> {
-        self.positions_of(source).get(topic, partition)
-    }
-
     /// Returns the positions of the flow from `source`. Finding them visits every log, so do it once for many lookups.
     pub(super) fn positions_of(&self, source: &str) -> Positions<'_> {
         let found = self.all_contents().filter_map(|content| match &content.folded {
@@ -388,7 +381,7 @@ impl ClusterFacts {
     }
 
     /// Returns the states of connectors and tasks in topics that `is_wanted` picks.
-    pub fn statuses(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<&StatusFact> {
+    pub(crate) fn statuses(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<&StatusFact> {
         let topics = self.logs.keys().filter(|topic| is_wanted(topic));
         topics
             .flat_map(|topic| self.contents(topic))
@@ -416,7 +409,7 @@ impl ClusterFacts {
     }
 
     /// Returns what MirrorMaker 2 calls this cluster: the target in its connectors' configurations or heartbeats.
-    pub fn own_alias(&self) -> Option<String> {
+    pub(crate) fn own_alias(&self) -> Option<String> {
         let configured =
             self.connectors().into_iter().find_map(|(_, _, config)| config.get("target.cluster.alias").cloned());
         let beats = self.heartbeats(super::HEARTBEATS).first();
@@ -451,7 +444,7 @@ impl ClusterFacts {
 }
 
 /// The topic of groups and commits.
-pub const GROUPS_TOPIC: &str = "__consumer_offsets";
+pub(crate) const GROUPS_TOPIC: &str = "__consumer_offsets";
 
 /// A partition of an internal topic that was not read.
 #[derive(Debug, Clone, PartialEq, Eq)]

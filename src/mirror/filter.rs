@@ -76,7 +76,7 @@ impl NamePattern {
 }
 
 /// Splits a LIST value as `ConfigDef` does: at commas, trimming each item and keeping empty ones.
-pub fn split_list(list: &str) -> Vec<String> {
+pub(crate) fn split_list(list: &str) -> Vec<String> {
     let list = list.trim();
     if list.is_empty() {
         return vec![];
@@ -116,7 +116,7 @@ fn illegal_repetition(pattern: &str) -> Option<usize> {
 
 /// The result of a filter for one name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum FilterResult {
+pub(crate) enum FilterResult {
     /// The flow includes the name.
     Yes,
     /// No item of the inclusion matches.
@@ -132,7 +132,7 @@ pub enum FilterResult {
 
 impl FilterResult {
     /// Returns whether the flow includes the name; `None` if it is unknown.
-    pub fn known(&self) -> Option<bool> {
+    pub(crate) fn known(&self) -> Option<bool> {
         match self {
             Self::Yes => Some(true),
             Self::NotIncluded | Self::Excluded { .. } => Some(false),
@@ -157,7 +157,7 @@ impl NameFilter {
     }
 
     /// Applies the filter to `name`.
-    pub fn takes(&self, name: &str) -> FilterResult {
+    pub(crate) fn takes(&self, name: &str) -> FilterResult {
         let (Ok(include), Ok(exclude)) = (&self.include, &self.exclude) else {
             return FilterResult::Unknown;
         };
@@ -170,7 +170,7 @@ impl NameFilter {
     }
 
     /// Returns the error of the first list that does not compile.
-    pub fn error(&self) -> Option<&PatternError> {
+    pub(crate) fn error(&self) -> Option<&PatternError> {
         self.include.as_ref().err().or(self.exclude.as_ref().err())
     }
 }

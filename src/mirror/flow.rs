@@ -198,7 +198,7 @@ impl Flow {
     }
 
     /// Returns a boolean as the connectors read it: `None` where it is neither true nor false.
-    pub fn bool(&self, key: &str, default: bool) -> Option<bool> {
+    pub(crate) fn bool(&self, key: &str, default: bool) -> Option<bool> {
         match self.value(key) {
             None => Some(default),
             Some(value) if value.eq_ignore_ascii_case("true") => Some(true),
@@ -228,7 +228,7 @@ impl Flow {
     }
 
     /// Applies the topic filter to a source topic.
-    pub fn filter_topic(&self, topic: &str) -> FilterResult {
+    pub(crate) fn filter_topic(&self, topic: &str) -> FilterResult {
         if !self.is_default_filter("topic.filter.class", "DefaultTopicFilter") {
             return FilterResult::Unknown;
         }
@@ -236,7 +236,7 @@ impl Flow {
     }
 
     /// Applies the group filter to a group.
-    pub fn filter_group(&self, group: &str) -> FilterResult {
+    pub(crate) fn filter_group(&self, group: &str) -> FilterResult {
         if !self.is_default_filter("group.filter.class", "DefaultGroupFilter") {
             return FilterResult::Unknown;
         }
@@ -276,7 +276,7 @@ impl Flow {
     }
 
     /// Returns the name that checkpoints have for a topic of the source.
-    pub fn checkpoint_topic_name(&self, topic: &str) -> Option<String> {
+    pub(crate) fn checkpoint_topic_name(&self, topic: &str) -> Option<String> {
         let FlowName { source, target } = &self.name;
         self.policy.checkpoint_topic_name(source, target, topic)
     }
@@ -297,7 +297,7 @@ impl Flow {
 }
 
 /// Returns the default of `topics.exclude` (KIP-1074).
-pub fn default_topics_exclude(version: KafkaVersion) -> &'static str {
+pub(crate) fn default_topics_exclude(version: KafkaVersion) -> &'static str {
     if version >= KafkaVersion::new(4, 0, 0) {
         "mm2.*\\.internal, .*\\.replica, __.*"
     } else {

@@ -18,7 +18,7 @@ pub enum RetainedBy {
 
 impl RetainedBy {
     /// Returns the display name.
-    pub fn label(self) -> &'static str {
+    pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Time => "time",
             Self::Size => "size",
@@ -42,7 +42,7 @@ pub struct Headroom {
 
 impl Headroom {
     /// Returns whether the earlier limit is an assumed default.
-    pub fn is_assumed(&self) -> bool {
+    pub(crate) fn is_assumed(&self) -> bool {
         self.by_default && matches!(self.first(), Some((_, RetainedBy::Time)))
     }
 

@@ -14,7 +14,7 @@ use super::policy::{PolicyClass, ReplicationPolicy};
 
 /// A possible mirror whose offset syncs are not on this cluster.
 #[derive(Debug, Clone)]
-pub struct HiddenMirror {
+pub(crate) struct HiddenMirror {
     /// The other cluster's alias.
     pub mirror: String,
     /// The evidence for the mirror.
@@ -25,7 +25,7 @@ pub struct HiddenMirror {
 
 /// The evidence for a possible mirror.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum MirrorEvidence {
+pub(crate) enum MirrorEvidence {
     /// The incoming flow stores its syncs on its target, so an outgoing flow may do the same.
     SyncsOnTarget,
     /// Only heartbeats come in, and no mirror stores syncs here. Any data flows outward.
@@ -60,7 +60,7 @@ impl std::fmt::Display for HiddenMirror {
 impl HiddenMirror {
     /// Returns whether a flow to the mirror could copy `topic`. Internal topics and topics that came from there are
     /// excluded.
-    pub fn may_copy(&self, topic: &str) -> bool {
+    pub(crate) fn may_copy(&self, topic: &str) -> bool {
         let Some(back) = &self.back else {
             return may_copy(&default_policy(), topic, &self.mirror);
         };
@@ -87,19 +87,19 @@ fn default_policy() -> ReplicationPolicy {
 }
 
 /// Returns whether any flow could copy `topic` under the default policy.
-pub fn may_be_mirrored(topic: &str) -> bool {
+pub(crate) fn may_be_mirrored(topic: &str) -> bool {
     is_data(&default_policy(), topic)
 }
 
 /// Returns whether the topic's name indicates a MirrorMaker 2 that may copy from this cluster.
-pub fn shows_a_mirror(topic: &str) -> bool {
+pub(crate) fn shows_a_mirror(topic: &str) -> bool {
     let kind = own_topic(topic).map(|(_, kind)| kind);
     matches!(kind, Some(OwnTopic::OffsetSyncs | OwnTopic::Configs))
 }
 
 /// Returns the possible mirrors that have no offset syncs on this cluster. It uses the topics that
 /// [`super::records_copy_progress`] selects.
-pub fn hidden_mirrors(facts: &ClusterFacts) -> Vec<HiddenMirror> {
+pub(crate) fn hidden_mirrors(facts: &ClusterFacts) -> Vec<HiddenMirror> {
     let with_syncs: BTreeSet<String> = copied_to(facts)
         .into_iter()
         .map(|it| it.mirror)

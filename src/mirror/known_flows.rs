@@ -45,7 +45,7 @@ impl std::fmt::Display for VersionSource {
 }
 
 /// Returns the release of the MirrorMaker 2 that writes to a target.
-pub fn version_of(target: Option<&ClusterFacts>, given: Option<KafkaVersion>) -> (KafkaVersion, VersionSource) {
+pub(crate) fn version_of(target: Option<&ClusterFacts>, given: Option<KafkaVersion>) -> (KafkaVersion, VersionSource) {
     if let Some(given) = given {
         return (given, VersionSource::Given);
     }
@@ -96,7 +96,7 @@ pub fn known_flows(facts: &Facts, given: Option<KafkaVersion>) -> Vec<Flow> {
 }
 
 /// Returns the flows whose connector configurations are stored on `target`.
-pub fn flows_of_connectors(target: &ClusterFacts, version: KafkaVersion) -> Vec<Flow> {
+pub(crate) fn flows_of_connectors(target: &ClusterFacts, version: KafkaVersion) -> Vec<Flow> {
     let mut flows: Vec<Flow> = vec![];
     for (topic, _, config) in &target.connectors() {
         if !Connector::Source.is_class_of(config) {

@@ -165,14 +165,14 @@ impl FlowStatus {
     }
 
     /// Returns the total lag in records, and the number of partitions whose lag is unknown.
-    pub fn behind(&self) -> (u64, usize) {
+    pub(crate) fn behind(&self) -> (u64, usize) {
         let known = self.partitions.iter().filter_map(|it| it.behind);
         let unknown = self.partitions.iter().filter(|it| it.behind.is_none());
         (known.sum(), unknown.count())
     }
 
     /// Returns how many topics are copied.
-    pub fn copied_topics(&self) -> usize {
+    pub(crate) fn copied_topics(&self) -> usize {
         let copied = |verdict: &TopicVerdict| verdict.is_copied() == Some(true);
         self.topics.iter().filter(|(_, it)| copied(it)).count()
     }
@@ -183,7 +183,7 @@ impl FlowStatus {
     }
 
     /// Returns the worst state of a connector or task: one that failed, else the first that does not run.
-    pub fn task_state(&self) -> Option<&StatusFact> {
+    pub(crate) fn task_state(&self) -> Option<&StatusFact> {
         let failed = self.tasks.iter().find(|it| it.state == "FAILED");
         failed.or_else(|| self.tasks.iter().find(|it| it.state != "RUNNING")).or(self.tasks.first())
     }
@@ -235,11 +235,6 @@ fn partitions(facts: &Facts, flow: &Flow, topics: &[(String, TopicVerdict)]) -> 
         all.extend(numbers.into_iter().map(|partition| lag(facts, flow, &positions, topic, partition)));
     }
     all
-}
-
-/// Returns how far one partition of the source is copied.
-pub fn partition_lag(facts: &Facts, flow: &Flow, topic: &str, partition: i32) -> PartitionLag {
-    lag(facts, flow, &positions(facts, flow), topic, partition)
 }
 
 fn positions<'a>(facts: &'a Facts, flow: &Flow) -> Positions<'a> {

@@ -7,7 +7,7 @@ mod client_keys;
 mod committed;
 mod connect_file;
 mod connectors;
-mod content;
+pub(crate) mod content;
 mod copied;
 mod copy_inspection;
 mod deployment;
@@ -15,62 +15,54 @@ mod detail_request;
 mod facts;
 mod failback;
 mod failover;
-mod filter;
-mod flow;
+pub(crate) mod filter;
+pub(crate) mod flow;
 mod headroom;
 mod hidden;
-mod known_flows;
+pub(crate) mod known_flows;
 mod lag;
-mod lint;
-mod policy;
+pub(crate) mod lint;
+pub(crate) mod policy;
 mod positions;
-mod promote;
-mod properties;
+pub(crate) mod promote;
+pub(crate) mod properties;
 mod secrets;
 mod sync_store;
 mod syncs;
 mod transactions;
-mod translate;
+pub(crate) mod translate;
 mod write_access;
 
-pub use client_keys::client_properties;
-pub use committed::CommittedRecords;
-pub use connect_file::{ConnectFile, ConnectFileError};
-pub use content::{
-    ByGroup, ByPartition, CheckpointFact, CommitFact, Content, Folded, GroupFacts, HeartbeatFact, InternalRecord,
-    InternalTopic, PositionFact, StatusFact,
+pub(crate) use client_keys::client_properties;
+pub(crate) use committed::CommittedRecords;
+pub use connect_file::ConnectFile;
+pub use content::{CommitFact, Content, Folded, GroupFacts, InternalRecord, InternalTopic};
+pub(crate) use copied::{CopiedTo, copied_to, records_copy_progress, unread_syncs};
+pub use copy_inspection::{CopyFact, CopyProducer, ExcessFact, TransactionalIds};
+pub(crate) use copy_inspection::{CopyInspectionRequest, UnlikeFact, copy_inspection_requests};
+pub(crate) use detail_request::DetailRequest;
+pub use detail_request::detail_requests;
+pub use facts::{AclFact, Acls, ClusterFacts, ClusterMetadata, Facts, LiveFacts, LogFacts, TopicMetadata};
+pub(crate) use facts::{
+    FACTS_SCHEMA, FactFinding, FactSource, GROUPS_TOPIC, MissingPartition, ProducerFact, UncopiedFact,
 };
-pub use copied::{CopiedTo, copied_to, records_copy_progress, unread_syncs};
-pub use copy_inspection::{
-    CopyFact, CopyInspectionRequest, CopyProducer, ExcessFact, TransactionalIds, UnlikeFact, copy_inspection_requests,
-};
-pub use detail_request::{DetailRequest, detail_requests};
-pub use facts::{
-    AclFact, Acls, ClusterFacts, ClusterMetadata, FACTS_SCHEMA, FactFinding, FactSource, Facts, GROUPS_TOPIC,
-    LiveFacts, LogFacts, MissingPartition, ProducerFact, TopicMetadata, UncopiedFact,
-};
-pub use failover::{FailoverPosition, PositionNote, PositionSource, failover_positions};
-pub use filter::{FilterResult, NameFilter, NamePattern, PatternError, split_list};
-pub use flow::{
-    ConfigOrigin, Flow, FlowName, FlowState, SyncsLocation, TopicVerdict, default_topics_exclude, flows_of_file,
-};
-pub use headroom::{Headroom, RetainedBy};
-pub use hidden::{HiddenMirror, MirrorEvidence, hidden_mirrors, may_be_mirrored, shows_a_mirror};
-pub use known_flows::{VersionSource, flows_of_connectors, known_flows, version_of};
-pub use lag::{FlowStatus, PartitionLag, flow_status, partition_lag};
+pub(crate) use failover::FailoverPosition;
+pub use failover::{PositionNote, PositionSource, failover_positions};
+pub(crate) use filter::FilterResult;
+pub use flow::{ConfigOrigin, Flow, FlowName, FlowState};
+pub(crate) use hidden::{HiddenMirror, hidden_mirrors, may_be_mirrored, shows_a_mirror};
+pub(crate) use known_flows::{VersionSource, known_flows, version_of};
+pub use lag::flow_status;
+pub(crate) use lag::{FlowStatus, PartitionLag};
+pub use lint::Lint;
 pub(crate) use lint::lint_with_version;
-pub use lint::{Lint, LintReport, LintSeverity, SkippedLint, lint};
+pub(crate) use lint::{LintSeverity, lint};
 pub(crate) use lint::{POLICY_SPLIT, rate};
-pub use policy::{HEARTBEATS, PolicyClass, ReplicationPolicy};
-pub use promote::{PromoteStep, promote_steps};
+pub(crate) use policy::{HEARTBEATS, PolicyClass};
+pub(crate) use promote::PromoteStep;
 pub(crate) use promote::{RESET_FROM_FILE, checklist};
-pub use properties::{ConfigValue, MirrorProperties, MirrorProperty, flow_keys, reaches_every_flow};
-pub use sync_store::{SyncPair, SyncStore, Thinning, Translated};
-pub use syncs::{PartitionSyncs, SyncEvent, SyncEventKind, SyncsFacts};
-pub use translate::{
-    CannotTranslate, Translation, TranslationReason, is_consumer_group, known_checkpoint, partition_syncs, read_again,
-    translate, translations,
-};
-
-#[doc(hidden)]
-pub use crate::compat::mirror::*;
+pub use properties::MirrorProperties;
+pub use sync_store::{Thinning, Translated};
+pub use syncs::SyncsFacts;
+pub(crate) use translate::{CannotTranslate, Translation, partition_syncs};
+pub use translate::{TranslationReason, translations};

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::terms::KafkaVersion;
 
 /// The name of the heartbeats topic.
-pub const HEARTBEATS: &str = "heartbeats";
+pub(crate) const HEARTBEATS: &str = "heartbeats";
 
 /// A policy and its separators.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,7 +60,7 @@ impl ReplicationPolicy {
     }
 
     /// Returns the name that `topic` has on the cluster that it was copied from.
-    pub fn upstream<'a>(&'a self, topic: &'a str) -> Option<&'a str> {
+    pub(crate) fn upstream<'a>(&'a self, topic: &'a str) -> Option<&'a str> {
         match &self.class {
             PolicyClass::Other(_) => None,
             PolicyClass::Identity { .. } if !topic.ends_with(HEARTBEATS) => Some(topic),
@@ -72,7 +72,7 @@ impl ReplicationPolicy {
     }
 
     /// Returns the name that `topic` has on the cluster where it was created.
-    pub fn original<'a>(&'a self, topic: &'a str) -> &'a str {
+    pub(crate) fn original<'a>(&'a self, topic: &'a str) -> &'a str {
         let mut name = topic;
         while let Some(upstream) = self.upstream(name).filter(|upstream| *upstream != name) {
             name = upstream;
@@ -109,7 +109,7 @@ impl ReplicationPolicy {
     }
 
     /// Returns whether the name is that of an internal topic, which is never copied.
-    pub fn is_internal(&self, topic: &str) -> bool {
+    pub(crate) fn is_internal(&self, topic: &str) -> bool {
         let own = format!("{}internal", self.internal_separator);
         if topic.starts_with("__") || topic.starts_with('.') {
             return true;
@@ -121,12 +121,12 @@ impl ReplicationPolicy {
     }
 
     /// Returns whether the topic holds heartbeats, according to its original name.
-    pub fn is_heartbeats(&self, topic: &str) -> bool {
+    pub(crate) fn is_heartbeats(&self, topic: &str) -> bool {
         self.original(topic) == HEARTBEATS
     }
 
     /// Returns whether the topic holds checkpoints, according to its name.
-    pub fn is_checkpoints(&self, topic: &str) -> bool {
+    pub(crate) fn is_checkpoints(&self, topic: &str) -> bool {
         let separator = &self.internal_separator;
         topic.ends_with(&format!("{separator}checkpoints{separator}internal"))
     }
@@ -144,7 +144,7 @@ impl ReplicationPolicy {
     }
 
     /// Returns the name of a group's topic on the target, as checkpoints have it.
-    pub fn checkpoint_topic_name(&self, source: &str, target: &str, topic: &str) -> Option<String> {
+    pub(crate) fn checkpoint_topic_name(&self, source: &str, target: &str, topic: &str) -> Option<String> {
         if self.source(topic) == Some(target) {
             return Some(self.original(topic).to_owned());
         }
@@ -152,7 +152,7 @@ impl ReplicationPolicy {
     }
 
     /// Returns the number of hops from cluster `alias` to the heartbeats topic `topic`, as `MirrorClient` counts them.
-    pub fn hops(&self, topic: &str, alias: &str) -> Option<u32> {
+    pub(crate) fn hops(&self, topic: &str, alias: &str) -> Option<u32> {
         let mut seen = vec![];
         let mut name = topic;
         loop {

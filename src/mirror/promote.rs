@@ -11,7 +11,7 @@ use super::lag::flow_status;
 use super::policy::PolicyClass;
 use super::write_access::{WriteAccess, rights_on_target, write_rights};
 use crate::format::quantity::{counted, duration_text, short_list};
-use crate::terms::{CommandLine, Placeholder, Timestamp, shell};
+use crate::terms::{Timestamp, shell};
 
 /// How long a group without members keeps its commits unless `offsets.retention.minutes` says otherwise: 7 days.
 const RETENTION_MS: i64 = 7 * 24 * 3_600_000;
@@ -36,15 +36,8 @@ pub struct PromoteStep {
     pub lines: Vec<String>,
 }
 
-/// Returns the steps of a promotion in their order.
-pub fn promote_steps(facts: &Facts, flow: &Flow, now: Timestamp) -> Vec<PromoteStep> {
-    let write =
-        CommandLine::mirror_failover().flow(flow.name.to_string()).and_so_on().csv(Placeholder::Dir).to_string();
-    checklist(facts, flow, now, vec![write, RESET_FROM_FILE.to_owned()])
-}
-
-/// Returns [`promote_steps`] with `set_offsets` as the lines of the step that sets the groups' offsets.
-pub(crate) fn checklist(facts: &Facts, flow: &Flow, now: Timestamp, set_offsets: Vec<String>) -> Vec<PromoteStep> {
+/// Returns the steps of a promotion in their order. `set_offsets` are the lines of the step that sets the groups' offsets.
+pub fn checklist(facts: &Facts, flow: &Flow, now: Timestamp, set_offsets: Vec<String>) -> Vec<PromoteStep> {
     let positions = failover_positions(facts, flow);
     vec![
         stop(facts, flow),

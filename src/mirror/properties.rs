@@ -153,7 +153,7 @@ impl MirrorProperties {
     }
 
     /// Returns the aliases in the order of the file, each once.
-    pub fn aliases(&self) -> Vec<String> {
+    pub(crate) fn aliases(&self) -> Vec<String> {
         let list = self.get("clusters").map_or("", |it| it.value.as_str());
         let mut seen = BTreeSet::new();
         split_list(list).into_iter().filter(|alias| seen.insert(alias.clone())).collect()
@@ -165,7 +165,7 @@ impl MirrorProperties {
     }
 
     /// Returns the connector configuration of flow `source->target`. The default `enabled=false` is not included.
-    pub fn connector_config(&self, source: &str, target: &str) -> BTreeMap<String, ConfigValue> {
+    pub(crate) fn connector_config(&self, source: &str, target: &str) -> BTreeMap<String, ConfigValue> {
         let mut config = BTreeMap::new();
         let mut put = |key: String, property: &MirrorProperty| {
             let value = ConfigValue { value: property.value.clone(), line: Some(property.line) };
@@ -196,7 +196,7 @@ impl MirrorProperties {
 
     /// Returns whether `key` is `true` as the flow activation reads it: case is ignored, but spaces are not trimmed.
     /// Returns `None` if the key is not set.
-    pub fn is_loosely_true(&self, key: &str) -> Option<bool> {
+    pub(crate) fn is_loosely_true(&self, key: &str) -> Option<bool> {
         self.get(key).map(|property| property.value.eq_ignore_ascii_case("true"))
     }
 }
@@ -223,12 +223,12 @@ fn loses_backslash(lines: &[&[u8]], first: usize) -> bool {
 }
 
 /// Returns whether a top-level key reaches every flow.
-pub fn reaches_every_flow(key: &str) -> bool {
+pub(crate) fn reaches_every_flow(key: &str) -> bool {
     TOP_LEVEL.contains(&key) || TOP_LEVEL_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
 }
 
 /// Returns the keys that mean something for a flow.
-pub fn flow_keys() -> impl Iterator<Item = &'static str> {
+pub(crate) fn flow_keys() -> impl Iterator<Item = &'static str> {
     TOP_LEVEL.iter().copied()
 }
 

@@ -83,7 +83,7 @@ pub enum Translated {
 
 impl Translated {
     /// Returns the position, if there is one to emit.
-    pub fn downstream(self) -> Option<Offset> {
+    pub(crate) fn downstream(self) -> Option<Offset> {
         match self {
             Self::At { downstream, .. } if downstream.0 >= 0 => Some(downstream),
             _ => None,
@@ -126,7 +126,7 @@ impl SyncStore {
     /// A commit at a sync becomes the sync's downstream offset. A later commit becomes that offset plus one and no
     /// more, because the records in between may not have been copied. Releases up to 3.4.0 extrapolate from the newest
     /// sync instead.
-    pub fn translate(&self, commit: Offset) -> Translated {
+    pub(crate) fn translate(&self, commit: Offset) -> Translated {
         let (Some(newest), Some(oldest)) = (self.slots.first(), self.slots.last()) else {
             return Translated::NoSync;
         };
@@ -146,7 +146,8 @@ impl SyncStore {
     }
 
     /// Returns the retained syncs, newest first.
-    pub fn pairs(&self) -> impl Iterator<Item = SyncPair> {
+    #[cfg(test)]
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = SyncPair> {
         let mut last = None;
         self.slots.iter().filter_map(move |slot| (last.replace(slot.record) != Some(slot.record)).then_some(slot.pair))
     }

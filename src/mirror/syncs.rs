@@ -158,7 +158,7 @@ impl PartitionSyncs {
     }
 
     /// Returns the last truncation or recreation of the target. Its earlier offsets now refer to other records.
-    pub fn last_reset(&self) -> Option<&SyncEvent> {
+    pub(crate) fn last_reset(&self) -> Option<&SyncEvent> {
         let mut events = self.events.iter();
         events.rfind(|it| it.after.downstream < it.before.downstream)
     }
@@ -170,7 +170,7 @@ impl PartitionSyncs {
     }
 
     /// Returns the last pair at or before `position` on the target.
-    pub fn pair_before_downstream(&self, position: Offset) -> Option<SyncPair> {
+    pub(crate) fn pair_before_downstream(&self, position: Offset) -> Option<SyncPair> {
         let at = self.history.partition_point(|pair| pair.downstream <= position);
         self.history.get(at.checked_sub(1)?).copied()
     }

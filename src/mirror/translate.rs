@@ -107,7 +107,7 @@ fn cluster<'a>(facts: &'a Facts, alias: &str) -> Result<&'a ClusterFacts, Cannot
 }
 
 /// Returns whether Kafka lists the group as a consumer group. A group of Connect workers, for example, is not one.
-pub fn is_consumer_group(group: &GroupFacts) -> bool {
+pub(crate) fn is_consumer_group(group: &GroupFacts) -> bool {
     group.protocol_type.as_deref().is_none_or(|kind| kind.is_empty() || kind == "consumer")
 }
 
@@ -189,7 +189,7 @@ fn next_checkpoint(
 }
 
 /// Returns the syncs of a partition of the flow's source; `None` where the topic of syncs is not known.
-pub fn partition_syncs<'a>(
+pub(crate) fn partition_syncs<'a>(
     facts: &'a Facts,
     flow: &Flow,
     topic: &str,
@@ -201,7 +201,7 @@ pub fn partition_syncs<'a>(
 }
 
 /// Returns the checkpoint of a group for a partition of the target.
-pub fn known_checkpoint<'a>(
+pub(crate) fn known_checkpoint<'a>(
     facts: &'a Facts,
     flow: &Flow,
     (group, remote_topic, partition): (&str, &str, i32),
@@ -212,7 +212,7 @@ pub fn known_checkpoint<'a>(
 }
 
 /// Returns how many of the source's offsets between a position on the target and the commit would be read again, at most.
-pub fn read_again(syncs: Option<&PartitionSyncs>, commit: Offset, position: Offset) -> Option<u64> {
+pub(crate) fn read_again(syncs: Option<&PartitionSyncs>, commit: Offset, position: Offset) -> Option<u64> {
     let pair = syncs?.pair_before_downstream(position)?;
     // Offsets grow at least as fast on the source as on the target, unless another producer writes to the target.
     let ahead = position.0.checked_sub(pair.downstream.0)?;

@@ -7,7 +7,7 @@ use super::unit::Service;
 
 /// A heap limit and its origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Heap {
+pub(crate) struct Heap {
     /// The limit in bytes (`-Xmx`).
     pub bytes: u64,
     /// A description of where the limit is set.
@@ -17,7 +17,7 @@ pub struct Heap {
 impl Heap {
     /// Returns the heap of a broker started from this environment, by hand or as a container's command; `None` if
     /// `KAFKA_HEAP_OPTS` sets no limit.
-    pub fn of_session() -> Option<Self> {
+    pub(crate) fn of_session() -> Option<Self> {
         let options = std::env::var("KAFKA_HEAP_OPTS").ok()?;
         Some(Self {
             bytes: last_limit(options.split_whitespace())?,
@@ -32,7 +32,7 @@ const SCRIPT: &str = "kafka-server-start.sh";
 
 /// Returns the heap of the broker that runs as process `pid` or is started by `unit`. `root` is `/`, except in tests.
 /// If neither sets a limit, the result is `None` and Java takes a share of the host's memory.
-pub fn heap_of(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Heap> {
+pub(crate) fn heap_of(root: &Path, unit: Option<&str>, pid: Option<u32>) -> Option<Heap> {
     let of_process = pid.and_then(|pid| {
         let line = fs::read(root.join(format!("proc/{pid}/cmdline"))).ok()?;
         let line = String::from_utf8_lossy(&line);

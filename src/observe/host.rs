@@ -9,7 +9,7 @@ use super::unit::{UNIT_DIRS, list};
 
 /// A mount that `/etc/fstab` or a mount unit names.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NamedMount {
+pub(crate) struct NamedMount {
     /// The directory on which it is mounted.
     pub mount_point: PathBuf,
     /// The device (`UUID=…`, `/dev/sdb1`).
@@ -19,13 +19,13 @@ pub struct NamedMount {
 }
 
 /// Reads `proc/sys/vm/max_map_count` under `root`. Returns `None` if it cannot be read or parsed.
-pub fn max_map_count(root: &Path) -> Option<u64> {
+pub(crate) fn max_map_count(root: &Path) -> Option<u64> {
     let text = fs::read_to_string(root.join("proc/sys/vm/max_map_count")).ok()?;
     text.trim().parse().ok()
 }
 
 /// Returns how many files a process may have open: its hard limit, to which a JVM raises its soft one.
-pub fn open_files_of(root: &Path, pid: u32) -> Option<u64> {
+pub(crate) fn open_files_of(root: &Path, pid: u32) -> Option<u64> {
     open_file_limits(root, pid).map(|(_, hard)| hard)
 }
 
@@ -41,7 +41,7 @@ pub(super) fn open_file_limits(root: &Path, pid: u32) -> Option<(u64, u64)> {
 }
 
 /// Returns the mounts that the host should have after booting. Unreadable files are skipped.
-pub fn named_mounts(root: &Path) -> Vec<NamedMount> {
+pub(crate) fn named_mounts(root: &Path) -> Vec<NamedMount> {
     let mut mounts = Vec::new();
     let fstab = root.join("etc/fstab");
     for (number, line) in fs::read_to_string(&fstab).unwrap_or_default().lines().enumerate() {
@@ -98,7 +98,7 @@ fn parse_fstab(line: &str) -> Option<(String, PathBuf)> {
 }
 
 /// Returns why `source` cannot be mounted, if its device is missing or the kernel logged an error for it.
-pub fn mount_error(root: &Path, source: &str) -> Option<String> {
+pub(crate) fn mount_error(root: &Path, source: &str) -> Option<String> {
     let by = |kind: &str, name: &str| format!("/dev/disk/by-{kind}/{}", name.trim_matches('"'));
     let device = match source.split_once('=') {
         Some(("UUID", name)) => by("uuid", name),

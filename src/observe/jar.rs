@@ -45,7 +45,7 @@ pub fn version_of_jar_name(name: &str) -> Option<JarVersion> {
 /// Returns the release that a class path names. `under` maps the dir of a `*` entry into the process's root.
 ///
 /// The broker's own jar takes precedence over library jars, which a plugin may bring in another release.
-pub fn version_of_class_path(class_path: &str, under: &dyn Fn(&Path) -> PathBuf) -> Option<JarVersion> {
+pub(crate) fn version_of_class_path(class_path: &str, under: &dyn Fn(&Path) -> PathBuf) -> Option<JarVersion> {
     let mut names = Vec::new();
     for entry in class_path.split(':').filter(|entry| !entry.is_empty()) {
         match entry.strip_suffix('*') {
@@ -57,7 +57,7 @@ pub fn version_of_class_path(class_path: &str, under: &dyn Fn(&Path) -> PathBuf)
 }
 
 /// Returns the release of the jars in `dir`.
-pub fn version_of_jar_dir(dir: &Path) -> Option<JarVersion> {
+pub(crate) fn version_of_jar_dir(dir: &Path) -> Option<JarVersion> {
     best(&jar_names(dir))
 }
 

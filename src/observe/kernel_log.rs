@@ -15,15 +15,10 @@ pub struct DeviceErrors {
     pub last: String,
 }
 
-/// Reads the kernel's I/O errors, by device name (`sdb1`). The result is empty if the ring buffer is not readable.
+/// Reads the kernel's I/O errors, by device name (`sdb1`). It also returns why the ring buffer was not read to its end.
 ///
 /// Linux gives a new device the name of one that was removed. The errors from before a device was attached are left out.
-pub fn kernel_io_errors(kmsg: &Path) -> BTreeMap<String, DeviceErrors> {
-    read_kernel_io_errors(kmsg).0
-}
-
-/// Works like [`kernel_io_errors`], and also returns why the ring buffer was not read to its end.
-pub(crate) fn read_kernel_io_errors(kmsg: &Path) -> (BTreeMap<String, DeviceErrors>, Option<std::io::Error>) {
+pub fn read_kernel_io_errors(kmsg: &Path) -> (BTreeMap<String, DeviceErrors>, Option<std::io::Error>) {
     let mut errors: BTreeMap<String, DeviceErrors> = BTreeMap::new();
     let mut attached = BTreeMap::new();
     let root = kmsg.ancestors().nth(2).unwrap_or(kmsg);
@@ -116,11 +111,11 @@ mod tests {
                      1,6,15,-;XFS (nvme0n1p1): Mounting V5 Filesystem\n\
                      3,7,16,-;I/O error, dev sdb, sector 4096\n";
         std::fs::write(&path, lines).unwrap();
-        let errors = kernel_io_errors(&path);
+        let errors = read_kernel_io_errors(&path).0;
         let found: Vec<(&str, u64)> = errors.iter().map(|(device, errors)| (device.as_str(), errors.count)).collect();
         assert_eq!(found, [("dm-0", 1), ("nvme0n1p1", 1), ("sdb", 2), ("sdc1", 1)]);
         assert_eq!(errors["sdb"].last, "I/O error, dev sdb, sector 4096");
-        assert!(kernel_io_errors(&dir.path().join("none")).is_empty());
+        assert!(read_kernel_io_errors(&dir.path().join("none")).0.is_empty());
     }
 
     #[test]
@@ -148,7 +143,7 @@ mod tests {
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text).unwrap();
         }
-        let errors = kernel_io_errors(&root.path().join("dev/kmsg"));
+        let errors = read_kernel_io_errors(&root.path().join("dev/kmsg")).0;
         let found: Vec<_> = errors.iter().map(|(name, it)| (name.as_str(), it.count)).collect();
         assert_eq!(found, [("loop10", 1), ("nvme1n1", 1), ("sdba", 1), ("vdc", 1)]);
     }

@@ -19,7 +19,7 @@ const NATIVE_PROGRAM: &[u8] = b"/kafka.Kafka";
 
 /// The configuration file of a running broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ProcessConfig {
+pub(crate) enum ProcessConfig {
     /// A file that can be opened here.
     Path(PathBuf),
     /// The path is relative to a working directory that only the broker's user or root can read.
@@ -38,7 +38,7 @@ pub enum ProcessConfig {
 
 /// A running broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BrokerProcess {
+pub(crate) struct BrokerProcess {
     /// Its process id.
     pub pid: u32,
     /// The user it runs as.
@@ -74,7 +74,7 @@ impl BrokerProcess {
 
 /// The result of searching `/proc` for brokers.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct BrokerSearch {
+pub(crate) struct BrokerSearch {
     /// The brokers, by process id.
     pub brokers: Vec<BrokerProcess>,
     /// How many processes hide their command line (`hidepid`, or another user's without rights).
@@ -82,7 +82,7 @@ pub struct BrokerSearch {
 }
 
 /// Finds the brokers under `proc`, which is `/proc` except in tests. A process that exits during the search is skipped.
-pub fn find_brokers(proc: &Path) -> BrokerSearch {
+pub(crate) fn find_brokers(proc: &Path) -> BrokerSearch {
     let mut search = BrokerSearch::default();
     let mut pids: Vec<u32> = fs::read_dir(proc)
         .into_iter()
@@ -133,7 +133,7 @@ fn log_if_changed(search: &BrokerSearch) {
 }
 
 /// Returns whether process `pid` is a broker. It is `false` if the command line is not readable.
-pub fn is_broker(proc: &Path, pid: u32) -> bool {
+pub(crate) fn is_broker(proc: &Path, pid: u32) -> bool {
     let line = fs::read(proc.join(pid.to_string()).join("cmdline")).unwrap_or_default();
     let words: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
     parse_command(&words).is_some()
@@ -179,7 +179,7 @@ pub(crate) fn log_dirs_in_use(proc: &Path, pid: u32) -> Vec<PathBuf> {
 }
 
 /// Returns the path by which `path` of another mount namespace can be opened, through the process's `root`.
-pub fn open_under(root: &Path, path: &Path) -> PathBuf {
+pub(crate) fn open_under(root: &Path, path: &Path) -> PathBuf {
     root.join(path.strip_prefix("/").unwrap_or(path))
 }
 

@@ -6,7 +6,7 @@ use super::unit::assignments;
 
 /// The value of a unit setting and its location.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct UnitSetting {
+pub(crate) struct UnitSetting {
     /// Its value, as written.
     pub value: String,
     /// The unit file or the drop-in.
@@ -17,13 +17,13 @@ pub struct UnitSetting {
 
 impl UnitSetting {
     /// Describes the location, as in `KEY= in FILE line N`.
-    pub fn source(&self, key: &str) -> String {
+    pub(crate) fn source(&self, key: &str) -> String {
         format!("{key}= in {} line {}", self.file.display(), self.line)
     }
 }
 
 /// Returns the last value that a unit under `root` and its drop-ins give to `key`; an empty one resets it.
-pub fn unit_setting(root: &Path, unit: &str, key: &str) -> Option<UnitSetting> {
+pub(crate) fn unit_setting(root: &Path, unit: &str, key: &str) -> Option<UnitSetting> {
     let last = assignments(root, unit).into_iter().rfind(|it| it.key == key)?;
     (!last.value.is_empty()).then_some(UnitSetting { value: last.value, file: last.file, line: last.line })
 }

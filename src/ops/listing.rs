@@ -112,6 +112,7 @@ pub(crate) fn broker_facts(context: &Context, host: &Host, at: Timestamp) -> Bro
         cluster_id: identity.and_then(|identity| identity.cluster_id),
         version: host.version.version,
         version_source: host.version.source.clone(),
+        is_version_guessed: host.version.is_guess(),
         config: broker.path.clone(),
         presence: host.presence.summary(),
         supervisor: host.candidate.unit.clone().map(|name| {

@@ -3,30 +3,30 @@
 //! The command line and the dashboard both call this layer, and neither has a safety rule of its own. Nothing here
 //! prints, prompts or uses a clap type. A feature has one folder.
 
-pub mod admin;
+pub(crate) mod admin;
 pub(crate) mod check;
 pub(crate) mod cleanup;
-pub mod cluster;
+pub(crate) mod cluster;
 pub(crate) mod deleted;
 pub(crate) mod demo_folder;
 pub(crate) mod diagnosis;
 pub(crate) mod diagnostics;
 pub(crate) mod export;
-#[doc(hidden)]
-pub mod fuzzing;
+#[cfg(feature = "testing")]
+pub(crate) mod fuzzing;
 pub(crate) mod leaders;
 pub(crate) mod listing;
 pub(crate) mod metadata;
-pub mod mirror;
+pub(crate) mod mirror;
 pub(crate) mod next_step;
 pub(crate) mod offline;
-pub mod preflight;
+pub(crate) mod preflight;
 pub(crate) mod prescan;
 pub(crate) mod quorum;
-pub mod recording;
+pub(crate) mod recording;
 pub(crate) mod records;
 pub(crate) mod rescue_pod;
-pub mod retention;
+pub(crate) mod retention;
 pub(crate) mod scan;
 pub(crate) mod service;
 pub(crate) mod simulation;
@@ -37,7 +37,5 @@ pub(crate) mod verify;
 pub(crate) mod volumes;
 
 pub(crate) use crate::context::clock;
-pub use crate::context::{Context, DataOrigin, ErrorCode, Exit, OpError};
-
-#[doc(hidden)]
-pub use crate::compat::ops::*;
+pub(crate) use crate::context::{Context, DataOrigin, OpError};
+pub use crate::context::{ErrorCode, Exit};

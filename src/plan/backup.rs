@@ -120,6 +120,7 @@ mod tests {
             act: PlanKind::CleanUp,
             kafka_version: KafkaVersion::NEWEST_KNOWN,
             version_source: String::new(),
+            is_version_guessed: false,
             now: Timestamp(0),
             hand_over: HandOver::None,
             quarantine: quarantine.map(Into::into),

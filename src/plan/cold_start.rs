@@ -20,7 +20,7 @@ type LogAge = (LeaderEpoch, Offset);
 
 /// The end of one log on one host, read from its files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ReplicaEnd {
+pub(crate) struct ReplicaEnd {
     /// The topic name.
     pub topic: String,
     /// The partition's number.
@@ -52,7 +52,7 @@ impl ReplicaEnd {
 
 /// A host's state in the controller quorum, read from its files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HostVote {
+pub(crate) struct HostVote {
     /// The voter ids. Empty if they are unknown.
     pub voters: Vec<i32>,
     /// The source of the voter list.
@@ -73,7 +73,7 @@ impl HostVote {
 
 /// A host that is down.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DownHost {
+pub(crate) struct DownHost {
     /// The host name.
     pub host: String,
     /// Its broker's id.
@@ -86,7 +86,7 @@ pub struct DownHost {
 
 /// A replica whose log is older than the newest one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct LaggingReplica {
+pub(crate) struct LaggingReplica {
     /// The id of the broker that has the replica.
     pub broker: i32,
     /// The epoch of its last leader.
@@ -101,7 +101,7 @@ pub struct LaggingReplica {
 
 /// The newest log of a partition, and how its replicas compare with it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct NewestLog {
+pub(crate) struct NewestLog {
     /// The topic name.
     pub topic: String,
     /// The partition's number.
@@ -120,7 +120,7 @@ pub struct NewestLog {
 
 /// An assessment of whether the controllers can elect a leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct QuorumOutlook {
+pub(crate) struct QuorumOutlook {
     /// The voters' ids.
     pub voters: Vec<i32>,
     /// The source of the voter list.
@@ -139,7 +139,7 @@ pub struct QuorumOutlook {
 
 /// One broker's entry in the startup order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct StartupSlot {
+pub(crate) struct StartupSlot {
     /// The broker id.
     pub broker: i32,
     /// The host name.
@@ -157,7 +157,7 @@ pub struct StartupSlot {
 
 /// The cold start plan of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ColdStartPlan {
+pub(crate) struct ColdStartPlan {
     /// Every partition, by name.
     pub partitions: Vec<NewestLog>,
     /// The quorum; `None` if no host has metadata.
@@ -167,7 +167,7 @@ pub struct ColdStartPlan {
 }
 
 /// Plans a cold start from the reports of one cluster's stopped hosts. Their node ids must be distinct.
-pub fn plan_cold_start(hosts: &[DownHost]) -> ColdStartPlan {
+pub(crate) fn plan_cold_start(hosts: &[DownHost]) -> ColdStartPlan {
     let hosts: BTreeMap<i32, &DownHost> = hosts.iter().map(|host| (host.node_id, host)).collect();
     let mut held: BTreeMap<TopicPartition, Vec<(i32, &ReplicaEnd)>> = BTreeMap::new();
     for (id, host) in &hosts {

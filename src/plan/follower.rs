@@ -11,7 +11,7 @@ use crate::terms::{LeaderEpoch, Offset};
 
 /// A follower's log as it is before it fetches.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FollowerLog {
+pub(crate) struct FollowerLog {
     /// Its first offset.
     pub log_start: Offset,
     /// Its log end offset, exclusive.
@@ -24,7 +24,7 @@ pub struct FollowerLog {
 
 /// The leader's current offsets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LeaderLog {
+pub(crate) struct LeaderLog {
     /// Its first offset.
     pub log_start: Offset,
     /// Its log end offset, exclusive.
@@ -33,7 +33,7 @@ pub struct LeaderLog {
 
 /// The leader's response for an epoch, as in `OffsetsForLeaderEpoch`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LeaderAnswer {
+pub(crate) struct LeaderAnswer {
     /// The leader's largest epoch at or below the requested one, if it knows any.
     pub epoch: Option<LeaderEpoch>,
     /// The end offset of that epoch (exclusive), if known.
@@ -90,7 +90,7 @@ impl TruncationForecast {
 
 /// Simulates the follower's search for the truncation point. The caller queries the leader for each epoch.
 #[derive(Debug, Clone)]
-pub struct TruncationSearch {
+pub(crate) struct TruncationSearch {
     before: FollowerLog,
     leader: LeaderLog,
     end: Offset,
@@ -102,7 +102,7 @@ pub struct TruncationSearch {
 
 impl TruncationSearch {
     /// Starts a search for the two logs.
-    pub fn new(follower: FollowerLog, leader: LeaderLog) -> Self {
+    pub(crate) fn new(follower: FollowerLog, leader: LeaderLog) -> Self {
         let mut search = Self {
             end: follower.log_end,
             epochs: follower.epochs.clone(),
@@ -122,12 +122,12 @@ impl TruncationSearch {
     }
 
     /// Returns the next epoch to ask the leader about, or `None` when the search is done.
-    pub fn question(&self) -> Option<LeaderEpoch> {
+    pub(crate) fn question(&self) -> Option<LeaderEpoch> {
         (!self.done).then(|| self.epochs.latest()).flatten()
     }
 
     /// Takes the leader's answer to [`TruncationSearch::question`].
-    pub fn answer(&mut self, answer: LeaderAnswer) {
+    pub(crate) fn answer(&mut self, answer: LeaderAnswer) {
         let Some(asked) = self.question() else { return };
         let before = self.end;
         match (answer.epoch, answer.end) {
@@ -154,7 +154,7 @@ impl TruncationSearch {
     }
 
     /// Returns the truncation that follows from the answers so far.
-    pub fn forecast(&self) -> TruncationForecast {
+    pub(crate) fn forecast(&self) -> TruncationForecast {
         let gone = |from: Offset, to: Offset| u64::try_from(to.0.saturating_sub(from.0)).unwrap_or(0);
         let high_watermark = self.before.high_watermark.unwrap_or(Offset::ZERO);
         let records = gone(self.end, self.before.log_end);

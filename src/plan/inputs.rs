@@ -11,6 +11,7 @@ use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 /// How a log dir is marked after recovery, which decides how much Kafka scans at startup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum HandOver {
     /// No checkpoint and no marker is written.
     None,
@@ -24,6 +25,7 @@ pub enum HandOver {
 /// What a plan does if Kafka's own recovery would delete valid records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum OnLoss {
     /// Leave the log unchanged and report that it needs a decision.
     #[default]
@@ -73,30 +75,30 @@ impl Default for LogConfig {
 
 impl RecoveryInputs {
     /// Returns whether the log dir had a clean shutdown marker.
-    pub fn is_clean(&self) -> bool {
+    pub(crate) fn is_clean(&self) -> bool {
         self.stop == StopState::Clean
     }
 
     /// Returns the checkpointed recovery point, or 0 if there is none.
-    pub fn recovery_point_or_zero(&self) -> Offset {
+    pub(crate) fn recovery_point_or_zero(&self) -> Offset {
         self.recovery_point.unwrap_or(Offset::ZERO)
     }
 
     /// Returns the checkpointed log start offset, or 0 if there is none.
-    pub fn log_start_or_zero(&self) -> Offset {
+    pub(crate) fn log_start_or_zero(&self) -> Offset {
         self.log_start_offset.unwrap_or(Offset::ZERO)
     }
 }
 
 impl LogConfig {
     /// Returns whether a `cleanup.policy` value contains `compact`.
-    pub fn is_compact(cleanup_policy: &str) -> bool {
+    pub(crate) fn is_compact(cleanup_policy: &str) -> bool {
         let mut policies = cleanup_policy.split(',');
         policies.any(|policy| policy.trim().eq_ignore_ascii_case("compact"))
     }
 
     /// Returns the settings that a segment scan needs.
-    pub fn limits(&self) -> SegmentLimits {
+    pub(crate) fn limits(&self) -> SegmentLimits {
         SegmentLimits { index_interval_bytes: self.index_interval_bytes, segment_index_bytes: self.segment_index_bytes }
     }
 }

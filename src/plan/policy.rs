@@ -6,7 +6,7 @@ use super::{Class, PlanKind, RecoveryPlan, Verdict};
 
 /// A policy rule with its origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Rule<T> {
+pub(crate) struct Rule<T> {
     /// The rule's value.
     pub value: T,
     /// Where the rule is defined, such as `forbid_classes in /etc/krescue/policy.toml line 3`.
@@ -15,7 +15,7 @@ pub struct Rule<T> {
 
 /// The rules of a host. The default has none.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Policy {
+pub(crate) struct Policy {
     /// Set if the policy file is unreadable or invalid. All changes are then forbidden.
     pub broken: Option<String>,
     /// Forbids all changes.
@@ -24,6 +24,12 @@ pub struct Policy {
     pub no_yes_to_all: Option<Rule<()>>,
     /// Forbids doing what Kafka would do if that deletes valid records.
     pub no_like_kafka: Option<Rule<()>>,
+    /// Forbids showing records in the dashboard.
+    pub no_record_view: Option<Rule<()>>,
+    /// Forbids starting and stopping the broker from the dashboard.
+    pub no_start_stop: Option<Rule<()>>,
+    /// Forbids connecting with the broker's own login.
+    pub no_broker_login: Option<Rule<()>>,
     /// The risk classes that cannot be applied.
     pub no_classes: Vec<Rule<Class>>,
     /// The only permitted state dir.
@@ -34,7 +40,7 @@ pub struct Policy {
 
 /// A request to apply a plan, to be checked against the policy.
 #[derive(Debug, Clone, Copy)]
-pub struct PolicyRequest<'a> {
+pub(crate) struct PolicyRequest<'a> {
     /// The plan to apply.
     pub plan: &'a RecoveryPlan,
     /// Whether it was confirmed by `--yes-to-all`.
@@ -45,7 +51,7 @@ pub struct PolicyRequest<'a> {
 
 impl Policy {
     /// Returns the reason why all changes are forbidden, with the rule's file and line.
-    pub fn forbids_changes(&self) -> Option<String> {
+    pub(crate) fn forbids_changes(&self) -> Option<String> {
         if let Some(broken) = &self.broken {
             return Some(format!("the host's policy is unknown: {broken}"));
         }
@@ -54,13 +60,13 @@ impl Policy {
     }
 
     /// Returns the reason why `--yes-to-all` is forbidden, if it is.
-    pub fn forbids_yes_to_all(&self) -> Option<String> {
+    pub(crate) fn forbids_yes_to_all(&self) -> Option<String> {
         let rule = self.no_yes_to_all.as_ref()?;
         Some(format!("--yes-to-all is forbidden ({})", rule.place))
     }
 
     /// Returns the reason why deleting valid records as Kafka would is forbidden, if it is.
-    pub fn forbids_like_kafka(&self) -> Option<String> {
+    pub(crate) fn forbids_like_kafka(&self) -> Option<String> {
         let rule = self.no_like_kafka.as_ref()?;
         let text = "doing what Kafka would do is forbidden when it deletes valid records";
         Some(format!("{text} ({})", rule.place))
@@ -73,7 +79,7 @@ impl Policy {
     }
 
     /// Returns the reason why the plan must not be applied, with the rule's file and line.
-    pub fn forbids(&self, request: PolicyRequest<'_>) -> Option<String> {
+    pub(crate) fn forbids(&self, request: PolicyRequest<'_>) -> Option<String> {
         self.forbids_changes()
             .or_else(|| self.forbids_yes_to_all().filter(|_| request.yes_to_all))
             .or_else(|| self.forbids_like_kafka().filter(|_| deletes_valid_records(request.plan)))

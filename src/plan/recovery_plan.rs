@@ -73,6 +73,7 @@ impl SegmentSummary {
 
 /// The plan for one partition directory.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct PartitionPlan {
     /// The dir's name (`orders-7`, `orders-7.HEX-delete`).
     pub dir_name: String,
@@ -188,6 +189,7 @@ impl PlanKind {
 
 /// The plan for one log dir.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct LogDirPlan {
     /// The log dir as the operator named it.
     pub path: PathBuf,
@@ -255,6 +257,7 @@ impl LogDirPlan {
 
 /// A plan for log dirs.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct RecoveryPlan {
     /// The version of the stored format, currently 1.
     pub schema: u32,
@@ -265,6 +268,9 @@ pub struct RecoveryPlan {
     pub kafka_version: KafkaVersion,
     /// Where that version is from (`flag`, `class path of pid 812`, `newest known`).
     pub version_source: String,
+    /// Whether `kafka_version` is a guess. A stored plan says that only in `version_source`.
+    #[serde(skip)]
+    pub(crate) is_version_guessed: bool,
     /// The clock that the plan was made with.
     pub now: Timestamp,
     /// The requested marking after recovery.

@@ -68,7 +68,7 @@ impl Repair {
     }
 
     /// Returns the reason for the change.
-    pub fn reason(&self) -> &str {
+    pub(crate) fn reason(&self) -> &str {
         match self {
             Self::Write { reason, .. }
             | Self::SetOwner { reason, .. }
@@ -80,7 +80,7 @@ impl Repair {
 
     /// Returns the inverse change. A write has none, because the replaced bytes are saved separately.
     #[must_use]
-    pub fn inverse(&self) -> Option<Self> {
+    pub(crate) fn inverse(&self) -> Option<Self> {
         match self.clone() {
             Self::Write { .. } => None,
             Self::SetOwner { file, from, to, reason } => Some(Self::SetOwner { file, from: to, to: from, reason }),

@@ -46,7 +46,7 @@ pub struct ReplicaEvidence {
 
 impl ReplicaEvidence {
     /// Returns the in-sync brokers other than this one.
-    pub fn others(&self) -> impl Iterator<Item = i32> + '_ {
+    pub(crate) fn others(&self) -> impl Iterator<Item = i32> + '_ {
         self.isr.iter().copied().filter(|id| self.broker != Some(*id))
     }
 
@@ -62,7 +62,7 @@ impl ReplicaEvidence {
     }
 
     /// Formats the other in-sync brokers, with their log end offsets if known. Returns `None` if there are none.
-    pub fn others_text(&self) -> Option<String> {
+    pub(crate) fn others_text(&self) -> Option<String> {
         let describe = |id: i32| match self.ends.iter().find(|(broker, _)| *broker == id) {
             Some((_, end)) => format!("{id} (log end offset {end})"),
             None => id.to_string(),
@@ -102,7 +102,7 @@ impl ReplicaEvidence {
     }
 
     /// Describes which other brokers are in sync, and how old that evidence is.
-    pub fn elsewhere(&self, now: Timestamp) -> String {
+    pub(crate) fn elsewhere(&self, now: Timestamp) -> String {
         let others = self.others_text().map(|it| format!("{it}; their data was not verified"));
         let others = others.as_deref().unwrap_or("no other broker");
         format!("in sync {}: {others}", self.source(now))

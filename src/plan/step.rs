@@ -19,6 +19,7 @@ pub enum Quarantine {
 /// What a step does to one file of its dir.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum StepAction {
     /// Removes the file.
     Remove {
@@ -111,6 +112,7 @@ pub enum StepAction {
 
 /// One change of one file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Step {
     /// The file's name inside its partition dir.
     pub file: String,

@@ -27,7 +27,7 @@ pub enum TruncationTarget {
 
 impl TruncationTarget {
     /// Returns a description of the target, for display.
-    pub fn label(self) -> String {
+    pub(crate) fn label(self) -> String {
         match self {
             Self::Offset(offset) => format!("offset {offset}"),
             Self::HighWatermark => "the high watermark".to_owned(),
@@ -37,7 +37,7 @@ impl TruncationTarget {
     }
 
     /// Returns whether the target depends on the checkpointed high watermark, which can be up to 5 s old.
-    pub fn uses_checkpoint(self) -> bool {
+    pub(crate) fn uses_checkpoint(self) -> bool {
         matches!(self, Self::HighWatermark | Self::LastStable)
     }
 }

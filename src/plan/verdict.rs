@@ -40,6 +40,7 @@ pub enum LossReason {
 
 /// A choice that the operator must make, because Kafka's recovery would delete valid records.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct LossDecision {
     /// The first reason for the loss.
     pub reason: LossReason,
@@ -89,6 +90,7 @@ impl LossDecision {
 /// What a plan decides of one log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "verdict", rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum Verdict {
     /// The files already match the result of Kafka's recovery, so there are no steps.
     Nothing,

@@ -9,7 +9,7 @@ use crate::terms::{CommandLine, Timestamp};
 const FUTURE_MS: i64 = 3_600_000;
 
 /// Returns the gaps, overlaps and future timestamps of a fully scanned log.
-pub fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {
+pub(crate) fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {
     let mut findings = Vec::new();
     for pair in log.segments.windows(2) {
         let [one, next] = pair else { continue };

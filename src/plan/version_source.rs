@@ -1,25 +1,16 @@
-//! Writes and reads the mark of a guessed Kafka version. A stored plan holds the origin of its version only as text.
-
-use super::RecoveryPlan;
+//! Writes and reads the mark of a guessed Kafka version. A stored file holds the origin of its version only as text.
 
 /// The end of the source of an assumed version.
-pub const NOT_DETECTED: &str = "not detected";
+const NOT_DETECTED: &str = "not detected";
 
 /// Returns the source of a version that was guessed. `basis` says how.
 pub(crate) fn guessed(basis: &str) -> String {
     format!("{basis}, {NOT_DETECTED}")
 }
 
-/// Checks whether the source of a version marks it as a guess.
-pub(crate) fn is_guessed(source: &str) -> bool {
+/// Checks whether the source in a stored plan, a recording or a status file marks its version as a guess.
+pub(crate) fn is_stored_guess(source: &str) -> bool {
     source.ends_with(NOT_DETECTED)
-}
-
-impl RecoveryPlan {
-    /// Checks whether the plan was made with a guessed Kafka version.
-    pub(crate) fn has_guessed_version(&self) -> bool {
-        is_guessed(&self.version_source)
-    }
 }
 
 #[cfg(test)]
@@ -33,7 +24,7 @@ mod tests {
             "newest known with ZooKeeper mode, not detected",
             "newest known that reads metadata.version level 21, not detected",
         ] {
-            assert!(is_guessed(source), "{source}");
+            assert!(is_stored_guess(source), "{source}");
         }
         assert_eq!(guessed("newest known"), "newest known, not detected");
     }
@@ -41,7 +32,7 @@ mod tests {
     #[test]
     fn a_given_or_detected_version_is_no_guess() {
         for source in ["flag", "kafka_2.13-4.1.0.jar in /opt/not detected/libs", ""] {
-            assert!(!is_guessed(source), "{source}");
+            assert!(!is_stored_guess(source), "{source}");
         }
     }
 }

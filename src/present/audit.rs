@@ -12,7 +12,7 @@ use crate::present::text::{self, with_period};
 use crate::terms::{Offset, Timestamp};
 
 /// Returns an entry in one line, with its time as it is stored.
-pub fn audit_sentence(entry: &AuditEntry) -> String {
+pub(crate) fn audit_sentence(entry: &AuditEntry) -> String {
     format!("{} {}{}: {}", entry.at, who_text(&entry.who), plan_text(entry), action_text(&entry.act, true))
 }
 

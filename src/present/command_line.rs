@@ -5,15 +5,10 @@ use crate::plan::evacuation::evacuation_command;
 use crate::plan::{HandOver, PlanKind, RecoveryPlan, TruncationTarget, Verdict};
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::{Cleanup, Truncate};
-use crate::terms::{CommandLine, TopicPartition, shell};
-
-/// Returns the option of `truncate` for `target`.
-pub fn truncation_option(target: TruncationTarget) -> String {
-    with_target(CommandLine::truncate(), target).build().arguments().split_off(1).join(" ")
-}
+use crate::terms::{CommandLine, TopicPartition};
 
 /// Returns the value of `--hand-over`.
-pub fn hand_over_word(hand_over: HandOver) -> &'static str {
+pub(crate) fn hand_over_word(hand_over: HandOver) -> &'static str {
     match hand_over {
         HandOver::None => "none",
         HandOver::Verify => "verify",
@@ -22,13 +17,8 @@ pub fn hand_over_word(hand_over: HandOver) -> &'static str {
 }
 
 /// Returns the first eight digits of a hash.
-pub fn short_hash(hash: &str) -> &str {
+pub(crate) fn short_hash(hash: &str) -> &str {
     hash.get(..8).unwrap_or(hash)
-}
-
-/// Quotes a word for a shell if necessary.
-pub fn quote(word: &str) -> String {
-    shell::quote(word)
 }
 
 /// Returns the command that accepts the hash of `plan`.

@@ -132,7 +132,7 @@ impl PlanSummary {
 
 /// The input that confirms a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Phrase {
+pub(crate) enum Phrase {
     /// `y`. Anything else means no.
     Yes,
     /// Exactly this text.
@@ -141,7 +141,7 @@ pub enum Phrase {
 
 impl Phrase {
     /// Returns a phrase that always confirms `plan`. It depends on the risk alone.
-    pub fn of(plan: &RecoveryPlan, host: &str) -> Self {
+    pub(crate) fn of(plan: &RecoveryPlan, host: &str) -> Self {
         let is_metadata = matches!(plan.act, PlanKind::Metadata(_));
         match plan.class() {
             None | Some(Class::A) => Self::Yes,
@@ -170,7 +170,7 @@ impl Phrase {
     }
 
     /// Checks whether `typed` confirms the plan.
-    pub fn accepts(&self, typed: &str) -> bool {
+    pub(crate) fn accepts(&self, typed: &str) -> bool {
         match self {
             Self::Yes => matches!(typed.trim(), "y" | "Y"),
             Self::Exactly(phrase) => typed.split_whitespace().eq(phrase.split_whitespace()),
@@ -303,20 +303,10 @@ fn changed_partitions(plan: &RecoveryPlan) -> Vec<&str> {
 }
 
 /// Returns the risk of a class as a short label.
-pub fn class_word(class: Option<Class>) -> &'static str {
+pub(crate) fn class_word(class: Option<Class>) -> &'static str {
     match class {
         None | Some(Class::A) => "No data loss",
         Some(Class::B) => "Same as Kafka would delete",
         Some(Class::C) => "DATA LOSS",
-    }
-}
-
-/// Explains the risk of a class.
-pub fn class_words(class: Option<Class>) -> &'static str {
-    match class {
-        None => "No data loss: only checkpoints and markers change.",
-        Some(Class::A) => "No data loss (class A): only files that can be rebuilt change.",
-        Some(Class::B) => "Same as Kafka would delete (class B): Kafka would remove this data too.",
-        Some(Class::C) => "DATA LOSS (class C): valid records are deleted.",
     }
 }

@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::log::Finding;
 use crate::plan::StopState;
+use crate::plan::version_source::is_stored_guess;
 use crate::terms::{KafkaVersion, Timestamp};
 
 /// A broker that was found on this host, as an entry in the list to choose from.
@@ -37,18 +38,6 @@ pub enum Presence {
     },
 }
 
-impl Presence {
-    /// Returns why the log dirs must not be changed. Returns `None` if no process uses them.
-    pub fn refusal(&self) -> Option<String> {
-        match self {
-            Self::Down => None,
-            Self::Running { pid: Some(pid) } => Some(format!("the broker is running (pid {pid})")),
-            Self::Running { pid: None } => Some("the broker is running: its lock is held".to_owned()),
-            Self::Unknown { why } => Some(format!("it is unknown whether the broker is running: {why}")),
-        }
-    }
-}
-
 /// The supervisor that would start the broker, and how to keep it from doing so.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Supervisor {
@@ -71,6 +60,9 @@ pub struct BrokerFacts {
     pub version: KafkaVersion,
     /// Where the version came from, as text for people.
     pub version_source: String,
+    /// Whether `version` is a guess. A recording says that only in `version_source`.
+    #[serde(skip)]
+    pub is_version_guessed: bool,
     /// The path of `server.properties`.
     pub config: Option<PathBuf>,
     /// Whether the broker is running.
@@ -86,6 +78,14 @@ pub struct BrokerFacts {
     pub act_refused: Option<String>,
     /// When the broker was inspected.
     pub at: Timestamp,
+}
+
+impl BrokerFacts {
+    pub(crate) fn read_recorded<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Box<Self>, D::Error> {
+        let mut facts = Box::<Self>::deserialize(deserializer)?;
+        facts.is_version_guessed = is_stored_guess(&facts.version_source);
+        Ok(facts)
+    }
 }
 
 /// What names, sizes and checkpoints show about one partition.

@@ -8,7 +8,7 @@ use super::text;
 use crate::cluster::NodeMetadata;
 
 /// Returns three lines: the age and the features of the metadata, the quorum, and the features at format time.
-pub fn lines(metadata: &NodeMetadata) -> Vec<String> {
+pub(crate) fn lines(metadata: &NodeMetadata) -> Vec<String> {
     let log = match metadata.as_of {
         Some((offset, at)) => format!(
             "The metadata log ends at offset {} ({} UTC). Features: {}.",
@@ -56,7 +56,7 @@ pub(crate) fn recorded_quorum(line: &str) -> Option<&str> {
 }
 
 /// Returns features and their levels, `metadata.version` first.
-pub fn features(levels: &BTreeMap<String, i16>) -> String {
+pub(crate) fn features(levels: &BTreeMap<String, i16>) -> String {
     const FIRST: &str = "metadata.version";
     let describe = |(name, level): (&String, &i16)| format!("{name} {level}");
     let first = levels.iter().filter(|(name, _)| *name == FIRST).map(describe);

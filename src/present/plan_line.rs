@@ -2,7 +2,7 @@
 
 /// The severity of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Tone {
+pub(crate) enum Tone {
     /// The line is neutral.
     Plain,
     /// The line is good news.
@@ -15,7 +15,7 @@ pub enum Tone {
 
 /// A labelled line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PlanLine {
+pub(crate) struct PlanLine {
     /// The label; empty if the line continues the one above.
     pub label: &'static str,
     /// The text.

@@ -2,13 +2,13 @@
 
 use crate::format::file_name::LOCK;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::{HandOver, LossDecision, LossReason, Quarantine, Repair, Step, StepAction, StopState};
+use crate::plan::{HandOver, LossReason, Quarantine, Repair, Step, StepAction};
 use crate::present::text;
 use crate::present::text::capitalized;
 use crate::terms::Offset;
 
 /// Returns the kind of a finding in a few words.
-pub fn code(code: FindingCode) -> String {
+pub(crate) fn code(code: FindingCode) -> String {
     let text = match code {
         FindingCode::TornTail => "torn write",
         FindingCode::ZeroTail => "zeros at the end",
@@ -38,16 +38,6 @@ pub fn code(code: FindingCode) -> String {
     text.to_owned()
 }
 
-/// Returns a severity in one word.
-pub fn severity(severity: Severity) -> &'static str {
-    match severity {
-        Severity::Routine => "routine",
-        Severity::Warning => "warning",
-        Severity::Loss => "LOSS",
-        Severity::Fatal => "FATAL",
-    }
-}
-
 /// Returns what a severity means for the operator.
 pub(crate) fn severity_label(severity: Severity) -> &'static str {
     match severity {
@@ -59,7 +49,7 @@ pub(crate) fn severity_label(severity: Severity) -> &'static str {
 }
 
 /// Returns the kind and the place of a finding: `CRC mismatch at offsets 333 to 334`.
-pub fn finding(finding: &Finding) -> String {
+pub(crate) fn finding(finding: &Finding) -> String {
     let kind = code(finding.code);
     match (finding.damage, finding.offset, finding.position) {
         (Some(damage), ..) => format!("{kind} at {}", damage.offsets_text()),
@@ -105,17 +95,8 @@ pub(crate) fn offset(offset: impl Into<Option<Offset>>) -> String {
     known.unwrap_or_else(|| "unknown".to_owned())
 }
 
-/// Returns the size of what Kafka would delete: `2 segments, 96.0 KiB`.
-pub fn loss(ask: &LossDecision) -> String {
-    let bytes = text::bytes(ask.lost_bytes);
-    match ask.lost_segments {
-        0 => bytes,
-        count => format!("{}, {bytes}", text::plural(count, "segment", "segments")),
-    }
-}
-
 /// Returns why Kafka would delete valid records.
-pub fn ask_reason(reason: LossReason) -> &'static str {
+pub(crate) fn ask_reason(reason: LossReason) -> &'static str {
     match reason {
         LossReason::BatchesBehindCut => "valid batches follow the damage in the same segment",
         LossReason::LaterSegments => "Kafka deletes all segments after the damage",
@@ -130,7 +111,7 @@ pub fn ask_reason(reason: LossReason) -> &'static str {
 }
 
 /// Describes a step in the imperative. The length of an index is left out, because most of it may be preallocated.
-pub fn step(step: &Step) -> String {
+pub(crate) fn step(step: &Step) -> String {
     let file = &step.file;
     match &step.action {
         StepAction::Remove { .. } if is_index(file) => format!("delete {file}"),
@@ -191,13 +172,13 @@ fn is_index(file: &str) -> bool {
 }
 
 /// Describes a change of owner and mode.
-pub fn owner(what: &str, to: &crate::plan::FileOwner) -> String {
+pub(crate) fn owner(what: &str, to: &crate::plan::FileOwner) -> String {
     let (uid, gid, mode) = (to.uid, to.gid, to.mode & 0o7777);
     format!("set the owner of {what} to user {uid} and group {gid}, mode {mode:o}")
 }
 
 /// Describes a repair of a log dir in the imperative.
-pub fn mend(mend: &Repair) -> String {
+pub(crate) fn mend(mend: &Repair) -> String {
     let name = mend.name();
     match mend {
         Repair::Write { text, replaces, .. } => {
@@ -215,24 +196,15 @@ pub fn mend(mend: &Repair) -> String {
 }
 
 /// Returns a suffix for a step whose bytes are saved in the quarantine.
-pub fn kept(step: &Step) -> &'static str {
+pub(crate) fn kept(step: &Step) -> &'static str {
     match step.quarantine {
         Quarantine::Keep if step.removed_bytes() > 0 => ", copied to the quarantine first",
         _ => "",
     }
 }
 
-/// Returns how a broker stopped, in one word.
-pub fn stop(stop: Option<StopState>) -> &'static str {
-    match stop {
-        Some(StopState::Clean) => "clean",
-        Some(StopState::Unclean) => "unclean",
-        None => "unknown",
-    }
-}
-
 /// Returns what a `--hand-over` value means for the next startup.
-pub fn hand_over(hand_over: HandOver) -> &'static str {
+pub(crate) fn hand_over(hand_over: HandOver) -> &'static str {
     match hand_over {
         HandOver::None => "the checkpoints stay as they are, so Kafka repeats the whole recovery",
         HandOver::Verify => "the recovery points are updated, so Kafka reads only each last segment again",

@@ -4,12 +4,11 @@ use crate::check::problems::DiskDamage;
 use crate::check::report::{HostReport, StartRisk};
 use crate::check::verdict::{Assessment, Impact, StartCause, StartVerdict, subject};
 use crate::log::{Damage, FindingCode};
-use crate::plan::LossDecision;
 use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, out_of_reach_text};
 use crate::present::account;
-use crate::present::text::{bytes, capitalized, count, finding_sentence, plural};
-use crate::terms::{CommandLine, Order};
+use crate::present::text::{capitalized, count, finding_sentence, plural};
+use crate::terms::CommandLine;
 
 /// Returns the verdict of a report and its reason.
 pub(crate) fn start_headline(report: &HostReport) -> String {
@@ -179,23 +178,6 @@ fn caution_reason(warnings: usize, unchecked: usize) -> String {
         (_, 0) => format!("Kafka will start, with {warned}"),
         _ => format!("{warned}, and not everything was checked"),
     }
-}
-
-/// Describes what startup would delete from the partitions that need a decision, and sorts them worst first.
-/// The text has no final period. Returns `None` if there is no such partition.
-pub fn do_not_start(asks: &mut [(&str, &LossDecision)]) -> Option<String> {
-    asks.order_by_key(|(_, ask)| std::cmp::Reverse((ask.lost_bytes, ask.lost_segments)));
-    let (name, worst) = asks.first()?;
-    let size = bytes(worst.lost_bytes);
-    let what = match worst.lost_records.filter(|records| *records > 0) {
-        Some(records) => plural(records, "valid record", "valid records"),
-        None => "valid records".to_owned(),
-    };
-    let others = match asks.len() as u64 - 1 {
-        0 => String::new(),
-        more => format!(", and more from {}", plural(more, "other partition", "other partitions")),
-    };
-    Some(format!("{}: Kafka would delete {what} ({size}) from {name}{others}", StartVerdict::DoNotStart.label()))
 }
 
 impl StartRisk {

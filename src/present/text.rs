@@ -6,7 +6,7 @@ use crate::format::quantity::{count_text, percent_of, plural_text, short_list};
 use crate::terms::Timestamp;
 
 /// The placeholder for an unknown number.
-pub const UNKNOWN: &str = "?";
+pub(crate) const UNKNOWN: &str = "?";
 
 /// Returns `bytes` with a binary unit and about three digits: `823 B`, `31.2 GiB`.
 pub fn bytes(bytes: u64) -> String {
@@ -14,7 +14,7 @@ pub fn bytes(bytes: u64) -> String {
 }
 
 /// Returns `done` and `total` in the unit of `total`: `31.2/48.0 GiB`.
-pub fn bytes_of(done: u64, total: u64) -> String {
+pub(crate) fn bytes_of(done: u64, total: u64) -> String {
     let (done, total) = (bytes(done), bytes(total));
     match (done.split_once(' '), total.split_once(' ')) {
         (Some((number, unit)), Some((_, same))) if unit == same => format!("{number}/{total}"),
@@ -28,28 +28,28 @@ pub fn count(number: u64) -> String {
 }
 
 /// Returns an offset with a comma between thousands and its sign.
-pub fn offset(offset: crate::terms::Offset) -> String {
+pub(crate) fn offset(offset: crate::terms::Offset) -> String {
     let sign = if offset.0 < 0 { "-" } else { "" };
     format!("{sign}{}", count(offset.0.unsigned_abs()))
 }
 
 /// Returns `one` or `many` behind the count: `1 log`, `12 logs`.
-pub fn plural(number: u64, one: &str, many: &str) -> String {
+pub(crate) fn plural(number: u64, one: &str, many: &str) -> String {
     plural_text(number, one, many)
 }
 
 /// Returns a span of `seconds`, in its two largest units: `45 s`, `18 min`, `1 h 12 min`, `3 d 4 h`.
-pub fn duration(seconds: u64) -> String {
+pub(crate) fn duration(seconds: u64) -> String {
     crate::plan::duration_text(seconds)
 }
 
 /// Returns a rate in bytes a second: `412 MiB/s`.
-pub fn rate(bytes_per_second: u64) -> String {
+pub(crate) fn rate(bytes_per_second: u64) -> String {
     format!("{}/s", bytes(bytes_per_second))
 }
 
 /// Returns `part` of `whole` in percent, rounded down so that 100 means all; `None` of nothing.
-pub fn percent(part: u64, whole: u64) -> Option<u64> {
+pub(crate) fn percent(part: u64, whole: u64) -> Option<u64> {
     percent_of(part, whole)
 }
 
@@ -87,7 +87,7 @@ pub(crate) fn progress(percent: Option<u64>, seconds_left: Option<u64>) -> Strin
 }
 
 /// Returns the time of day in `zone`: `14:02:31`.
-pub fn clock(at: Timestamp, zone: &TimeZone) -> String {
+pub(crate) fn clock(at: Timestamp, zone: &TimeZone) -> String {
     jiff::Timestamp::from_millisecond(at.0)
         .map_or_else(|_| UNKNOWN.to_owned(), |at| at.to_zoned(zone.clone()).strftime("%H:%M:%S").to_string())
 }
@@ -97,7 +97,7 @@ const YEAR_MS: i64 = 31_556_952_000;
 
 /// Returns date and time in `zone` to the second; `-` for Kafka's "none", the year alone where no calendar reaches: of
 /// microseconds taken for milliseconds that is what shows the mistake.
-pub fn date_time(at: Timestamp, zone: &TimeZone) -> String {
+pub(crate) fn date_time(at: Timestamp, zone: &TimeZone) -> String {
     if at.0 < 0 {
         return "-".to_owned();
     }
@@ -108,7 +108,7 @@ pub fn date_time(at: Timestamp, zone: &TimeZone) -> String {
 }
 
 /// Returns how long ago `then` was: `3 s ago`; `now` within the second.
-pub fn age(then: Timestamp, now: Timestamp) -> String {
+pub(crate) fn age(then: Timestamp, now: Timestamp) -> String {
     span(then, now).map_or_else(|| "now".to_owned(), |span| format!("{span} ago"))
 }
 
@@ -118,7 +118,7 @@ pub(crate) fn recent_age(then: Timestamp, now: Timestamp) -> String {
 }
 
 /// Returns how long it is until `then`: `3 h 20 min`; `now` if it has come.
-pub fn until(then: Timestamp, now: Timestamp) -> String {
+pub(crate) fn until(then: Timestamp, now: Timestamp) -> String {
     span(now, then).unwrap_or_else(|| "now".to_owned())
 }
 

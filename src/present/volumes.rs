@@ -28,14 +28,14 @@ pub struct VolumesFacts {
 }
 
 /// The headings of [`cells`].
-pub const TITLES: [&str; 8] = ["BROKER", "DIR", "STATE", "SIZE", "FREE", "USED", "KAFKA", "REPLICAS"];
+pub(crate) const TITLES: [&str; 8] = ["BROKER", "DIR", "STATE", "SIZE", "FREE", "USED", "KAFKA", "REPLICAS"];
 
 /// The limits of the numbers in the table.
-pub const CAVEAT: &str =
+pub(crate) const CAVEAT: &str =
     "As reported by the brokers. Log dirs on one file system show the same size. KAFKA counts only segments.";
 
 /// Returns the texts of a log dir's row.
-pub fn cells(volume: &BrokerVolume) -> [String; 8] {
+pub(crate) fn cells(volume: &BrokerVolume) -> [String; 8] {
     let used = volume.used_percent;
     [
         volume.broker.to_string(),
@@ -63,7 +63,7 @@ pub(crate) fn state_word(volume: &BrokerVolume) -> &'static str {
 pub(crate) const UNKNOWN: &str = "unknown";
 
 /// Returns a size, or `unknown`.
-pub fn known(bytes: Option<u64>) -> String {
+pub(crate) fn known(bytes: Option<u64>) -> String {
     bytes.map_or_else(|| UNKNOWN.to_owned(), text::bytes)
 }
 

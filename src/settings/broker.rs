@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use super::broker_check::visible;
 use super::properties::{decode_properties, parse_leniently, read_existing};
-use super::provider::{self, OnHost, Providers, own_variable};
+use super::provider::{self, OnHost, Providers};
 use super::{SettingsError, Source, Sourced};
 use crate::format::harmless::may_hold_secret;
 use crate::format::properties::Properties;
@@ -29,7 +29,7 @@ pub(crate) struct Environment<'a> {
 
 /// A broker's static configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BrokerConfig {
+pub(crate) struct BrokerConfig {
     /// The path of `server.properties`, or `None` if only log dirs were given.
     pub path: Option<PathBuf>,
     /// `log.dirs`, or else `log.dir`. The paths are absolute, and symlinks are not resolved.
@@ -62,11 +62,6 @@ impl BrokerConfig {
     /// # Errors
     ///
     /// Fails if the file is missing or invalid, Kafka would reject a value, or no log dir is set.
-    pub fn read(path: &Path, overrides: &[(String, String)], cwd: &Path) -> Result<Self, SettingsError> {
-        Self::read_in(path, overrides, cwd, &Environment { variable: &own_variable, on_host: &Path::to_owned })
-    }
-
-    /// Reads like [`BrokerConfig::read`], in the broker's `environment` instead of krescue's.
     pub(crate) fn read_in(
         path: &Path,
         overrides: &[(String, String)],
@@ -174,7 +169,7 @@ impl BrokerConfig {
     }
 
     /// Returns Kafka's defaults with the given log dirs, for a run without `server.properties`.
-    pub fn of_log_dirs(log_dirs: Sourced<Vec<PathBuf>>) -> Self {
+    pub(crate) fn of_log_dirs(log_dirs: Sourced<Vec<PathBuf>>) -> Self {
         Self {
             path: None,
             log_dirs,
@@ -324,11 +319,13 @@ fn invalid_value(key: &str, text: Sourced<String>, cause: String) -> SettingsErr
 mod tests {
     use super::*;
 
+    const OWN: Environment<'_> = Environment { variable: &provider::own_variable, on_host: &Path::to_owned };
+
     fn read(text: &str) -> Result<BrokerConfig, SettingsError> {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("server.properties");
         std::fs::write(&path, text).unwrap();
-        BrokerConfig::read(&path, &[], Path::new("/opt/kafka"))
+        BrokerConfig::read_in(&path, &[], Path::new("/opt/kafka"), &OWN)
     }
 
     #[test]
@@ -393,7 +390,7 @@ mod tests {
         let path = dir.path().join("server.properties");
         std::fs::write(&path, "log.dirs=/a\n").unwrap();
         let overrides = [("log.dirs".to_owned(), "/b".to_owned())];
-        let config = BrokerConfig::read(&path, &overrides, Path::new("/")).unwrap();
+        let config = BrokerConfig::read_in(&path, &overrides, Path::new("/"), &OWN).unwrap();
         assert_eq!(config.log_dirs.value, [Path::new("/b")]);
     }
 }

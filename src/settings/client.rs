@@ -19,7 +19,7 @@ const USED_KEYS: [&str; 7] = [
 
 /// A broker listener that accepts client connections.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BrokerListener {
+pub(crate) struct BrokerListener {
     /// The listener name, in upper case.
     pub name: String,
     /// `PLAINTEXT`, `SSL`, `SASL_PLAINTEXT` or `SASL_SSL`.
@@ -33,7 +33,7 @@ pub struct BrokerListener {
 /// # Errors
 ///
 /// Fails if the file is missing, unreadable or not a valid properties file, or if a provider has no value.
-pub fn read_client_properties(path: &Path) -> Result<Properties, SettingsError> {
+pub(crate) fn read_client_properties(path: &Path) -> Result<Properties, SettingsError> {
     let file = read_required(path)?;
     resolve_client_properties(&file, &file, path)
 }
@@ -65,16 +65,6 @@ pub(crate) fn resolve_client_properties(
 fn read_required(path: &Path) -> Result<Properties, SettingsError> {
     read_properties(path)?
         .ok_or_else(|| SettingsError::Read { path: path.to_owned(), source: rustix::io::Errno::NOENT.into() })
-}
-
-/// Returns the listeners in the broker configuration at `path`, except the controller listeners.
-///
-/// # Errors
-///
-/// Fails if the file is missing, unreadable or not a valid properties file.
-pub fn broker_listeners(path: &Path) -> Result<Vec<BrokerListener>, SettingsError> {
-    let file = read_required(path)?;
-    Ok(listeners(|key| file.get(key)))
 }
 
 impl BrokerListener {

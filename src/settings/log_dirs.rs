@@ -15,7 +15,7 @@ const MAX_SUBDIRS: usize = 1000;
 
 /// The log dirs of a run, split into usable ones and errors for the rest.
 #[derive(Debug)]
-pub struct CheckedLogDirs {
+pub(crate) struct CheckedLogDirs {
     /// The readable directories, spelled as configured.
     pub usable: Vec<PathBuf>,
     /// One error for each log dir that cannot be used.
@@ -29,7 +29,7 @@ pub struct CheckedLogDirs {
 /// # Errors
 ///
 /// Fails on duplicate or nested log dirs, or on a partition directory, because no plan could be correct.
-pub fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs, SettingsError> {
+pub(crate) fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs, SettingsError> {
     let mut checked = CheckedLogDirs { usable: Vec::new(), broken: Vec::new() };
     let mut seen: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
     for dir in &log_dirs.value {

@@ -39,55 +39,42 @@ struct PolicyFile {
 /// Reads the policy in `dir`. An unreadable or invalid file yields a policy that forbids all changes and gives the
 /// reason.
 pub(super) fn read_policy(dir: &Path) -> Policy {
-    read_rules(dir).policy
-}
-
-/// The policy, and the rules for which its public type has no field.
-#[derive(Default)]
-struct Rules {
-    policy: Policy,
-    no_record_view: Option<Rule<()>>,
-    no_start_stop: Option<Rule<()>>,
-    no_broker_login: Option<Rule<()>>,
-}
-
-fn read_rules(dir: &Path) -> Rules {
-    let mut rules = Rules::default();
-    if let Err(broken) = read_files(dir, &mut rules) {
-        rules.policy.broken = Some(broken);
+    let mut policy = Policy::default();
+    if let Err(broken) = read_files(dir, &mut policy) {
+        policy.broken = Some(broken);
     }
-    rules
+    policy
 }
 
 /// Returns why the dashboard may not show records on this host.
 pub(crate) fn record_view_ban() -> Option<String> {
-    ban("the view of records", |rules| rules.no_record_view)
+    ban("the view of records", |policy| policy.no_record_view)
 }
 
 /// Returns why the dashboard may not start or stop the broker on this host.
 pub(crate) fn start_stop_ban() -> Option<String> {
-    ban("starting and stopping the broker", |rules| rules.no_start_stop)
+    ban("starting and stopping the broker", |policy| policy.no_start_stop)
 }
 
 /// Returns why krescue may not connect with the broker's own login on this host.
 pub(crate) fn broker_login_ban() -> Option<String> {
-    ban("the use of the broker's login", |rules| rules.no_broker_login)
+    ban("the use of the broker's login", |policy| policy.no_broker_login)
 }
 
 /// Returns why `what` is forbidden. A policy that cannot be read may forbid it.
-fn ban(what: &str, rule: fn(Rules) -> Option<Rule<()>>) -> Option<String> {
+fn ban(what: &str, rule: fn(Policy) -> Option<Rule<()>>) -> Option<String> {
     // Unit tests open the dashboard in their own process, and must not depend on the policy of the machine.
     if cfg!(test) {
         return None;
     }
-    let rules = read_rules(Path::new(super::SYSTEM_FILE).parent()?);
-    if let Some(why) = &rules.policy.broken {
+    let policy = read_policy(Path::new(super::SYSTEM_FILE).parent()?);
+    if let Some(why) = &policy.broken {
         return Some(format!("the host's policy is unknown: {why}"));
     }
-    Some(format!("the host's policy forbids {what} ({})", rule(rules)?.place))
+    Some(format!("the host's policy forbids {what} ({})", rule(policy)?.place))
 }
 
-fn read_files(dir: &Path, rules: &mut Rules) -> Result<(), String> {
+fn read_files(dir: &Path, policy: &mut Policy) -> Result<(), String> {
     let mut files = vec![dir.join("policy.toml")];
     let more = dir.join("policy.d");
     match std::fs::read_dir(&more) {
@@ -105,7 +92,7 @@ fn read_files(dir: &Path, rules: &mut Rules) -> Result<(), String> {
     files.sort();
     for path in files {
         match read_short_text(&path) {
-            Ok(text) => add(rules, &path, &text)?,
+            Ok(text) => add(policy, &path, &text)?,
             Err(error) if error.kind() == io::ErrorKind::NotFound && !path.is_symlink() => {}
             Err(error) => return Err(read_error(&path, &error)),
         }
@@ -117,9 +104,8 @@ fn read_error(path: &Path, error: &io::Error) -> String {
     format!("{} cannot be read: {error}", path.display())
 }
 
-/// Adds the rules of one file to `rules`.
-fn add(rules: &mut Rules, path: &Path, text: &str) -> Result<(), String> {
-    let policy = &mut rules.policy;
+/// Adds the rules of one file to `policy`.
+fn add(policy: &mut Policy, path: &Path, text: &str) -> Result<(), String> {
     let line = |at: usize| text.get(..at).map_or(1, |before| before.matches('\n').count() + 1);
     let file: PolicyFile = toml::from_str(text).map_err(|error| {
         let at = error.span().map_or(1, |span| line(span.start));
@@ -136,16 +122,11 @@ fn add(rules: &mut Rules, path: &Path, text: &str) -> Result<(), String> {
         }
     };
     first(&mut policy.read_only, on("read_only", file.read_only));
-    let record_view = on("forbid_record_view", file.forbid_record_view);
-    first(&mut rules.no_record_view, record_view);
-    let start_stop = on("forbid_start_stop", file.forbid_start_stop);
-    first(&mut rules.no_start_stop, start_stop);
-    let broker_login = on("forbid_broker_login", file.forbid_broker_login);
-    first(&mut rules.no_broker_login, broker_login);
-    let yes_to_all = on("forbid_yes_to_all", file.forbid_yes_to_all);
-    first(&mut policy.no_yes_to_all, yes_to_all);
-    let like_kafka = on("forbid_like_kafka", file.forbid_like_kafka);
-    first(&mut policy.no_like_kafka, like_kafka);
+    first(&mut policy.no_record_view, on("forbid_record_view", file.forbid_record_view));
+    first(&mut policy.no_start_stop, on("forbid_start_stop", file.forbid_start_stop));
+    first(&mut policy.no_broker_login, on("forbid_broker_login", file.forbid_broker_login));
+    first(&mut policy.no_yes_to_all, on("forbid_yes_to_all", file.forbid_yes_to_all));
+    first(&mut policy.no_like_kafka, on("forbid_like_kafka", file.forbid_like_kafka));
     policy.no_classes.extend(
         file.forbid_classes
             .iter()

@@ -18,16 +18,6 @@ pub(super) fn read_properties(path: &Path) -> Result<Option<Properties>, Setting
     bytes.map(|bytes| decode_properties(path, &bytes)).transpose()
 }
 
-/// Reads a MirrorMaker 2 properties file, and returns the parsed properties and the raw bytes.
-///
-/// # Errors
-///
-/// Fails if the file is missing, unreadable or invalid.
-pub fn read_mm2_properties(path: &Path) -> Result<(Properties, Vec<u8>), SettingsError> {
-    let bytes = read_existing(path)?;
-    Ok((decode_properties(path, &bytes)?, bytes))
-}
-
 /// Reads a configuration file that must exist.
 pub(super) fn read_existing(path: &Path) -> Result<Vec<u8>, SettingsError> {
     read_bytes(path)?

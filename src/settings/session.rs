@@ -17,14 +17,14 @@ use crate::plan::{Policy, Rule};
 use crate::terms::KafkaVersion;
 
 /// The path of the host-wide settings file.
-pub const SYSTEM_FILE: &str = "/etc/krescue/krescue.properties";
+pub(crate) const SYSTEM_FILE: &str = "/etc/krescue/krescue.properties";
 
 /// The built-in defaults, which are also the documentation of the keys.
 const DEFAULTS: &str = include_str!("../../assets/default-settings.properties");
 
 /// The settings given on the command line. An option that is absent is `None`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Flags {
+pub(crate) struct Flags {
     /// The value of `--config`.
     pub config: Option<PathBuf>,
     /// The value of `--log-dirs`.
@@ -47,7 +47,7 @@ pub struct Flags {
 
 /// The place where truncated and deleted data is saved.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Quarantine {
+pub(crate) enum Quarantine {
     /// No copy is kept.
     None,
     /// Copies are kept in this directory.
@@ -68,7 +68,7 @@ impl FromStr for Quarantine {
 
 /// The settings of one run, each with its source.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Settings {
+pub(crate) struct Settings {
     /// The broker's `server.properties`, if one was given.
     pub config: Option<Sourced<PathBuf>>,
     /// Log dirs that replace those of the configuration.
@@ -112,7 +112,7 @@ impl Settings {
     /// # Errors
     ///
     /// Fails on an unreadable file, an unknown key or an invalid value. The error names the layer.
-    pub fn read(
+    pub(crate) fn read(
         system_file: &Path,
         env: impl IntoIterator<Item = (OsString, OsString)>,
         flags: &Flags,

@@ -56,7 +56,7 @@ impl fmt::Display for Source {
 
 /// A value with its source.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Sourced<T> {
+pub(crate) struct Sourced<T> {
     /// The effective value.
     pub value: T,
     /// The place where the value was set.
@@ -65,12 +65,12 @@ pub struct Sourced<T> {
 
 impl<T> Sourced<T> {
     /// Returns `value` from `source`.
-    pub fn new(value: T, source: Source) -> Self {
+    pub(crate) fn new(value: T, source: Source) -> Self {
         Self { value, source }
     }
 
     /// Applies `f` to the value and keeps the source.
-    pub fn map<U>(self, f: impl FnOnce(T) -> U) -> Sourced<U> {
+    pub(crate) fn map<U>(self, f: impl FnOnce(T) -> U) -> Sourced<U> {
         Sourced { value: f(self.value), source: self.source }
     }
 }

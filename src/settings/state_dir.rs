@@ -32,7 +32,7 @@ pub(super) fn default_dir(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<
 }
 
 /// Returns whether files can be created in `dir`, or whether a missing `dir` can be created. Nothing is written.
-pub fn is_writable(dir: &Path) -> bool {
+pub(crate) fn is_writable(dir: &Path) -> bool {
     // The last ancestor of a relative path is the empty path, which does not exist.
     let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     dir.ancestors()
@@ -45,7 +45,7 @@ pub fn is_writable(dir: &Path) -> bool {
 /// # Errors
 ///
 /// Returns [`SettingsError::StateInLogDir`].
-pub fn check_state_dir(state: &Sourced<PathBuf>, log_dirs: &[PathBuf]) -> Result<(), SettingsError> {
+pub(crate) fn check_state_dir(state: &Sourced<PathBuf>, log_dirs: &[PathBuf]) -> Result<(), SettingsError> {
     let resolved = resolve(&state.value);
     for log_dir in log_dirs {
         if resolved.starts_with(resolve(log_dir)) {
@@ -60,7 +60,7 @@ pub fn check_state_dir(state: &Sourced<PathBuf>, log_dirs: &[PathBuf]) -> Result
 }
 
 /// Returns a warning if the contents of `state` may not survive a restart.
-pub fn state_dir_warning(state: &Path) -> Option<String> {
+pub(crate) fn state_dir_warning(state: &Path) -> Option<String> {
     let absolute = std::path::absolute(state).ok()?;
     let existing = absolute.ancestors().find(|dir| dir.exists())?;
     let place = match file_system(existing)? {

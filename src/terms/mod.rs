@@ -26,9 +26,9 @@ mod kafka_version;
 pub(crate) mod limits;
 mod offset;
 mod order;
-mod partition;
+pub(crate) mod partition;
 pub(crate) mod printable;
-mod producer;
+pub(crate) mod producer;
 mod recurrence;
 pub(crate) mod rights;
 pub(crate) mod shell;
@@ -45,10 +45,7 @@ pub use offset::{LeaderEpoch, Offset, Position};
 pub use partition::TopicPartition;
 pub use timestamp::Timestamp;
 
-// Rustdoc shows only what a program needs. These items are released too.
-#[doc(hidden)]
-pub use self::{
-    kafka_version::ParseVersionError,
+pub(crate) use self::{
     partition::Uuid,
     producer::{ProducerEpoch, ProducerId},
 };

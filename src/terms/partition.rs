@@ -35,12 +35,12 @@ pub struct Uuid(pub [u8; 16]);
 impl Uuid {
     /// Returns whether this is one of the first 100 ids, which Kafka reserves for unassigned, lost and migrating
     /// directories (`DirectoryId.reserved`).
-    pub fn is_reserved(self) -> bool {
+    pub(crate) fn is_reserved(self) -> bool {
         u128::from_be_bytes(self.0) < 100
     }
 
     /// The id that means "none".
-    pub const ZERO: Self = Self([0; 16]);
+    pub(crate) const ZERO: Self = Self([0; 16]);
 
     /// Parses 22 characters of URL-safe base64. Returns `None` for any other text.
     pub fn parse(text: &str) -> Option<Self> {

@@ -9,7 +9,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use krescue::disk::{LockState, lock_state, users_in};
+use krescue::testing::disk::{LockState, lock_state, users_in};
 use serde_json::Value;
 use test_support::namespace::{inside, mount_tmpfs};
 use test_support::real_kafka::admin::Admin;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use krescue::format::file_name::PartitionFile;
-use krescue::plan::{EvidenceSource, OnLoss, RecoveryInputs, ReplicaEvidence, StopState, TruncationTarget, Verdict};
+use krescue::plan::{OnLoss, Verdict};
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
+use krescue::testing::format::file_name::PartitionFile;
+use krescue::testing::plan::{EvidenceSource, RecoveryInputs, ReplicaEvidence, StopState, TruncationTarget};
 use test_support::real_kafka::checkpoint::{self, HIGH_WATERMARK, LOG_START, RECOVERY_POINT};
 use test_support::real_kafka::compare::{differences, is_compared, order};
 use test_support::real_kafka::loader::Loaded;

@@ -5,9 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, apply_here, start_plan};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, start_plan};
 use krescue::plan::HandOver;
 use krescue::terms::Timestamp;
+use krescue::testing::engine::apply_here;
 use test_support::real_kafka::checkpoint::{self, LOG_START, RECOVERY_POINT};
 use test_support::real_kafka::compare::is_compared;
 use test_support::real_kafka::loader::{Loaded, Node, load};
@@ -162,7 +163,7 @@ fn apply(
     hand_over: HandOver,
     storage: &StoppingStorage,
     source: &Source,
-    configs: &BTreeMap<String, krescue::plan::LogConfig>,
+    configs: &BTreeMap<String, krescue::testing::plan::LogConfig>,
 ) -> JobOutcome {
     let state = log_dir.with_extension("state");
     let version = source.kafka.version.parse().unwrap();

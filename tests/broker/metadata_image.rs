@@ -8,11 +8,11 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use krescue::cluster::{ConfigLevels, ConfigPhase, LogConfig, MetadataImage};
-use krescue::disk::RealStorage;
-use krescue::engine::read_metadata_dir;
-use krescue::format::properties::Properties;
 use krescue::terms::TopicPartition;
+use krescue::testing::cluster::{ConfigLevels, ConfigPhase, LogConfig, MetadataImage};
+use krescue::testing::disk::RealStorage;
+use krescue::testing::engine::read_metadata_dir;
+use krescue::testing::format::properties::Properties;
 use test_support::config_text::{as_text, source_number};
 use test_support::real_kafka::admin::Admin;
 use test_support::real_kafka::broker::{Broker, free_ports};
@@ -217,7 +217,9 @@ fn settled(shell: &mut Admin, metadata: &Path) -> (BTreeSet<String>, MetadataIma
         topics.all(|(_, topic)| {
             let mut partitions = topic.partitions.values();
             partitions.all(|of| {
-                of.directories.iter().all(|id| id.to_string().len() == 22 && *id != krescue::terms::Uuid::default())
+                of.directories
+                    .iter()
+                    .all(|id| id.to_string().len() == 22 && *id != krescue::testing::terms::Uuid::default())
             })
         })
     };

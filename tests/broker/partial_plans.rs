@@ -5,8 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use krescue::plan::{LogConfig, OnLoss, RecoveryInputs, Step, StepAction, StopState, Verdict};
+use krescue::plan::{OnLoss, Step, StepAction, Verdict};
 use krescue::terms::{Offset, Timestamp, TopicPartition};
+use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
 use test_support::memory_dir::MemoryDir;
 use test_support::real_kafka::checkpoint::{self, LOG_START, Offsets, RECOVERY_POINT};
 use test_support::real_kafka::compare::{

@@ -4,10 +4,11 @@ use std::fs;
 use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex};
 
-use krescue::disk::DiskAction;
-use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, apply_here, start_plan};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, start_plan};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::Timestamp;
+use krescue::testing::disk::DiskAction;
+use krescue::testing::engine::apply_here;
 use test_support::faults::{Fault, FaultyStorage};
 use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
 use test_support::real_kafka::source::{SETTINGS, Source};

@@ -8,14 +8,12 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use krescue::disk::RealStorage;
-use krescue::engine::{
-    Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, TruncationSpec, Who, apply_here, start_plan,
-};
-use krescue::plan::{
-    EvidenceSource, HandOver, LogConfig, PartitionPlan, ReplicaEvidence, StopState, TruncationTarget, Verdict,
-};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who, start_plan};
+use krescue::plan::{HandOver, PartitionPlan, Verdict};
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
+use krescue::testing::disk::RealStorage;
+use krescue::testing::engine::{TruncationSpec, apply_here};
+use krescue::testing::plan::{EvidenceSource, LogConfig, ReplicaEvidence, StopState, TruncationTarget};
 use test_support::real_kafka::batches::batches;
 use test_support::real_kafka::checkpoint::{self, CLEANER, HIGH_WATERMARK, LOG_START, Offsets, RECOVERY_POINT};
 use test_support::real_kafka::compare::{differences, is_compared, order};

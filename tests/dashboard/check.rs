@@ -131,11 +131,11 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
         return;
     }
     let folder = folder();
-    let full = crate::demo::write_full_disk(folder.path()).unwrap();
+    let full = crate::demo::fill_disk(folder.path(), crate::demo::write_crashed, Ok).unwrap();
     let mut session = EventLoop::over(folder, full.tree);
     // The volume is unmounted before its folder is removed.
     let volume = full.volume;
-    assert_eq!(volume.limit(), None);
+    assert!(matches!(volume, crate::demo::FullVolume::Own(_)));
     // A cleanup accepts only the real time.
     std::sync::Arc::make_mut(&mut session.dashboard.context).now_given = false;
     session.run_until(|world| world.logs.advice().is_some());

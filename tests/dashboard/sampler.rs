@@ -11,9 +11,8 @@ use std::time::{Duration, SystemTime};
 use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, file_name, set_modified};
 
 use crate::disk::{DiskError, DiskView, Listed, ReadAt, RealStorage, Storage};
-use crate::engine::{
-    BrokerActivity, LogDirSampler, RetentionSpec, SampleRequest, read_retention_with_times, survey_all,
-};
+use crate::engine::survey::volume_survey::survey_all;
+use crate::engine::{BrokerActivity, LogDirSampler, RetentionSpec, SampleRequest, read_retention_with_times};
 use crate::plan::retention::LogFacts;
 use crate::plan::sample::LogDirSample;
 use crate::terms::Timestamp;

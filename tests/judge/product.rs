@@ -9,12 +9,14 @@ use std::process::Command;
 use std::sync::{Arc, RwLock};
 
 use base64::Engine as _;
-use krescue::disk::DiskAction;
-use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Reading, Who, apply_here, plan_here};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Reading, Who};
 use krescue::log::{FindingCode, Severity};
-use krescue::plan::salvage::TransactionOutcome;
-use krescue::plan::{HandOver, LogConfig, OnLoss, Verdict};
+use krescue::plan::{HandOver, OnLoss, Verdict};
 use krescue::terms::{Offset, Timestamp};
+use krescue::testing::disk::DiskAction;
+use krescue::testing::engine::{apply_here, plan_here};
+use krescue::testing::plan::LogConfig;
+use krescue::testing::plan::salvage::TransactionOutcome;
 use serde_json::Value;
 use tempfile::TempDir;
 use test_support::BINARY;
@@ -215,10 +217,8 @@ impl<'a> Node<'a> {
                 lost.extend(salvage.lost_offsets().iter().map(|[first, last]| first.0..last.0 + 1));
                 let state = home.join("state");
                 let stored = PlanStore::new(&state).save(made).unwrap();
-                let job = JobSpec {
-                    threads: Some(1),
-                    ..JobSpec::of(&stored, self.now(), Who::named("the judge"), Confirmed::YesToAll)
-                };
+                let mut job = JobSpec::of(&stored, self.now(), Who::named("the judge"), Confirmed::YesToAll);
+                job.threads = Some(1);
                 match apply_here(&storage, &state, &stored, &job, |_| ()) {
                     JobOutcome::Done => Salvaged::Done(lost),
                     other => Salvaged::Failed(format!("the apply ends with {other:?}")),

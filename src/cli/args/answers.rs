@@ -30,7 +30,7 @@ impl From<HandOverArg> for HandOver {
 /// Whether to apply a plan, and how it is confirmed.
 #[derive(Debug, Clone, Default, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct Answers {
+pub(crate) struct Answers {
     /// Apply the plan after you confirm it
     #[arg(long, visible_alias = "execute")]
     pub apply: bool,
@@ -40,11 +40,14 @@ pub struct Answers {
     /// Answer yes to every confirmation, for scripts
     #[arg(long, requires = "apply", conflicts_with = "yes")]
     pub yes_to_all: bool,
+    /// Only show the plan, which is the default
+    #[arg(long, conflicts_with = "apply", display_order = 998)]
+    pub dry_run: bool,
 }
 
 impl Answers {
     /// Returns the hash of the stored plan to apply, if one was given.
-    pub fn stored(&self) -> Option<&HashPrefix> {
+    pub(crate) fn stored(&self) -> Option<&HashPrefix> {
         self.yes.as_ref().filter(|_| self.apply)
     }
 }

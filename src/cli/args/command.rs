@@ -7,7 +7,7 @@ use clap::Subcommand;
 use crate::cli::command::accept_loss::AcceptLossArgs;
 use crate::cli::command::audit::AuditArgs;
 use crate::cli::command::balance::BalanceArgs;
-use crate::cli::command::cleanup::args::{CleanupArgs, CleanupChoiceArgs};
+use crate::cli::command::cleanup::args::CleanupArgs;
 use crate::cli::command::completions::CompletionsArgs;
 use crate::cli::command::cordon::CordonArgs;
 use crate::cli::command::delete_records::DeleteRecordsArgs;
@@ -25,16 +25,16 @@ use crate::cli::command::mirror::args::MirrorArgs;
 use crate::cli::command::move_replica::MoveArgs;
 use crate::cli::command::preflight::PreflightArgs;
 use crate::cli::command::prescan::PrescanArgs;
-use crate::cli::command::quarantine::QuarantineAction;
-use crate::cli::command::quota::{MoreQuotaArgs, QuotaArgs};
-use crate::cli::command::recover::{MoreRecoverArgs, RecoverArgs};
+use crate::cli::command::quarantine::QuarantineCommand;
+use crate::cli::command::quota::QuotaArgs;
+use crate::cli::command::recover::RecoverArgs;
 use crate::cli::command::replay::ReplayArgs;
-use crate::cli::command::replicas::args::{ReassignmentArgs, ReplicasArgs};
+use crate::cli::command::replicas::args::ReplicasArgs;
 use crate::cli::command::rescue_pod::RescuePodArgs;
-use crate::cli::command::retention::{MoreRetentionArgs, RetentionArgs};
+use crate::cli::command::retention::RetentionArgs;
 use crate::cli::command::salvage::SalvageArgs;
 use crate::cli::command::scan::ScanArgs;
-use crate::cli::command::segments::args::{MoreSegmentsArgs, SegmentsArgs};
+use crate::cli::command::segments::args::SegmentsArgs;
 use crate::cli::command::status::args::StatusArgs;
 use crate::cli::command::stop::StopArgs;
 use crate::cli::command::transactions::TransactionsArgs;
@@ -55,12 +55,7 @@ pub(in crate::cli) enum Command {
     /// Check every batch and index entry; can resume and fix indexes
     Verify(VerifyArgs),
     /// Recover the partitions of a stopped broker after a crash
-    Recover {
-        #[command(flatten)]
-        args: RecoverArgs,
-        #[command(flatten)]
-        more: MoreRecoverArgs,
-    },
+    Recover(RecoverArgs),
     /// Check whether it is safe to start or stop the broker
     Preflight(PreflightArgs),
     /// Keep scanning a running broker, so that recovery takes seconds
@@ -72,12 +67,7 @@ pub(in crate::cli) enum Command {
     /// Repair a corrupt partition, losing only the damaged bytes
     Salvage(SalvageArgs),
     /// Show which segments retention will delete, when and why
-    Segments {
-        #[command(flatten)]
-        args: SegmentsArgs,
-        #[command(flatten)]
-        more: MoreSegmentsArgs,
-    },
+    Segments(SegmentsArgs),
     /// Decode a segment, index, snapshot or checkpoint file
     Dump(DumpArgs),
     /// Print a topic's records as JSON lines, also past damage
@@ -89,35 +79,15 @@ pub(in crate::cli) enum Command {
     /// Show what fills each log dir's volume and when it will be full
     Volumes(VolumesArgs),
     /// Show which replicas lag, by how much and why
-    Replicas {
-        #[command(flatten)]
-        args: ReplicasArgs,
-        #[command(flatten)]
-        reassignment: ReassignmentArgs,
-    },
+    Replicas(ReplicasArgs),
     /// Delete stale files or old segments, the safest first
-    Cleanup {
-        #[command(flatten)]
-        args: CleanupArgs,
-        #[command(flatten)]
-        choices: CleanupChoiceArgs,
-    },
+    Cleanup(CleanupArgs),
     /// Show, change or restore a topic's retention
-    Retention {
-        #[command(flatten)]
-        args: RetentionArgs,
-        #[command(flatten)]
-        more: MoreRetentionArgs,
-    },
+    Retention(RetentionArgs),
     /// Delete a partition's records before an offset or a time
     DeleteRecords(DeleteRecordsArgs),
     /// Limit how fast producers can write
-    Quota {
-        #[command(flatten)]
-        args: QuotaArgs,
-        #[command(flatten)]
-        more: MoreQuotaArgs,
-    },
+    Quota(QuotaArgs),
     /// Move a replica to another log dir of the same broker
     Move(MoveArgs),
     /// Even out the log dirs of a broker with the fewest moves
@@ -134,7 +104,7 @@ pub(in crate::cli) enum Command {
     Undo(UndoArgs),
     /// List or delete backups, or save deleted records
     #[command(subcommand)]
-    Quarantine(QuarantineAction),
+    Quarantine(QuarantineCommand),
     /// Inspect flows, translate offsets and fail over consumer groups
     Mirror(MirrorArgs),
     /// Show who applied, undid or purged what

@@ -3,7 +3,7 @@
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
-use clap::Args as ClapArgs;
+use clap::{ArgAction, Args as ClapArgs, ColorChoice};
 
 use crate::cli::value::parse_time;
 use crate::terms::{KafkaVersion, Timestamp};
@@ -12,7 +12,7 @@ use crate::terms::{KafkaVersion, Timestamp};
 #[derive(Debug, Clone, Default, ClapArgs)]
 #[command(next_help_heading = "Global options")]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct GlobalArgs {
+pub(crate) struct GlobalArgs {
     /// The broker's server.properties
     ///
     /// By default krescue takes the file of the running broker or of its systemd unit, and then tries the usual paths.
@@ -83,4 +83,42 @@ pub struct GlobalArgs {
     /// Draw bars, arrows and lines with ASCII only
     #[arg(long, global = true)]
     pub ascii: bool,
+
+    /// Choose a broker by container name or node id
+    ///
+    /// This is needed only on a host with several. A command for the cluster needs no choice if they all belong to it.
+    #[arg(long, global = true, value_name = "NAME")]
+    pub node: Option<String>,
+
+    /// Connect as this host's broker does to its peers
+    ///
+    /// krescue takes the SASL login or the TLS certificate from the broker's configuration. That identity is usually a
+    /// super user. The setting broker.login=true makes the choice last.
+    #[arg(long, global = true)]
+    pub broker_login: bool,
+
+    /// Show details and harmless notes
+    ///
+    /// Also logs to standard error, except in the dashboard. With -vv the log includes debug events.
+    #[arg(short, long, global = true, action = ArgAction::Count)]
+    pub verbose: u8,
+
+    /// Use color: auto, always or never
+    ///
+    /// With auto, only a terminal gets color, and setting `NO_COLOR` turns it off.
+    #[arg(
+        long,
+        global = true,
+        value_name = "WHEN",
+        default_value = "auto",
+        hide_possible_values = true,
+        hide_default_value = true
+    )]
+    pub color: ColorChoice,
+
+    /// Append a debug log to this file, for a bug report
+    ///
+    /// The dashboard and the job of an apply write to it too. Passwords and keys are not logged.
+    #[arg(long, global = true, value_name = "FILE")]
+    pub log_file: Option<PathBuf>,
 }

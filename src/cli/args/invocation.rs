@@ -5,28 +5,17 @@ use std::path::{Path, PathBuf};
 
 use clap::{ColorChoice, Parser};
 
+use super::GlobalArgs;
 use super::command::Command;
-use super::login::LoginArgs;
-use super::{GlobalArgs, OutputArgs};
 use crate::cli::output::{Colored, Console, Heartbeat, Options, terminal_columns};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
 
 /// Diagnose and recover a Kafka broker's storage, on the broker's host
 #[derive(Debug, Parser)]
-#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 #[command(name = "krescue", version, max_term_width = 100)]
 pub(in crate::cli) struct Invocation {
     #[command(flatten)]
     pub(in crate::cli) global: GlobalArgs,
-    /// Choose a broker by container name or node id
-    ///
-    /// This is needed only on a host with several. A command for the cluster needs no choice if they all belong to it.
-    #[arg(long, global = true, value_name = "NAME", help_heading = "Global options")]
-    pub(in crate::cli) node: Option<String>,
-    #[command(flatten)]
-    pub(in crate::cli) login: LoginArgs,
-    #[command(flatten)]
-    pub(in crate::cli) output: OutputArgs,
     /// Without a command, the dashboard opens.
     #[command(subcommand)]
     pub(in crate::cli) command: Option<Command>,
@@ -36,11 +25,6 @@ pub(in crate::cli) struct Invocation {
     /// The partitions that were named by the path of their dir.
     #[arg(skip)]
     pub(in crate::cli) partition_paths: Vec<PathBuf>,
-    /// The topics and partitions that narrow the command.
-    #[arg(skip)]
-    pub(in crate::cli) names: Vec<String>,
-    #[arg(skip)]
-    pub(in crate::cli) is_dry_run: bool,
     #[arg(skip)]
     pub(super) json: bool,
 }
@@ -115,7 +99,7 @@ impl Invocation {
         let is_terminal = io::stdout().is_terminal();
         let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_some_and(|term| term == "dumb");
-        let color = match self.output.color {
+        let color = match self.global.color {
             // Text that is built for people also ends up in JSON strings.
             _ if self.json => Colored::Neither,
             ColorChoice::Always => Colored::Both,
@@ -125,7 +109,7 @@ impl Invocation {
             ColorChoice::Auto => Colored::Stdout,
         };
         Options {
-            verbosity: self.output.verbose,
+            verbosity: self.global.verbose,
             color,
             ascii: self.global.ascii || (is_terminal && terminal_needs_ascii()),
             columns: terminal_columns(io::stdout()),

@@ -2,8 +2,6 @@
 
 use std::ffi::OsString;
 
-use clap::Args as ClapArgs;
-
 use super::GlobalArgs;
 use crate::cli::output::Console;
 use crate::ops::{ErrorCode, OpError};
@@ -11,41 +9,23 @@ use crate::settings::{broker_login, broker_login_ban};
 use crate::terms::broker_login::{LOGIN_KEY, PURPOSE, general_step, set_step};
 use crate::terms::{CommandLine, GlobalOptions};
 
-// This option is added to the parser beside `GlobalArgs`, whose fields are public API.
-#[derive(Debug, ClapArgs)]
-pub(in crate::cli) struct LoginArgs {
-    /// Connect as this host's broker does to its peers
-    ///
-    /// krescue takes the SASL login or the TLS certificate from the broker's configuration. That identity is usually a
-    /// super user. The setting broker.login=true makes the choice last.
-    #[arg(long, global = true)]
-    broker_login: bool,
-}
-
-impl LoginArgs {
-    /// Makes the choice for this process. `words` are the command line, with the program's name first.
-    pub(in crate::cli) fn prepare(
-        &self,
-        global: &GlobalArgs,
-        console: Console,
-        words: &[OsString],
-    ) -> Result<(), OpError> {
-        if !self.broker_login {
-            set_step(offer(console, words));
-            return Ok(());
-        }
-        if global.command_config.is_some() {
-            return Err(OpError::usage("--broker-login and --command-config name two different logins")
-                .hint("Leave out one of them."));
-        }
-        if let Some(ban) = broker_login_ban() {
-            return Err(OpError::refused(ban)
-                .code(ErrorCode::ReadOnly)
-                .hint("Pass the client properties of your own login with --command-config FILE."));
-        }
-        broker_login::request();
-        Ok(())
+/// Makes the choice for this process. `words` are the command line, with the program's name first.
+pub(in crate::cli) fn choose_login(global: &GlobalArgs, console: Console, words: &[OsString]) -> Result<(), OpError> {
+    if !global.broker_login {
+        set_step(offer(console, words));
+        return Ok(());
     }
+    if global.command_config.is_some() {
+        return Err(OpError::usage("--broker-login and --command-config name two different logins")
+            .hint("Leave out one of them."));
+    }
+    if let Some(ban) = broker_login_ban() {
+        return Err(OpError::refused(ban)
+            .code(ErrorCode::ReadOnly)
+            .hint("Pass the client properties of your own login with --command-config FILE."));
+    }
+    broker_login::request();
+    Ok(())
 }
 
 fn offer(console: Console, words: &[OsString]) -> String {

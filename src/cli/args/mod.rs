@@ -5,27 +5,19 @@ pub(super) mod command;
 mod global;
 mod guesses;
 pub(super) mod invocation;
-mod login;
-mod output;
+pub(super) mod login;
 pub(crate) mod parse;
 mod printed;
-pub(super) mod shared;
 mod word;
 mod words;
 
-#[doc(hidden)]
-pub use crate::compat::cli::args::*;
-pub use crate::compat::cli_args::{Args, Command, DemoArgs, Scenario};
-pub use answers::{Answers, HandOverArg};
-pub use global::GlobalArgs;
-pub(super) use output::OutputArgs;
+pub(crate) use answers::{Answers, HandOverArg};
+pub(crate) use global::GlobalArgs;
 
 #[cfg(test)]
 mod tests {
     use std::num::NonZeroUsize;
     use std::path::PathBuf;
-
-    use clap::CommandFactory as _;
 
     use super::command::Command;
     use super::invocation::Invocation;
@@ -36,18 +28,6 @@ mod tests {
 
     fn parse(words: &[&str]) -> Result<Invocation, clap::Error> {
         Invocation::parse(std::iter::once(&"krescue").chain(words).map(Into::into))
-    }
-
-    #[test]
-    fn the_binary_has_every_released_command_and_option() {
-        Args::command().debug_assert();
-        let binary = Invocation::command();
-        for released in Args::command().get_subcommands() {
-            let command = binary.find_subcommand(released.get_name()).unwrap();
-            for arg in released.get_arguments() {
-                assert!(command.get_arguments().any(|it| it == arg), "{}", arg.get_id());
-            }
-        }
     }
 
     #[test]
@@ -102,7 +82,7 @@ mod tests {
             "--yes-to-all",
         ])
         .unwrap();
-        let Some(Command::Recover { args: recover, .. }) = args.command else { panic!("not recover") };
+        let Some(Command::Recover(recover)) = args.command else { panic!("not recover") };
         assert!(recover.answers.apply && recover.answers.yes_to_all && recover.like_kafka);
         assert_eq!(recover.hand_over, Some(HandOverArg::None));
         assert_eq!(recover.quarantine, Some(Quarantine::None));
@@ -120,7 +100,6 @@ mod tests {
             let all = [&["truncate", "a-b-0"], words].concat();
             let Some(Command::Truncate(truncate)) = parse(&all).unwrap().command else { panic!("not truncate") };
             assert_eq!(truncate.target.target(), target);
-            assert_eq!(truncate.target.words(), words.join(" "));
             assert_eq!(truncate.partition.to_string(), "a-b-0");
         }
     }
@@ -132,14 +111,11 @@ mod tests {
             format!("{:?}", Invocation::parse(words.map(Into::into)).unwrap())
         };
         for (alias, option) in [
-            (
-                "replicas --bootstrap-server k:1 --topic a --topic=b --broker-id 1",
-                "replicas --bootstrap k:1 a b --broker 1",
-            ),
+            ("replicas --bootstrap-server k:1 a b --broker-id 1", "replicas --bootstrap k:1 a b --broker 1"),
             ("retention --add-config retention.ms=1 --topic a --execute", "retention a --set retention.ms=1 --apply"),
-            ("retention --topic a --delete-config x,y", "retention a --reset x y"),
-            ("delete-records a-0 --offset 5", "delete-records a-0 --to-offset 5"),
-            ("dump --files 0.log --print-data-log", "dump 0.log --records"),
+            ("retention --topic=a --delete-config x,y", "retention a --reset x y"),
+            ("delete-records a-0 --to-offset 5", "delete-records a-0 --delete-before 5"),
+            ("dump 0.log --print-data-log", "dump 0.log --records"),
             ("mirror translate --group g", "mirror translate g"),
             ("cleanup --stale-files --on /d --while-running", "cleanup --leftovers --on /d --beside-broker"),
             ("recover --after-recovery clean --ignore-clean-shutdown", "recover --hand-over clean --distrust-marker"),
@@ -151,7 +127,7 @@ mod tests {
     #[test]
     fn partitions_are_listed_with_spaces_or_commas() {
         let args = parse(&["recover", "--partition", "a-0,b-1", "c-2", "--json"]).unwrap();
-        let Some(Command::Recover { args: recover, .. }) = args.command else { panic!("not recover") };
+        let Some(Command::Recover(recover)) = args.command else { panic!("not recover") };
         let names: Vec<String> = recover.partition.iter().map(ToString::to_string).collect();
         assert_eq!(names, ["a-0", "b-1", "c-2"]);
     }

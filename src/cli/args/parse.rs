@@ -2,20 +2,20 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::sync::LazyLock;
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, ColorChoice, FromArgMatches as _};
 
+use super::GlobalArgs;
 use super::command::{Command, Incomplete};
 use super::guesses::with_hint;
 use super::invocation::Invocation;
-use super::login::LoginArgs;
-use super::shared::{DRY_RUN, NAMES};
 use super::words::{first_value, normalize};
-use super::{GlobalArgs, OutputArgs};
 use crate::cli::help;
 use crate::terms::TopicPartition;
+
+/// The id of the topics and partitions that narrow a command.
+const NAMES: &str = "names";
 
 impl Invocation {
     /// Parses the command line, whose first word is the program's name.
@@ -24,12 +24,9 @@ impl Invocation {
         let mut grammar = help::grammar();
         let words = normalize(&grammar, words)?;
         let matches = grammar.try_get_matches_from_mut(&words).or_else(|_| parse_with_help(&words))?;
-        let names = matches.subcommand().and_then(|(_, it)| it.try_get_many::<String>(NAMES).ok()?);
         Ok(Self {
             name: matches.subcommand_name().unwrap_or_default().to_owned(),
             partition_paths: partition_paths(&matches),
-            names: names.into_iter().flatten().cloned().collect(),
-            is_dry_run: has_flag(&matches, DRY_RUN),
             json: has_flag(&matches, "json"),
             ..Self::from_arg_matches(&matches)?
         })
@@ -66,22 +63,18 @@ impl Invocation {
         };
         Some(Self {
             global: GlobalArgs::from_arg_matches(&matches).ok()?,
-            node: matches.get_one("node").cloned(),
-            login: LoginArgs::from_arg_matches(&matches).ok()?,
-            output: OutputArgs::from_arg_matches(&matches).ok()?,
             command: Some(Command::Incomplete(incomplete)),
             name: name.to_owned(),
             partition_paths: partition_paths(&matches),
-            names: Vec::new(),
-            is_dry_run: false,
             json: false,
         })
     }
 }
 
-/// Rewrites a command line of krescue. It is public for the fuzzer.
+/// Rewrites a command line as the parser does first.
+#[cfg(feature = "testing")]
 pub fn normalized(words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
-    static PARSER: LazyLock<clap::Command> = LazyLock::new(help::grammar);
+    static PARSER: std::sync::LazyLock<clap::Command> = std::sync::LazyLock::new(help::grammar);
     normalize(&PARSER, words)
 }
 

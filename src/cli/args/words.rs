@@ -291,7 +291,7 @@ mod tests {
         let words = std::iter::once("krescue").chain(line.split('|'));
         let invocation = Invocation::parse(words.map(Into::into));
         let invocation = invocation.unwrap_or_else(|error| panic!("{line}: {error}"));
-        format!("{:?}", (invocation.global, invocation.command, invocation.names))
+        format!("{:?}", (invocation.global, invocation.command))
     }
 
     #[test]

@@ -26,7 +26,7 @@ Examples:
 
 /// Arguments of `audit`.
 #[derive(Debug, ClapArgs)]
-pub struct AuditArgs {
+pub(crate) struct AuditArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,

@@ -49,7 +49,7 @@ Examples:
 #[group(skip)]
 #[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
-pub struct BalanceArgs {
+pub(crate) struct BalanceArgs {
     /// How far a log dir may be from its share. A lower value needs more moves
     #[arg(long, value_name = "PERCENT", default_value_t = DEFAULT_TOLERANCE, value_parser = parse_whole_percent)]
     pub tolerance: u8,
@@ -60,7 +60,7 @@ pub struct BalanceArgs {
     #[arg(long, value_name = "RATE", value_parser = parse_throttle, visible_alias = "replica-alter-log-dirs-throttle")]
     pub(crate) throttle: Option<u64>,
     /// Remove the throttle that an interrupted balance has left, without asking
-    #[arg(long, conflicts_with_all = ["at_once", "throttle", "tolerance", "apply"])]
+    #[arg(long, conflicts_with_all = ["at_once", "throttle", "tolerance", "apply", "dry_run"])]
     pub(crate) remove_throttle: bool,
     /// Wait for the end of the input first, and retry. Only krescue itself passes this
     #[arg(long, hide = true, requires = "remove_throttle")]

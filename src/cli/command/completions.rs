@@ -15,7 +15,7 @@ Examples:
 
 /// Arguments of `completions`.
 #[derive(Debug, ClapArgs)]
-pub struct CompletionsArgs {
+pub(crate) struct CompletionsArgs {
     /// The shell to print the script for
     #[arg(value_enum)]
     pub shell: clap_complete::Shell,

@@ -25,7 +25,7 @@ Examples:
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct CordonArgs {
+pub(crate) struct CordonArgs {
     /// The log dir: its path in log.dirs, or on its host a short name such as data1
     #[arg(value_name = "DIR")]
     pub dir: String,

@@ -33,15 +33,15 @@ Examples:
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[command(group(clap::ArgGroup::new("below").required(true).args(["to_offset", "to_time", "free"])))]
-pub struct DeleteRecordsArgs {
+pub(crate) struct DeleteRecordsArgs {
     /// The partition, such as orders-7
     #[arg(value_name = "PARTITION", value_parser = parse_partition)]
     pub partition: TopicPartition,
     /// Delete the records before this offset
-    #[arg(long = "delete-before", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset", alias = "offset")]
+    #[arg(long = "delete-before", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset")]
     pub to_offset: Option<i64>,
     /// Delete the records before the first one at or after this time (RFC 3339, or ms since 1970)
-    #[arg(long = "delete-before-time", value_name = "TIME", value_parser = parse_time, visible_alias = "to-time", alias = "to-datetime")]
+    #[arg(long = "delete-before-time", value_name = "TIME", value_parser = parse_time, visible_alias = "to-time")]
     pub to_time: Option<Timestamp>,
     /// Free about this much on each replica, estimated from the average record size. Only whole segments are freed
     #[arg(long, value_name = "SIZE", value_parser = parse_size)]

@@ -9,7 +9,7 @@ use crate::ops::{Context, Exit, OpError};
 
 /// Arguments of the hidden `__job`.
 #[derive(Debug, ClapArgs)]
-pub struct JobArgs {
+pub(crate) struct JobArgs {
     /// The job's id
     pub id: String,
 }

@@ -34,7 +34,7 @@ Exit codes:
 
 /// Arguments of `jobs`.
 #[derive(Debug, ClapArgs)]
-pub struct JobsArgs {
+pub(crate) struct JobsArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,

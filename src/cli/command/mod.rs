@@ -3,14 +3,14 @@
 //! Doc comments on the arguments are their help text. Scripts depend on the names: add an alias instead of renaming one.
 
 pub(super) mod accept_loss;
-pub(crate) mod audit;
-pub(crate) mod balance;
-pub(crate) mod cleanup;
-pub(crate) mod completions;
-pub(crate) mod cordon;
+pub(super) mod audit;
+pub(super) mod balance;
+pub(super) mod cleanup;
+pub(super) mod completions;
+pub(super) mod cordon;
 #[cfg(feature = "tui")]
 mod dashboard;
-pub(crate) mod delete_records;
+pub(super) mod delete_records;
 #[cfg(feature = "tui")]
 pub(super) mod demo;
 /// A build without the dashboard still parses `demo`, to say why it cannot run.
@@ -22,37 +22,35 @@ pub(crate) mod dump;
 pub(super) mod elect;
 pub(super) mod evacuate;
 pub(super) mod explain;
-pub(crate) mod export;
+pub(super) mod export;
 pub(super) mod groups;
-pub(crate) mod job;
-pub(crate) mod jobs;
+pub(super) mod job;
+pub(super) mod jobs;
 mod man;
-pub(crate) mod metadata;
-pub(crate) mod mirror;
-pub(crate) mod move_replica;
-pub(crate) mod preflight;
+pub(super) mod metadata;
+pub(super) mod mirror;
+pub(super) mod move_replica;
+pub(super) mod preflight;
 pub(super) mod prescan;
-pub(crate) mod quarantine;
-pub(crate) mod quota;
-pub(crate) mod recover;
-pub(crate) mod replay;
-pub(crate) mod replicas;
-pub(crate) mod rescue_pod;
-pub(crate) mod retention;
-pub(crate) mod salvage;
-pub(crate) mod scan;
-pub(crate) mod segments;
-pub(crate) mod status;
-pub(crate) mod stop;
-pub(crate) mod transactions;
-pub(crate) mod truncate;
-pub(crate) mod undo;
-pub(crate) mod verify;
-pub(crate) mod volumes;
-pub(crate) mod watch;
+pub(super) mod quarantine;
+pub(super) mod quota;
+pub(super) mod recover;
+pub(super) mod replay;
+pub(super) mod replicas;
+pub(super) mod rescue_pod;
+pub(super) mod retention;
+pub(super) mod salvage;
+pub(super) mod scan;
+pub(super) mod segments;
+pub(super) mod status;
+pub(super) mod stop;
+pub(super) mod transactions;
+pub(super) mod truncate;
+pub(super) mod undo;
+pub(super) mod verify;
+pub(super) mod volumes;
+pub(super) mod watch;
 
-#[doc(hidden)]
-pub use crate::compat::cli::command::*;
 pub(super) use accept_loss::accept_loss;
 pub(super) use audit::audit;
 pub(super) use balance::balance;

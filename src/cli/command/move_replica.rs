@@ -39,7 +39,7 @@ Examples:
 #[group(skip)]
 #[command(group(clap::ArgGroup::new("where").required(true).args(["to", "cancel"])))]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct MoveArgs {
+pub(crate) struct MoveArgs {
     /// The partition, such as orders-7
     #[arg(value_name = "PARTITION", value_parser = parse_partition)]
     pub partition: TopicPartition,

@@ -62,7 +62,7 @@ Levels of --fail-on:
 /// Arguments of `preflight`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct PreflightArgs {
+pub(crate) struct PreflightArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
@@ -95,7 +95,7 @@ pub struct PreflightArgs {
 /// The least severe verdict of `preflight` that gives a non-zero exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 #[non_exhaustive]
-pub enum FailOn {
+pub(crate) enum FailOn {
     /// The broker must not be started, or the verdict is unknown
     Loss,
     /// Any warning, too

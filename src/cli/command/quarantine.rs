@@ -57,35 +57,20 @@ Examples:
   krescue quarantine purge --plan 7f3a91c2 --yes-to-all
 ";
 
-/// Arguments of `quarantine`.
-#[derive(Debug, ClapArgs)]
-pub struct QuarantineArgs {
-    /// The subcommand.
-    #[command(subcommand)]
-    pub command: QuarantineCommand,
-}
-
 /// The subcommands of `quarantine`.
 #[derive(Debug, Subcommand)]
-pub enum QuarantineCommand {
+pub(crate) enum QuarantineCommand {
     /// List each plan's backup: age, size and whether it can be undone
     Ls(LsArgs),
     /// Delete backups. Their plans can no longer be undone
     Purge(PurgeArgs),
-}
-
-/// All subcommands of `quarantine`. [`QuarantineCommand`] is released and cannot grow.
-#[derive(Debug, Subcommand)]
-pub(in crate::cli) enum QuarantineAction {
-    #[command(flatten)]
-    Backups(QuarantineCommand),
     /// Save deleted segments that still exist, for export
     Save(SaveArgs),
 }
 
 /// Arguments of `quarantine save`.
 #[derive(Debug, ClapArgs)]
-pub(in crate::cli) struct SaveArgs {
+pub(crate) struct SaveArgs {
     /// Save only this topic or partition
     #[arg(value_name = "TOPIC[-N]")]
     pub(crate) topic: Option<String>,
@@ -102,7 +87,7 @@ pub(in crate::cli) struct SaveArgs {
 
 /// Arguments of `quarantine ls`.
 #[derive(Debug, ClapArgs)]
-pub struct LsArgs {
+pub(crate) struct LsArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
@@ -112,7 +97,7 @@ pub struct LsArgs {
 #[derive(Debug, ClapArgs)]
 #[command(group(clap::ArgGroup::new("which").required(true).multiple(true).args(["older_than", "plan"])))]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct PurgeArgs {
+pub(crate) struct PurgeArgs {
     /// Delete only backups older than this, such as 30d, 12h or 90m
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub older_than: Option<u64>,
@@ -125,19 +110,24 @@ pub struct PurgeArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
+    /// Delete after you confirm, which is the default
+    #[arg(long)]
+    pub apply: bool,
+    /// Only list what would be deleted
+    #[arg(long, conflicts_with_all = ["apply", "yes_to_all"])]
+    pub dry_run: bool,
 }
 
 pub(in crate::cli) fn quarantine(
-    action: &QuarantineAction,
+    action: &QuarantineCommand,
     global: &GlobalArgs,
-    is_dry_run: bool,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let plain = || Context::read(global, Flags::default());
     match action {
-        QuarantineAction::Backups(QuarantineCommand::Ls(args)) => quarantine_ls(&plain()?, args, out),
-        QuarantineAction::Backups(QuarantineCommand::Purge(args)) => quarantine_purge(&plain()?, args, is_dry_run, out),
-        QuarantineAction::Save(args) => {
+        QuarantineCommand::Ls(args) => quarantine_ls(&plain()?, args, out),
+        QuarantineCommand::Purge(args) => quarantine_purge(&plain()?, args, out),
+        QuarantineCommand::Save(args) => {
             let flags = Flags { quarantine: args.quarantine.clone(), rate: args.rate, ..Flags::default() };
             quarantine_save(&Context::read(global, flags)?, args, out)
         }
@@ -172,13 +162,8 @@ pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut 
     Ok(Exit::Ok)
 }
 
-fn quarantine_purge(
-    context: &Context,
-    args: &PurgeArgs,
-    is_dry_run: bool,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
-    if !is_dry_run {
+fn quarantine_purge(context: &Context, args: &PurgeArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    if !args.dry_run {
         let yes_to_all = context.settings.policy.forbids_yes_to_all();
         check_may_change(context, "quarantine purge", yes_to_all.filter(|_| args.yes_to_all))?;
         if !args.yes_to_all {
@@ -200,7 +185,7 @@ fn quarantine_purge(
         write_table(context, &plans, &backups::blocked_plans(context)?, out)?;
         writeln!(out)?;
     }
-    if is_dry_run {
+    if args.dry_run {
         if args.json {
             for kept in &plans {
                 JsonReport::new(out).line_of("kept", &line(context, kept, false))?;

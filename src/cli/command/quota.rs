@@ -27,9 +27,9 @@ Examples:
 /// Arguments of `quota`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
-#[command(group(clap::ArgGroup::new("cap").required(true).args(["producer_rate", "none", "restore"])))]
+#[command(group(clap::ArgGroup::new("cap").required(true).args(["producer_rate", "none", "restore", "keep"])))]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct QuotaArgs {
+pub(crate) struct QuotaArgs {
     /// The most that a client may write to each broker, such as 10MiB/s
     #[arg(long, value_name = "RATE", value_parser = parse_rate, visible_alias = "producer-byte-rate")]
     pub producer_rate: Option<u64>,
@@ -48,25 +48,14 @@ pub struct QuotaArgs {
     /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
-}
-
-/// The options that [`QuotaArgs`] does not have, because it is public API and cannot grow.
-#[derive(Debug, ClapArgs)]
-#[group(skip)]
-pub(in crate::cli) struct MoreQuotaArgs {
     /// Keep krescue's quota for good, and forget the old value
-    #[arg(long, group = "cap")]
-    pub(in crate::cli) keep: bool,
+    #[arg(long)]
+    pub keep: bool,
 }
 
-pub(in crate::cli) fn quota(
-    context: &Context,
-    args: &QuotaArgs,
-    keep: bool,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn quota(context: &Context, args: &QuotaArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let live = BlockingClient::new(context)?;
-    if keep {
+    if args.keep {
         let request = ClusterRequest::KeepQuota(args.client_id.clone());
         return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
     }

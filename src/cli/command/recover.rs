@@ -8,7 +8,7 @@ use clap::Args as ClapArgs;
 use crate::cli::args::{Answers, HandOverArg};
 use crate::cli::plan_run::PlanRun;
 use crate::cli::report::{JsonReport, Summary};
-use crate::cli::value::{parse_decision, parse_partition};
+use crate::cli::value::{parse_decision, parse_partition, parse_topic_or_partition};
 use crate::ops::offline::lists;
 use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::ops::service::unattended::{await_stopped_broker, without_controllers};
@@ -42,22 +42,10 @@ Repairs for --decide:
 {plan}
 ";
 
-// These options are added to `recover` beside `RecoverArgs`, whose fields are public API.
-#[derive(Debug, ClapArgs)]
-pub(in crate::cli) struct MoreRecoverArgs {
-    /// For a salvage, copy the damaged batches from this copy of the partition or of the log dir
-    #[arg(long, value_name = "DIR")]
-    pub(in crate::cli) from: Option<PathBuf>,
-
-    /// For a service manager: succeed if the broker is running, and wait for its volumes while the host boots
-    #[arg(long)]
-    pub(in crate::cli) before_start: bool,
-}
-
 /// Arguments of `recover`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct RecoverArgs {
+pub(crate) struct RecoverArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
@@ -83,20 +71,25 @@ pub struct RecoverArgs {
     /// Choose the repair for a partition where Kafka would delete valid records (see below). Repeatable
     #[arg(long, value_name = "PARTITION=HOW", value_parser = parse_decision)]
     pub decide: Vec<(TopicPartition, OnLoss)>,
+    /// For a salvage, copy the damaged batches from this copy of the partition or of the log dir
+    #[arg(long, value_name = "DIR")]
+    pub from: Option<PathBuf>,
+    /// For a service manager: succeed if the broker is running, and wait for its volumes while the host boots
+    #[arg(long)]
+    pub before_start: bool,
+    /// Only these topics or partitions, such as orders or orders-7
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = parse_topic_or_partition)]
+    pub names: Vec<String>,
 }
 
-pub(in crate::cli) fn recover(
-    context: &Context,
-    (args, more): (&RecoverArgs, &MoreRecoverArgs),
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let (rest, given): (Vec<_>, Vec<_>) = args.decide.iter().cloned().partition(|(_, it)| *it == OnLoss::Ask);
     if args.like_kafka && !rest.is_empty() {
         return Err(OpError::usage("--decide rest=best cannot be combined with --like-kafka")
             .hint("Both choose for the remaining partitions. Leave out one of them."));
     }
     let context = &without_controllers(context);
-    if more.before_start && !await_stopped_broker(context)? {
+    if args.before_start && !await_stopped_broker(context)? {
         if args.json {
             JsonReport::new(out).end(&Summary::empty())?;
         } else {
@@ -118,7 +111,7 @@ pub(in crate::cli) fn recover(
         rest: if rest.is_empty() { Rest::Undecided } else { Rest::Best },
         like_kafka: args.like_kafka,
         distrusts_marker: args.distrust_marker,
-        from: more.from.clone(),
+        from: args.from.clone(),
     });
     PlanRun::new(context, request, (&args.answers, args.json), out).run()
 }

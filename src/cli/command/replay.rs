@@ -29,7 +29,7 @@ Examples:
 
 /// Arguments of `replay`.
 #[derive(Debug, ClapArgs)]
-pub struct ReplayArgs {
+pub(crate) struct ReplayArgs {
     /// The recording, made with --record or the dashboard's :record
     #[arg(value_name = "FILE")]
     pub file: PathBuf,

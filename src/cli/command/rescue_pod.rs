@@ -36,7 +36,7 @@ Exit codes:
 
 /// Arguments of `rescue-pod`.
 #[derive(Debug, ClapArgs)]
-pub struct RescuePodArgs {
+pub(crate) struct RescuePodArgs {
     /// The output of kubectl get pod NAME -o json [default: standard input]
     #[arg(value_name = "FILE")]
     pub(crate) file: Option<PathBuf>,

@@ -42,7 +42,7 @@ with 3 if records stay lost.
 #[derive(Debug, ClapArgs)]
 #[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct SalvageArgs {
+pub(crate) struct SalvageArgs {
     /// The partition, such as orders-7
     #[arg(value_name = "PARTITION", value_parser = parse_partition)]
     pub partition: TopicPartition,

@@ -12,7 +12,7 @@ use crate::cli::report::findings::{
 };
 use crate::cli::report::repair_options::write_options;
 use crate::cli::report::{Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan};
-use crate::cli::value::parse_partition;
+use crate::cli::value::{parse_partition, parse_topic_or_partition};
 use crate::engine::Reading;
 use crate::host::Host;
 use crate::ops::next_step::Advisor;
@@ -45,7 +45,7 @@ Examples:
 /// Arguments of `scan`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct ScanArgs {
+pub(crate) struct ScanArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
@@ -61,6 +61,9 @@ pub struct ScanArgs {
     /// Scan only these partitions, such as orders-7
     #[arg(long, value_name = "PARTITION", num_args = 1.., value_delimiter = ',', value_parser = parse_partition)]
     pub partition: Vec<TopicPartition>,
+    /// Only these topics or partitions, such as orders or orders-7
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = parse_topic_or_partition)]
+    pub names: Vec<String>,
 }
 
 pub(in crate::cli) fn scan(context: &Context, args: &ScanArgs, out: &mut dyn Write) -> Result<Exit, OpError> {

@@ -27,7 +27,7 @@ Exit codes:
 
 /// Arguments of `stop`.
 #[derive(Debug, ClapArgs)]
-pub struct StopArgs {
+pub(crate) struct StopArgs {
     /// The job's id, as `krescue jobs` shows it
     pub id: String,
 }

@@ -42,7 +42,7 @@ Examples:
 #[group(skip)]
 #[command(mut_arg("apply", |apply| apply.requires("abort")))]
 #[non_exhaustive]
-pub struct TransactionsArgs {
+pub(crate) struct TransactionsArgs {
     /// Check only these topics or partitions
     #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', conflicts_with = "abort", value_parser = crate::cli::value::parse_topic)]
     pub topic: Vec<String>,

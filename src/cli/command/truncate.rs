@@ -13,7 +13,6 @@ use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{RecoveryPlan, TruncationTarget, Verdict};
-use crate::present::command_line::truncation_option;
 use crate::present::text::{bytes, offset, plural};
 use crate::settings::Quarantine;
 use crate::terms::{CommandLine, LeaderEpoch, Offset, Placeholder, TopicPartition};
@@ -36,9 +35,9 @@ Examples:
 #[derive(Debug, Clone, ClapArgs)]
 #[group(required = true, multiple = false)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct TargetArgs {
+pub(crate) struct TargetArgs {
     /// Delete this offset and all later ones. A batch that contains it is deleted whole
-    #[arg(long = "delete-from", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset", alias = "offset")]
+    #[arg(long = "delete-from", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset")]
     pub to_offset: Option<i64>,
     /// Truncate to the checkpointed high watermark, which is up to 5 s old
     #[arg(long)]
@@ -53,7 +52,7 @@ pub struct TargetArgs {
 
 impl TargetArgs {
     /// Returns the truncation point that was chosen.
-    pub fn target(&self) -> TruncationTarget {
+    pub(crate) fn target(&self) -> TruncationTarget {
         match (self.to_offset, self.to_epoch) {
             (Some(offset), _) => TruncationTarget::Offset(Offset(offset)),
             (None, Some(epoch)) => TruncationTarget::Epoch(LeaderEpoch(epoch)),
@@ -61,16 +60,11 @@ impl TargetArgs {
             (None, None) => TruncationTarget::LastStable,
         }
     }
-
-    /// Returns the option that selects the same truncation point.
-    pub fn words(&self) -> String {
-        truncation_option(self.target())
-    }
 }
 
 /// Arguments of `truncate`.
 #[derive(Debug, ClapArgs)]
-pub struct TruncateArgs {
+pub(crate) struct TruncateArgs {
     /// The partition, such as orders-7
     #[arg(value_name = "PARTITION", value_parser = parse_partition)]
     pub partition: TopicPartition,

@@ -29,7 +29,7 @@ Examples:
 
 /// Arguments of `undo`.
 #[derive(Debug, ClapArgs)]
-pub struct UndoArgs {
+pub(crate) struct UndoArgs {
     /// The applied plan (8 or more hex digits of its hash)
     #[arg(value_name = "PLAN", value_parser = parse_hash)]
     pub plan: HashPrefix,

@@ -18,7 +18,7 @@ use crate::cli::report::findings::{
 };
 use crate::cli::report::{Advice, JsonReport, ProgressReport, Report, Summary};
 use crate::cli::signals::StopSignal;
-use crate::cli::value::parse_partition;
+use crate::cli::value::{parse_partition, parse_topic_or_partition};
 use crate::engine::{DraftPlan, PlanHandle, Reading, VerifiedLog};
 use crate::format::file_name::DirName;
 use crate::host::{Host, HostAccess, has_problems};
@@ -53,7 +53,7 @@ Examples:
 /// Arguments of `verify`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct VerifyArgs {
+pub(crate) struct VerifyArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
@@ -75,6 +75,9 @@ pub struct VerifyArgs {
     /// Verify only these partitions, such as orders-7
     #[arg(long, value_name = "PARTITION", num_args = 1.., value_delimiter = ',', value_parser = parse_partition)]
     pub partition: Vec<TopicPartition>,
+    /// Only these topics or partitions, such as orders or orders-7
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = parse_topic_or_partition)]
+    pub names: Vec<String>,
 }
 
 pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn Write) -> Result<Exit, OpError> {

@@ -10,7 +10,6 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
 use self::overview::heading;
 use super::args::invocation::Invocation;
-use super::args::shared::with_shared_arguments;
 use super::command::HELP;
 
 const SHARED: &str = include_str!("shared.txt");
@@ -18,12 +17,11 @@ const JSON_REFERENCE: &str = include_str!("../../../docs/json.md");
 const FOOTER: &str = "Global options: krescue help options. JSON fields: krescue help json.";
 
 /// Kafka's tools name these values with an option, where krescue takes them as positional arguments.
-pub(super) const POSITIONAL_ALIASES: [(&str, &str); 4] =
-    [("retention", "topic"), ("replicas", "topic"), ("dump", "files"), ("mirror translate", "group")];
+pub(super) const POSITIONAL_ALIASES: [(&str, &str); 2] = [("retention", "topic"), ("mirror translate", "group")];
 
 /// Returns every command and option without the help pages, which cost more time than all the rest of parsing.
-pub(super) fn grammar() -> Command {
-    with_added_arguments(Invocation::command(), "")
+pub fn grammar() -> Command {
+    with_positional_aliases(Invocation::command(), "")
 }
 
 /// Returns every command and option with its help, for the manual and for completions.
@@ -71,16 +69,16 @@ fn with_pages(mut command: Command, path: &str, pages: &[(&str, &str)]) -> Comma
     })
 }
 
-/// Adds the aliases and the shared arguments of `command`, and of its subcommands.
-fn with_added_arguments(mut command: Command, path: &str) -> Command {
+/// Adds the [`POSITIONAL_ALIASES`] of `command`, and of its subcommands.
+fn with_positional_aliases(mut command: Command, path: &str) -> Command {
     for (_, name) in POSITIONAL_ALIASES.iter().filter(|(of, _)| *of == path) {
         // The option takes no value, so the word after it is parsed as the positional argument.
         let alias = Arg::new("positional_alias").long(*name);
         command = command.arg(alias.action(ArgAction::Count).hide(true));
     }
-    with_shared_arguments(command, path).mut_subcommands(|inner| {
+    command.mut_subcommands(|inner| {
         let path = format!("{path} {}", inner.get_name());
-        with_added_arguments(inner, path.trim_start())
+        with_positional_aliases(inner, path.trim_start())
     })
 }
 

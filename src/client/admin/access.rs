@@ -38,7 +38,7 @@ fn acls_of(resource_type: i8) -> DescribeAclsRequest {
 /// An ACL on a topic or a topic prefix.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "Kafka reports two independent properties")]
-pub struct TopicAcl {
+pub(crate) struct TopicAcl {
     /// The topic name or prefix. `*` matches all topics.
     pub topic: String,
     /// Whether the name is a prefix.
@@ -53,7 +53,7 @@ pub struct TopicAcl {
 
 /// An idempotent or transactional producer in a leader's producer state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ActiveProducer {
+pub(crate) struct ActiveProducer {
     /// The id that the cluster assigned to the producer.
     pub producer_id: ProducerId,
     /// The timestamp of the producer's last batch.
@@ -81,7 +81,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if no broker responds or the client is not authorized.
-    pub async fn topic_acls(&self) -> Result<Option<Vec<TopicAcl>>, ClientError> {
+    pub(crate) async fn topic_acls(&self) -> Result<Option<Vec<TopicAcl>>, ClientError> {
         let build = |_| acls_of(TOPIC);
         let (response, _) = self.ask(Recipient::Any, build).await?;
         if KafkaError::of(response.error_code) == Some(KafkaError::SECURITY_DISABLED) {
@@ -164,7 +164,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if the broker does not respond or is older than 2.8.
-    pub async fn producers(
+    pub(crate) async fn producers(
         &self,
         id: i32,
         partitions: &[TopicPartition],

@@ -16,7 +16,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if the group has members, a partition is unknown, or the client is not authorized.
-    pub async fn commit(&self, id: i32, group: &str, commits: &[Committed]) -> Result<(), ClientError> {
+    pub(crate) async fn commit(&self, id: i32, group: &str, commits: &[Committed]) -> Result<(), ClientError> {
         let text = |text: &str| StrBytes::from_string(text.to_owned());
         let mut topics: BTreeMap<&str, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
         for commit in commits {

@@ -113,7 +113,7 @@ pub struct ConfigEntry {
 
 /// A change of one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ConfigChange {
+pub(crate) struct ConfigChange {
     /// The name of the setting, such as `retention.ms`.
     pub key: String,
     /// The new value. `None` deletes the override, so that the next source in order of precedence applies.
@@ -122,7 +122,7 @@ pub struct ConfigChange {
 
 /// Whether the broker applies a change or only validates it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Alter {
+pub(crate) enum Alter {
     /// The broker validates the change without applying it.
     Validate,
     /// The broker applies the change.
@@ -130,7 +130,7 @@ pub enum Alter {
 }
 
 /// The settings of a resource by key, or the broker's error for that resource.
-pub type ResourceConfigs = Result<BTreeMap<String, ConfigEntry>, KafkaError>;
+pub(crate) type ResourceConfigs = Result<BTreeMap<String, ConfigEntry>, KafkaError>;
 
 impl Client {
     /// Asks `whom` for the settings `keys` of `resources`. An empty `keys` requests all settings.
@@ -188,7 +188,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if the broker rejects the change or the request times out.
-    pub async fn alter_configs(
+    pub(crate) async fn alter_configs(
         &self,
         resource: &ConfigResource,
         changes: &[ConfigChange],

@@ -15,7 +15,7 @@ const DEBUGGING_REPLICA: i32 = -2;
 
 /// A query for the end offset of one leader epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct EpochRequest {
+pub(crate) struct EpochRequest {
     /// The partition, which the queried broker must lead.
     pub partition: TopicPartition,
     /// The epoch whose end offset is requested.
@@ -24,7 +24,7 @@ pub struct EpochRequest {
 
 /// The leader's response to an [`EpochRequest`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct EpochEnd {
+pub(crate) struct EpochEnd {
     /// The leader's largest epoch at or below the requested one, or `None` if it has none.
     pub epoch: Option<LeaderEpoch>,
     /// The exclusive end offset of that epoch, or `None` if the leader does not know it.
@@ -37,7 +37,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if the broker does not respond. Errors for single partitions are returned in the map.
-    pub async fn epoch_ends(
+    pub(crate) async fn epoch_ends(
         &self,
         id: i32,
         questions: &[EpochRequest],

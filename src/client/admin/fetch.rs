@@ -23,13 +23,9 @@ const FAR_OFFSET: i64 = 1 << 62;
 
 /// The response to one fetch.
 #[derive(Debug, Clone, Default)]
-pub struct Fetched {
+pub(crate) struct Fetched {
     /// Raw batches. The first may start before the requested offset, and the last may be incomplete.
     pub records: Bytes,
-    /// The partition's log start offset, if the broker reports it.
-    pub log_start_offset: Option<Offset>,
-    /// The exclusive end of the records whose transactions are complete.
-    pub last_stable_offset: Offset,
     /// The producer id and first offset of each aborted transaction among the records.
     pub aborted: Vec<(ProducerId, Offset)>,
 }
@@ -40,7 +36,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if the broker does not respond, is no longer the leader, or the offset is out of range.
-    pub async fn fetch(
+    pub(crate) async fn fetch(
         &self,
         id: i32,
         partition: &TopicPartition,
@@ -149,8 +145,6 @@ fn convert(answer: PartitionData) -> Fetched {
     let aborted = answer.aborted_transactions.unwrap_or_default();
     Fetched {
         records: answer.records.unwrap_or_default(),
-        log_start_offset: Some(Offset(answer.log_start_offset)).filter(|it| it.0 >= 0),
-        last_stable_offset: Offset(answer.last_stable_offset),
         aborted: aborted.iter().map(|it| (ProducerId(it.producer_id.0), Offset(it.first_offset))).collect(),
     }
 }

@@ -131,7 +131,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if the broker does not respond, the client is not authorized, or the group uses another protocol.
-    pub async fn members(&self, id: i32, group: &str) -> Result<Vec<String>, ClientError> {
+    pub(crate) async fn members(&self, id: i32, group: &str) -> Result<Vec<String>, ClientError> {
         let build = |_| DescribeGroupsRequest::default().with_groups(vec![GroupId(text(group))]);
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
         let mut members = Vec::new();
@@ -149,7 +149,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if no broker responds or no coordinator is available.
-    pub async fn coordinator(&self, group: &str) -> Result<i32, ClientError> {
+    pub(crate) async fn coordinator(&self, group: &str) -> Result<i32, ClientError> {
         let build = |version| {
             if version < BATCHED_LOOKUP_VERSION {
                 FindCoordinatorRequest::default().with_key(text(group))

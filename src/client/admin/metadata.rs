@@ -142,7 +142,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if no broker responds or the brokers are older than 3.8.
-    pub async fn eligible_replicas(
+    pub(crate) async fn eligible_replicas(
         &self,
         topics: Option<&[String]>,
     ) -> Result<BTreeMap<TopicPartition, Vec<i32>>, ClientError> {

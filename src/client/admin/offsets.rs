@@ -63,7 +63,7 @@ const READ_UNCOMMITTED: i8 = 0;
 const READ_COMMITTED: i8 = 1;
 
 /// An offset or the broker's error. `Ok(None)` means that no record matches.
-pub type OffsetResult = Result<Option<Offset>, KafkaError>;
+pub(crate) type OffsetResult = Result<Option<Offset>, KafkaError>;
 
 impl Client {
     /// Asks broker `id` for one offset of each of `partitions`.

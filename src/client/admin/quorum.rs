@@ -45,7 +45,7 @@ const SILENT_MS: u64 = 10_000;
 impl Quorum {
     /// Returns the voters that fetched recently by the active controller's clock, or `None` if fetch times are not
     /// reported.
-    pub fn current_voters(&self) -> Option<Vec<i32>> {
+    pub(crate) fn current_voters(&self) -> Option<Vec<i32>> {
         self.leader_time()?;
         let current = self.voters.iter().filter(|voter| self.is_recent(voter.last_fetch));
         Some(current.map(|voter| voter.id).collect())
@@ -67,7 +67,7 @@ impl Quorum {
     }
 
     /// Returns how many of the current voters may fail before no controller can be elected.
-    pub fn may_fail(&self) -> Option<usize> {
+    pub(crate) fn may_fail(&self) -> Option<usize> {
         let majority = self.voters.len() / 2 + 1;
         Some(self.current_voters()?.len().saturating_sub(majority))
     }
@@ -79,7 +79,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if no broker responds, the cluster uses `ZooKeeper`, or the client is not authorized.
-    pub async fn quorum(&self) -> Result<Quorum, ClientError> {
+    pub(crate) async fn quorum(&self) -> Result<Quorum, ClientError> {
         let build = |_| {
             let topic = TopicData::default()
                 .with_topic_name(TopicName(StrBytes::from_static_str(METADATA_TOPIC)))

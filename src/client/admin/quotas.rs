@@ -22,7 +22,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if no broker responds or the client is not authorized.
-    pub async fn producer_quota(&self, client_id: Option<&str>) -> Result<Option<u64>, ClientError> {
+    pub(crate) async fn producer_quota(&self, client_id: Option<&str>) -> Result<Option<u64>, ClientError> {
         let entity = client_entity(client_id);
         Ok(self.producer_quotas().await?.into_iter().find(|it| it.0 == entity).map(|it| it.1))
     }
@@ -55,7 +55,7 @@ impl Client {
     /// # Errors
     ///
     /// Fails if the broker rejects the change or does not respond.
-    pub async fn set_producer_quota(
+    pub(crate) async fn set_producer_quota(
         &self,
         client_id: Option<&str>,
         bytes_per_s: Option<u64>,

@@ -14,7 +14,7 @@ const RETRY_TIMEOUTS: u32 = 3;
 
 /// The log start offset after records were deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Deleted {
+pub(crate) enum Deleted {
     /// The lowest log start offset among the online replicas.
     Everywhere(Offset),
     /// The leader's log start offset. The followers did not confirm the deletion.
@@ -27,7 +27,11 @@ impl Client {
     /// # Errors
     ///
     /// Fails if no leader responds, the offset is above the high watermark, or the topic's policy is only `compact`.
-    pub async fn delete_records(&self, partition: &TopicPartition, before: Offset) -> Result<Deleted, ClientError> {
+    pub(crate) async fn delete_records(
+        &self,
+        partition: &TopicPartition,
+        before: Offset,
+    ) -> Result<Deleted, ClientError> {
         let limit = self.config().request_timeout.saturating_mul(RETRY_TIMEOUTS);
         match self.retry(limit, || self.delete_once(partition, before)).await {
             Ok(start) => Ok(Deleted::Everywhere(start)),

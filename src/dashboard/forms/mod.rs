@@ -1,6 +1,6 @@
 //! The forms and dialogs. Each has one folder with its state, its keys and its view.
 
-pub mod command;
+pub(crate) mod command;
 mod forecast;
 pub(crate) mod free_space;
 pub(crate) mod help;

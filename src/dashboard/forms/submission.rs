@@ -12,7 +12,7 @@ use crate::present::cleanup::request::CleanupRequest;
 
 /// What is selected in the form that frees space.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CleanupSelection {
+pub(crate) struct CleanupSelection {
     pub(crate) request: CleanupRequest,
     pub(crate) rows: Vec<RowName>,
 }

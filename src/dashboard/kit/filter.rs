@@ -41,7 +41,7 @@ impl Filter {
     }
 
     /// Returns what is wrong with the pattern.
-    pub fn error(&self) -> Option<&str> {
+    pub(crate) fn error(&self) -> Option<&str> {
         self.error.as_deref()
     }
 
@@ -60,7 +60,7 @@ impl Filter {
     }
 
     /// Checks whether a row with these texts is shown.
-    pub fn lets_pass<'a>(&self, mut texts: impl Iterator<Item = &'a str>) -> bool {
+    pub(crate) fn lets_pass<'a>(&self, mut texts: impl Iterator<Item = &'a str>) -> bool {
         self.regex.as_ref().is_none_or(|regex| texts.any(|text| regex.is_match(text)) != self.inverted)
     }
 }

@@ -5,15 +5,15 @@ pub(crate) mod cursor;
 mod field;
 mod filter;
 mod fold;
-mod prompt;
+pub(crate) mod prompt;
 mod sort;
 #[cfg(feature = "tui")]
-pub mod view;
+pub(crate) mod view;
 
 pub(crate) use choice::{NameChoice, matching};
 pub(crate) use field::Field;
-pub use filter::Filter;
+pub(crate) use filter::Filter;
 pub(crate) use fold::{FOLD_KEY, Fold, MIN_FOLDED, fold_line, is_internal, is_minor, minor_label};
-pub use prompt::{PROMPT_GUARD_MS, Prompt};
-pub use sort::Direction;
+pub(crate) use prompt::Prompt;
+pub(crate) use sort::Direction;
 pub(crate) use sort::{column_named, natural, sort_beside};

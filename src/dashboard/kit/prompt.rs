@@ -6,11 +6,11 @@ use crate::present::confirm::Phrase;
 use crate::terms::Timestamp;
 
 /// A new prompt ignores keys for this many milliseconds, because keys typed ahead were not meant for it.
-pub const PROMPT_GUARD_MS: i64 = 500;
+pub(crate) const PROMPT_GUARD_MS: i64 = 500;
 
 /// The confirmation of a plan.
 #[derive(Debug, Clone)]
-pub struct Prompt {
+pub(crate) struct Prompt {
     /// What the user must type to confirm the plan.
     pub phrase: Phrase,
     /// What the user has typed so far.
@@ -23,12 +23,12 @@ pub struct Prompt {
 
 impl Prompt {
     /// Returns an empty prompt.
-    pub fn new(phrase: Phrase, opened: Timestamp) -> Self {
+    pub(crate) fn new(phrase: Phrase, opened: Timestamp) -> Self {
         Self { phrase, input: Input::default(), opened, wrong: false }
     }
 
     /// Checks whether a key at `at` was typed ahead.
-    pub fn is_deaf(&self, at: Timestamp) -> bool {
+    pub(crate) fn is_deaf(&self, at: Timestamp) -> bool {
         at.0.saturating_sub(self.opened.0) < PROMPT_GUARD_MS
     }
 }

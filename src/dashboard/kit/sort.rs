@@ -17,7 +17,7 @@ pub enum Direction {
 impl Direction {
     /// Returns the opposite direction.
     #[must_use]
-    pub fn turned(self) -> Self {
+    pub(crate) fn turned(self) -> Self {
         match self {
             Self::Natural => Self::Turned,
             Self::Turned => Self::Natural,

@@ -17,7 +17,7 @@ use crate::present::review::PlanReview;
 use crate::present::text::{self, with_period};
 
 /// Returns the retention limits that the Segments pane previews, with their scope.
-pub fn tried(state: &State, copies: Copies) -> Option<Shorten> {
+pub(crate) fn tried(state: &State, copies: Copies) -> Option<Shorten> {
     if state.view.pane != PaneId::Segments {
         return None;
     }
@@ -165,7 +165,7 @@ fn risk(state: &State, act: &Operation) -> &'static str {
 }
 
 /// Returns why `act` is not available now.
-pub fn refusal(state: &State, act: &Operation) -> Option<String> {
+pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
     let world = &state.world;
     let offline = || busy(state).or_else(|| broker_refusal(world.presence()?));
     match act {
@@ -238,7 +238,7 @@ fn broker_refusal(presence: &Presence) -> Option<String> {
 }
 
 /// Returns why no cleanup can be planned now. A cleanup can be planned while the broker is running.
-pub fn cleanup_refusal(state: &State) -> Option<String> {
+pub(crate) fn cleanup_refusal(state: &State) -> Option<String> {
     refusal(state, &Operation::AskFree)
 }
 
@@ -257,7 +257,7 @@ fn cannot_recover(row: &LogRow) -> Option<String> {
 }
 
 /// Returns the partitions of `target`.
-pub fn scope(state: &State, target: &Target) -> Scope {
+pub(crate) fn scope(state: &State, target: &Target) -> Scope {
     let logs = &state.world.logs;
     let name = |row: &LogRow| Some((logs.dir_of(row)?.path.clone(), row.dir_name.clone()));
     let named = |wanted: &dyn Fn(&LogRow) -> bool| {

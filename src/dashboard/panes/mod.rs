@@ -9,5 +9,5 @@ pub(crate) mod overview;
 pub(crate) mod records;
 pub(crate) mod recovery;
 pub(crate) mod replicas;
-pub mod segments;
-pub mod volumes;
+pub(crate) mod segments;
+pub(crate) mod volumes;

@@ -14,7 +14,7 @@ mod route;
 mod sampling;
 mod service;
 mod signals;
-pub mod terminal;
+pub(crate) mod terminal;
 mod workers;
 
 use std::io;

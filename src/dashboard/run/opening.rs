@@ -10,7 +10,7 @@ use crate::ops::recording::Recording;
 
 /// What the dashboard is opened with.
 #[derive(Debug)]
-pub struct Opening {
+pub(crate) struct Opening {
     /// Settings and host.
     pub context: Context,
     /// The brokers that were found; several make a chooser.
@@ -27,7 +27,7 @@ pub struct Opening {
 
 /// What the dashboard opens on.
 #[derive(Debug)]
-pub enum Show {
+pub(crate) enum Show {
     /// This host.
     Host,
     /// This host, with the mirror pane in front.

@@ -14,7 +14,6 @@ use crate::dashboard::panes::controller::pane_title;
 use crate::dashboard::state::login::BrokerLogin;
 use crate::dashboard::state::{State, Subject};
 use crate::dashboard::verdict::host::broker_state;
-use crate::plan::version_source::is_guessed;
 use crate::present::text;
 
 /// A host name is shortened to this before the parts beside it are dropped.
@@ -59,7 +58,7 @@ fn identity(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
         None => part(host, theme.title, 1),
     });
     if let Some(broker) = broker {
-        let guess = if is_guessed(&broker.version_source) { " (guess)" } else { "" };
+        let guess = if broker.is_version_guessed { " (guess)" } else { "" };
         parts.push(part(format!("Kafka {}{guess}", broker.version), theme.text, 5));
     }
     if let Some((label, urgency)) = broker_state(state) {

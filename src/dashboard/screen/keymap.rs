@@ -14,7 +14,7 @@ use crate::terms::broker_login::LOGIN_KEY;
 
 /// The effect of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum KeyEffect {
+pub(crate) enum KeyEffect {
     /// The key asks for this action.
     Act(Action),
     /// The key moves the cursor by this many pages.
@@ -23,7 +23,7 @@ pub enum KeyEffect {
 
 /// A key and its meaning.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Binding {
+pub(crate) struct Binding {
     /// The keys that trigger the binding.
     pub keys: &'static [KeyCode],
     /// The keys as the help shows them.
@@ -48,7 +48,7 @@ pub(crate) const fn act(action: Action) -> KeyEffect {
 }
 
 /// Keys of every list.
-pub static MOVES: [Binding; 6] = [
+pub(crate) static MOVES: [Binding; 6] = [
     binding(&[Char('j'), Down], "j ↓", "Next row", act(Action::MoveBy(1))),
     binding(&[Char('k'), Up], "k ↑", "Previous row", act(Action::MoveBy(-1))),
     binding(&[PageDown], "PgDn", "Next page", KeyEffect::Page(1)),
@@ -121,7 +121,7 @@ pub(super) fn level_key(key: KeyEvent) -> KeyEvent {
 }
 
 /// Returns the action of a key in `bindings`. `page` is the number of rows on a page.
-pub fn find(bindings: &[Binding], key: KeyEvent, page: u16) -> Option<Action> {
+pub(crate) fn find(bindings: &[Binding], key: KeyEvent, page: u16) -> Option<Action> {
     let held = KeyModifiers::CONTROL | KeyModifiers::ALT | KeyModifiers::SUPER;
     if key.modifiers.intersects(held) {
         return None;
@@ -134,12 +134,12 @@ pub fn find(bindings: &[Binding], key: KeyEvent, page: u16) -> Option<Action> {
 }
 
 /// Checks whether a key is Ctrl-C.
-pub fn is_interrupt(key: KeyEvent) -> bool {
+pub(crate) fn is_interrupt(key: KeyEvent) -> bool {
     key.modifiers.contains(KeyModifiers::CONTROL) && matches!(key.code, Char('c' | 'C'))
 }
 
 /// Returns the action of a key in a text field.
-pub fn edit(key: KeyEvent) -> Option<Action> {
+pub(crate) fn edit(key: KeyEvent) -> Option<Action> {
     let control = key.modifiers.contains(KeyModifiers::CONTROL);
     let alt = key.modifiers.contains(KeyModifiers::ALT);
     let request = match key.code {

@@ -9,4 +9,4 @@ mod input;
 pub(crate) mod keymap;
 mod mentions;
 pub(crate) mod pane;
-pub mod root;
+pub(crate) mod root;

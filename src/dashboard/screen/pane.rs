@@ -11,7 +11,7 @@ use crate::dashboard::kit::view::{KeyHint, Theme};
 use crate::dashboard::state::State;
 
 /// A part of the screen with its own keys. It formats the state and never changes it.
-pub trait Pane {
+pub(crate) trait Pane {
     /// Draws the pane with its frames. `area` may have any size.
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer);
 

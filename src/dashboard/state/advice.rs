@@ -83,4 +83,4 @@ impl PlanFacts {
 
 /// The repair options of the damaged partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RepairChoices(pub(crate) Vec<PartitionRepairs>);
+pub(crate) struct RepairChoices(pub(crate) Vec<PartitionRepairs>);

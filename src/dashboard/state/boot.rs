@@ -48,17 +48,17 @@ pub struct StartupProblem {
 
 impl Boot {
     /// Checks whether the startup is still in progress.
-    pub fn goes_on(&self) -> bool {
+    pub(crate) fn goes_on(&self) -> bool {
         self.report.end.is_none()
     }
 
     /// Checks whether partitions remain to be loaded.
-    pub fn has_logs_to_load(&self) -> bool {
+    pub(crate) fn has_logs_to_load(&self) -> bool {
         self.goes_on() && self.report.phase <= BootPhase::Loading
     }
 
     /// Checks whether the broker came up.
-    pub fn is_up(&self) -> bool {
+    pub(crate) fn is_up(&self) -> bool {
         self.report.end == Some(BootEnd::Up)
     }
 
@@ -73,7 +73,7 @@ impl Boot {
     }
 
     /// Returns the kill risk, the crash loop and the advice. `rate` is krescue's measured read rate on this host.
-    pub fn foresight(&self, rate: Option<u64>) -> Forecast {
+    pub(crate) fn foresight(&self, rate: Option<u64>) -> Forecast {
         crash_loop::forecast_report(&self.report, &self.history, rate)
     }
 
@@ -83,7 +83,7 @@ impl Boot {
     }
 
     /// Returns what its threads work on, with their log dirs.
-    pub fn works(&self) -> impl Iterator<Item = (&BootDir, &WorkReport)> {
+    pub(crate) fn works(&self) -> impl Iterator<Item = (&BootDir, &WorkReport)> {
         let works = self.report.works.iter();
         works.filter_map(|work| Some((self.report.dirs.get(work.dir)?, work)))
     }
@@ -96,7 +96,7 @@ impl Boot {
 
 impl Logs {
     /// Resets the progress of all partitions, because the broker loads them now.
-    pub fn on_boot_started(&mut self) {
+    pub(crate) fn on_boot_started(&mut self) {
         self.on_scan_started();
         self.rates.restart();
         for row in self.rows_mut() {
@@ -120,7 +120,7 @@ impl Logs {
     }
 
     /// Forgets the progress of a startup that failed, and keeps its losses.
-    pub fn on_boot_broken_off(&mut self) {
+    pub(crate) fn on_boot_broken_off(&mut self) {
         for row in self.rows_mut() {
             row.state = None;
             (row.segments_read, row.bytes_read) = (0, 0);
@@ -130,6 +130,6 @@ impl Logs {
 }
 
 /// Checks whether `path`, as the broker sees it, is this log dir. A container's log dir appears under `/proc`.
-pub fn is_same(row: &DirRow, path: &str) -> bool {
+pub(crate) fn is_same(row: &DirRow, path: &str) -> bool {
     row.path.as_os_str() == path || (row.path.starts_with("/proc") && row.path.ends_with(path.trim_start_matches('/')))
 }

@@ -7,7 +7,7 @@ pub(crate) mod lifecycle;
 pub(crate) mod login;
 pub(crate) mod logs;
 pub(crate) mod notice;
-pub mod plan_request;
+pub(crate) mod plan_request;
 mod route;
 pub(crate) mod sample;
 mod sample_age;
@@ -114,12 +114,12 @@ impl State {
     }
 
     /// Returns the facts on screen: the current ones, or the snapshot while the screen is frozen.
-    pub fn shown(&self) -> &World {
+    pub(crate) fn shown(&self) -> &World {
         self.frozen.as_ref().map_or(&self.world, |frozen| &frozen.world)
     }
 
     /// Returns the space that a live plan has freed so far; `None` before the first measurement.
-    pub fn freeing(&self, hash: &str) -> Option<&Freeing> {
+    pub(crate) fn freeing(&self, hash: &str) -> Option<&Freeing> {
         self.shown().freeing.iter().find(|of| of.hash == hash)
     }
 
@@ -143,7 +143,7 @@ impl State {
     }
 
     /// Returns the partition that is open or under the cursor.
-    pub fn selected_log(&self) -> Option<&LogRow> {
+    pub(crate) fn selected_log(&self) -> Option<&LogRow> {
         let open = self.view.detail.as_ref().map(|detail| detail.log);
         self.shown().logs.row(open.or(self.view.table.selected())?)
     }

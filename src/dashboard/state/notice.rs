@@ -14,7 +14,7 @@ pub enum Level {
 }
 
 /// Milliseconds for which a notice is shown.
-pub const NOTICE_MS: i64 = 8_000;
+pub(crate) const NOTICE_MS: i64 = 8_000;
 
 /// A message that is shown for a few seconds.
 #[derive(Debug, Clone, PartialEq, Eq)]

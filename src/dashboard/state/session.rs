@@ -3,11 +3,11 @@
 use crate::terms::Timestamp;
 
 /// Write mode ends after this many milliseconds without a key.
-pub const ARMED_IDLE_MS: i64 = 10 * 60 * 1000;
+pub(crate) const ARMED_IDLE_MS: i64 = 10 * 60 * 1000;
 
 /// Whether changes are enabled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mode {
+pub(crate) enum Mode {
     /// The session is read-only.
     Looking,
     /// Write mode: a confirmed plan is applied.
@@ -30,23 +30,18 @@ impl Session {
         Self { mode: Mode::Looking, forbidden }
     }
 
-    /// Returns the mode.
-    pub fn mode(&self) -> Mode {
-        self.mode
-    }
-
     /// Checks whether write mode is enabled.
-    pub fn is_armed(&self) -> bool {
+    pub(crate) fn is_armed(&self) -> bool {
         matches!(self.mode, Mode::Armed { .. })
     }
 
     /// Returns why write mode can never be enabled.
-    pub fn forbidden(&self) -> Option<&str> {
+    pub(crate) fn forbidden(&self) -> Option<&str> {
         self.forbidden.as_deref()
     }
 
     /// Enables write mode, or returns why that is not allowed.
-    pub fn arm(&mut self, now: Timestamp) -> Result<(), String> {
+    pub(crate) fn arm(&mut self, now: Timestamp) -> Result<(), String> {
         if let Some(refusal) = self.refusal() {
             return Err(refusal);
         }
@@ -61,12 +56,12 @@ impl Session {
     }
 
     /// Ends write mode.
-    pub fn disarm(&mut self) {
+    pub(crate) fn disarm(&mut self) {
         self.mode = Mode::Looking;
     }
 
     /// Makes the session read-only until the program ends.
-    pub fn forbid(&mut self, why: impl Into<String>) {
+    pub(crate) fn forbid(&mut self, why: impl Into<String>) {
         self.disarm();
         self.forbidden.get_or_insert_with(|| why.into());
     }
@@ -79,7 +74,7 @@ impl Session {
     }
 
     /// Ends write mode if the session is idle, and returns whether it did.
-    pub fn on_tick(&mut self, now: Timestamp) -> bool {
+    pub(crate) fn on_tick(&mut self, now: Timestamp) -> bool {
         match self.mode {
             Mode::Armed { last_key } if now.0.saturating_sub(last_key.0) >= ARMED_IDLE_MS => {
                 self.disarm();
@@ -102,7 +97,7 @@ mod tests {
         session.on_key(Timestamp(ARMED_IDLE_MS - 1));
         assert!(!session.on_tick(Timestamp(ARMED_IDLE_MS)));
         assert!(session.on_tick(Timestamp(2 * ARMED_IDLE_MS)));
-        assert_eq!(session.mode(), Mode::Looking);
+        assert_eq!(session.mode, Mode::Looking);
     }
 
     #[test]

@@ -29,7 +29,7 @@ pub struct HandOverChoice(pub HandOver);
 
 impl HandOverChoice {
     /// Returns the choice for a plan of only some partitions, which must not mark a clean shutdown.
-    pub fn unless_clean(self) -> HandOver {
+    pub(crate) fn unless_clean(self) -> HandOver {
         match self.0 {
             HandOver::Clean => HandOver::Verify,
             other => other,
@@ -133,7 +133,7 @@ impl View {
     }
 
     /// Shows a notice.
-    pub fn tell(&mut self, level: Level, text: impl Into<String>, at: Timestamp) {
+    pub(crate) fn tell(&mut self, level: Level, text: impl Into<String>, at: Timestamp) {
         self.notice = Some(Notice { level, text: text.into(), at });
     }
 }

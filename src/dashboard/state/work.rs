@@ -74,17 +74,17 @@ impl Work {
     }
 
     /// Checks whether it is still running.
-    pub fn runs(&self) -> bool {
+    pub(crate) fn runs(&self) -> bool {
         self.outcome.is_none()
     }
 
     /// Checks whether it is a job that changes files.
-    pub fn is_apply(&self) -> bool {
+    pub(crate) fn is_apply(&self) -> bool {
         matches!(self.kind, WorkKind::Apply { .. })
     }
 
     /// Records the counters that were reported at the time `at`.
-    pub fn on_progress(&mut self, progress: Progress, at: Timestamp) {
+    pub(crate) fn on_progress(&mut self, progress: Progress, at: Timestamp) {
         let sample =
             Sample { at, bytes: progress.dirs.iter().map(|dir| dir.bytes_done).collect(), steps: progress.steps_done };
         let same_dirs = |last: &Sample| last.bytes.len() == sample.bytes.len();
@@ -101,25 +101,25 @@ impl Work {
     }
 
     /// Returns the recent bytes per second of one log dir, not counting the time it waited; `None` without enough samples.
-    pub fn dir_rate(&self, dir: usize) -> Option<u64> {
+    pub(crate) fn dir_rate(&self, dir: usize) -> Option<u64> {
         let of = |sample: &Sample| sample.bytes.get(dir).copied();
         let begun = self.samples.iter().rposition(|sample| of(sample).is_none_or(|bytes| bytes == 0));
         self.slope(begun.unwrap_or(0), of)
     }
 
     /// Returns the recent bytes per second of all log dirs; `None` without enough samples.
-    pub fn rate(&self) -> Option<u64> {
+    pub(crate) fn rate(&self) -> Option<u64> {
         self.slope(0, |sample| Some(sample.bytes.iter().sum()))
     }
 
     /// Returns the mean bytes per second; `None` within the first second.
-    pub fn mean_rate(&self) -> Option<u64> {
+    pub(crate) fn mean_rate(&self) -> Option<u64> {
         let elapsed = self.at.0.saturating_sub(self.started.0);
         per_second(self.progress.bytes().0, elapsed)
     }
 
     /// Returns the seconds until one log dir is read, at its rate.
-    pub fn dir_left(&self, dir: usize) -> Option<u64> {
+    pub(crate) fn dir_left(&self, dir: usize) -> Option<u64> {
         let progress = self.progress.dirs.get(dir)?;
         seconds(progress.bytes_total.saturating_sub(progress.bytes_done), self.dir_rate(dir)?)
     }
@@ -166,7 +166,7 @@ pub(super) fn per_second(bytes: u64, elapsed_ms: i64) -> Option<u64> {
 }
 
 /// Returns the seconds that `bytes` take, rounded up; `None` at a standstill.
-pub fn seconds(bytes: u64, bytes_per_second: u64) -> Option<u64> {
+pub(crate) fn seconds(bytes: u64, bytes_per_second: u64) -> Option<u64> {
     (bytes_per_second > 0).then(|| bytes.div_ceil(bytes_per_second))
 }
 

@@ -70,18 +70,8 @@ impl ShownPlan {
     }
 
     /// Checks whether applying the plan would change nothing.
-    pub fn changes_nothing(&self) -> bool {
+    pub(crate) fn changes_nothing(&self) -> bool {
         !has_work(&self.plan)
-    }
-
-    /// Returns a label for the status of the plan.
-    pub fn fate(&self) -> &'static str {
-        match self.applied {
-            true => "applied",
-            false if self.beside == BrokerActivity::LiveBroker => "read while the broker is running",
-            false if self.changes_nothing() => "nothing to do",
-            false => "not applied",
-        }
     }
 }
 
@@ -169,7 +159,7 @@ impl World {
     }
 
     /// Returns the startup history if the broker is stopped and a startup has failed.
-    pub fn failed_boots(&self) -> Option<&History> {
+    pub(crate) fn failed_boots(&self) -> Option<&History> {
         let history = self.past_boots.as_ref()?;
         let supervision = &history.supervision;
         let restarts = supervision.unit.as_ref().and_then(|unit| unit.restarts);
@@ -178,7 +168,7 @@ impl World {
     }
 
     /// Returns whether the broker runs, as far as that is known.
-    pub fn presence(&self) -> Option<&Presence> {
+    pub(crate) fn presence(&self) -> Option<&Presence> {
         self.broker.as_ref().map(|broker| &broker.presence)
     }
 
@@ -189,12 +179,12 @@ impl World {
     }
 
     /// Returns the newest plan of a partition.
-    pub fn planned(&self, row: &LogRow) -> Option<&PartitionPlan> {
+    pub(crate) fn planned(&self, row: &LogRow) -> Option<&PartitionPlan> {
         self.logs.planned(row)
     }
 
     /// Returns the startup that is in progress.
-    pub fn booting(&self) -> Option<&Boot> {
+    pub(crate) fn booting(&self) -> Option<&Boot> {
         self.boot.as_ref().filter(|boot| boot.goes_on())
     }
 

@@ -135,8 +135,7 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
         FormKind::FreeSpace => free_space::update::open(state, None, None, effects),
         FormKind::AcceptLoss => next_step::update::open_accept_loss(state, effects),
         FormKind::Evacuate => next_step::update::open_evacuation(state, effects),
-        FormKind::Elect => replicas::update::elect(state, partition.as_deref(), effects),
-        FormKind::ElectAll => replicas::update::elect(state, None, effects),
+        FormKind::ElectAll => replicas::update::elect_all(state, effects),
         FormKind::Undo => operations::on_operation(state, Operation::ListKept, effects),
     }
 }

@@ -26,6 +26,7 @@ use crate::dashboard::panes::{kafka_log, mirror, records, recovery, replicas, se
 use crate::dashboard::state::State;
 use crate::dashboard::state::logs::row::LogId;
 use crate::dashboard::state::notice::Level;
+use crate::present::admin::ResultLine;
 use crate::present::facts::{BrokerChoice, LogDirFacts, Presence};
 use crate::terms::Timestamp;
 
@@ -157,7 +158,7 @@ fn on_action(state: &mut State, action: Action, at: Timestamp, effects: &mut Eff
     }
 }
 
-fn on_change_ended(state: &mut State, hash: &str, result: Result<Vec<String>, String>, effects: &mut Effects) {
+fn on_change_ended(state: &mut State, hash: &str, result: Result<Vec<ResultLine>, String>, effects: &mut Effects) {
     let failure = result.as_ref().err().cloned();
     plan::admin_update::on_applied(state, hash, result, effects);
     route::run::on_applied(state, hash, failure.as_deref(), effects);

@@ -28,7 +28,7 @@ mod pieces;
 pub(in crate::engine) mod recheck;
 pub(in crate::engine) mod relocation;
 pub(in crate::engine) mod repair;
-pub(in crate::engine) mod run;
+pub(crate) mod run;
 pub(in crate::engine) mod salvage;
 pub(in crate::engine) mod segment_swap;
 pub(in crate::engine) mod space;

@@ -440,6 +440,7 @@ mod tests {
             act: PlanKind::Mend,
             kafka_version: KafkaVersion::NEWEST_KNOWN,
             version_source: String::new(),
+            is_version_guessed: false,
             now: Timestamp(0),
             hand_over: HandOver::None,
             quarantine: None,

@@ -30,7 +30,7 @@ const MAX_FILES: u32 = 8;
 
 /// One line of the audit log.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct AuditEntry {
+pub(crate) struct AuditEntry {
     /// The time of the action in RFC 3339 format.
     pub at: String,
     /// The user who performed the action.
@@ -64,7 +64,7 @@ pub(crate) struct AuditRecord {
 
 /// The user and session of an audit entry.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct AuditWho {
+pub(crate) struct AuditWho {
     /// The user that the process ran as.
     #[serde(rename = "who")]
     pub user: String,
@@ -97,7 +97,7 @@ impl From<&Who> for AuditWho {
 /// An action that was performed or refused.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "act", rename_all = "snake_case")]
-pub enum AuditAction {
+pub(crate) enum AuditAction {
     /// Steps were applied to one partition.
     Log {
         /// The log dir that contains the partition.
@@ -156,7 +156,7 @@ pub enum AuditAction {
 
 /// One applied step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AuditStep {
+pub(crate) struct AuditStep {
     /// The file name within the partition directory.
     pub file: String,
     /// The kind of step, such as `remove`, `set_len` or `write`.
@@ -173,7 +173,7 @@ pub struct AuditStep {
 
 /// The parsed contents of all audit files.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub struct AuditContents {
+pub(crate) struct AuditContents {
     /// The entries, oldest first.
     pub entries: Vec<AuditEntry>,
     /// The number of lines that do not parse, because a power failure tore them or they are damaged.
@@ -302,7 +302,7 @@ fn file_name(state_dir: &Path, number: u32) -> PathBuf {
 }
 
 /// Reads all audit files of a state dir. Missing files count as empty.
-pub fn read_audit(state_dir: &Path) -> Result<AuditContents, EngineError> {
+pub(crate) fn read_audit(state_dir: &Path) -> Result<AuditContents, EngineError> {
     let (records, damaged) = read_audit_records(state_dir)?;
     let entries = records.into_iter().map(|it| it.entry).collect();
     Ok(AuditContents { entries, damaged })

@@ -129,7 +129,7 @@ impl<'a> PartitionAudit<'a> {
 }
 
 /// Records in the audit log that the command `what` was refused.
-pub fn audit_refusal(
+pub(crate) fn audit_refusal(
     state_dir: &Path,
     (who, at): (&Who, Timestamp),
     what: &str,

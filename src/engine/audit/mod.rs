@@ -1,4 +1,4 @@
 //! Writes and reads the audit log, which records every change and every refusal.
 
-pub(in crate::engine) mod audit_file;
+pub(crate) mod audit_file;
 pub(in crate::engine) mod job_audit;

@@ -15,7 +15,7 @@ use crate::terms::{Order, Timestamp};
 
 /// The backup of one applied plan.
 #[derive(Debug, Clone, PartialEq)]
-pub struct PlanBackup {
+pub(crate) struct PlanBackup {
     /// The hash of the applied plan.
     pub plan: String,
     /// When the plan was applied.
@@ -60,7 +60,7 @@ impl PlanBackup {
 }
 
 /// Returns the backups of all plans in a state dir, oldest first, and checks whether each plan can still be undone.
-pub fn list_backups(state_dir: &Path, now: Timestamp) -> Result<Vec<PlanBackup>, EngineError> {
+pub(crate) fn list_backups(state_dir: &Path, now: Timestamp) -> Result<Vec<PlanBackup>, EngineError> {
     let mut plans = Vec::new();
     for hash in journal_hashes(state_dir)? {
         let Some(text) = JournalContents::read(state_dir, &hash)? else {
@@ -112,7 +112,7 @@ pub(super) fn missing_backup(journal: &JournalContents) -> Option<String> {
 }
 
 /// Deletes a plan's backup. The plan can no longer be undone afterwards.
-pub fn purge_backup(
+pub(crate) fn purge_backup(
     state_dir: &Path,
     kept: &PlanBackup,
     (who, at): (&Who, Timestamp),

@@ -23,7 +23,7 @@ use crate::engine::{EngineError, JobEvent, JobOutcome, LogState, Progress};
 use crate::terms::{CommandLine, Order, Timestamp};
 
 /// The hidden subcommand that runs a job: `krescue __job ID --state-dir S`.
-pub const JOB_SUBCOMMAND: &str = "__job";
+pub(crate) const JOB_SUBCOMMAND: &str = "__job";
 
 /// The state of a job as other processes see it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -263,7 +263,7 @@ fn spawn(state_dir: &Path, id: &JobId, dir: &JobDir) -> Result<Child, EngineErro
 }
 
 /// Asks a job to stop after its current step.
-pub fn request_stop(state_dir: &Path, id: &JobId) -> Result<(), EngineError> {
+pub(crate) fn request_stop(state_dir: &Path, id: &JobId) -> Result<(), EngineError> {
     Ok(JobDir::open(state_dir, id)?.request_stop()?)
 }
 
@@ -288,7 +288,7 @@ pub fn list_jobs(state_dir: &Path) -> Result<Vec<JobSummary>, EngineError> {
 /// them was not interrupted.
 ///
 /// A new plan with that time has the same result as the interrupted one, including producer expiry.
-pub fn interrupted_clock(state_dir: &Path, log_dirs: &[PathBuf]) -> Option<Timestamp> {
+pub(crate) fn interrupted_clock(state_dir: &Path, log_dirs: &[PathBuf]) -> Option<Timestamp> {
     Some(StoredPlan::interrupted(state_dir, log_dirs)?.plan.now)
 }
 

@@ -28,7 +28,7 @@ const TICK: Duration = Duration::from_millis(100);
 ///
 /// The process starts a new session, so that closing the terminal does not affect it. SIGTERM, SIGINT and SIGHUP stop
 /// it after the current step.
-pub fn run_job(state_dir: &Path, id: &JobId, policy: &Policy) -> Result<JobOutcome, EngineError> {
+pub(crate) fn run_job(state_dir: &Path, id: &JobId, policy: &Policy) -> Result<JobOutcome, EngineError> {
     let dir = JobDir::open(state_dir, id)?;
     // This fails only if the process already leads its group, which is just as good.
     let _ = nix::unistd::setsid();

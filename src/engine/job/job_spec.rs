@@ -40,6 +40,7 @@ impl FromStr for JobId {
 /// How an apply was confirmed. The audit log records it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[non_exhaustive]
 pub enum Confirmed {
     /// The operator typed the confirmation at a prompt.
     Typed,
@@ -51,6 +52,7 @@ pub enum Confirmed {
 
 /// The user and session that perform an action.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Who {
     /// The user that the process runs as.
     pub user: String,
@@ -86,6 +88,7 @@ impl fmt::Display for Who {
 
 /// The parameters for applying a stored plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct JobSpec {
     /// The plan's full hash.
     pub plan: String,

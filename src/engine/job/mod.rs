@@ -1,7 +1,7 @@
 //! Job infrastructure: the separate process, its folder, its counters, and the distribution of work over threads.
 
 pub(in crate::engine) mod context;
-pub(in crate::engine) mod handle;
+pub(crate) mod handle;
 pub(in crate::engine) mod job_dir;
 pub(in crate::engine) mod job_run;
 pub(in crate::engine) mod job_spec;

@@ -22,7 +22,7 @@ const MAX_RECORDS: usize = 2_000_000;
 const TRANSACTIONS: &str = "__transaction_state";
 
 /// Reads the requested mirrored partitions that `facts` locates on `host`. Unreadable ones are left out.
-pub fn read_copies(storage: &dyn Storage, looks: &[CopyInspectionRequest], host: &str, facts: &mut Facts) {
+pub(crate) fn read_copies(storage: &dyn Storage, looks: &[CopyInspectionRequest], host: &str, facts: &mut Facts) {
     let mut buffer = WindowBuffer::default();
     let mut with_ids: BTreeSet<&str> = BTreeSet::new();
     for look in looks {

@@ -60,12 +60,8 @@ fn has_groups(sub: &SubDir) -> bool {
 }
 
 /// Reads the commits of all groups stored in these log dirs. `partitions` is the partition count of
-/// `__consumer_offsets`, if known. The result lists what could not be read.
-pub fn read_group_commits(storage: &dyn Storage, request: FactsRequest<'_>, partitions: Option<i32>) -> GroupCommits {
-    read_commits(storage, request, partitions, None)
-}
-
-/// Works like [`read_group_commits`]. With `tail`, it reads about that many bytes at the end of each partition.
+/// `__consumer_offsets`, if known. The result lists what could not be read. With `tail`, it reads about that many
+/// bytes at the end of each partition.
 pub(crate) fn read_commits(
     storage: &dyn Storage,
     request: FactsRequest<'_>,

@@ -11,8 +11,8 @@ mod records;
 mod uncopied;
 
 pub(super) use batches::{each_batch, segments_in};
-pub use copies::read_copies;
-pub use groups::read_group_commits;
+pub(crate) use copies::read_copies;
 pub(crate) use groups::{CommitReach, read_commits};
-pub use read::{FactsRequest, read_cluster_facts, read_copied_facts};
-pub use uncopied::read_uncopied;
+pub(crate) use read::read_copied_facts;
+pub use read::{FactsRequest, read_cluster_facts};
+pub(crate) use uncopied::read_uncopied;

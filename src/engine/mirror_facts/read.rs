@@ -63,7 +63,7 @@ pub fn read_cluster_facts(storage: &dyn Storage, request: FactsRequest<'_>) -> R
 /// # Errors
 ///
 /// A log dir cannot be listed.
-pub fn read_copied_facts(
+pub(crate) fn read_copied_facts(
     storage: &dyn Storage,
     request: FactsRequest<'_>,
     image: Option<&MetadataImage>,

@@ -11,7 +11,7 @@ use crate::mirror::{ClusterFacts, DetailRequest, UncopiedFact};
 use crate::terms::{Offset, Timestamp};
 
 /// Finds those segments in the partition directories that `facts` locates on `host`. Unreadable ones are left out.
-pub fn read_uncopied(storage: &dyn Storage, look: &DetailRequest, host: &str, facts: &mut ClusterFacts) {
+pub(crate) fn read_uncopied(storage: &dyn Storage, look: &DetailRequest, host: &str, facts: &mut ClusterFacts) {
     for (partition, first) in &look.uncopied {
         let log = facts.log(&partition.topic, partition.partition);
         // Paths in another host's facts are not valid here.

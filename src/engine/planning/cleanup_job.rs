@@ -30,10 +30,10 @@ use crate::terms::{KafkaVersion, Offset, Order, Timestamp, TopicPartition, Uuid}
 
 /// Checks whether a stray or future directory is really obsolete, given its log dir, its name and its topic id if
 /// known.
-pub type ProofLookup = Arc<dyn Fn(&Path, &DirName, Option<Uuid>) -> StaleProof + Send + Sync>;
+pub(crate) type ProofLookup = Arc<dyn Fn(&Path, &DirName, Option<Uuid>) -> StaleProof + Send + Sync>;
 
 /// Returns the consumer group commits. It is called at most once, and only if segments will be deleted.
-pub type GroupsLookup = Arc<dyn Fn() -> GroupCommits + Send + Sync>;
+pub(crate) type GroupsLookup = Arc<dyn Fn() -> GroupCommits + Send + Sync>;
 
 /// The parameters of a cleanup.
 #[derive(Clone)]
@@ -52,6 +52,7 @@ pub struct CleanupSpec {
     pub kafka_version: KafkaVersion,
     /// The source of `kafka_version`, for display.
     pub version_source: String,
+    pub is_version_guessed: bool,
     /// The time at which retention was evaluated.
     pub now: Timestamp,
     /// The directory for backups; `None` for no backup.
@@ -110,17 +111,6 @@ pub struct StartupNeeds {
 ///
 /// A log dir cannot be listed.
 pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<CleanupDraft, EngineError> {
-    // Released callers do not expect their lookup to be asked about `-delete` dirs.
-    let released = Arc::clone(&spec.proof);
-    let proof: ProofLookup = Arc::new(move |log_dir, name, topic_id| match name {
-        DirName::Delete(_) => StaleProof::Proved,
-        _ => released(log_dir, name, topic_id),
-    });
-    draft_cleanup(storage, &CleanupSpec { proof, ..spec.clone() })
-}
-
-/// Works like [`make_cleanup`], but also asks [`CleanupSpec::proof`] about `-delete` dirs.
-pub(crate) fn draft_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<CleanupDraft, EngineError> {
     let files = CleanupFiles::read(storage, spec)?;
     let chosen = plan_cleanup(spec.wish, &files.leftovers, &files.logs);
     let groups = if moves_a_log_start(&chosen) { (spec.groups)() } else { GroupCommits::skipped() };
@@ -239,6 +229,7 @@ impl CleanupFiles {
             act: PlanKind::CleanUp,
             kafka_version: spec.kafka_version,
             version_source: spec.version_source.clone(),
+            is_version_guessed: spec.is_version_guessed,
             now: spec.now,
             hand_over: HandOver::None,
             quarantine: spec.quarantine.clone(),
@@ -491,6 +482,7 @@ mod tests {
             }],
             kafka_version: KafkaVersion::new(4, 4, 0),
             version_source: String::new(),
+            is_version_guessed: false,
             now: Timestamp(0),
             quarantine: None,
             beside_broker: false,

@@ -34,7 +34,7 @@ const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::
 
 /// An index file to rebuild.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct WrongIndex {
+pub(crate) struct WrongIndex {
     /// The log dir that contains the index file.
     pub log_dir: PathBuf,
     /// The name of the partition directory.
@@ -49,7 +49,7 @@ pub struct WrongIndex {
 /// # Errors
 ///
 /// Problems in the log dirs are not errors: an unreadable partition stays unchanged and gets a finding.
-pub fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Result<DraftPlan, EngineError> {
+pub(crate) fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Result<DraftPlan, EngineError> {
     let storage = &RealStorage;
     let context = JobContext::new(&spec.log_dirs, Box::new(|_: JobEvent| ()));
     let contents = Contents::new(spec.state_dir.as_deref().map(PlanStore::new));
@@ -97,6 +97,7 @@ pub fn plan_indexes(spec: &PlanSpec, wrong: &BTreeSet<WrongIndex>) -> Result<Dra
             act: PlanKind::Mend,
             kafka_version: spec.kafka_version,
             version_source: spec.version_source.clone(),
+            is_version_guessed: spec.is_version_guessed,
             now: spec.now,
             hand_over: HandOver::None,
             quarantine: spec.quarantine.clone(),
@@ -266,7 +267,7 @@ fn scan(
 }
 
 /// Checks whether a finding is about an index that [`plan_indexes`] can rebuild.
-pub fn is_wrong_index(finding: &Finding) -> bool {
+pub(crate) fn is_wrong_index(finding: &Finding) -> bool {
     let kind = |name: &String| match PartitionFile::parse(name) {
         PartitionFile::Segment { kind, .. } => Some(kind),
         _ => None,

@@ -6,7 +6,7 @@ use super::discover::{DirReading, facts_of};
 use super::log_target::LogTarget;
 use crate::disk::{Storage, VolumeSpace};
 use crate::engine::read::dir_facts::DirFacts;
-use crate::engine::{PlanSpec, Reading, StartupReadProgress, StartupReader};
+use crate::engine::{PlanSpec, Reading, StartupReader};
 use crate::format::file_name::META_PROPERTIES;
 use crate::log::Finding;
 use crate::plan::preflight::{StartupUser, most_needed, startup_obstacles};
@@ -41,12 +41,7 @@ pub(super) fn find_obstacles(
         return Vec::new();
     }
     // As if every topic were compacted, so that no gap between segments is examined.
-    let reader = StartupReader {
-        storage,
-        reading: Reading::Structure,
-        progress: &StartupReadProgress::default(),
-        is_compacted: &|_| true,
-    };
+    let reader = StartupReader { storage, reading: Reading::Structure, is_compacted: &|_| true };
     let paths: Vec<_> = listed().map(|it| it.path.clone()).collect();
     startup_obstacles(reader.read(&paths, None), listed().find_map(|it| it.broker_user.clone()), spec.kafka_version)
 }

@@ -13,6 +13,7 @@ use crate::terms::{KafkaVersion, Timestamp, TopicPartition};
 
 /// How much of each partition is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+#[non_exhaustive]
 pub enum Reading {
     /// Only names, sizes and checkpoints are read, and no batch.
     Structure,
@@ -80,17 +81,18 @@ impl TruncationSpec {
 }
 
 /// Looks up a topic's effective settings: its overrides, then the broker's defaults.
-pub type TopicConfigs = Arc<dyn Fn(&str) -> LogConfig + Send + Sync>;
+pub(crate) type TopicConfigs = Arc<dyn Fn(&str) -> LogConfig + Send + Sync>;
 
 /// Looks up whether a topic uses tiered storage; `None` if the broker has it and the topic's settings are unknown.
-pub type TieredTopics = Arc<dyn Fn(&str) -> Option<bool> + Send + Sync>;
+pub(crate) type TieredTopics = Arc<dyn Fn(&str) -> Option<bool> + Send + Sync>;
 
 /// Looks up a partition's other replicas; `None` if they are unknown.
-pub type Replicas = Arc<dyn Fn(&TopicPartition) -> Option<ReplicaEvidence> + Send + Sync>;
+pub(crate) type Replicas = Arc<dyn Fn(&TopicPartition) -> Option<ReplicaEvidence> + Send + Sync>;
 
 /// The parameters for planning a recovery or a truncation.
 #[derive(Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "options that have nothing to do with each other")]
+#[non_exhaustive]
 pub struct PlanSpec {
     /// The log dirs, all of `log.dirs`, in its order.
     pub log_dirs: Vec<PathBuf>,
@@ -104,6 +106,7 @@ pub struct PlanSpec {
     pub kafka_version: KafkaVersion,
     /// The source of `kafka_version`, for display.
     pub version_source: String,
+    pub(crate) is_version_guessed: bool,
     /// The current time, which decides producer expiry.
     pub now: Timestamp,
     /// The broker's `producer.id.expiration.ms`.
@@ -152,6 +155,7 @@ impl PlanSpec {
             beside: BrokerActivity::default(),
             kafka_version,
             version_source: "flag".to_owned(),
+            is_version_guessed: false,
             now,
             producer_id_expiration_ms: 86_400_000,
             hand_over: HandOver::default(),

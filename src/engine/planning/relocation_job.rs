@@ -34,6 +34,7 @@ pub struct RelocationSpec {
     pub kafka_version: KafkaVersion,
     /// The source of `kafka_version`, for display.
     pub version_source: String,
+    pub is_version_guessed: bool,
     /// The current time.
     pub now: Timestamp,
     /// Looks up a partition's other replicas.
@@ -97,6 +98,7 @@ pub(crate) fn make_relocations(
         act: PlanKind::Move,
         kafka_version: spec.kafka_version,
         version_source: spec.version_source.clone(),
+        is_version_guessed: spec.is_version_guessed,
         now: spec.now,
         hand_over: HandOver::None,
         // No backup is needed: the source is deleted only after its copy is verified.

@@ -108,6 +108,7 @@ impl ScanJob<'_> {
             },
             kafka_version: self.spec.kafka_version,
             version_source: self.spec.version_source.clone(),
+            is_version_guessed: self.spec.is_version_guessed,
             now: self.spec.now,
             hand_over: self.spec.hand_over,
             quarantine: self.spec.quarantine.clone(),

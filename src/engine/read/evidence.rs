@@ -161,7 +161,6 @@ pub(in crate::engine) fn has_lost_end(
     dir: &Path,
     segments: [(Offset, u64); 2],
     log: &SegmentContext,
-    is_wanted: &dyn Fn() -> bool,
 ) -> bool {
     let [(base, len), _] = segments;
     let segment = segment_context(storage, dir, &segments, log);
@@ -170,10 +169,6 @@ pub(in crate::engine) fn has_lost_end(
         return false;
     };
     let mut walk = BatchWalk::new(&segment);
-    while walk.next(&mut file).is_some() {
-        if !is_wanted() {
-            return false;
-        }
-    }
+    while walk.next(&mut file).is_some() {}
     file.check().is_ok() && walk.lacks_end(&mut file)
 }

@@ -21,7 +21,7 @@ use crate::terms::{Offset, TopicPartition, Uuid, limits};
 
 /// A replica's state on disk, before Kafka has loaded it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReplicaOnDisk {
+pub(crate) struct ReplicaOnDisk {
     /// The log dir that contains the replica.
     pub log_dir: PathBuf,
     /// The topic id; `None` if `partition.metadata` is missing or unusable.
@@ -33,7 +33,10 @@ pub struct ReplicaOnDisk {
 }
 
 /// Reads the current replicas in the log dirs without changing anything. Unreadable ones are left out.
-pub fn read_follower_logs(storage: &dyn Storage, log_dirs: &[PathBuf]) -> BTreeMap<TopicPartition, ReplicaOnDisk> {
+pub(crate) fn read_follower_logs(
+    storage: &dyn Storage,
+    log_dirs: &[PathBuf],
+) -> BTreeMap<TopicPartition, ReplicaOnDisk> {
     let same = same_dirs(log_dirs);
     let mut found = BTreeMap::new();
     let manner = ReadOptions::unlimited(true);

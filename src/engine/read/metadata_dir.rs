@@ -36,7 +36,7 @@ pub fn read_metadata_dir(
 /// # Errors
 ///
 /// A directory or file cannot be read. Retry if the node may have deleted it in the meantime.
-pub fn follow_metadata_dir<'a>(
+pub(crate) fn follow_metadata_dir<'a>(
     storage: &dyn Storage,
     dir: &Path,
     followed: &'a mut FollowedDir,

@@ -5,7 +5,6 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::dir_facts::read_whole;
 use crate::disk::{
@@ -36,51 +35,13 @@ const HEADER: usize = 17;
 const CHECKPOINTS: [&str; 4] =
     [RECOVERY_POINT_CHECKPOINT, LOG_START_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, CLEANER_CHECKPOINT];
 
-/// The progress counters and the stop flag of [`read_startup_facts`].
-#[derive(Debug, Default)]
-pub struct StartupReadProgress {
-    logs_done: AtomicU64,
-    logs: AtomicU64,
-    stopped: AtomicBool,
-}
-
-impl StartupReadProgress {
-    /// Returns the number of partitions inspected and the number found so far.
-    pub fn logs(&self) -> (u64, u64) {
-        let of = |number: &AtomicU64| number.load(Ordering::Relaxed);
-        (of(&self.logs_done), of(&self.logs))
-    }
-
-    /// Stops the read. Its result is then incomplete and must be discarded.
-    pub fn stop(&self) {
-        self.stopped.store(true, Ordering::Relaxed);
-    }
-
-    /// Checks whether [`Self::stop`] was called.
-    pub fn is_stopped(&self) -> bool {
-        self.stopped.load(Ordering::Relaxed)
-    }
-}
-
 /// Reads the facts of all log dirs in parallel, and of the metadata dir if it is separate. Nothing is changed or
-/// locked. Read errors are recorded in the facts, and progress in `read`.
-pub fn read_startup_facts(
-    storage: &dyn Storage,
-    log_dirs: &[PathBuf],
-    metadata_dir: Option<&Path>,
-    read: &StartupReadProgress,
-) -> Vec<LogDirFacts> {
-    let reader = StartupReader { storage, reading: Reading::AsBoot, progress: read, is_compacted: &|_| false };
-    reader.read(log_dirs, metadata_dir)
-}
-
-/// Reads what [`read_startup_facts`] reads. With [`Reading::Structure`] it reads only the last headers before
+/// locked, and read errors are recorded in the facts. With [`Reading::Structure`] it reads only the last headers before
 /// a suspected gap of a log that is not compacted, because nothing else proves that a segment is missing.
 #[derive(Clone, Copy)]
 pub(crate) struct StartupReader<'a> {
     pub(crate) storage: &'a dyn Storage,
     pub(crate) reading: Reading,
-    pub(crate) progress: &'a StartupReadProgress,
     /// Checks a topic's policy. The cleaner's checkpoint lacks a partition until its first pass has ended.
     pub(crate) is_compacted: &'a (dyn Fn(&str) -> bool + Sync),
 }
@@ -122,7 +83,7 @@ fn empty(path: &Path, has_logs: bool, state: DirState) -> LogDirFacts {
 }
 
 fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFacts {
-    let (storage, read) = (reader.storage, reader.progress);
+    let storage = reader.storage;
     let stat = match storage.stat(path) {
         Ok(stat) if stat.kind == EntryKind::Dir => stat,
         Ok(_) => return empty(path, has_logs, DirState::NotADir),
@@ -175,12 +136,8 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
         }
         facts.entries.push(facts_of_it);
     }
-    read.logs.fetch_add(logs.len() as u64, Ordering::Relaxed);
     let long_reads = Volume::of(path).is_ok_and(|it| it.rotational == Some(true)).then(|| Mutex::new(()));
     let read_log = |(entry, parsed): &(&Listed, DirName)| {
-        if read.is_stopped() {
-            return None;
-        }
         let point = parsed.partition().and_then(|it| points.get(it));
         let point = point.unwrap_or(Offset::ZERO);
         let gaps = Gaps::of(reader, parsed, cleaned.as_ref());
@@ -189,7 +146,6 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
             let _turn = long_reads.as_ref().map(lock);
             log.epochs_in_log = epochs_in_log(storage, &path.join(&entry.name), &log);
         }
-        read.logs_done.fetch_add(1, Ordering::Relaxed);
         // A running broker renames the directory of a partition that it moves or deletes.
         let has_left = || match storage.stat(&path.join(&entry.name)) {
             Ok(now) => now.inode != entry.stat.inode,
@@ -264,14 +220,13 @@ fn read_partition(
     match storage.list(&path) {
         Ok(listed) => {
             facts.entries = listed.iter().map(entry_facts).collect();
-            let is_wanted = || !reader.progress.is_stopped();
             facts.gaps = match gaps {
                 Gaps::None => GapSearch::default(),
                 // Every compacted segment is a suspect.
                 Gaps::NotByCleaner(_) if !reads_batches => listed_gaps(&listed),
                 Gaps::Any if !reads_batches && !indexes_end_early(storage, &path, &listed) => listed_gaps(&listed),
-                Gaps::Any => offset_gaps(storage, &path, &listed, &is_wanted),
-                Gaps::NotByCleaner(until) => compacted_gaps(storage, &path, (&listed, until), &is_wanted),
+                Gaps::Any => offset_gaps(storage, &path, &listed, &|| true),
+                Gaps::NotByCleaner(until) => compacted_gaps(storage, &path, &listed, until),
             };
         }
         Err(error) => {

@@ -21,7 +21,7 @@ pub(in crate::engine) use index_end::{last_position_before, last_written_time};
 pub(in crate::engine) use offset_gaps::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
 pub(crate) use open_transactions::read_split_transaction;
 pub(crate) use read_logs::read_retention_with_times;
-pub use read_logs::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
+pub use read_logs::{RetentionSpec, read_retention};
 #[cfg(feature = "tui")]
 pub(crate) use sampler::{LogDirSampler, SampleRequest};
 pub(crate) use segment_age::AgeCheck;

@@ -95,8 +95,8 @@ fn suspect_gaps(
 pub(in crate::engine) fn compacted_gaps(
     storage: &dyn Storage,
     dir: &Path,
-    (listed, dirty_from): (&[Listed], Offset),
-    is_wanted: &(dyn Fn() -> bool + Sync),
+    listed: &[Listed],
+    dirty_from: Offset,
 ) -> GapSearch {
     let log = SegmentContext {
         dirty_from: Some(dirty_from),
@@ -112,12 +112,12 @@ pub(in crate::engine) fn compacted_gaps(
     if listed.iter().any(is_swap) {
         return GapSearch::default();
     }
-    let mut gaps = suspect_gaps(storage, dir, listed, is_wanted).gaps;
+    let mut gaps = suspect_gaps(storage, dir, listed, &|| true).gaps;
     gaps.retain(|gap| {
         let segments = [gap.after, gap.to].map(with_len);
         gap.after == gap.from
             || is_gap_named(storage, dir, &segments, &log, gap.from)
-            || gap.to >= dirty_from && has_lost_end(storage, dir, segments, &log, is_wanted)
+            || gap.to >= dirty_from && has_lost_end(storage, dir, segments, &log)
     });
     GapSearch { gaps, unread: 0 }
 }

@@ -20,7 +20,7 @@ use crate::plan::retention::{CheckpointTimes, LogFacts, LogRole};
 use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
 /// A predicate on a partition.
-pub type PartitionPredicate = Arc<dyn Fn(&TopicPartition) -> bool + Send + Sync>;
+pub(crate) type PartitionPredicate = Arc<dyn Fn(&TopicPartition) -> bool + Send + Sync>;
 
 /// The parameters of [`read_retention`].
 #[derive(Clone)]

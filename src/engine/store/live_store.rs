@@ -105,7 +105,7 @@ impl LiveStore {
     /// # Errors
     ///
     /// The state dir cannot be written.
-    pub fn keep_old_values(
+    pub(crate) fn keep_old_values(
         &self,
         (hash, plan): (&str, &LivePlan),
         before: &[ReplicaSize],
@@ -154,7 +154,7 @@ impl LiveStore {
     /// # Errors
     ///
     /// The state dir cannot be written.
-    pub fn drop_old_values(&self, hash: &str) -> Result<(), EngineError> {
+    pub(crate) fn drop_old_values(&self, hash: &str) -> Result<(), EngineError> {
         remove(&self.active_dir().join(format!("{hash}.json")))
     }
 
@@ -164,7 +164,7 @@ impl LiveStore {
     /// # Errors
     ///
     /// The state dir cannot be written.
-    pub fn mark_applied(
+    pub(crate) fn mark_applied(
         &self,
         (hash, plan): (&str, &LivePlan),
         before: &[ReplicaSize],
@@ -243,28 +243,6 @@ impl LiveStore {
     fn active_dir(&self) -> PathBuf {
         self.state_dir.join("live").join("in-force")
     }
-}
-
-/// Records a change to a running cluster and its outcome in the audit log.
-///
-/// # Errors
-///
-/// The audit log cannot be written.
-pub fn audit_live(
-    state_dir: &Path,
-    (who, at): (&Who, Timestamp),
-    (hash, plan): (&str, &LivePlan),
-    confirmed: Confirmed,
-    (line, outcome): (&str, &str),
-) -> Result<(), EngineError> {
-    let act = AuditAction::Live {
-        cluster_id: plan.cluster_id.clone(),
-        what: plan.description(),
-        line: line.to_owned(),
-        outcome: outcome.to_owned(),
-    };
-    let about = (hash, plan.restores.clone(), None);
-    audit_change(state_dir, (who, at), about, (confirmed, None), act)
 }
 
 /// Records `act` for the plan `hash`, with the hash of the plan that it undoes.

@@ -15,6 +15,7 @@ use serde::Serialize;
 
 use super::log_row::{LogRow, log_row};
 use super::parallel::{LOGS_PER_PIECE, parallel_map};
+use crate::plan::version_source::is_stored_guess;
 use crate::plan::{PartitionPlan, RecoveryPlan};
 
 /// The text of a plan is as large as the plan, so only this much of it is in memory at once.
@@ -50,7 +51,8 @@ fn chunks(logs: &[PartitionPlan]) -> impl Iterator<Item = &[PartitionPlan]> {
 
 /// Parses only the plan and its log dirs, without their partitions.
 pub(super) fn unpack_head(packed: impl io::Read) -> io::Result<RecoveryPlan> {
-    Ok(serde_json::from_str(&unpacked_line(packed)?)?)
+    let plan: RecoveryPlan = serde_json::from_str(&unpacked_line(packed)?)?;
+    Ok(RecoveryPlan { is_version_guessed: is_stored_guess(&plan.version_source), ..plan })
 }
 
 /// Parses the output of [`pack`]. Only the plan's hash reveals missing chunks.
@@ -127,6 +129,7 @@ mod tests {
             act: PlanKind::Recover,
             kafka_version: KafkaVersion::NEWEST_KNOWN,
             version_source: String::new(),
+            is_version_guessed: false,
             now: Timestamp(0),
             hand_over: HandOver::Verify,
             quarantine: None,

@@ -25,6 +25,7 @@ const MIN_PREFIX: usize = 8;
 
 /// A plan that is not stored yet, with the file contents that its steps write.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct DraftPlan {
     /// The plan's verdicts, findings and steps.
     pub plan: RecoveryPlan,
@@ -55,6 +56,7 @@ impl DraftPlan {
 
 /// A plan in the store.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct StoredPlan {
     /// Its full hash in lower-case hex.
     pub hash: String,

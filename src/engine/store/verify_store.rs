@@ -84,7 +84,7 @@ impl VerifyStore {
 }
 
 /// Returns a hash of the names, inodes, lengths and modification times of a partition's files.
-pub fn verify_stamp(stamps: &[FileStamp]) -> String {
+pub(crate) fn verify_stamp(stamps: &[FileStamp]) -> String {
     let mut sorted: Vec<&FileStamp> = stamps.iter().collect();
     sorted.order_by(|a, b| a.name.cmp(&b.name));
     let lines =

@@ -23,7 +23,7 @@ pub fn volume_samples(state_dir: &Path) -> Vec<UsedSample> {
 }
 
 /// Stores each new sample, unless its volume has one from the last minute. `known` is the result of [`volume_samples`].
-pub fn keep_volume_samples(state_dir: &Path, known: &[UsedSample], new: &[UsedSample]) -> Result<(), DiskError> {
+pub(crate) fn keep_volume_samples(state_dir: &Path, known: &[UsedSample], new: &[UsedSample]) -> Result<(), DiskError> {
     let is_due = |sample: &&UsedSample| {
         let of_volume = known.iter().filter(|old| old.volume == sample.volume);
         let last = of_volume.map(|old| old.at).max();

@@ -20,7 +20,7 @@ use crate::format::file_name::{
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{GapSearch, Usage, UsageKind};
 use crate::plan::volumes::{DirUsage, FileUsage, ForeignEntry, LogUsage, SegmentTimes, Written};
-use crate::terms::{FileError, Order, Timestamp, TopicPartition, limits};
+use crate::terms::{FileError, Timestamp, TopicPartition, limits};
 
 /// Kafka's top-level files in a log dir. Each may also exist with a `.tmp` suffix.
 const OWN_FILES: [&str; 8] = [
@@ -36,7 +36,7 @@ const OWN_FILES: [&str; 8] = [
 
 /// An incremental result of [`survey`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum SurveyEvent {
+pub(crate) enum SurveyEvent {
     /// A log dir was listed.
     Begun {
         /// The index of the log dir.
@@ -64,7 +64,7 @@ pub enum SurveyEvent {
 
 /// Measures everything in `dirs`, with several threads for each volume. `emit` receives the results in any order.
 /// Setting `stop` ends the survey early.
-pub fn survey(
+pub(crate) fn survey(
     storage: &dyn Storage,
     dirs: &[PathBuf],
     now: Timestamp,
@@ -127,6 +127,7 @@ fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartitio
 }
 
 /// Runs [`survey`] and returns the usage of each log dir, or the reason why it cannot be listed.
+#[cfg(feature = "testing")]
 pub fn survey_all(storage: &dyn Storage, dirs: &[PathBuf], now: Timestamp) -> Vec<Result<DirUsage, String>> {
     let mut found: Vec<Result<DirUsage, String>> = dirs.iter().map(|_| Ok(DirUsage::default())).collect();
     survey(storage, dirs, now, &AtomicBool::new(false), |event| match event {
@@ -147,7 +148,7 @@ pub fn survey_all(storage: &dyn Storage, dirs: &[PathBuf], now: Timestamp) -> Ve
         }
     });
     for usage in found.iter_mut().flatten() {
-        usage.logs.order_by(|a, b| a.name.cmp(&b.name));
+        usage.logs.sort_unstable_by(|a, b| a.name.cmp(&b.name));
         usage.is_whole = true;
     }
     found
@@ -295,7 +296,7 @@ pub(in crate::engine) fn add_files(log: &mut LogUsage, path: &Path, files: Vec<L
 /// # Errors
 ///
 /// Returns a message if the directory cannot be listed.
-pub fn log_files(storage: &dyn Storage, log_dir: &Path, name: &str) -> Result<Vec<FileUsage>, String> {
+pub(crate) fn log_files(storage: &dyn Storage, log_dir: &Path, name: &str) -> Result<Vec<FileUsage>, String> {
     let kind = UsageKind::of_dir(&DirName::parse(name));
     let files = storage.list(&log_dir.join(name)).map_err(|error| error.message())?;
     let parsed: Vec<(Listed, PartitionFile)> = files

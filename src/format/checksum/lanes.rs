@@ -7,7 +7,7 @@
 use super::{folding, wide_folding};
 
 /// How many checksums are computed at once.
-pub const LANES: usize = 4;
+pub(crate) const LANES: usize = 4;
 
 /// The bytes consumed by one CRC instruction.
 #[cfg(target_arch = "x86_64")]
@@ -27,7 +27,7 @@ pub(super) fn uses_avx512() -> bool {
 
 /// Returns the CRC-32C of each buffer. It is fastest when their lengths are similar and at most 16 KiB.
 #[inline]
-pub fn crc32c_each(pieces: [&[u8]; LANES]) -> [u32; LANES] {
+pub(crate) fn crc32c_each(pieces: [&[u8]; LANES]) -> [u32; LANES] {
     #[cfg(target_arch = "x86_64")]
     if wide_folding::is_supported() {
         #[expect(unsafe_code, reason = "the CPU features were detected at run time")]

@@ -12,7 +12,7 @@ mod wide;
 #[cfg(target_arch = "x86_64")]
 mod wide_folding;
 
-pub use lanes::{LANES, crc32c_each};
+pub(crate) use lanes::{LANES, crc32c_each};
 
 /// Returns the CRC-32C (Castagnoli) of `bytes`: batches of magic 2 and up, producer snapshots.
 #[inline]
@@ -22,7 +22,7 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
 
 /// Continues the CRC-32C `crc` with `bytes`. Start with a `crc` of 0.
 #[inline]
-pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
+pub(crate) fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
     if bytes.len() > side_by_side_up_to()
         && let Some(crc) = wide::crc32c_append(crc, bytes)
     {
@@ -40,7 +40,7 @@ pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
 /// Returns the length in bytes up to which [`crc32c_each`] is faster than checking the buffers one by one.
 #[expect(clippy::inline_always, reason = "it runs for each batch, and a size-optimized build would call it")]
 #[inline(always)]
-pub fn side_by_side_up_to() -> usize {
+pub(crate) fn side_by_side_up_to() -> usize {
     match (wide::is_supported(), lanes::uses_avx512()) {
         (true, true) => 4 << 10,
         (true, false) => 512,
@@ -50,12 +50,12 @@ pub fn side_by_side_up_to() -> usize {
 
 /// Returns the CRC-32 (zlib, IEEE) of `bytes`: messages of magic 0 and 1.
 #[inline]
-pub fn crc32(bytes: &[u8]) -> u32 {
+pub(crate) fn crc32(bytes: &[u8]) -> u32 {
     crc32fast::hash(bytes)
 }
 
 /// Continues the CRC-32 `crc` with `bytes`. Start with a `crc` of 0.
-pub fn crc32_append(crc: u32, bytes: &[u8]) -> u32 {
+pub(crate) fn crc32_append(crc: u32, bytes: &[u8]) -> u32 {
     let mut hasher = crc32fast::Hasher::new_with_initial(crc);
     hasher.update(bytes);
     hasher.finalize()

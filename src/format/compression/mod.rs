@@ -10,7 +10,8 @@ mod lz4;
 mod snappy;
 mod zstd;
 
+pub(crate) use codec::DecompressError;
 #[cfg(test)]
 pub(crate) use codec::tests;
-pub use codec::{Compression, DecompressError, Lz4Header, decompress};
+pub use codec::{Compression, Lz4Header, decompress};
 pub(crate) use encode::compress;

@@ -4,23 +4,23 @@ use crate::format::java;
 use crate::terms::{KafkaVersion, TopicPartition};
 
 /// Log dir, node and cluster ids.
-pub const META_PROPERTIES: &str = "meta.properties";
+pub(crate) const META_PROPERTIES: &str = "meta.properties";
 /// The file that a running broker locks. Its presence alone means nothing.
-pub const LOCK: &str = ".lock";
+pub(crate) const LOCK: &str = ".lock";
 /// The clean shutdown marker.
-pub const CLEAN_SHUTDOWN_MARKER: &str = ".kafka_cleanshutdown";
+pub(crate) const CLEAN_SHUTDOWN_MARKER: &str = ".kafka_cleanshutdown";
 /// The offset checkpoint of recovery points.
-pub const RECOVERY_POINT_CHECKPOINT: &str = "recovery-point-offset-checkpoint";
+pub(crate) const RECOVERY_POINT_CHECKPOINT: &str = "recovery-point-offset-checkpoint";
 /// The offset checkpoint of log start offsets.
-pub const LOG_START_CHECKPOINT: &str = "log-start-offset-checkpoint";
+pub(crate) const LOG_START_CHECKPOINT: &str = "log-start-offset-checkpoint";
 /// The offset checkpoint of high watermarks.
-pub const HIGH_WATERMARK_CHECKPOINT: &str = "replication-offset-checkpoint";
+pub(crate) const HIGH_WATERMARK_CHECKPOINT: &str = "replication-offset-checkpoint";
 /// The offset checkpoint of the cleaner's first dirty offsets.
-pub const CLEANER_CHECKPOINT: &str = "cleaner-offset-checkpoint";
+pub(crate) const CLEANER_CHECKPOINT: &str = "cleaner-offset-checkpoint";
 /// The index cache of tiered storage, which is not a partition directory.
-pub const REMOTE_LOG_INDEX_CACHE: &str = "remote-log-index-cache";
+pub(crate) const REMOTE_LOG_INDEX_CACHE: &str = "remote-log-index-cache";
 /// The topic of KRaft's metadata, whose only partition is 0.
-pub const METADATA_TOPIC: &str = "__cluster_metadata";
+pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
 
 const DELETE_SUFFIX: &str = "-delete";
 const FUTURE_SUFFIX: &str = "-future";
@@ -84,14 +84,14 @@ impl DirName {
     }
 
     /// Returns whether this is the KRaft metadata directory, which the log manager does not load.
-    pub fn is_cluster_metadata(&self) -> bool {
+    pub(crate) fn is_cluster_metadata(&self) -> bool {
         self.partition().is_some_and(|it| it.topic == METADATA_TOPIC && it.partition == 0)
     }
 }
 
 /// Returns the `-delete` directory name for `partition`. As in Kafka, the topic is truncated to keep the name within
 /// 255 bytes.
-pub fn delete_dir_name(partition: &TopicPartition, id: &str) -> String {
+pub(crate) fn delete_dir_name(partition: &TopicPartition, id: &str) -> String {
     const LONGEST: usize = 255;
     let tail = format!("-{}.{id}{DELETE_SUFFIX}", partition.partition);
     let max_topic_len = LONGEST.saturating_sub(tail.len());

@@ -13,11 +13,13 @@
 mod dir_name;
 mod partition_file;
 
-pub use dir_name::{
-    CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LOCK, LOG_START_CHECKPOINT,
-    META_PROPERTIES, METADATA_TOPIC, RECOVERY_POINT_CHECKPOINT, REMOTE_LOG_INDEX_CACHE, delete_dir_name,
+pub use dir_name::DirName;
+pub(crate) use dir_name::{
+    CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, LOCK, LOG_START_CHECKPOINT, META_PROPERTIES,
+    METADATA_TOPIC, RECOVERY_POINT_CHECKPOINT, REMOTE_LOG_INDEX_CACHE, delete_dir_name,
 };
-pub use partition_file::{
-    CLEANED_SUFFIX, DELETED_SUFFIX, FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile, QUORUM_STATE,
-    SWAP_SUFFIX, leading_offset, metadata_snapshot_name, segment_file_name,
+pub(crate) use partition_file::{
+    CLEANED_SUFFIX, DELETED_SUFFIX, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, QUORUM_STATE, SWAP_SUFFIX,
+    metadata_snapshot_name,
 };
+pub use partition_file::{FileKind, PartitionFile, leading_offset, segment_file_name};

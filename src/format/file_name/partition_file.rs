@@ -4,17 +4,17 @@ use crate::format::java;
 use crate::terms::{LeaderEpoch, Offset};
 
 /// The suffix of a file that is awaiting deletion.
-pub const DELETED_SUFFIX: &str = ".deleted";
+pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 /// The suffix of a file that the cleaner or a segment split is still writing.
-pub const CLEANED_SUFFIX: &str = ".cleaned";
+pub(crate) const CLEANED_SUFFIX: &str = ".cleaned";
 /// The suffix of a file that the cleaner or a segment split has finished.
-pub const SWAP_SUFFIX: &str = ".swap";
+pub(crate) const SWAP_SUFFIX: &str = ".swap";
 /// The leader epochs of the partition.
-pub const LEADER_EPOCH_CHECKPOINT: &str = "leader-epoch-checkpoint";
+pub(crate) const LEADER_EPOCH_CHECKPOINT: &str = "leader-epoch-checkpoint";
 /// The partition's topic id.
-pub const PARTITION_METADATA: &str = "partition.metadata";
+pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 /// The vote of a KRaft node, in `__cluster_metadata-0`.
-pub const QUORUM_STATE: &str = "quorum-state";
+pub(crate) const QUORUM_STATE: &str = "quorum-state";
 
 const SNAPSHOT_SUFFIX: &str = ".checkpoint";
 const OFFSET_WIDTH: usize = 20;
@@ -40,7 +40,7 @@ impl FileKind {
     pub const ALL: [Self; 5] = [Self::Log, Self::Index, Self::TimeIndex, Self::TxnIndex, Self::Snapshot];
 
     /// Returns the file extension, including the dot.
-    pub fn suffix(self) -> &'static str {
+    pub(crate) fn suffix(self) -> &'static str {
         match self {
             Self::Log => ".log",
             Self::Index => ".index",
@@ -51,7 +51,7 @@ impl FileKind {
     }
 
     /// Returns whether the file is one of the three that Kafka deletes if its `.log` is missing.
-    pub fn is_index(self) -> bool {
+    pub(crate) fn is_index(self) -> bool {
         matches!(self, Self::Index | Self::TimeIndex | Self::TxnIndex)
     }
 
@@ -210,7 +210,7 @@ pub fn segment_file_name(offset: Offset, kind: FileKind) -> String {
 }
 
 /// Returns the name of a snapshot of KRaft's metadata.
-pub fn metadata_snapshot_name(end_offset: Offset, epoch: LeaderEpoch) -> String {
+pub(crate) fn metadata_snapshot_name(end_offset: Offset, epoch: LeaderEpoch) -> String {
     format!("{:020}-{:010}{SNAPSHOT_SUFFIX}", end_offset.0, epoch.0)
 }
 

@@ -20,6 +20,8 @@ pub struct RegisterBroker {
     pub log_dirs: Vec<Uuid>,
     /// The advertised listeners.
     pub endpoints: Vec<EndPoint>,
+    /// The highest `metadata.version` that the broker supports.
+    pub highest_level: Option<i16>,
 }
 
 /// An advertised listener of a broker.
@@ -73,10 +75,7 @@ pub struct BrokerRegistrationChange {
 }
 
 /// Decodes a registration, and the highest `metadata.version` that the broker supports.
-pub(super) fn register_broker(
-    cursor: &mut Cursor<'_>,
-    version: u32,
-) -> Result<(RegisterBroker, Option<i16>), FormatError> {
+pub(super) fn register_broker(cursor: &mut Cursor<'_>, version: u32) -> Result<RegisterBroker, FormatError> {
     let broker_id = cursor.i32()?;
     if version >= 2 {
         // Whether this is a ZooKeeper broker in migration.
@@ -99,7 +98,7 @@ pub(super) fn register_broker(
         }
         Ok(())
     })?;
-    Ok((RegisterBroker { broker_id, incarnation_id, broker_epoch, rack, fenced, log_dirs, endpoints }, highest_level))
+    Ok(RegisterBroker { broker_id, incarnation_id, broker_epoch, rack, fenced, log_dirs, endpoints, highest_level })
 }
 
 pub(super) fn registration_change(cursor: &mut Cursor<'_>) -> Result<BrokerRegistrationChange, FormatError> {

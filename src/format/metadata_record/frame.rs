@@ -19,7 +19,7 @@ pub struct RecordType {
 
 impl RecordType {
     /// For an undecoded record, returns whether its type is unknown, or is a decoded type in an unknown version.
-    pub fn is_unknown(self) -> bool {
+    pub(crate) fn is_unknown(self) -> bool {
         const DECODED: [u32; 16] = [0, 1, 2, 3, 4, 5, 7, 8, 9, 12, 14, 17, 23, 24, 25, 28];
         DECODED.contains(&self.key) || record_type_name(self.key).is_none()
     }
@@ -87,19 +87,12 @@ pub enum MetadataRecord {
 }
 
 impl MetadataRecord {
-    /// Returns the highest `metadata.version` in the value of a [`RegisterBroker`], whose released type has no field for it.
-    pub(crate) fn highest_level_in(value: &[u8]) -> Option<i16> {
-        let mut cursor = Cursor::new(value);
-        let kind = decode_frame(&mut cursor).ok()?;
-        broker::register_broker(&mut cursor, kind.version).ok()?.1
-    }
-
     /// Decodes the value of a record.
     pub fn decode(value: &[u8]) -> Result<Self, FormatError> {
         let mut cursor = Cursor::new(value);
         let kind = decode_frame(&mut cursor)?;
         let record = match (kind.key, kind.version) {
-            (0, 0..=4) => Self::RegisterBroker(broker::register_broker(&mut cursor, kind.version)?.0),
+            (0, 0..=4) => Self::RegisterBroker(broker::register_broker(&mut cursor, kind.version)?),
             (1, 0) => {
                 let broker_id = cursor.i32()?;
                 cursor.i64()?;
@@ -167,7 +160,7 @@ fn decode_frame(cursor: &mut Cursor<'_>) -> Result<RecordType, FormatError> {
 }
 
 /// Returns the name of a record type in Kafka's schemas, without its `Record`.
-pub fn record_type_name(key: u32) -> Option<&'static str> {
+pub(crate) fn record_type_name(key: u32) -> Option<&'static str> {
     Some(match key {
         0 => "RegisterBroker",
         1 => "UnregisterBroker",

@@ -17,12 +17,11 @@ mod quota;
 mod topic;
 mod transition;
 
-pub use broker::{BrokerRegistrationChange, EndPoint, FencingChange, RegisterBroker};
-pub use control::{
-    LeaderChange, SnapshotHeader, Voter, decode_kraft_version, decode_leader_change, decode_snapshot_header,
-    decode_voters,
-};
-pub use frame::{MetadataRecord, RecordType, record_type_name};
-pub use quota::{ClientQuotaRecord, QuotaEntity};
-pub use topic::{BrokerIds, ConfigRecord, DirectoryIds, PartitionChangeRecord, PartitionRecord, ResourceType};
+pub(crate) use broker::{BrokerRegistrationChange, EndPoint, FencingChange, RegisterBroker};
+pub(crate) use control::Voter;
+pub use control::{decode_kraft_version, decode_leader_change, decode_snapshot_header, decode_voters};
+pub use frame::MetadataRecord;
+pub(crate) use frame::{RecordType, record_type_name};
+pub(crate) use quota::{ClientQuotaRecord, QuotaEntity};
+pub(crate) use topic::{BrokerIds, ConfigRecord, DirectoryIds, PartitionChangeRecord, PartitionRecord, ResourceType};
 pub(crate) use transition::Transition;

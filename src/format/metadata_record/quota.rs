@@ -4,7 +4,7 @@ use crate::format::cursor::{Cursor, FormatError};
 
 /// The subject of a quota, as pairs of entity type (`user`, `client-id`, `ip`) and name. A missing name means the
 /// default.
-pub type QuotaEntity = Vec<(String, Option<String>)>;
+pub(crate) type QuotaEntity = Vec<(String, Option<String>)>;
 
 /// One quota of one entity (record type 14).
 #[derive(Debug, Clone, PartialEq)]

@@ -75,7 +75,7 @@ pub fn decode(bytes: &[u8], limit: usize) -> Result<String, TextError> {
 
 /// Converts a stream to UTF-8. Bytes that are neither gzip nor UTF-16 pass unchanged, valid or not.
 #[derive(Debug, Default)]
-pub struct TextDecoder {
+pub(crate) struct TextDecoder {
     stage: Stage,
 }
 
@@ -105,7 +105,7 @@ impl TextDecoder {
     /// # Errors
     ///
     /// Fails from the first byte on that cannot be converted.
-    pub fn feed(&mut self, bytes: &[u8], sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
+    pub(crate) fn feed(&mut self, bytes: &[u8], sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
         let result = self.stage.feed(bytes, Depth::Outer, sink);
         result.inspect_err(|error| self.stage = Stage::Failed(*error))
     }
@@ -115,7 +115,7 @@ impl TextDecoder {
     /// # Errors
     ///
     /// Fails if the stream could not be converted to its end.
-    pub fn finish(&mut self, sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
+    pub(crate) fn finish(&mut self, sink: &mut dyn FnMut(&[u8])) -> Result<(), TextError> {
         std::mem::take(&mut self.stage).finish(sink)
     }
 }

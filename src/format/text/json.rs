@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// A piece of the input.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Part<'a> {
+pub(crate) struct Part<'a> {
     /// The line on which the part begins, from 1.
     pub line: usize,
     /// The text before the object on its line, or a whole line without an object.
@@ -81,7 +81,7 @@ impl<'a> Open<'a> {
 }
 
 /// Splits `text` into objects and other lines, in the order of their first lines. Blank lines are left out.
-pub fn parts(text: &str) -> Vec<Part<'_>> {
+pub(crate) fn parts(text: &str) -> Vec<Part<'_>> {
     let mut parts = Vec::new();
     // The open objects by the label that their lines start with.
     let mut open: BTreeMap<&str, Open<'_>> = BTreeMap::new();

@@ -6,16 +6,17 @@ mod json;
 
 use std::borrow::Cow;
 
-pub use encoding::{TextDecoder, TextError, decode};
-pub use hosts::{HostOutput, host_output};
+pub use encoding::decode;
+pub(crate) use encoding::{TextDecoder, TextError};
+pub use hosts::host_output;
 pub(crate) use json::Nesting;
-pub use json::{Part, parts};
+pub(crate) use json::parts;
 
 /// The character that editors on Windows put at the start of a file.
 pub(crate) const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Removes the escape sequences that set colors or clear the line. All other control characters stay.
-pub fn without_colors(text: &str) -> Cow<'_, str> {
+pub(crate) fn without_colors(text: &str) -> Cow<'_, str> {
     if memchr::memchr(0x1b, text.as_bytes()).is_none() {
         return Cow::Borrowed(text);
     }

@@ -37,7 +37,7 @@ use crate::terms::{CommandLine, shell};
 const LISTENER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A client of the running cluster, and this host's broker in that cluster.
-pub struct LiveClient {
+pub(crate) struct LiveClient {
     /// The client. It refuses brokers of a cluster other than that of the local log dirs.
     pub client: Arc<Client>,
     /// The origin of the bootstrap list, as text.
@@ -50,7 +50,7 @@ pub struct LiveClient {
 
 /// This host's broker, as its files describe it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HostBroker {
+pub(crate) struct HostBroker {
     /// The `node.id` from the configuration, or else from `meta.properties`.
     pub node_id: i32,
     /// The cluster id from `meta.properties`, if it can be read.
@@ -76,7 +76,7 @@ pub(crate) struct BlockingClient {
 /// # Errors
 ///
 /// No address is known, or the client properties are unreadable or invalid.
-pub fn live_client(context: &Context, candidate: Result<Candidate, OpError>) -> Result<LiveClient, OpError> {
+pub(crate) fn live_client(context: &Context, candidate: Result<Candidate, OpError>) -> Result<LiveClient, OpError> {
     live_client_with(context, candidate, None)
 }
 

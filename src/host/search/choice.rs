@@ -9,7 +9,7 @@ use crate::host::ports::{is_dedicated_controller, node_noun};
 use crate::host::{Candidate, Identity};
 use crate::terms::shell;
 
-/// The value of `--node`. The released types of the settings have no field for it.
+/// The value of `--node`. It is set before the settings are read, because parsing looks up the names of log dirs.
 static CHOSEN: RwLock<Option<String>> = RwLock::new(None);
 
 /// Narrows every search of this process to the node with this container name or id.

@@ -20,7 +20,7 @@ const MAX_OFFERS: usize = 3;
 
 /// The result of a search for brokers.
 #[derive(Debug, Default)]
-pub struct SearchResult {
+pub(crate) struct SearchResult {
     /// The brokers whose configuration could be read, without duplicates.
     pub candidates: Vec<Candidate>,
     /// A sentence for each running broker whose configuration was not found, and each configuration that could not be
@@ -54,7 +54,7 @@ impl SearchResult {
 /// # Errors
 ///
 /// The file given with `--config` cannot be read, or no broker has the name given with `--node`.
-pub fn find_candidates(context: &Context) -> Result<SearchResult, OpError> {
+pub(crate) fn find_candidates(context: &Context) -> Result<SearchResult, OpError> {
     find(context, BrokerConfig::read_in)
 }
 
@@ -102,7 +102,7 @@ fn find_all(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError
 /// # Errors
 ///
 /// A usage error that explains how to name a broker, if there is none or more than one.
-pub fn only_candidate(found: SearchResult) -> Result<Candidate, OpError> {
+pub(crate) fn only_candidate(found: SearchResult) -> Result<Candidate, OpError> {
     let mut candidates = found.candidates;
     let noted = |error: OpError| found.notes.iter().cloned().fold(error, OpError::hint);
     match candidates.len() {

@@ -13,7 +13,7 @@ use super::ports::Ports;
 use super::reads::lock;
 use crate::client::Address;
 use crate::disk::read_mounts;
-use crate::engine::{Reading, StartupReadProgress, StartupReader};
+use crate::engine::{Reading, StartupReader};
 use crate::host::Host;
 use crate::host::launch::Launch;
 use crate::host::ports::{controllers, has_role, listeners};
@@ -37,7 +37,7 @@ impl Host {
         let mut known = lock(&self.answers.startup);
         known.upgrade().unwrap_or_else(|| {
             let shared = lock(&self.reads.startup).upgrade().filter(|_| !self.skips_batches());
-            let mut dirs = shared.map_or_else(|| self.read_dirs(&StartupReadProgress::default()), |it| it.dirs.clone());
+            let mut dirs = shared.map_or_else(|| self.read_dirs(), |it| it.dirs.clone());
             for dir in dirs.iter_mut().filter(|dir| self.assumes_stop && matches!(dir.lock, LockFacts::Held(_))) {
                 dir.lock = LockFacts::Free;
             }
@@ -50,12 +50,12 @@ impl Host {
         })
     }
 
-    /// Reads the names, sizes and small files of the log dirs. `progress` can cancel the reading.
-    pub(crate) fn read_dirs(&self, progress: &StartupReadProgress) -> Vec<LogDirFacts> {
+    /// Reads the names, sizes and small files of the log dirs.
+    fn read_dirs(&self) -> Vec<LogDirFacts> {
         let reading = if self.skips_batches() { Reading::Structure } else { Reading::AsBoot };
         let config_of = self.topics().lookup();
         let is_compacted = &|topic: &str| config_of(topic).compact;
-        let reader = StartupReader { is_compacted, storage: self.disk(), reading, progress };
+        let reader = StartupReader { is_compacted, storage: self.disk(), reading };
         reader.read(&self.candidate.broker.log_dirs.value, configured_metadata_dir(self).as_deref())
     }
 

@@ -18,8 +18,6 @@ mod source;
 mod tests;
 mod witnesses;
 
-use std::ops::Range;
-
 pub(crate) use context::SegmentContext;
 pub(crate) use correction::{Corrected, Correction, correct, may_correct};
 use foldhash::HashMap;
@@ -395,7 +393,8 @@ fn is_one_bit_from(stored: Offset, lowest: i64, highest: i64) -> bool {
 /// Returns the byte ranges of the valid batches in an active segment, including those after damage.
 ///
 /// A batch that is only the value of a record is not among them.
-pub fn valid_batches(mut segment: &[u8], base_offset: Offset) -> Vec<Range<u64>> {
+#[cfg(feature = "testing")]
+pub fn valid_batches(mut segment: &[u8], base_offset: Offset) -> Vec<std::ops::Range<u64>> {
     let context = SegmentContext { base_offset, len: segment.len() as u64, ..SegmentContext::default() };
     let mut walk = BatchWalk::new(&context);
     let parts = std::iter::from_fn(|| walk.next(&mut segment));

@@ -10,9 +10,10 @@ mod keys;
 mod live;
 mod names;
 pub(crate) mod rate;
-mod rule;
+pub(crate) mod rule;
 mod tasks;
 
 pub(crate) use connectors::POLICY_SPLIT;
+pub use rule::Lint;
 pub(crate) use rule::lint_with_version;
-pub use rule::{Lint, LintReport, LintSeverity, SkippedLint, lint};
+pub(crate) use rule::{LintSeverity, lint};

@@ -10,7 +10,7 @@ use crate::terms::Order;
 
 /// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum LintSeverity {
+pub(crate) enum LintSeverity {
     /// Replication does not work, or records are lost.
     Error,
     /// The behavior is probably unintended.
@@ -36,7 +36,7 @@ pub struct Lint {
 
 impl Lint {
     /// Returns the severity, which the first letter of the code gives.
-    pub fn severity(&self) -> LintSeverity {
+    pub(crate) fn severity(&self) -> LintSeverity {
         match self.code.as_bytes().first() {
             Some(b'E') => LintSeverity::Error,
             Some(b'W') => LintSeverity::Warning,

@@ -46,7 +46,7 @@ impl History {
     }
 
     /// Reads the history of a `unit` whose broker is down. `root` is `/`, except in tests.
-    pub fn of_unit(root: &Path, unit: &str) -> Self {
+    pub(crate) fn of_unit(root: &Path, unit: &str) -> Self {
         let mut supervision = supervision_by(root, Some(unit));
         let boots = boots_of_unit(root, unit).unwrap_or_else(|| {
             supervision.unseen.push(format!(
@@ -99,7 +99,7 @@ impl Attempt {
     }
 
     /// Returns whether a signal or a kill ended the startup.
-    pub fn was_killed(&self) -> bool {
+    pub(crate) fn was_killed(&self) -> bool {
         matches!(self.end, BootEnd::Killed | BootEnd::Stopped { .. })
     }
 

@@ -22,7 +22,7 @@ pub struct CatchUp {
 
 impl CatchUp {
     /// Returns whether the broker is still unregistered, fenced, or outside an ISR.
-    pub fn is_behind(&self) -> bool {
+    pub(crate) fn is_behind(&self) -> bool {
         self.fenced != Some(false) || self.not_in_sync > 0
     }
 }

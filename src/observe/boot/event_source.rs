@@ -26,7 +26,7 @@ pub(super) enum LogGrowth {
 
 /// The source of the events of a startup.
 #[derive(Debug)]
-pub enum EventSource {
+pub(crate) enum EventSource {
     /// The broker's server log.
     Log(Box<LogSource>),
     /// Inference from threads, files and sockets.

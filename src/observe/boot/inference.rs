@@ -22,7 +22,7 @@ const PARTITIONS_PER_POLL: usize = 1000;
 
 /// The inputs for inferring a startup's progress without its server log.
 #[derive(Debug)]
-pub struct InferenceSources {
+pub(crate) struct InferenceSources {
     /// The broker's process.
     pub life: ProcessIdentity,
     /// The log dirs, in the order of the broker's settings.
@@ -35,7 +35,7 @@ pub struct InferenceSources {
 
 /// Infers the progress of one startup from its threads, files and sockets.
 #[derive(Debug)]
-pub struct InferredBoot {
+pub(crate) struct InferredBoot {
     process: ProcessIdentity,
     began_ms: i64,
     logs: InferredPartitions,
@@ -66,7 +66,7 @@ enum Step {
 
 impl InferredBoot {
     /// Creates a tracker that has not polled yet.
-    pub fn new(sources: InferenceSources) -> Self {
+    pub(crate) fn new(sources: InferenceSources) -> Self {
         let InferenceSources { life, dirs, ports, no_log } = sources;
         let began_ms = life.began_ms(Path::new("/proc")).unwrap_or(0);
         Self {

@@ -22,7 +22,7 @@ const SETTLED_MS: i64 = 2000;
 
 /// A log dir that Kafka loads at startup.
 #[derive(Debug, Clone, PartialEq)]
-pub struct LoadedDir {
+pub(crate) struct LoadedDir {
     /// Its path, as the broker names it.
     pub path: String,
     /// The path by which krescue can open it.

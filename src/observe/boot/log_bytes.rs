@@ -11,7 +11,7 @@ const BATCH_OVERHEAD: f64 = 61.0;
 
 /// A segment that Kafka reads in full at startup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SegmentBytes {
+pub(crate) struct SegmentBytes {
     /// The segment's base offset.
     pub base_offset: Offset,
     /// The file size in bytes.
@@ -23,7 +23,7 @@ pub struct SegmentBytes {
 
 /// The segments of one partition that Kafka reads at startup.
 #[derive(Debug, Clone, PartialEq)]
-pub struct LogBytes {
+pub(crate) struct LogBytes {
     /// The log dir, as the broker names it.
     pub dir: String,
     /// The partition dir's name.
@@ -36,30 +36,30 @@ pub struct LogBytes {
 
 impl LogBytes {
     /// Returns the total size of the segments in bytes.
-    pub fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.segments.iter().map(|segment| segment.bytes).sum()
     }
 
     /// Returns the bytes read, counting every pass.
-    pub fn work(&self) -> u64 {
+    pub(crate) fn work(&self) -> u64 {
         self.bytes() + self.silent()
     }
 
     /// Returns the bytes read while the partition is opened, which Kafka does not log.
-    pub fn silent(&self) -> u64 {
+    pub(crate) fn silent(&self) -> u64 {
         let again = |segment: &SegmentBytes| segment.bytes * segment.passes.saturating_sub(1);
         self.segments.iter().map(again).sum()
     }
 
     /// Returns the bytes of the segments before `base_offset`.
-    pub fn before(&self, base_offset: Offset) -> u64 {
+    pub(crate) fn before(&self, base_offset: Offset) -> u64 {
         let before = |segment: &&SegmentBytes| segment.base_offset < base_offset;
         let before = self.segments.iter().filter(before);
         before.map(|segment| segment.bytes).sum()
     }
 
     /// Returns the size of the segment at `base_offset`, or 0 if there is none.
-    pub fn segment(&self, base_offset: Offset) -> u64 {
+    pub(crate) fn segment(&self, base_offset: Offset) -> u64 {
         let at = |segment: &&SegmentBytes| segment.base_offset == base_offset;
         self.segments.iter().find(at).map_or(0, |segment| segment.bytes)
     }
@@ -69,7 +69,7 @@ impl LogBytes {
 ///
 /// `index_entries` gives the batch size if batches are larger than the index interval. For smaller batches only bounds
 /// are known: a batch has at least one record, and an index entry covers at least one batch.
-pub fn reads_per_byte(bytes: u64, records: u64, index_entries: u64) -> Option<f64> {
+pub(crate) fn reads_per_byte(bytes: u64, records: u64, index_entries: u64) -> Option<f64> {
     if bytes == 0 || records == 0 || index_entries == 0 {
         return None;
     }

@@ -40,7 +40,7 @@ enum Fit {
 /// # Errors
 ///
 /// Fails if the descriptors are not readable, as for another user's process.
-pub fn log_file_of(proc: &Path, pid: u32) -> io::Result<Option<PathBuf>> {
+pub(crate) fn log_file_of(proc: &Path, pid: u32) -> io::Result<Option<PathBuf>> {
     Ok(best_file(proc, pid)?.map(|(_, path)| path))
 }
 

@@ -15,7 +15,7 @@ use super::threads::ThreadReads;
 
 /// The read counters of the recovery threads, sampled before and after the server log was read.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Reads {
+pub(crate) struct Reads {
     /// The earlier sample, in the order in which the threads started.
     pub before: Vec<ThreadReads>,
     /// The later sample, in the same order.
@@ -35,7 +35,7 @@ pub(super) struct PartitionProgress {
 
 /// Measures the progress of one startup.
 #[derive(Debug)]
-pub struct BootMeter {
+pub(crate) struct BootMeter {
     dirs: Vec<DirMeter>,
     /// The number of entries of [`Boot::finished`] that were counted.
     counted: usize,
@@ -47,7 +47,7 @@ pub struct BootMeter {
 
 impl BootMeter {
     /// Creates a meter for a startup that reads `logs`.
-    pub fn new(logs: Vec<LogBytes>) -> Self {
+    pub(crate) fn new(logs: Vec<LogBytes>) -> Self {
         let mut dirs: Vec<DirMeter> = Vec::new();
         for log in logs {
             if let Some(dir) = dirs.iter_mut().find(|dir| dir.path == log.dir) {
@@ -70,7 +70,7 @@ impl BootMeter {
     }
 
     /// Updates the progress at `now_ms`. `reads` is `None` if the thread counters are not readable.
-    pub fn measure(&mut self, boot: &Boot, reads: Option<&Reads>, now_ms: i64) {
+    pub(crate) fn measure(&mut self, boot: &Boot, reads: Option<&Reads>, now_ms: i64) {
         for done in boot.finished.get(self.counted..).unwrap_or_default() {
             if let Some(dir) = self.dirs.iter_mut().find(|dir| dir.path == done.dir) {
                 dir.finish(done);
@@ -122,7 +122,7 @@ impl BootMeter {
     }
 
     /// Returns the combined progress of all log dirs. The time left is that of the slowest.
-    pub fn progress(&self) -> BootProgress {
+    pub(crate) fn progress(&self) -> BootProgress {
         let mut all = BootProgress::default();
         let mut left: Option<Option<TimeEstimate>> = None;
         for dir in &self.dirs {
@@ -149,7 +149,7 @@ impl BootMeter {
     }
 
     /// Returns the progress of the log dir at `path`.
-    pub fn dir(&self, path: &str) -> Option<BootProgress> {
+    pub(crate) fn dir(&self, path: &str) -> Option<BootProgress> {
         let dir = self.dirs.iter().find(|dir| dir.path == path)?;
         Some(dir.progress)
     }

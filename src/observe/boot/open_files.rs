@@ -74,7 +74,7 @@ pub(super) fn listening(proc: &Path, pid: u32, ports: &[u16]) -> Vec<u64> {
 }
 
 /// Returns whether process `pid` listens on one of `ports`. If its descriptors are not readable, any listener counts.
-pub fn is_listening(proc: &Path, pid: u32, ports: &[u16]) -> bool {
+pub(crate) fn is_listening(proc: &Path, pid: u32, ports: &[u16]) -> bool {
     let mut open = OpenFiles::default();
     let is_seen = open.poll(proc, pid).is_ok();
     let mut sockets = listening(proc, pid, ports).into_iter();
@@ -82,7 +82,7 @@ pub fn is_listening(proc: &Path, pid: u32, ports: &[u16]) -> bool {
 }
 
 /// Returns the listening addresses in the network namespace of this process.
-pub fn listening_here(proc: &Path) -> Vec<(IpAddr, u16)> {
+pub(crate) fn listening_here(proc: &Path) -> Vec<(IpAddr, u16)> {
     let tables = ["tcp", "tcp6"].map(|name| {
         let path = proc.join("self/net").join(name);
         fs::read_to_string(path).unwrap_or_default()

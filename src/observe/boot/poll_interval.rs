@@ -6,7 +6,7 @@ use super::watch::BootWatch;
 
 /// Spaces out polls while the broker is running: it logs hundreds of lines a second and needs the CPUs.
 #[derive(Debug, Default)]
-pub struct PollInterval {
+pub(crate) struct PollInterval {
     last: Option<Instant>,
 }
 
@@ -15,7 +15,7 @@ impl PollInterval {
     ///
     /// With a known process, this sleeps until `distance` has passed since the last call and returns zero. With only a
     /// server log, it returns `distance`, because new lines end the wait early.
-    pub fn keep(&mut self, watch: &BootWatch, distance: Duration) -> Duration {
+    pub(crate) fn keep(&mut self, watch: &BootWatch, distance: Duration) -> Duration {
         if !watch.has_process() {
             return distance;
         }

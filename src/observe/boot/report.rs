@@ -159,7 +159,7 @@ impl BootReport {
     }
 
     /// Merges in the one-time items of an `older` report that was not delivered.
-    pub fn absorb(&mut self, older: Self) {
+    pub(crate) fn absorb(&mut self, older: Self) {
         let finished = std::mem::take(&mut self.finished);
         self.finished = older.finished.into_iter().chain(finished).collect();
         let troubles = std::mem::take(&mut self.troubles);
@@ -168,7 +168,7 @@ impl BootReport {
     }
 
     /// Returns the unfinished log dir with the most time left; `None` if the broker has only one dir.
-    pub fn slowest(&self) -> Option<&DirReport> {
+    pub(crate) fn slowest(&self) -> Option<&DirReport> {
         let left = |dir: &&DirReport| {
             let progress = dir.progress?;
             (progress.bytes_done < progress.bytes_total).then_some(progress.left?.likely_ms)

@@ -13,7 +13,7 @@ const RECOVERY_THREAD: &str = "log-recovery-";
 
 /// Identifies a process by id and start time, because ids are reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct ProcessIdentity {
+pub(crate) struct ProcessIdentity {
     /// The process id.
     pub pid: u32,
     /// The start time in clock ticks since the host booted.
@@ -22,7 +22,7 @@ pub struct ProcessIdentity {
 
 impl ProcessIdentity {
     /// Identifies process `pid`. Returns `None` if it does not exist or is a zombie.
-    pub fn of(proc: &Path, pid: u32) -> Option<Self> {
+    pub(crate) fn of(proc: &Path, pid: u32) -> Option<Self> {
         let stat = fs::read_to_string(proc.join(pid.to_string()).join("stat")).ok()?;
         let (state, started) = state_and_start(&stat)?;
         (!matches!(state, "Z" | "X")).then_some(Self { pid, started })
@@ -34,7 +34,7 @@ impl ProcessIdentity {
     }
 
     /// Returns the start time in Unix ms, accurate to a second; `None` if the host's boot time is not readable.
-    pub fn began_ms(&self, proc: &Path) -> Option<i64> {
+    pub(crate) fn began_ms(&self, proc: &Path) -> Option<i64> {
         let host_began = boot_time(&fs::read_to_string(proc.join("stat")).ok()?)?;
         let ticks = rustix::param::clock_ticks_per_second().max(1);
         let seconds = i64::try_from(self.started / ticks).ok()?;
@@ -42,7 +42,7 @@ impl ProcessIdentity {
     }
 
     /// Returns the start time in seconds since the host booted.
-    pub fn began_s(&self) -> u64 {
+    pub(crate) fn began_s(&self) -> u64 {
         self.started / rustix::param::clock_ticks_per_second().max(1)
     }
 
@@ -64,7 +64,7 @@ impl ProcessIdentity {
     }
 
     /// Returns whether the process is still running.
-    pub fn is_running(&self, proc: &Path) -> bool {
+    pub(crate) fn is_running(&self, proc: &Path) -> bool {
         Self::of(proc, self.pid) == Some(*self)
     }
 }
@@ -87,7 +87,7 @@ fn boot_time(stat: &str) -> Option<i64> {
 
 /// The cumulative counters of a recovery thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct ThreadReads {
+pub(crate) struct ThreadReads {
     /// The bytes read from any file, cached or not.
     pub bytes: u64,
     /// The time that the thread ran or waited for a CPU, in ms; `None` if it is not readable.
@@ -123,7 +123,7 @@ impl ThreadState {
 
 /// Tracks the recovery threads of one process between polls.
 #[derive(Debug, Default)]
-pub struct RecoveryThreads {
+pub(crate) struct RecoveryThreads {
     /// The threads with other names, and how often each was checked.
     others: BTreeMap<u32, u8>,
     /// A thread that has ended keeps its last counters.
@@ -138,7 +138,7 @@ impl RecoveryThreads {
     ///
     /// Fails if the counters are not readable, as for another user's process. The count of live threads is still
     /// updated.
-    pub fn poll(&mut self, proc: &Path, pid: u32) -> io::Result<()> {
+    pub(crate) fn poll(&mut self, proc: &Path, pid: u32) -> io::Result<()> {
         let tasks = proc.join(pid.to_string()).join("task");
         let mut others = BTreeMap::new();
         let mut denied = None;
@@ -206,19 +206,19 @@ impl RecoveryThreads {
     }
 
     /// Saves the latest counters as the "before" sample.
-    pub fn mark(&mut self) {
+    pub(crate) fn mark(&mut self) {
         for seen in self.seen.values_mut() {
             seen.before = seen.now;
         }
     }
 
     /// Returns the number of live recovery threads at the last poll.
-    pub fn alive(&self) -> usize {
+    pub(crate) fn alive(&self) -> usize {
         self.alive
     }
 
     /// Returns each thread's counters at the last mark and now, in start order. Threads that have ended are included.
-    pub fn reads(&self) -> Reads {
+    pub(crate) fn reads(&self) -> Reads {
         let seen = self.seen.values().filter(|seen| seen.counts());
         let (before, after) = seen.map(|seen| (seen.before, seen.now)).unzip();
         Reads { before, after }

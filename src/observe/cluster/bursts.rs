@@ -19,7 +19,7 @@ use super::row::InSyncIn;
 use crate::terms::Timestamp;
 
 /// The pause between samples while a follower catches up. It is one quota window, so that bursts stay distinct.
-pub const CATCH_UP_PAUSE: Duration = Duration::from_secs(1);
+pub(crate) const CATCH_UP_PAUSE: Duration = Duration::from_secs(1);
 /// The number of bursts that are kept.
 const MAX_BURSTS: usize = 6;
 /// The number of recent bursts that give the size of a burst.

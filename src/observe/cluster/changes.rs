@@ -118,7 +118,7 @@ fn has_answered(sample: &ClusterSample, id: i32) -> bool {
 mod tests {
     use super::*;
     use crate::client::{KafkaError, LogDirReport, PartitionMetadata};
-    use crate::observe::cluster::BrokerSample;
+    use crate::observe::cluster::sample::BrokerSample;
     use crate::terms::{Timestamp, TopicPartition};
 
     fn sample(brokers: &[i32], isr: &[i32]) -> ClusterSample {

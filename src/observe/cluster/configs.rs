@@ -19,7 +19,7 @@ pub(crate) const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
 /// # Errors
 ///
 /// No broker answers.
-pub async fn read_configs(
+pub(crate) async fn read_configs(
     client: &Arc<Client>,
     metadata: &ClusterMetadata,
     at: Timestamp,

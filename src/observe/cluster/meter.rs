@@ -188,18 +188,18 @@ impl Track {
 
 /// Keeps the offsets that a move to another log dir has left, for each sample.
 #[derive(Debug, Default)]
-pub struct MoveMeter {
+pub(crate) struct MoveMeter {
     left: VecDeque<(Timestamp, i64)>,
 }
 
 impl MoveMeter {
     /// Adds a sample.
-    pub fn note(&mut self, at: Timestamp, left: i64) {
+    pub(crate) fn note(&mut self, at: Timestamp, left: i64) {
         push(&mut self.left, at, left);
     }
 
     /// Returns the seconds until nothing is left; `None` before the second sample, or while the move makes no progress.
-    pub fn moved_in(&self) -> Option<u64> {
+    pub(crate) fn moved_in(&self) -> Option<u64> {
         let (_, left) = self.left.back()?;
         seconds(u64::try_from(*left).ok()?, -rate(&self.left, |left| left)?)
     }
@@ -382,8 +382,11 @@ fn throttle(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::{Address, BrokerNode, ClusterMetadata, KafkaError};
-    use crate::observe::cluster::{BrokerSample, Configs, Throttle};
+    use crate::client::cluster::BrokerNode;
+    use crate::client::{Address, ClusterMetadata, KafkaError};
+    use crate::observe::cluster::Configs;
+    use crate::observe::cluster::sample::BrokerSample;
+    use crate::observe::cluster::sample::Throttle;
     use crate::terms::LeaderEpoch;
 
     /// A sample at second `s`: broker 1 leads with log end offset `leader`, and broker 2 follows with `follower`.

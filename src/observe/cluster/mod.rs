@@ -10,21 +10,20 @@ mod lag_time;
 mod meter;
 mod poll;
 mod row;
-mod sample;
+pub(crate) mod sample;
 mod volumes;
 
-pub use crate::client::{Quorum, QuorumReplica};
+pub(crate) use crate::client::Quorum;
 pub(crate) use backlog::BacklogMeter;
-pub use bursts::CATCH_UP_PAUSE;
-pub use configs::read_configs;
+pub(crate) use bursts::CATCH_UP_PAUSE;
+pub(crate) use configs::read_configs;
 pub(crate) use focus::{BrokerFocus, concerns};
-pub use hidden::HiddenTopics;
+pub(crate) use hidden::HiddenTopics;
 pub(crate) use hidden::{LocalPartitions, find_hidden_topics};
-pub use meter::{MoveMeter, ReplicaMeter};
-pub use poll::{SAMPLE_TIMEOUT, sample_cluster};
-pub use row::{Cause, InSyncIn, ReplicaRow};
-pub use sample::{BrokerSample, ClusterSample, Configs, ReplicaSample, Throttle};
-pub use volumes::{BrokerVolume, DirState};
-
-#[doc(hidden)]
-pub use crate::compat::observe::cluster::*;
+pub(crate) use meter::MoveMeter;
+pub use meter::ReplicaMeter;
+pub(crate) use poll::{SAMPLE_TIMEOUT, sample_cluster};
+pub(crate) use row::{Cause, InSyncIn, ReplicaRow};
+pub use sample::ClusterSample;
+pub(crate) use sample::Configs;
+pub(crate) use volumes::{BrokerVolume, DirState};

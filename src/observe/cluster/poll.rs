@@ -11,7 +11,7 @@ use crate::client::{Client, ClientError, ClusterMetadata, OffsetResult, OffsetSp
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The timeout of one request of a sample.
-pub const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const SAMPLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 type Answers = BTreeMap<TopicPartition, OffsetResult>;
 
@@ -21,7 +21,7 @@ type Answers = BTreeMap<TopicPartition, OffsetResult>;
 /// # Errors
 ///
 /// No broker answers at all. The failure of a single broker is part of the sample.
-pub async fn sample_cluster(
+pub(crate) async fn sample_cluster(
     client: &Arc<Client>,
     topics: Option<&[String]>,
     configs: &Configs,

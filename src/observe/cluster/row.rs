@@ -194,7 +194,7 @@ impl ReplicaRow {
     }
 
     /// Returns whether it leads.
-    pub fn is_leader(&self) -> bool {
+    pub(crate) fn is_leader(&self) -> bool {
         self.leader == Some(self.broker)
     }
 
@@ -204,27 +204,27 @@ impl ReplicaRow {
     }
 
     /// Returns whether it is outside the ISR with a measured lag. A replica that gives no answer has none.
-    pub fn catches_up(&self) -> bool {
+    pub(crate) fn catches_up(&self) -> bool {
         !self.is_in_sync() && self.lag_records.is_some_and(|lag| lag > 0)
     }
 
     /// Returns whether it is an eligible leader replica.
-    pub fn is_eligible(&self) -> bool {
+    pub(crate) fn is_eligible(&self) -> bool {
         self.eligible.as_ref().is_some_and(|list| list.contains(&self.broker))
     }
 
     /// Returns whether the partition has fewer in-sync replicas than `min.insync.replicas`; `None` if that is unknown.
-    pub fn is_under_min_isr(&self) -> Option<bool> {
+    pub(crate) fn is_under_min_isr(&self) -> Option<bool> {
         self.min_isr.map(|least| self.isr.len() < least)
     }
 
     /// Returns whether this is the only in-sync replica of a partition that has others.
-    pub fn is_only_in_sync(&self) -> bool {
+    pub(crate) fn is_only_in_sync(&self) -> bool {
         self.isr == [self.broker] && self.replicas.len() > 1
     }
 
     /// Returns whether it needs an operator's attention.
-    pub fn needs_attention(&self) -> bool {
+    pub(crate) fn needs_attention(&self) -> bool {
         !self.is_in_sync() || self.offline || self.leader.is_none() || self.is_under_min_isr() == Some(true)
     }
 }

@@ -29,6 +29,7 @@ pub struct ClusterSample {
 
 impl ClusterSample {
     /// Returns an empty sample that begins at `at`.
+    #[cfg(feature = "testing")]
     pub fn new(at: Timestamp) -> Self {
         Self {
             at,

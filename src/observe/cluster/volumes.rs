@@ -40,7 +40,7 @@ pub enum DirState {
 
 impl BrokerVolume {
     /// Returns the log dirs that the brokers reported: the offline ones first, then from the fullest down.
-    pub fn worst_first<'a>(reports: impl Iterator<Item = (i32, &'a [LogDirReport])>) -> Vec<Self> {
+    pub(crate) fn worst_first<'a>(reports: impl Iterator<Item = (i32, &'a [LogDirReport])>) -> Vec<Self> {
         let mut all: Vec<Self> =
             reports.flat_map(|(broker, dirs)| dirs.iter().map(move |dir| Self::of(broker, dir))).collect();
         all.order_by_key(|it| std::cmp::Reverse((it.state, it.used_percent)));
@@ -48,7 +48,7 @@ impl BrokerVolume {
     }
 
     /// Returns whether it is offline, or used to `full_at` percent or more.
-    pub fn needs_attention(&self, full_at: u8) -> bool {
+    pub(crate) fn needs_attention(&self, full_at: u8) -> bool {
         self.state == DirState::Offline || self.used_percent >= Some(u64::from(full_at))
     }
 

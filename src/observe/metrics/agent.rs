@@ -164,7 +164,7 @@ fn agents_of<'a>(words: impl IntoIterator<Item = &'a str>, process: &Path) -> Ve
 
 /// Returns the agents of process `pid`, from its command line and the JVM options in its environment. Returns `None` if
 /// it is in another network namespace, where a loopback address would reach a different server.
-pub fn agents_of_process(proc: &Path, pid: u32) -> Option<Vec<MetricsAgent>> {
+pub(crate) fn agents_of_process(proc: &Path, pid: u32) -> Option<Vec<MetricsAgent>> {
     let dir = proc.join(pid.to_string());
     let network = |dir: &Path| fs::read_link(dir.join("ns/net")).ok();
     let (ours, theirs) = (network(&proc.join("self")), network(&dir));

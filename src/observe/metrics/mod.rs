@@ -11,6 +11,7 @@ mod poll;
 pub(super) mod prometheus;
 mod sample;
 
-pub use agent::{AgentKind, MetricsAgent, agents_of_process};
-pub use poll::{MetricsAnswer, MetricsPoll};
-pub use sample::{BootMetrics, SegmentsLeft};
+pub use agent::MetricsAgent;
+pub(crate) use agent::agents_of_process;
+pub(crate) use poll::MetricsPoll;
+pub(crate) use sample::BootMetrics;

@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The result of the latest request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MetricsAnswer {
+pub(crate) struct MetricsAnswer {
     /// The sequence number, from 1. A different number means a new result.
     pub number: u64,
     /// The metrics, or the failure as a clause.
@@ -26,7 +26,7 @@ pub struct MetricsAnswer {
 
 /// A polling thread. Dropping this value stops it.
 #[derive(Debug)]
-pub struct MetricsPoll {
+pub(crate) struct MetricsPoll {
     shared: Arc<Shared>,
 }
 
@@ -50,7 +50,7 @@ impl Shared {
 
 impl MetricsPoll {
     /// Starts polling. Each round uses the first of `agents` that responds. Returns `None` if `agents` is empty.
-    pub fn start(agents: Vec<MetricsAgent>) -> Option<Self> {
+    pub(crate) fn start(agents: Vec<MetricsAgent>) -> Option<Self> {
         if agents.is_empty() {
             return None;
         }
@@ -64,7 +64,7 @@ impl MetricsPoll {
     }
 
     /// Returns the latest result; `None` until the first round has finished.
-    pub fn answer(&self) -> Option<MetricsAnswer> {
+    pub(crate) fn answer(&self) -> Option<MetricsAnswer> {
         self.shared.lock().answer.clone()
     }
 }

@@ -2,7 +2,7 @@
 
 /// The segments that one recovery thread has left in its current partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SegmentsLeft {
+pub(crate) struct SegmentsLeft {
     /// The log dir, as the broker names it.
     pub dir: String,
     /// The thread's number within the log dir, from 0.
@@ -13,7 +13,7 @@ pub struct SegmentsLeft {
 
 /// The gauges in one response. They are empty unless a recovery is running.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct BootMetrics {
+pub(crate) struct BootMetrics {
     /// The number of partitions left, by log dir as the broker names it.
     pub logs_left: Vec<(String, u64)>,
     /// The segments left in the partitions that are being recovered.

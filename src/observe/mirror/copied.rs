@@ -13,7 +13,7 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 /// # Errors
 ///
 /// Fails if no broker answers.
-pub async fn read_copied(client: &Client, now: Timestamp) -> Result<ClusterFacts, ClientError> {
+pub(crate) async fn read_copied(client: &Client, now: Timestamp) -> Result<ClusterFacts, ClientError> {
     let mut described = client.metadata(None).await?;
     let mut facts = ClusterFacts { metadata: Some(metadata(&described, now)), ..ClusterFacts::default() };
     described.partitions.retain(|partition, _| records_copy_progress(&partition.topic) && partition.partition == 0);

@@ -17,7 +17,7 @@ const ONE_BATCH: i32 = 1;
 /// # Errors
 ///
 /// Fails if no broker answers.
-pub async fn read_details(
+pub(crate) async fn read_details(
     client: &Client,
     request: &DetailRequest,
     facts: &mut ClusterFacts,

@@ -10,9 +10,6 @@ mod details;
 mod groups;
 mod read;
 
-pub use copied::read_copied;
-pub use details::read_details;
-pub use read::{LiveRequest, read_live_facts};
-
-#[doc(hidden)]
-pub use crate::compat::observe::mirror::*;
+pub(crate) use copied::read_copied;
+pub(crate) use details::read_details;
+pub(crate) use read::{LiveRequest, read_live_facts};

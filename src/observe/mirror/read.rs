@@ -22,7 +22,7 @@ const TOPICS_PER_REQUEST: usize = 200;
 
 /// The parameters for reading a running cluster.
 #[derive(Debug, Clone, Copy)]
-pub struct LiveRequest<'a> {
+pub(crate) struct LiveRequest<'a> {
     /// The bootstrap address, as the user gave it.
     pub address: &'a str,
     /// The current time.
@@ -38,7 +38,7 @@ pub struct LiveRequest<'a> {
 /// # Errors
 ///
 /// Fails if no broker answers.
-pub async fn read_live_facts(client: &Client, request: LiveRequest<'_>) -> Result<ClusterFacts, ClientError> {
+pub(crate) async fn read_live_facts(client: &Client, request: LiveRequest<'_>) -> Result<ClusterFacts, ClientError> {
     let started = Instant::now();
     let span = tracing::debug_span!(target: "mirror", "read_mirror_facts");
     let facts = read_facts(client, request).instrument(span).await?;

@@ -81,6 +81,7 @@ impl Script {
     }
 
     /// Reads the script `text` alone. No path exists below its root, so it reads no file.
+    #[cfg(feature = "testing")]
     pub(super) fn of_text(text: &str) -> Self {
         Self::explore(Path::new("/dev/null"), |reader| {
             reader.run(Path::new("/script"), text);

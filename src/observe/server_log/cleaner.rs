@@ -20,7 +20,7 @@ const SLACK_MS: i64 = 2000;
 /// A partition that the cleaner marked as uncleanable (`LogCleaner.tryCleanFilthiestLog`). It is neither compacted nor
 /// trimmed until the broker restarts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct UncleanablePartition {
+pub(crate) struct UncleanablePartition {
     /// The partition that the cleaner no longer cleans.
     pub partition: TopicPartition,
     /// The time of the log line, in the broker's time zone.
@@ -31,7 +31,7 @@ pub struct UncleanablePartition {
 
 /// The cleaner's failures since it was last started.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct CleanerLog {
+pub(crate) struct CleanerLog {
     /// The partitions marked as uncleanable and not cleaned since.
     pub given_up: Vec<UncleanablePartition>,
     /// The error that killed a cleaner thread. Kafka does not restart the thread.
@@ -73,7 +73,7 @@ impl CleanerLog {
     ///
     /// `began` is the start time of the broker's process in Unix ms, if known; older events are ignored. A start or a
     /// cleaning in either file supersedes the earlier events of both.
-    pub fn read(server_log: &Path, began: Option<i64>) -> Self {
+    pub(crate) fn read(server_log: &Path, began: Option<i64>) -> Self {
         Self::read_last(server_log, began, limits::CLEANER_LOG.bytes(), &|_, _| true)
     }
 

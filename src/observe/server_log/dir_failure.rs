@@ -6,7 +6,7 @@ use super::line::LineTime;
 
 /// A log dir that the broker took offline.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DirFailure {
+pub(crate) struct DirFailure {
     /// The log dir, as the broker names it.
     pub dir: String,
     /// The time of the failure, in the log's time zone.
@@ -16,7 +16,7 @@ pub struct DirFailure {
 }
 
 /// Returns the log dirs that went offline since the broker last started.
-pub fn dir_failures(boots: &Boots) -> Vec<DirFailure> {
+pub(crate) fn dir_failures(boots: &Boots) -> Vec<DirFailure> {
     let Some(boot) = boots.last() else {
         return Vec::new();
     };

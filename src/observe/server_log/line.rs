@@ -14,8 +14,6 @@ use std::fmt;
 use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize};
 
-use super::layout::{pattern, time};
-
 /// A quarter of an hour.
 const QUARTER_MS: i64 = 15 * 60 * 1000;
 
@@ -72,13 +70,14 @@ impl LineTime {
 
     /// Parses the time at the start of `text`, such as `2026-11-30 07:51:11,146`. A time without a date is on the first
     /// day of 1970.
+    #[cfg(test)]
     pub fn parse(text: &str) -> Option<Self> {
-        time::at_start(text).map(|(time, _)| time)
+        super::layout::time::at_start(text).map(|(time, _)| time)
     }
 
     /// Returns the offset of a log's clock from UTC, in ms. It compares the `last` line with the file's mtime
     /// `written_at`, and rounds to a quarter of an hour.
-    pub fn zone_of(last: Self, written_at: i64) -> i64 {
+    pub(crate) fn zone_of(last: Self, written_at: i64) -> i64 {
         (last.0 - written_at + QUARTER_MS / 2).div_euclid(QUARTER_MS) * QUARTER_MS
     }
 }
@@ -94,7 +93,7 @@ impl fmt::Display for LineTime {
 /// The parts of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogLine<'a> {
-    /// The time, as text; see [`LineTime::parse`].
+    /// The time, as text.
     pub time: &'a str,
     /// The level.
     pub level: Level,
@@ -106,8 +105,9 @@ pub struct LogLine<'a> {
 
 impl<'a> LogLine<'a> {
     /// Splits a line; `None` if it has no time and level, and so belongs to the event before it.
+    #[cfg(feature = "testing")]
     pub fn parse(line: &'a str) -> Option<Self> {
-        pattern::split(line).map(|(_, parts)| parts)
+        super::layout::pattern::split(line).map(|(_, parts)| parts)
     }
 }
 

@@ -2,7 +2,7 @@
 //! startups.
 
 mod boot;
-mod cause;
+pub(crate) mod cause;
 mod cause_kind;
 mod cleaner;
 mod cluster_id;
@@ -18,7 +18,7 @@ pub(crate) mod follower;
 pub(super) mod journal;
 mod last_run;
 mod layout;
-mod line;
+pub(crate) mod line;
 mod loader_event;
 mod losses;
 mod metadata_log;
@@ -34,26 +34,23 @@ mod tail;
 mod wait;
 
 pub(crate) use boot::strays::StrayFilter;
-pub use boot::{Boot, BootDir, BootEnd, BootLog, BootPhase, Boots, DoneLog};
-pub use cause::cause;
+pub use boot::{Boot, BootEnd, Boots};
+pub(crate) use boot::{BootLog, BootPhase, DoneLog};
 pub(crate) use cause_kind::{CauseKind, is_about_failed_dir, paths_in};
-pub use cleaner::{CleanerLog, UncleanablePartition};
+pub(crate) use cleaner::CleanerLog;
 pub(crate) use cluster_id::LoggedClusterId;
-pub use dir_failure::{DirFailure, dir_failures};
-pub use entities::{LoadedLog, RemovedSegment};
+pub(crate) use dir_failure::{DirFailure, dir_failures};
+pub(crate) use entities::RemovedSegment;
 pub use event::BootEvent;
 pub(crate) use event::{LOADING_FAULT, announces_exit};
 pub(crate) use failed_start::{ContainerExit, FailedStart, last_output_time};
 pub(crate) use failure::{errors_in, is_hang};
 pub(crate) use last_run::{LastRun, RunEnd};
-pub use line::{Level, LineTime, LogLine};
+pub(crate) use line::{Level, LineTime};
 pub(crate) use losses::{LoggedCause, LoggedLoss};
-pub use problem::BootProblem;
+pub(crate) use problem::BootProblem;
 pub use reader::{LogReader, TimedEvent};
 pub(crate) use signature::Signature;
-pub use source::LogSource;
+pub(crate) use source::LogSource;
 pub(crate) use symptoms::{ConnectFailure, FailedFetches, LoggedError, RefusedWrites, Symptoms};
-pub use tail::Tail;
-
-#[doc(hidden)]
-pub use crate::compat::observe::server_log::*;
+pub(crate) use tail::Tail;

@@ -28,7 +28,7 @@ impl BootProblem {
 
     /// Returns whether records are lost or unserved even though the startup continues. A torn tail is not a loss. Nor
     /// is a partition that failed to load: either its log dir goes offline next, or the startup fails.
-    pub fn is_loss(&self) -> bool {
+    pub(crate) fn is_loss(&self) -> bool {
         match &self.event {
             BootEvent::Emptied { .. }
             | BootEvent::SegmentsDeleted { .. }

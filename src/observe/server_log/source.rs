@@ -29,7 +29,7 @@ const MAX_ZONE_OFFSET_MS: i64 = 15 * 3_600_000;
 
 /// A server log and the position of its reader.
 #[derive(Debug)]
-pub struct LogSource {
+pub(crate) struct LogSource {
     from: LogInput,
     reader: LogReader,
     /// The rotated files, until they are read.
@@ -66,7 +66,7 @@ impl LogSource {
     /// # Errors
     ///
     /// Fails if the file cannot be opened.
-    pub fn file(path: &Path) -> io::Result<Self> {
+    pub(crate) fn file(path: &Path) -> io::Result<Self> {
         let is_pipe = std::fs::metadata(path)?.file_type().is_fifo();
         if is_pipe || rotated::is_compressed(path) {
             return Ok(Self::reader(File::open(path)?));
@@ -78,7 +78,7 @@ impl LogSource {
     }
 
     /// Reads from standard input.
-    pub fn input() -> Self {
+    pub(crate) fn input() -> Self {
         Self::reader(io::stdin())
     }
 
@@ -118,17 +118,17 @@ impl LogSource {
     }
 
     /// Returns whether the current file has given no line yet. Rotated files do not count.
-    pub fn is_silent(&self) -> bool {
+    pub(crate) fn is_silent(&self) -> bool {
         self.reader.lines() == self.older_lines
     }
 
     /// Returns whether the input is not a Kafka server log.
-    pub fn is_foreign(&self) -> bool {
+    pub(crate) fn is_foreign(&self) -> bool {
         self.reader.is_foreign()
     }
 
     /// Returns the bytes that were skipped because the log grew faster than it was read.
-    pub fn skipped(&self) -> u64 {
+    pub(crate) fn skipped(&self) -> u64 {
         match &self.from {
             LogInput::File(tail, _) => tail.skipped(),
             LogInput::Input(_) => 0,
@@ -136,12 +136,12 @@ impl LogSource {
     }
 
     /// Returns the number of lines that were too long and only partly parsed.
-    pub fn cut_lines(&self) -> u64 {
+    pub(crate) fn cut_lines(&self) -> u64 {
         self.reader.cut_lines()
     }
 
     /// Returns the number of times the file was rotated or truncated.
-    pub fn turned(&self) -> u64 {
+    pub(crate) fn turned(&self) -> u64 {
         match &self.from {
             LogInput::File(tail, _) => tail.turned(),
             LogInput::Input(_) => 0,
@@ -149,12 +149,12 @@ impl LogSource {
     }
 
     /// Returns whether the log's path no longer exists.
-    pub fn is_gone(&self) -> bool {
+    pub(crate) fn is_gone(&self) -> bool {
         matches!(&self.from, LogInput::File(tail, _) if tail.is_gone())
     }
 
     /// Returns the ms from the file's last write to `now_ms`; `None` for a stream.
-    pub fn quiet_ms(&self, now_ms: i64) -> Option<i64> {
+    pub(crate) fn quiet_ms(&self, now_ms: i64) -> Option<i64> {
         let LogInput::File(tail, _) = &self.from else {
             return None;
         };
@@ -162,12 +162,12 @@ impl LogSource {
     }
 
     /// Returns the time of the last line that was read.
-    pub fn last_time(&self) -> Option<LineTime> {
+    pub(crate) fn last_time(&self) -> Option<LineTime> {
         self.reader.last_time()
     }
 
     /// Returns the offset of the log's clock from UTC in ms; `None` if it is unknown.
-    pub fn zone_ms(&self) -> Option<i64> {
+    pub(crate) fn zone_ms(&self) -> Option<i64> {
         let LogInput::File(tail, _) = &self.from else {
             return None;
         };
@@ -180,7 +180,7 @@ impl LogSource {
     /// That is true of a closed stream, of a file that is not a Kafka log, and of an abandoned file. A file that grew
     /// while it was read never counts as ended: its writer may be invisible because it belongs to another user or a
     /// container.
-    pub fn is_over(&self, now_ms: i64) -> bool {
+    pub(crate) fn is_over(&self, now_ms: i64) -> bool {
         let LogInput::File(tail, _) = &self.from else {
             return self.reach == Reach::Ended;
         };
@@ -206,7 +206,7 @@ impl LogSource {
     }
 
     /// Returns whether the log is a file. Otherwise it is a stream, which signals its own end.
-    pub fn is_file(&self) -> bool {
+    pub(crate) fn is_file(&self) -> bool {
         matches!(self.from, LogInput::File(..))
     }
 
@@ -217,7 +217,7 @@ impl LogSource {
     ///
     /// Fails if the file cannot be read. Fails with [`io::ErrorKind::InvalidData`] as soon as it is certain that the input
     /// is not the readable log of one broker.
-    pub fn take(&mut self, boots: &mut Boots, timeout: Duration) -> io::Result<bool> {
+    pub(crate) fn take(&mut self, boots: &mut Boots, timeout: Duration) -> io::Result<bool> {
         self.read_rotated(boots);
         if let Some(path) = self.path() {
             refresh_output(path);
@@ -292,7 +292,7 @@ impl LogSource {
     }
 
     /// Ends the log. A last line without a newline is parsed too.
-    pub fn finish(&mut self, boots: &mut Boots) {
+    pub(crate) fn finish(&mut self, boots: &mut Boots) {
         self.reach = Reach::Ended;
         self.reader.finish(|event| boots.take(event));
     }

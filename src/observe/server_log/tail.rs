@@ -14,7 +14,7 @@ const KEPT_BACKLOG: u64 = 64 << 20;
 
 /// Follows a path like `tail -F`.
 #[derive(Debug)]
-pub struct Tail {
+pub(crate) struct Tail {
     path: PathBuf,
     file: File,
     position: u64,
@@ -25,7 +25,7 @@ pub struct Tail {
 
 impl Tail {
     /// Opens the file at `path`, at its beginning.
-    pub fn open(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
         Ok(Self { path: path.to_owned(), file: File::open(path)?, position: 0, skipped: 0, turned: 0, is_gone: false })
     }
 
@@ -34,27 +34,27 @@ impl Tail {
     }
 
     /// Returns the unread bytes of the current file.
-    pub fn unread(&self) -> io::Result<u64> {
+    pub(crate) fn unread(&self) -> io::Result<u64> {
         Ok(self.file.metadata()?.len().saturating_sub(self.position))
     }
 
     /// Returns the bytes that were skipped because the backlog was too large.
-    pub fn skipped(&self) -> u64 {
+    pub(crate) fn skipped(&self) -> u64 {
         self.skipped
     }
 
     /// Returns the number of times the file was replaced or truncated. Reading then restarts at its beginning.
-    pub fn turned(&self) -> u64 {
+    pub(crate) fn turned(&self) -> u64 {
         self.turned
     }
 
     /// Returns whether the path no longer exists. The open file is still read.
-    pub fn is_gone(&self) -> bool {
+    pub(crate) fn is_gone(&self) -> bool {
         self.is_gone
     }
 
     /// Clears `buffer` and reads the next chunk into it. It stays empty if there is no new data.
-    pub fn read(&mut self, buffer: &mut Vec<u8>) -> io::Result<()> {
+    pub(crate) fn read(&mut self, buffer: &mut Vec<u8>) -> io::Result<()> {
         buffer.clear();
         if self.unread()? > MAX_BACKLOG {
             self.skip_to_last(KEPT_BACKLOG)?;
@@ -82,7 +82,7 @@ impl Tail {
     }
 
     /// Returns the file's mtime in Unix ms.
-    pub fn written_at(&self) -> io::Result<i64> {
+    pub(crate) fn written_at(&self) -> io::Result<i64> {
         let meta = self.file.metadata()?;
         Ok(meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000)
     }

@@ -1,8 +1,8 @@
 //! Finds what could kill a slow startup: systemd timeouts, the cgroup's memory limit and the kernel's OOM killer.
 
-mod cgroup;
+pub(crate) mod cgroup;
 mod kernel;
-mod systemd;
+pub(crate) mod systemd;
 pub(super) mod unit_history;
 pub(super) mod unit_state;
 
@@ -10,11 +10,11 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-pub use cgroup::Cgroup;
+pub(crate) use cgroup::Cgroup;
 pub(super) use cgroup::cpu_quota_of;
 pub(crate) use cgroup::spare_memory;
-pub use kernel::KernelKill;
-pub use systemd::UnitLimits;
+pub(crate) use kernel::KernelKill;
+pub(crate) use systemd::UnitLimits;
 
 /// The limits and supervisors that could kill a process.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]

@@ -36,7 +36,7 @@ pub struct UnitLimits {
 
 impl UnitLimits {
     /// Returns the time in ms after which systemd kills a startup, and the setting responsible.
-    pub fn deadline(&self) -> Option<(u64, &'static str)> {
+    pub(crate) fn deadline(&self) -> Option<(u64, &'static str)> {
         // A `simple` unit counts as started at once, whatever its process does.
         let waits = matches!(self.kind.as_deref(), Some("notify" | "notify-reload" | "forking" | "dbus"));
         let start = self.start_ms.filter(|_| waits).map(|ms| (ms, "TimeoutStartSec"));

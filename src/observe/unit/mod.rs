@@ -18,7 +18,7 @@ pub(super) use files::{UNIT_DIRS, assignments, list};
 pub(super) use service::{Service, is_missing};
 
 /// The usual locations of a broker's configuration, most likely first.
-pub const USUAL_CONFIGS: [&str; 11] = [
+pub(crate) const USUAL_CONFIGS: [&str; 11] = [
     "/etc/kafka/server.properties",
     "/etc/kafka/kraft/server.properties",
     "/etc/kafka/broker.properties",
@@ -34,7 +34,7 @@ pub const USUAL_CONFIGS: [&str; 11] = [
 
 /// A unit that starts a broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BrokerUnit {
+pub(crate) struct BrokerUnit {
     /// Its name (`kafka.service`).
     pub name: String,
     /// The file that names the command.
@@ -67,7 +67,7 @@ pub(crate) struct UnitStart {
 }
 
 /// Finds the broker units under `root`, sorted by name. `root` is `/`, except in tests.
-pub fn find_units(root: &Path) -> Vec<BrokerUnit> {
+pub(crate) fn find_units(root: &Path) -> Vec<BrokerUnit> {
     let under = |path: &Path| super::open_under(root, path);
     let units = unit_starts(root).into_iter().filter_map(|unit| {
         let command = unit.commands.into_iter().next()?;
@@ -93,11 +93,6 @@ pub(crate) fn unit_starts(root: &Path) -> Vec<UnitStart> {
     let names = files::service_names(root).into_iter();
     let dirs = files::UnitDirs::listed(root);
     names.filter_map(|name| unit(root, &dirs, name)).collect()
-}
-
-/// Returns the usual configuration files that exist under `root`.
-pub fn usual_configs(root: &Path) -> Vec<PathBuf> {
-    USUAL_CONFIGS.iter().filter(|path| super::open_under(root, Path::new(path)).is_file()).map(PathBuf::from).collect()
 }
 
 /// Returns the unit of this name, if its command starts a broker or cannot be read.
@@ -308,12 +303,5 @@ mod tests {
         assert_eq!(unit.config, None);
         let (file, _) = unit_starts(root).remove(0).unreadable.remove(0);
         assert_eq!(file, Path::new("/etc/kafka.env"));
-    }
-
-    #[test]
-    fn usual_places_are_those_that_exist() {
-        let tmp = tempfile::tempdir().unwrap();
-        write(tmp.path(), "etc/kafka/server.properties", "");
-        assert_eq!(usual_configs(tmp.path()), [Path::new("/etc/kafka/server.properties")]);
     }
 }

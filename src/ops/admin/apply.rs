@@ -24,6 +24,7 @@ use crate::plan::{
     LiveAction, LivePlan, QuotaChange, ReplicaSize,
 };
 use crate::present::admin;
+use crate::present::admin::ResultLine;
 use crate::present::leaders::{self, ClientReport};
 use crate::terms::Timestamp;
 
@@ -36,7 +37,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 pub(crate) const FROM_DASHBOARD: &str = "(on screen)";
 
 /// Whether an apply waits for a move to another log dir.
-pub enum MoveEnd<'a> {
+pub(crate) enum MoveEnd<'a> {
     /// The apply waits. The callback receives the records left to copy, and the estimated seconds if they are known.
     Follow(&'a mut dyn FnMut(i64, Option<u64>)),
     /// The apply returns once the broker has started to copy. A balance starts its moves in turns, so it always waits.
@@ -45,9 +46,9 @@ pub enum MoveEnd<'a> {
 
 /// The result of an applied plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ApplyResult {
+pub(crate) struct ApplyResult {
     /// What was done, one phrase each.
-    pub lines: Vec<String>,
+    pub lines: Vec<ResultLine>,
     /// What could not be finished, one phrase each.
     pub left: Vec<String>,
     /// The time at which the apply ended.
@@ -64,11 +65,11 @@ impl ApplyResult {
 
     /// Returns a result with the current time.
     pub(crate) fn new(lines: Vec<String>, left: Vec<String>) -> Self {
-        Self { lines, left, at: clock::now(), before: Vec::new() }
+        Self { lines: lines.into_iter().map(ResultLine::Done).collect(), left, at: clock::now(), before: Vec::new() }
     }
 
     pub(crate) fn outcome(&self) -> String {
-        let done = self.lines.join("; ");
+        let done = self.lines.iter().map(ResultLine::text).collect::<Vec<_>>().join("; ");
         if self.left.is_empty() {
             return done;
         }
@@ -211,12 +212,15 @@ impl Apply<'_> {
             let sent = self.change_part(part, &combination).await;
             lines.extend(sent.map_err(|error| self.part_failed(plan, done, error))?);
         }
+        let mut next_check = None;
         if plan.quota().is_none() {
             let configs: Vec<_> = plan.parts.iter().filter_map(|it| config_changes_of(&it.act)).collect();
             lines.extend(read_back(client, &configs).await);
-            lines.push(admin::next_check_text(retention_check_interval(client).await));
+            next_check = Some(next_check_line(client).await);
         }
-        Ok(AppliedPlan { result: ApplyResult::all(lines), loss: loss.clone(), change: None, reports: Vec::new() })
+        let mut result = ApplyResult::all(lines);
+        result.lines.extend(next_check);
+        Ok(AppliedPlan { result, loss: loss.clone(), change: None, reports: Vec::new() })
     }
 
     /// Returns the result of a quota. The topics are read back together.
@@ -308,14 +312,18 @@ async fn send_quota(client: &Client, act: &LiveAction, others: &[QuotaChange]) -
     Ok(Some(admin::quotas::result_text(quotas.as_ref(), &enforcer, client_id.as_deref(), *bytes_per_s)))
 }
 
+async fn next_check_line(client: &Client) -> ResultLine {
+    ResultLine::NextCheck(admin::next_check_text(retention_check_interval(client).await))
+}
+
 async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {
     if let Some((resource, changes)) = config_changes_of(act) {
         client.alter_configs(&resource, &changes, Alter::Commit).await?;
-        let mut lines = read_back(client, &[(resource, changes)]).await;
+        let mut result = ApplyResult::all(read_back(client, &[(resource, changes)]).await);
         if matches!(act, LiveAction::TopicConfigs { .. }) && act.cleaner_wait_ms().is_none() {
-            lines.push(admin::next_check_text(retention_check_interval(client).await));
+            result.lines.push(next_check_line(client).await);
         }
-        return Ok(ApplyResult::all(lines));
+        return Ok(result);
     }
     let text = match act {
         LiveAction::DeleteRecords { partition, before, .. } => match client.delete_records(partition, *before).await? {

@@ -26,7 +26,5 @@ mod topic_operator;
 mod turns;
 pub(crate) mod workflow;
 
-pub use crate::compat::live_apply::LiveApply;
-pub use apply::MoveEnd;
-pub use plan::make_live_plan;
-pub use workflow::kafka_options;
+pub(crate) use apply::MoveEnd;
+pub(crate) use workflow::kafka_options;

@@ -18,6 +18,7 @@ use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::offline::planning_options;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{LivePlan, MOVE_THROTTLE, ReplicaMoves};
+use crate::present::admin::ResultLine;
 use crate::present::text::rate;
 use crate::terms::CommandLine;
 
@@ -79,7 +80,7 @@ impl Balancing {
         }
         let mut done = moved?;
         match removed {
-            Ok(text) => done.lines.push(text),
+            Ok(text) => done.lines.push(ResultLine::Done(text)),
             Err(error) => done.left.push(format!(
                 "the throttle is still set: {}. krescue keeps trying to remove it, and {} shows it until then",
                 error.in_one_line(),

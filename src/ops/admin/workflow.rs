@@ -12,14 +12,14 @@ pub(crate) fn client_options(context: &Context, client: &Client) -> String {
 }
 
 /// Returns the options with which Kafka's own tools connect to the brokers in `bootstrap`.
-pub fn kafka_options(context: &Context, bootstrap: &str) -> String {
+pub(crate) fn kafka_options(context: &Context, bootstrap: &str) -> String {
     // Kafka's tools cannot use the broker's login, so the operator has to name a file.
     let login =
         if uses_broker_login(context) { " --command-config FILE".to_owned() } else { command_config_option(context) };
     format!("--bootstrap-server {}{login}", shell::quote(bootstrap))
 }
 
-/// Returns the command for this run's cluster whose quoted `arguments` a released type holds as text.
+/// Returns the command for this run's cluster with these quoted `arguments`.
 pub(crate) fn krescue_command(context: &Context, arguments: &str) -> String {
     format!("{} {arguments}", CommandLine::dashboard().with(&planning_options(context)))
 }

@@ -417,6 +417,7 @@ pub(super) fn cleanup_spec(
         logs: Vec::new(),
         kafka_version: host.version.version,
         version_source: host.version.source.clone(),
+        is_version_guessed: host.version.is_guess(),
         now: context.now,
         quarantine: quarantine.filter(|_| request.copies == Copies::Kept),
         beside_broker,

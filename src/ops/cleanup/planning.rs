@@ -16,7 +16,7 @@ use crate::plan::cleanup::{Also, BackupObstacle, BackupPlace, CleanupBackup, Cle
 use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
 use crate::{
-    engine::draft_cleanup,
+    engine::make_cleanup,
     log::UsageKind,
     ops::cleanup::inspection::cleanup_spec,
     ops::offline::backup_room::usable_bytes,
@@ -206,7 +206,7 @@ pub(crate) fn reclaimable(context: &Context, host: &Host, walked: &[VolumeFacts]
         let mut spec = cleanup_spec(context, host, &request, false).ok()?;
         spec.on = vec![facts.dir.clone()];
         spec.log_dirs = vec![facts.dir.clone()];
-        let made = draft_cleanup(host.disk(), &spec).ok()?;
+        let made = make_cleanup(host.disk(), &spec).ok()?;
         let elsewhere = facts.usage.logs.iter().filter(|log| log.elsewhere);
         let elsewhere: BTreeSet<&String> = elsewhere.map(|log| &log.name).collect();
         let chosen = made.chosen.choices.iter().filter_map(|choice| match choice {

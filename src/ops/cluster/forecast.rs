@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::HostBroker;
 use crate::client::{Client, ClusterMetadata, EpochRequest};
-use crate::disk::RealStorage;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::observe::cluster::ClusterSample;
 use crate::plan::{LeaderAnswer, LeaderLog, TruncationForecast, TruncationSearch};
@@ -25,16 +24,7 @@ struct PendingSearch {
 /// Predicts the truncation of each log of `host`. A log whose leader does not answer is left out.
 ///
 /// The result is empty while the cluster lists the broker, and if the cluster ids differ or are unknown.
-pub async fn forecast_truncations(
-    client: &Client,
-    sample: &ClusterSample,
-    host: &HostBroker,
-) -> BTreeMap<TopicPartition, ReplicaForecast> {
-    forecast_from(&RealStorage, client, sample, host).await
-}
-
-/// Works like [`forecast_truncations`], and reads the log dirs through `disk`.
-pub(super) async fn forecast_from(
+pub(super) async fn forecast_truncations(
     disk: &dyn crate::disk::Storage,
     client: &Client,
     sample: &ClusterSample,

@@ -11,8 +11,7 @@ pub(crate) mod running_logs;
 pub(crate) mod sampler;
 pub(crate) mod transactions;
 
-pub use forecast::forecast_truncations;
-pub use running_logs::ReportedLogs;
+pub(crate) use running_logs::ReportedLogs;
 
-pub use crate::host::connection::{HostBroker, LiveClient, live_client};
+pub(crate) use crate::host::connection::{HostBroker, LiveClient, live_client};
 pub(crate) use crate::host::{connection, leader_copies};

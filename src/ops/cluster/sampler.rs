@@ -233,7 +233,7 @@ impl Forecasts {
             *self = Self::default();
         } else if !is_fresh || brokers != self.brokers {
             *self = Self {
-                by_partition: super::forecast::forecast_from(disk, client, sample, host).await,
+                by_partition: super::forecast::forecast_truncations(disk, client, sample, host).await,
                 read: Some(Instant::now()),
                 brokers,
             };

@@ -22,6 +22,7 @@ use crate::ops::{Context, OpError};
 use crate::plan::election::rank;
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, Election, ReplicaOrder};
+use crate::present::admin::ResultLine;
 use crate::present::leaders;
 use crate::present::loss::partitions;
 use crate::terms::{CommandLine, Order, TopicPartition};
@@ -237,7 +238,7 @@ pub(crate) async fn apply(
     let mut done = elected.map_err(|error| error.hint(restore_later.clone().unwrap_or_default()))?;
     if restore_later.is_none() && !orders.is_empty() {
         let which = partitions(orders.len());
-        (done.lines).push(format!("restored the replica order of {which}"));
+        done.lines.push(ResultLine::Done(format!("restored the replica order of {which}")));
     }
     done.left.extend(restore_later);
     // The commits could not be read while their coordinator had no leader.

@@ -203,8 +203,11 @@ impl<'a> MetadataRequest<'a> {
     fn finish(&self, mut draft: Draft) -> Result<DraftPlan, OpError> {
         draft.note(self.notes.iter().cloned());
         draft.assume_stopped(&self.silent);
-        let inputs =
-            FixInputs { version_source: self.host.version.source.clone(), quarantine: Some(self.quarantine.clone()) };
+        let inputs = FixInputs {
+            version_source: self.host.version.source.clone(),
+            is_version_guessed: self.host.version.is_guess(),
+            quarantine: Some(self.quarantine.clone()),
+        };
         Ok(DraftPlan::of(draft.into_plan(&self.node, inputs)?))
     }
 }

@@ -12,6 +12,6 @@ mod rates;
 pub(crate) mod sources;
 pub(crate) mod translate;
 
-pub use crate::context::mirror_sources::{ClusterLocation, ClusterSource, MirrorSources};
-pub use plan::{failover_client, make_failover_plan};
-pub use sources::read_mirror;
+pub(crate) use crate::context::mirror_sources::{ClusterLocation, ClusterSource, MirrorSources};
+pub(crate) use plan::{failover_client, make_failover_plan};
+pub(crate) use sources::read_mirror;

@@ -23,7 +23,7 @@ pub(crate) const NOTHING_TO_SET: &str =
 /// # Errors
 ///
 /// The target has no address or does not respond, a group is unknown, or there is nothing to change.
-pub fn make_failover_plan(context: &Context, request: &FailoverRequest) -> Result<LivePlan, OpError> {
+pub(crate) fn make_failover_plan(context: &Context, request: &FailoverRequest) -> Result<LivePlan, OpError> {
     let sources = &context.mirror;
     let known = read(context, sources)?;
     let groups: &[String] = match &request.act {
@@ -47,7 +47,7 @@ pub fn make_failover_plan(context: &Context, request: &FailoverRequest) -> Resul
 /// # Errors
 ///
 /// The address or a client setting is invalid.
-pub fn failover_client(context: &Context, positions: &GroupPositions) -> Result<LiveClient, OpError> {
+pub(crate) fn failover_client(context: &Context, positions: &GroupPositions) -> Result<LiveClient, OpError> {
     let (alias, address) = positions.target.split_once('=').ok_or_else(|| {
         OpError::failed("the stored plan has no address for the target cluster")
             .code(ErrorCode::StateDamaged)
@@ -130,6 +130,7 @@ impl Failover<'_> {
             groups: vec![],
             groups_unasked: vec![],
             notes,
+            deletes_later: false,
             mirrors: LiveMirrors::default(),
         })
     }

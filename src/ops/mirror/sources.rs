@@ -233,7 +233,7 @@ pub(super) fn read_for_dashboard(
 /// # Errors
 ///
 /// A source cannot be read.
-pub fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorState, OpError> {
+pub(crate) fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorState, OpError> {
     let (sources, known) = read_for_dashboard(context, log_dirs)?;
     let places = sources.cluster.iter();
     let running = places.filter(|it| matches!(it.at, ClusterLocation::Live(_)));

@@ -81,7 +81,7 @@ pub(crate) fn move_back_command(context: &Context, plan: &RecoveryPlan) -> Optio
 /// Returns the command that resumes the interrupted apply of `plan`.
 pub(crate) fn resume_command(context: &Context, plan: &RecoveryPlan, hash: &str) -> String {
     // The stored copy of the plan may have been made with a guess, which the interrupted apply had confirmed.
-    let is_guess = plan.needs_kafka_version() && plan.has_guessed_version();
+    let is_guess = plan.needs_kafka_version() && plan.is_version_guessed;
     let options = with_version(context, is_guess.then_some(plan.kafka_version));
     command_of(plan).with(&options).apply_hash(short_hash(hash)).to_string()
 }

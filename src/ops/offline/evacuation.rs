@@ -177,6 +177,7 @@ impl Dirs {
             is_dynamic_controller: is_dynamic_controller(broker),
             kafka_version: known.kafka_version,
             version_source: known.version_source,
+            is_version_guessed: known.is_version_guessed,
             now: known.now,
             replicas: known.replicas,
         };

@@ -12,7 +12,7 @@ impl Context {
     /// # Errors
     ///
     /// The quarantine is inside one of `log_dirs`, where it would keep Kafka from starting.
-    pub fn quarantine(&self, log_dirs: &[PathBuf]) -> Result<Option<PathBuf>, OpError> {
+    pub(crate) fn quarantine(&self, log_dirs: &[PathBuf]) -> Result<Option<PathBuf>, OpError> {
         let in_state_dir = || {
             let state_dir = self.settings.state_dir.clone()?;
             Some(state_dir.map(|dir| Quarantine::Dir(dir.join("quarantine"))))

@@ -63,6 +63,7 @@ pub(crate) fn relocation_spec(
         to,
         kafka_version: known.kafka_version,
         version_source: known.version_source,
+        is_version_guessed: known.is_version_guessed,
         now: known.now,
         replicas: known.replicas,
     }

@@ -46,8 +46,11 @@ pub(crate) fn plan_preflight_fixes(
     facts: &StartupFacts,
     problems: &[Problem],
 ) -> Result<DraftPlan, OpError> {
-    let inputs =
-        FixInputs { version_source: host.version.source.clone(), quarantine: context.quarantine(&host.log_dirs)? };
+    let inputs = FixInputs {
+        version_source: host.version.source.clone(),
+        is_version_guessed: host.version.is_guess(),
+        quarantine: context.quarantine(&host.log_dirs)?,
+    };
     Ok(DraftPlan::of(plan_fixes(facts, problems, inputs)))
 }
 

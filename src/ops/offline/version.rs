@@ -15,7 +15,7 @@ pub(crate) fn check_version(host: &Host, plan: &RecoveryPlan) -> Result<(), OpEr
     if !plan.needs_kafka_version() {
         return Ok(());
     }
-    let is_known = !plan.has_guessed_version() || host.settles_version_of(plan);
+    let is_known = !plan.is_version_guessed || host.settles_version_of(plan);
     check(plan.kafka_version, &plan.version_source, is_known)
 }
 

@@ -11,8 +11,3 @@ pub(crate) mod split;
 pub(crate) mod stop;
 mod voter_stop;
 mod zookeeper;
-
-#[doc(hidden)]
-pub use crate::compat::inspection::preflight::*;
-
-pub use crate::host::ports::Ports;

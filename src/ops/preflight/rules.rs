@@ -20,8 +20,7 @@ use crate::ops::preflight::config::check_config;
 use crate::ops::preflight::zookeeper::zookeeper_problem;
 use crate::plan::metadata::{may_be_repaired, retention_reminder};
 use crate::plan::preflight::{
-    METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect, StartupFacts, advise_evacuated_in, check_startup_with,
-    evacuated,
+    METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect, StartupFacts, advise_evacuated_in, check_startup, evacuated,
 };
 use crate::terms::CommandLine;
 
@@ -34,7 +33,7 @@ pub(crate) fn startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem
 /// Returns what the preflight rules find, and the evidence that bears on it.
 pub(crate) fn run_rules(host: &Host, facts: &StartupFacts) -> CheckFacts {
     let metadata = metadata_log_facts(host, facts, WhileRunning::Skip);
-    let mut problems = check_startup_with(facts, &metadata, &space_needs(host, facts), &cluster_id_traces(host, facts));
+    let mut problems = check_startup(facts, &metadata, &space_needs(host, facts), &cluster_id_traces(host, facts));
     problems.extend(retention_problem(facts));
     problems.extend(zookeeper_problem(host));
     check_config(host, facts, &mut problems);

@@ -17,7 +17,7 @@ use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{
     CheckSource, CheckSources, Grace, Problem, SourceState, StartupFacts, StopEvidence, StopObjection, StopReport,
-    StopVerdict, check_failed_in, failed_verdict, judge_stop, stop_risks, unknown_isr, without_metadata,
+    StopVerdict, check_failed, failed_verdict, judge_stop, stop_risks, unknown_isr, without_metadata,
 };
 use crate::present::text::{duration, finding_sentence};
 use crate::terms::IoFailure;
@@ -138,7 +138,7 @@ pub(crate) fn check_failed_dir(host: &Host, dir: &Path) -> Result<Checked, OpErr
     let known = log_dirs.clone().find(|path| **path == absolute || path.as_path() == dir);
     let known = known.or_else(|| log_dirs.find(|path| view.path(path) == dir));
     let failed = known.unwrap_or(&absolute);
-    let problems = check_failed_in(&facts, failed, &view).map_err(|cause| {
+    let problems = check_failed(&facts, failed, &view).map_err(|cause| {
         OpError::usage(format!("--failed: {cause}"))
             .hint("Spell the path as in log.dirs, and name server.properties with --config.")
     })?;

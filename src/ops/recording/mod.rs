@@ -6,4 +6,4 @@ mod reader;
 mod recorder;
 
 pub use reader::Recording;
-pub use recorder::Recorder;
+pub(crate) use recorder::Recorder;

@@ -90,7 +90,7 @@ impl Recording {
     }
 
     /// Returns a note with the number of skipped facts; `None` if none were skipped.
-    pub fn left_out(&self) -> Option<String> {
+    pub(crate) fn left_out(&self) -> Option<String> {
         let facts = text::plural(self.unknown, "entry", "entries");
         let maker = &self.header.krescue;
         (self.unknown > 0).then(|| {
@@ -99,7 +99,7 @@ impl Recording {
     }
 
     /// Checks whether the recording starts with a sample of a running cluster rather than with a startup.
-    pub fn is_of_a_cluster(&self) -> bool {
+    pub(crate) fn is_of_a_cluster(&self) -> bool {
         let mut facts = self.facts.iter().map(|seen| &seen.fact);
         let first = facts.find(|fact| matches!(fact, Fact::Boot(_) | Fact::Cluster(_)));
         matches!(first, Some(Fact::Cluster(_)))

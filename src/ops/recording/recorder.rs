@@ -20,7 +20,7 @@ const MIN_INTERVAL_MS: i64 = 1000;
 
 /// Writes facts to a recording, and limits the rate of frequent ones.
 #[derive(Debug)]
-pub struct Recorder {
+pub(crate) struct Recorder {
     path: PathBuf,
     file: BufWriter<File>,
     /// A startup report that came too early. It is merged into the next one.
@@ -36,7 +36,7 @@ impl Recorder {
     /// # Errors
     ///
     /// The file exists, cannot be created, or is inside a log dir, where it could make Kafka's startup fail.
-    pub fn create(path: &Path, host: &str, at: Timestamp, log_dirs: &[PathBuf]) -> Result<Self, OpError> {
+    pub(crate) fn create(path: &Path, host: &str, at: Timestamp, log_dirs: &[PathBuf]) -> Result<Self, OpError> {
         let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
         let parent = path.parent().unwrap_or(&path).to_owned();
         let place = Sourced::new(parent, Source::Flag { name: "--record" });
@@ -67,7 +67,7 @@ impl Recorder {
     }
 
     /// Returns the absolute path of the recording.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
@@ -76,7 +76,7 @@ impl Recorder {
     /// # Errors
     ///
     /// The file cannot be written.
-    pub fn take(&mut self, at: Timestamp, fact: Fact) -> io::Result<()> {
+    pub(crate) fn take(&mut self, at: Timestamp, fact: Fact) -> io::Result<()> {
         if let Fact::Cluster(facts) = &fact {
             if self.cluster_due.is_some_and(|due| at < due) {
                 return Ok(());

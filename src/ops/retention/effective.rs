@@ -18,7 +18,7 @@ use crate::terms::{KafkaVersion, TopicPartition};
 /// All levels of a broker's log settings.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct EffectiveConfig {
+pub(crate) struct EffectiveConfig {
     image: Option<Arc<MetadataImage>>,
     named: BTreeMap<String, Overrides>,
     server_properties: BTreeMap<String, String>,
@@ -35,7 +35,12 @@ pub struct EffectiveConfig {
 
 impl EffectiveConfig {
     /// Collects the levels of a broker.
-    pub fn new(candidate: &Candidate, topics: &TopicSettings, broker_id: Option<i32>, version: KafkaVersion) -> Self {
+    pub(crate) fn new(
+        candidate: &Candidate,
+        topics: &TopicSettings,
+        broker_id: Option<i32>,
+        version: KafkaVersion,
+    ) -> Self {
         Self {
             image: topics.image.clone(),
             named: topics.named.clone(),
@@ -51,7 +56,7 @@ impl EffectiveConfig {
 
     /// Adds the settings that the running broker reports. They take precedence over all other levels.
     #[must_use]
-    pub fn with_reported(self, told: ReportedSettings) -> Self {
+    pub(crate) fn with_reported(self, told: ReportedSettings) -> Self {
         Self { reported: told, ..self }
     }
 
@@ -146,7 +151,7 @@ impl EffectiveConfig {
     }
 
     /// Returns the log settings of a topic. If a value is invalid, returns Kafka's defaults and the error.
-    pub fn of(&self, topic: &str) -> (LogConfig, Option<InvalidConfig>) {
+    pub(crate) fn of(&self, topic: &str) -> (LogConfig, Option<InvalidConfig>) {
         match LogConfig::resolve(topic, &self.levels(topic)) {
             Ok(config) => (config, None),
             Err(error) => (LogConfig::default(), Some(error)),
@@ -154,7 +159,7 @@ impl EffectiveConfig {
     }
 
     /// Returns every known setting of every topic, with the levels that set it.
-    pub fn table(&self) -> SettingsTable {
+    pub(crate) fn table(&self) -> SettingsTable {
         let mut overrides: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
         let image = self.image.as_deref();
         for (topic, _) in image.iter().flat_map(|image| image.topics()) {
@@ -190,7 +195,7 @@ impl EffectiveConfig {
     }
 
     /// Returns the broker's own settings that affect retention.
-    pub fn broker_rules(&self) -> BrokerRules {
+    pub(crate) fn broker_rules(&self) -> BrokerRules {
         let text = |key: &str| self.server_properties.get(key).map(String::as_str);
         let boolean = |key: &str, default: bool| text(key).map_or(default, |text| text.eq_ignore_ascii_case("true"));
         let defaults = BrokerRules::default();
@@ -228,7 +233,7 @@ impl EffectiveConfig {
     /// Checks whether this broker is the only in-sync replica of a partition, and `min.insync.replicas` lets the high
     /// watermark follow the log end offset. A stopped 4.x broker has moved from the ISR to the ELR and returns from
     /// there. Returns `false` if the metadata does not say.
-    pub fn is_sole_in_sync(&self, partition: &TopicPartition) -> bool {
+    pub(crate) fn is_sole_in_sync(&self, partition: &TopicPartition) -> bool {
         let Some((image, id)) = self.image.as_deref().zip(self.broker_id) else {
             return false;
         };
@@ -243,7 +248,7 @@ impl EffectiveConfig {
     }
 
     /// Returns findings about invalid values and misplaced keys, for the broker and these topics.
-    pub fn findings<'a>(&self, topics: impl IntoIterator<Item = &'a str>) -> Vec<Finding> {
+    pub(crate) fn findings<'a>(&self, topics: impl IntoIterator<Item = &'a str>) -> Vec<Finding> {
         let mut findings = Vec::new();
         let finding = |text: String| Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text);
         for topic in topics {

@@ -23,7 +23,7 @@ use crate::settings::topic_config::TopicEntry;
 
 /// How little is known of a topic's settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Unsure {
+pub(crate) enum Unsure {
     /// A retention limit is unknown. Deleting by it counts as data loss.
     Presumed,
     /// The topic may be compacted, or its settings are unusable. No segment of it is deleted.

@@ -75,7 +75,7 @@ fn dead_cleaner(cause: &str) -> Finding {
 
 /// The partitions of a host, with everything that retention depends on.
 #[derive(Debug, Clone)]
-pub struct HostLogs {
+pub(crate) struct HostLogs {
     /// The partitions, the broker's rules and the time of the evaluation.
     pub host: HostRetention,
     /// Findings about a log dir, or about the host if the path is `None`.

@@ -10,11 +10,8 @@ pub(crate) mod segment_size;
 pub(crate) mod tiering;
 pub(crate) mod uploads;
 
-pub use effective::EffectiveConfig;
-pub use evidence::Unsure;
-pub use host_logs::HostLogs;
+pub(crate) use effective::EffectiveConfig;
+pub(crate) use evidence::Unsure;
+pub(crate) use host_logs::HostLogs;
 
-#[doc(hidden)]
-pub use crate::compat::inspection::retention::*;
-
-pub use crate::host::topic_file::ReportedSettings;
+pub(crate) use crate::host::topic_file::ReportedSettings;

@@ -1,6 +1,6 @@
 //! The one request and the one plan that the route and the front ends know for a change to the running cluster.
 //!
-//! Plans are stored in two released formats, [`LivePlan`] and [`ClusterPlan`]. A [`CombinedPlan`] is found under either.
+//! Plans are stored in two formats, [`LivePlan`] and [`ClusterPlan`]. A [`CombinedPlan`] is found under either.
 
 use std::sync::Arc;
 
@@ -143,7 +143,7 @@ impl AdminPlan {
         }
     }
 
-    /// Returns the plan as the released type, if that can hold it.
+    /// Returns the plan, if it is a single [`LivePlan`].
     pub(crate) fn live(&self) -> Option<&Arc<LivePlan>> {
         match &self.change {
             AdminChange::Live(plan) => Some(plan),
@@ -151,7 +151,7 @@ impl AdminPlan {
         }
     }
 
-    /// Returns the plan as released types: itself, or the parts that it combines.
+    /// Returns the [`LivePlan`]s that the plan consists of.
     pub(crate) fn parts(&self) -> &[LivePlan] {
         match &self.change {
             AdminChange::Live(plan) => std::slice::from_ref(&**plan),
@@ -220,6 +220,7 @@ mod tests {
             groups: Vec::new(),
             groups_unasked: Vec::new(),
             notes: Vec::new(),
+            deletes_later: false,
             mirrors: LiveMirrors::default(),
         })
     }

@@ -12,7 +12,7 @@ const GRACE_MS: u64 = 5_000;
 
 /// How long to wait for brokers that do not report their retention timing, in ms. This is three times Kafka's default
 /// check interval.
-pub const FALLBACK_TIMEOUT_MS: u64 = 15 * 60_000;
+pub(crate) const FALLBACK_TIMEOUT_MS: u64 = 15 * 60_000;
 
 /// The size of one replica at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,7 +42,7 @@ pub struct BrokerFreed {
 
 impl BrokerFreed {
     /// Returns how many bytes the logs have shrunk by. Data appended since the change reduces the result.
-    pub fn freed(&self) -> Option<u64> {
+    pub(crate) fn freed(&self) -> Option<u64> {
         Some(self.before.saturating_sub(self.now?))
     }
 }
@@ -66,21 +66,21 @@ pub struct FreeingProgress {
 
 impl FreeingProgress {
     /// Returns the time by which every broker has run a retention pass and unlinked the files, if known.
-    pub fn due(&self) -> Option<Timestamp> {
+    pub(crate) fn due(&self) -> Option<Timestamp> {
         let ms = self.every_ms?.saturating_add(self.delay_ms?);
         let ms = ms.saturating_add(GRACE_MS);
         Some(Timestamp(self.since.0.saturating_add_unsigned(ms)))
     }
 
     /// Returns whether every broker has freed the estimated maximum.
-    pub fn is_all_freed(&self) -> bool {
+    pub(crate) fn is_all_freed(&self) -> bool {
         let enough = |of: &BrokerFreed| of.freed() >= self.promised;
         self.promised.is_some() && !self.brokers.is_empty() && self.brokers.iter().all(enough)
     }
 
     /// Returns whether to stop waiting: everything is freed, or the due time has passed. Without a due time, the wait
     /// ends after [`FALLBACK_TIMEOUT_MS`].
-    pub fn is_over(&self) -> bool {
+    pub(crate) fn is_over(&self) -> bool {
         let fallback_deadline = self.since.0.saturating_add_unsigned(FALLBACK_TIMEOUT_MS);
         let is_due = self.at >= self.due().unwrap_or(Timestamp(fallback_deadline));
         self.brokers.is_empty() || is_due || self.is_all_freed()
@@ -88,7 +88,7 @@ impl FreeingProgress {
 }
 
 /// Returns the space that each broker has freed between two samples, ordered by broker id.
-pub fn freed_by_broker(before: &[ReplicaSize], now: &[ReplicaSize]) -> Vec<BrokerFreed> {
+pub(crate) fn freed_by_broker(before: &[ReplicaSize], now: &[ReplicaSize]) -> Vec<BrokerFreed> {
     let mut brokers: BTreeMap<i32, BrokerFreed> = BTreeMap::new();
     let now: BTreeMap<_, _> = now.iter().rev().map(|it| ((it.broker, &it.partition), it)).collect();
     for before in before {
@@ -114,7 +114,7 @@ fn moved(before: &ReplicaSize, now: &ReplicaSize) -> u64 {
 impl LivePlan {
     /// Returns the topic whose segments the next retention pass deletes because of this plan, with the partition if
     /// only one is affected. Returns `None` if the plan deletes no segments.
-    pub fn frees(&self) -> Option<(&str, Option<i32>)> {
+    pub(crate) fn frees(&self) -> Option<(&str, Option<i32>)> {
         match &self.act {
             LiveAction::TopicConfigs { topic, .. } if !self.deletes_nothing_now() => Some((topic.as_str(), None)),
             LiveAction::DeleteRecords { partition, .. } => Some((partition.topic.as_str(), Some(partition.partition))),

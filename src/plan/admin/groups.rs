@@ -50,13 +50,13 @@ impl GroupPositions {
     }
 
     /// Returns whether any existing commit is overwritten.
-    pub fn overwrites(&self) -> bool {
+    pub(crate) fn overwrites(&self) -> bool {
         self.changes.iter().any(|change| change.before.is_some())
     }
 
     /// Returns the changes that restore the previous commits. Commits that replaced nothing are kept.
     #[must_use]
-    pub fn inverse(&self) -> Self {
+    pub(crate) fn inverse(&self) -> Self {
         let invert = |change: &GroupPosition| {
             Some(GroupPosition { to: change.before.clone()?, before: Some(change.to.clone()), ..change.clone() })
         };
@@ -64,7 +64,7 @@ impl GroupPositions {
     }
 
     /// Returns a one-line description of the change.
-    pub fn description(&self) -> String {
+    pub(crate) fn description(&self) -> String {
         let before = self.changes.iter().filter(|it| it.before.is_some());
         format!(
             "{}: set {} for {} on the target (existing offsets replaced: {})",

@@ -3,7 +3,7 @@
 //! krescue changes no file for such a plan; it sends requests to a broker. The plan is shown, hashed, confirmed and
 //! audited like an offline plan.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::groups::GroupPositions;
 use super::mirrors::LiveMirrors;
@@ -20,6 +20,7 @@ const MIN_RETENTION_BYTES: i64 = 1 << 20;
 
 /// An action on a running cluster, with its expected effects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct LivePlan {
     /// The version of the stored format.
     pub schema: u32,
@@ -49,6 +50,25 @@ pub struct LivePlan {
     /// The mirrors that may not have copied the deleted records.
     #[serde(default, skip_serializing_if = "LiveMirrors::is_empty")]
     pub mirrors: LiveMirrors,
+    /// Whether the plan lowers a limit that no record has passed yet. It is stored as the note [`DELETES_LATER`].
+    #[serde(skip)]
+    pub deletes_later: bool,
+}
+
+/// The risk class of stored plans depends on these exact words.
+const DELETES_LATER: &str = "No record is past the new limit yet, but Kafka will delete sooner.";
+
+impl Serialize for LivePlan {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for LivePlan {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let plan = Self::deserialize(deserializer)?;
+        Ok(Self { deletes_later: plan.notes.iter().any(|note| note == DELETES_LATER), ..plan })
+    }
 }
 
 /// A change to a running cluster.
@@ -116,7 +136,7 @@ pub enum LiveAction {
 }
 
 /// The broker's setting that cordons log dirs (KIP-1066).
-pub const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+pub(crate) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
 
 /// A change to one topic config key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -192,8 +212,16 @@ impl LivePlan {
     }
 
     /// Returns whether the plan is known to delete no data, neither now nor later by a lower limit.
-    pub fn loses_nothing(&self) -> bool {
-        self.deletes_nothing_now() && !self.deletes_later()
+    pub(crate) fn loses_nothing(&self) -> bool {
+        self.deletes_nothing_now() && !self.deletes_later
+    }
+
+    /// Records that the plan lowers a limit, unless its loss shows that already.
+    pub(crate) fn note_lower_limit(&mut self) {
+        if self.loses_nothing() {
+            self.deletes_later = true;
+            self.notes.push(DELETES_LATER.to_owned());
+        }
     }
 
     /// Checks whether all records are known to be within the new limits at planning time.
@@ -227,7 +255,7 @@ impl LivePlan {
     }
 
     /// Returns the name of the changed object, as used in the confirmation.
-    pub fn object(&self) -> String {
+    pub(crate) fn object(&self) -> String {
         match &self.act {
             LiveAction::TopicConfigs { topic, .. } => topic.clone(),
             LiveAction::DeleteRecords { partition, .. }
@@ -243,7 +271,7 @@ impl LivePlan {
     }
 
     /// Returns whether the plan records the old values, so that it can be undone.
-    pub fn can_be_restored(&self) -> bool {
+    pub(crate) fn can_be_restored(&self) -> bool {
         self.restores.is_none()
             && match &self.act {
                 LiveAction::TopicConfigs { .. } | LiveAction::ProducerQuota { .. } => true,
@@ -257,7 +285,7 @@ impl LivePlan {
     }
 
     /// Returns the action that restores the old values, or `None` if the plan cannot be undone.
-    pub fn inverse(&self) -> Option<LiveAction> {
+    pub(crate) fn inverse(&self) -> Option<LiveAction> {
         if !self.can_be_restored() {
             return None;
         }
@@ -280,7 +308,7 @@ impl LivePlan {
     }
 
     /// Returns a one-line description of the action.
-    pub fn description(&self) -> String {
+    pub(crate) fn description(&self) -> String {
         match &self.act {
             LiveAction::TopicConfigs { topic, changes } => {
                 let all: Vec<_> = changes.iter().map(key_text).collect();
@@ -321,7 +349,7 @@ impl LivePlan {
     }
 
     /// Returns the equivalent command for Kafka's own tools. `options` are the connection options.
-    pub fn kafka_command(&self, options: &str) -> String {
+    pub(crate) fn kafka_command(&self, options: &str) -> String {
         match &self.act {
             LiveAction::TopicConfigs { topic, changes } => {
                 let entity = format!(
@@ -455,6 +483,7 @@ mod tests {
             groups: Vec::new(),
             groups_unasked: Vec::new(),
             notes: Vec::new(),
+            deletes_later: false,
             mirrors: LiveMirrors::default(),
         }
     }

@@ -100,7 +100,7 @@ pub enum QuotaLimit {
 impl AdminRequest {
     /// Returns whether `plan` fulfills this request. A `Configs` request without keys matches any config change of its
     /// topic.
-    pub fn is_met_by(&self, plan: &LivePlan) -> bool {
+    pub(crate) fn is_met_by(&self, plan: &LivePlan) -> bool {
         let restores = plan.restores.is_some();
         match (self, &plan.act) {
             (Self::Configs { topic, set, reset }, LiveAction::TopicConfigs { topic: of, changes }) => {
@@ -138,14 +138,15 @@ impl AdminRequest {
         }
     }
 
-    /// Returns the krescue subcommand and arguments for this request.
-    pub fn command_text(&self) -> String {
-        self.command_line().arguments_text()
-    }
-
     /// Returns the arguments of [`Self::command_line`].
     pub(crate) fn arguments(&self) -> Vec<String> {
         self.command_line().arguments()
+    }
+
+    /// Returns the quoted arguments of [`Self::command_line`].
+    #[cfg(feature = "testing")]
+    pub fn command_text(&self) -> String {
+        self.command_line().arguments_text()
     }
 
     /// Returns the command that plans the change.
@@ -212,7 +213,7 @@ impl LivePlan {
 /// # Errors
 ///
 /// Returns a message fragment that describes the problem.
-pub fn parse_topic_setting(text: &str) -> Result<(String, String), String> {
+pub(crate) fn parse_topic_setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("not of the form KEY=VALUE")?;
     let (key, value) = (key.trim(), value.trim());
     if let Some(topic_key) = key.strip_prefix("log.") {

@@ -48,6 +48,7 @@ pub(crate) struct BrokerResult {
 
 impl BrokerResult {
     /// Returns what a single sample proves.
+    #[cfg(test)]
     pub(crate) fn all(sample: &FreeingProgress) -> Vec<Self> {
         DeletionTimes::default().results(sample, &BTreeMap::new())
     }

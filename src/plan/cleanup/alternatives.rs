@@ -46,7 +46,12 @@ pub enum AlternativeAction {
 ///
 /// For each topic, `retention.ms` is halved until it frees `target` bytes in the log dirs `on`. If no value does, the
 /// one that frees the most is suggested.
-pub fn retention_alternatives(logs: &[RetainedLog], on: &[PathBuf], now: Timestamp, target: u64) -> Vec<Alternative> {
+pub(crate) fn retention_alternatives(
+    logs: &[RetainedLog],
+    on: &[PathBuf],
+    now: Timestamp,
+    target: u64,
+) -> Vec<Alternative> {
     let mut logs: Vec<&RetainedLog> = logs.iter().filter(|it| can_shorten(it, on)).collect();
     let topic = |log: &RetainedLog| log.facts.topic_partition.topic.clone();
     logs.order_by_key(|log| topic(log));
@@ -116,7 +121,7 @@ pub struct PartitionBytes {
 
 /// A log dir on another volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MoveDestination {
+pub(crate) struct MoveDestination {
     /// The path of the log dir.
     pub dir: PathBuf,
     /// The number of bytes that may be moved to it.
@@ -128,7 +133,7 @@ pub struct MoveDestination {
 /// Those that free `target` bytes alone come first, smallest first. The others that fit follow, largest first. `class`
 /// returns the risk class of a move, or `None` if the partition's other replicas are unknown; such a partition is
 /// skipped.
-pub fn move_alternatives(
+pub(crate) fn move_alternatives(
     partitions: &[PartitionBytes],
     destinations: &[MoveDestination],
     target: u64,

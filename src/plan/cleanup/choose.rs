@@ -55,7 +55,7 @@ impl CleanupPlan {
 
 /// Selects items until the request is met, least risky first. Among items of equal risk, the largest stale files and
 /// the oldest segments come first.
-pub fn plan_cleanup(request: CleanupGoal, leftovers: &[StaleFiles], logs: &[FreeableLog]) -> CleanupPlan {
+pub(crate) fn plan_cleanup(request: CleanupGoal, leftovers: &[StaleFiles], logs: &[FreeableLog]) -> CleanupPlan {
     let candidates = Candidates {
         stale: leftovers,
         logs,

@@ -33,7 +33,7 @@ impl DeletionCost {
     }
 
     /// Returns a short label.
-    pub fn label(self) -> String {
+    pub(crate) fn label(self) -> String {
         match self {
             Self::Leftover(kind) => format!("leftover {}", kind.label()),
             Self::Uploaded => "in tiered storage".to_owned(),

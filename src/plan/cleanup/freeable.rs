@@ -10,7 +10,7 @@ use crate::terms::Offset;
 ///
 /// Compacted, tiered, internal and future logs have none. The active segment and segments that extend past the high
 /// watermark are excluded.
-pub fn freeable(facts: &LogFacts, limits: &RetentionLimits, judged: &LogRetention) -> Option<FreeableLog> {
+pub(crate) fn freeable(facts: &LogFacts, limits: &RetentionLimits, judged: &LogRetention) -> Option<FreeableLog> {
     if is_protected(facts, limits) {
         return None;
     }
@@ -35,7 +35,7 @@ pub fn freeable(facts: &LogFacts, limits: &RetentionLimits, judged: &LogRetentio
 ///
 /// If the verdicts are not `certain` (what-if limits, or a clock that may be wrong), deleting the segments counts as
 /// data loss.
-pub fn past_retention(facts: &LogFacts, judged: &LogRetention, certain: bool) -> Option<FreeableLog> {
+pub(crate) fn past_retention(facts: &LogFacts, judged: &LogRetention, certain: bool) -> Option<FreeableLog> {
     let last = facts.segments.len().checked_sub(1)?;
     let expired = facts
         .segments

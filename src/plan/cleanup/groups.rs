@@ -47,12 +47,12 @@ impl GroupCommits {
     }
 
     /// Returns the placeholder for a cleanup that deletes no segments and so needs no commits.
-    pub fn skipped() -> Self {
+    pub(crate) fn skipped() -> Self {
         Self { is_unasked: true, ..Self::default() }
     }
 
     /// Describes which groups' commits are unknown. Returns `None` if all are known or if the commits were skipped.
-    pub fn gaps(&self) -> Option<String> {
+    pub(crate) fn gaps(&self) -> Option<String> {
         if self.is_unasked || self.has_no_groups() {
             return None;
         }
@@ -91,7 +91,7 @@ fn ranges(numbers: &[i32]) -> String {
 }
 
 /// Formats a short list of groups: `billing (at 120), audit (at 4) and 2 more`.
-pub fn groups_text(groups: &[GroupBelow]) -> String {
+pub(crate) fn groups_text(groups: &[GroupBelow]) -> String {
     const MAX_LISTED: usize = 6;
     let named = groups.iter().map(|of| format!("{} (at {})", of.group, of.committed));
     short_list(named, MAX_LISTED)

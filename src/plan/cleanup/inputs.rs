@@ -104,25 +104,17 @@ pub struct MirrorCopy {
 
 impl MirrorCopy {
     /// Returns how many offsets from `start` to `end` (exclusive) the mirror is not known to have copied.
-    pub fn uncopied(&self, start: Offset, end: Offset) -> u64 {
+    pub(crate) fn uncopied(&self, start: Offset, end: Offset) -> u64 {
         let first = self.copied.map_or(start, |copied| copied.plus(1).max(start));
         u64::try_from(end.0.saturating_sub(first.0)).unwrap_or(0)
     }
 }
 
 impl FreeableLog {
-    /// Marks the retention verdicts as uncertain. The segments stay deletable, but deleting them counts as data loss.
-    pub fn doubt_verdicts(&mut self) {
-        for segment in self.segments.iter_mut().take_while(|of| of.past_retention) {
-            segment.past_retention = false;
-            self.presumed_past += 1;
-        }
-    }
-
     /// Sets the mirrors, and the reasons why others are `unknown`. Deleting a segment that a mirror may not have copied
     /// counts as data loss, even if the segment is past retention.
     #[must_use]
-    pub fn mirrored_by(mut self, mirrors: Vec<MirrorCopy>, unknown: Vec<String>) -> Self {
+    pub(crate) fn mirrored_by(mut self, mirrors: Vec<MirrorCopy>, unknown: Vec<String>) -> Self {
         let start = self.log_start_offset;
         for segment in &mut self.segments {
             let base = segment.base_offset.max(start);

@@ -36,12 +36,12 @@ mod uploaded;
 mod volume_list;
 
 pub(crate) use active::with_active_segment;
-pub use alternatives::{
+pub(crate) use alternatives::{
     Alternative, AlternativeAction, MoveDestination, PartitionBytes, move_alternatives, retention_alternatives,
 };
 pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
-pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
+pub(crate) use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
 pub(crate) use cleaner::{
     CleanerCopies, CleanerNeed, CleanerObstacle, DeleteDelay, TombstoneAmount, Tombstones, cleaned_record_bytes,
     cleaner_wait_ms, expected_kept, missing_for_begun_runs, most_missing_for_copy,
@@ -49,11 +49,13 @@ pub(crate) use cleaner::{
 pub(crate) use compaction::{
     Compaction, CompactionNeed, SegmentRewrite, finishing_step, guard_name, guarded_segment, unfinished_compaction,
 };
-pub use deletion::{Deletion, DeletionCost};
+pub(crate) use deletion::{Deletion, DeletionCost};
 pub(crate) use first_runs::FirstRuns;
-pub use freeable::{freeable, past_retention};
-pub use groups::{GroupCommits, groups_text};
-pub use inputs::{CleanupGoal, FreeableLog, FreeableSegment, MirrorCopy, StaleFiles, StaleProof};
+pub(crate) use freeable::{freeable, past_retention};
+pub use groups::GroupCommits;
+pub(crate) use groups::groups_text;
+pub use inputs::{CleanupGoal, FreeableLog, FreeableSegment, StaleProof};
+pub(crate) use inputs::{MirrorCopy, StaleFiles};
 pub(crate) use leader::LeaderCopy;
 pub(crate) use least_loss::{Candidates, Choices, Marks, RecordRisk, Selection};
 pub(crate) use obstacle::Obstacle;
@@ -64,6 +66,3 @@ pub(crate) use row_name::RowName;
 pub(crate) use served::ServedVolume;
 pub(crate) use uploaded::uploaded_segments;
 pub(crate) use volume_list::{VolumeGoal, VolumeList, VolumePart};
-
-#[doc(hidden)]
-pub use crate::compat::plan::cleanup::*;

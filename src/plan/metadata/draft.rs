@@ -97,6 +97,7 @@ impl Draft {
             act: PlanKind::Metadata(self.method),
             kafka_version: node.startup.version,
             version_source: inputs.version_source,
+            is_version_guessed: inputs.is_version_guessed,
             now: node.startup.now,
             hand_over: HandOver::None,
             quarantine: inputs.quarantine,

@@ -15,7 +15,7 @@ use crate::terms::{FileError, KafkaVersion, Offset, Order, Timestamp, Uuid};
 
 /// Everything that Kafka's startup depends on. An unknown fact is `None`, and the rules that need it are skipped.
 #[derive(Debug, Clone)]
-pub struct StartupFacts {
+pub(crate) struct StartupFacts {
     /// The Kafka release that will start.
     pub version: KafkaVersion,
     /// The current time.
@@ -34,7 +34,7 @@ pub struct StartupFacts {
 
 /// Where a cluster's metadata is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum MetadataStore {
+pub(crate) enum MetadataStore {
     /// In ZooKeeper. This value is also used if the mode is unknown.
     #[default]
     ZooKeeper,
@@ -46,7 +46,7 @@ pub enum MetadataStore {
 
 /// The relevant settings from `server.properties`.
 #[derive(Debug, Clone, Default)]
-pub struct ConfigFacts {
+pub(crate) struct ConfigFacts {
     /// The path of the configuration file.
     pub file: Option<PathBuf>,
     /// `node.id` or `broker.id`.
@@ -70,7 +70,7 @@ pub struct ConfigFacts {
 
 /// A controller that the configuration names.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ControllerFacts {
+pub(crate) struct ControllerFacts {
     /// The controller's address, as `HOST:PORT`.
     pub address: String,
     /// The config key that lists the controller.
@@ -83,7 +83,7 @@ pub struct ControllerFacts {
 
 /// A port that the broker will bind.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PortFacts {
+pub(crate) struct PortFacts {
     /// The listener as the configuration names it (`PLAINTEXT://:9092`).
     pub listener: String,
     /// Whether this is a controller listener. Those are bound before the logs are loaded; the others after.
@@ -94,7 +94,7 @@ pub struct PortFacts {
 
 /// The user that the broker runs as.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StartupUser {
+pub(crate) struct StartupUser {
     /// The numeric id of the user.
     pub uid: u32,
     /// Group ids, the primary one first.
@@ -107,7 +107,7 @@ pub struct StartupUser {
 
 /// Owner and mode of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Access {
+pub(crate) struct Access {
     /// The numeric user id of the file's owner.
     pub uid: u32,
     /// The numeric id of the file's group.
@@ -118,7 +118,7 @@ pub struct Access {
 
 impl StartupUser {
     /// Returns whether the user has all permission bits in `wanted` (4 read, 2 write, 1 search). ACLs are ignored.
-    pub fn may(&self, file: Access, wanted: u32) -> bool {
+    pub(crate) fn may(&self, file: Access, wanted: u32) -> bool {
         let shift = if file.uid == self.uid {
             6
         } else if self.gids.contains(&file.gid) {
@@ -132,7 +132,7 @@ impl StartupUser {
 
 /// The result of reading a small file.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub enum SmallFile {
+pub(crate) enum SmallFile {
     /// The file does not exist.
     #[default]
     Missing,
@@ -144,7 +144,7 @@ pub enum SmallFile {
 
 impl SmallFile {
     /// Returns its bytes, if it could be read.
-    pub fn bytes(&self) -> Option<&[u8]> {
+    pub(crate) fn bytes(&self) -> Option<&[u8]> {
         match self {
             Self::Bytes(bytes) => Some(bytes),
             _ => None,
@@ -158,7 +158,7 @@ impl SmallFile {
 
 /// One directory entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct EntryFacts {
+pub(crate) struct EntryFacts {
     /// The file name, without its directory.
     pub name: String,
     /// The type of the entry.
@@ -177,7 +177,7 @@ pub struct EntryFacts {
 
 /// The result of listing a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum DirState {
+pub(crate) enum DirState {
     /// The directory was listed.
     Listed,
     /// It does not exist.
@@ -196,7 +196,7 @@ impl DirState {
 
 /// The state of a log dir's `.lock`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum LockFacts {
+pub(crate) enum LockFacts {
     /// There is no such file.
     Absent,
     /// The file exists and is not locked.
@@ -209,7 +209,7 @@ pub enum LockFacts {
 
 /// Where a volume stores its data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum VolumeBacking {
+pub(crate) enum VolumeBacking {
     /// On a disk of this host.
     Disk,
     /// On another host, through a network file system.
@@ -220,7 +220,7 @@ pub enum VolumeBacking {
 
 /// The volume under a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct VolumeFacts {
+pub(crate) struct VolumeFacts {
     /// The device's number.
     pub device: u64,
     /// Where it is mounted.
@@ -245,7 +245,7 @@ pub struct VolumeFacts {
 
 /// The state of one log dir.
 #[derive(Debug, Clone)]
-pub struct LogDirFacts {
+pub(crate) struct LogDirFacts {
     /// The path as the operator wrote it.
     pub path: PathBuf,
     /// Whether the dir is in `log.dirs`. If not, it holds only the metadata log.
@@ -272,7 +272,7 @@ pub struct LogDirFacts {
 
 /// A checkpoint of a log dir.
 #[derive(Debug, Clone)]
-pub struct CheckpointFacts {
+pub(crate) struct CheckpointFacts {
     /// The file name.
     pub name: &'static str,
     /// The contents of the checkpoint.
@@ -283,7 +283,7 @@ pub struct CheckpointFacts {
 
 /// The state of one partition directory.
 #[derive(Debug, Clone)]
-pub struct PartitionFacts {
+pub(crate) struct PartitionFacts {
     /// The directory's name.
     pub dir_name: String,
     /// The parsed form of the name.
@@ -308,7 +308,7 @@ pub struct PartitionFacts {
 
 /// A segment, as far as its directory entries describe it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SegmentFacts {
+pub(crate) struct SegmentFacts {
     /// The base offset of the segment.
     pub base_offset: Offset,
     /// Bytes of its `.log`.
@@ -335,7 +335,7 @@ impl PartitionFacts {
     }
 
     /// Returns its segments in order.
-    pub fn segments(&self) -> Vec<SegmentFacts> {
+    pub(crate) fn segments(&self) -> Vec<SegmentFacts> {
         let mut segments: Vec<SegmentFacts> = Vec::new();
         // Many rules ask for the segments, and a suffix is much cheaper to compare than a name is to parse.
         let files = |suffix: &'static str| {
@@ -365,13 +365,13 @@ impl PartitionFacts {
     }
 
     /// Returns the bytes of its segments.
-    pub fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.segments().iter().map(|segment| segment.bytes).sum()
     }
 
     /// Returns the segments that Kafka scans after an unclean shutdown: the one with the recovery point and all later
     /// ones.
-    pub fn scanned(&self) -> Vec<SegmentFacts> {
+    pub(crate) fn scanned(&self) -> Vec<SegmentFacts> {
         if matches!(self.parsed, DirName::Delete(_)) {
             return Vec::new();
         }
@@ -381,7 +381,7 @@ impl PartitionFacts {
     }
 
     /// Returns whether this is the metadata log, which Kafka's `LogManager` does not load.
-    pub fn is_metadata_log(&self) -> bool {
+    pub(crate) fn is_metadata_log(&self) -> bool {
         self.parsed.is_cluster_metadata()
     }
 }
@@ -394,18 +394,18 @@ impl LogDirFacts {
     }
 
     /// Returns whether the dir has a clean shutdown marker.
-    pub fn is_clean(&self) -> bool {
+    pub(crate) fn is_clean(&self) -> bool {
         self.entry(crate::format::file_name::CLEAN_SHUTDOWN_MARKER).is_some()
     }
 
     /// Returns the entry with this name.
-    pub fn entry(&self, name: &str) -> Option<&EntryFacts> {
+    pub(crate) fn entry(&self, name: &str) -> Option<&EntryFacts> {
         let found = self.entries.binary_search_by(|entry| entry.name.as_str().cmp(name));
         self.entries.get(found.ok()?)
     }
 
     /// Returns the partition dirs that the log manager loads.
-    pub fn logs(&self) -> impl Iterator<Item = &PartitionFacts> {
+    pub(crate) fn logs(&self) -> impl Iterator<Item = &PartitionFacts> {
         let logs = self.partitions.iter().filter(|log| !log.is_metadata_log());
         logs.filter(|_| self.has_logs)
     }
@@ -413,7 +413,7 @@ impl LogDirFacts {
 
 /// A resource limit with its origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Limit {
+pub(crate) struct Limit {
     /// The limit, in the unit of the resource.
     pub value: u64,
     /// Where the limit is set, such as `LimitNOFILE= of /etc/systemd/system/kafka.service line 9`.
@@ -422,7 +422,7 @@ pub struct Limit {
 
 /// A mount that the host is configured to have.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ExpectedMount {
+pub(crate) struct ExpectedMount {
     /// The path of the mount point.
     pub mount_point: PathBuf,
     /// The device or other source to mount.
@@ -437,7 +437,7 @@ pub struct ExpectedMount {
 
 /// Limits and mounts of the host.
 #[derive(Debug, Clone, Default)]
-pub struct HostFacts {
+pub(crate) struct HostFacts {
     /// The broker's limit on open files.
     pub open_files: Option<Limit>,
     /// The kernel's `vm.max_map_count`.
@@ -452,19 +452,19 @@ pub struct HostFacts {
 
 impl ConfigFacts {
     /// Returns whether the node runs in KRaft mode.
-    pub fn is_kraft(&self) -> bool {
+    pub(crate) fn is_kraft(&self) -> bool {
         self.metadata != MetadataStore::ZooKeeper
     }
 }
 
 impl StartupFacts {
     /// Returns whether this release empties a segment on any I/O error during its recovery.
-    pub fn empties_on_io_error(&self) -> bool {
+    pub(crate) fn empties_on_io_error(&self) -> bool {
         self.version >= KafkaVersion::new(4, 0, 0)
     }
 
     /// Returns whether Kafka exits if `dir` fails. It does if `dir` holds the metadata log or is the only log dir.
-    pub fn exits_on_failure_of(&self, dir: &Path) -> bool {
+    pub(crate) fn exits_on_failure_of(&self, dir: &Path) -> bool {
         let logs = self.dirs.iter().filter(|of| of.has_logs).count();
         self.config.metadata_dir.as_deref() == Some(dir) || logs <= 1
     }

@@ -54,17 +54,13 @@ fn failed_id(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Uu
     left.next().is_none().then_some(first)
 }
 
-/// Returns the findings and next steps for the failed log dir `path`, in order.
+/// Returns the findings and next steps for the failed log dir `path`, in order. They give the settings in the
+/// broker's own paths.
 ///
 /// # Errors
 ///
 /// Returns a message if `path` is not a log dir or the node id is unknown.
-pub fn check_failed(facts: &StartupFacts, path: &Path) -> Result<Vec<Problem>, String> {
-    check_failed_in(facts, path, &BrokerView::default())
-}
-
-/// Works like [`check_failed`], and gives the settings in the broker's own paths.
-pub(crate) fn check_failed_in(facts: &StartupFacts, path: &Path, view: &BrokerView) -> Result<Vec<Problem>, String> {
+pub(crate) fn check_failed(facts: &StartupFacts, path: &Path, view: &BrokerView) -> Result<Vec<Problem>, String> {
     let failed = facts
         .dirs
         .iter()
@@ -84,7 +80,7 @@ pub(crate) fn check_failed_in(facts: &StartupFacts, path: &Path, view: &BrokerVi
 }
 
 /// Returns a one-line verdict on whether the partitions of a failed dir have other copies.
-pub fn failed_verdict(facts: &StartupFacts, path: &Path) -> String {
+pub(crate) fn failed_verdict(facts: &StartupFacts, path: &Path) -> String {
     let failed = facts.dirs.iter().find(|dir| dir.path == path);
     let known = failed.zip(facts.config.node_id);
     let Some(lost) = known.and_then(|(failed, node)| on_dir(facts, failed, node)) else {
@@ -327,7 +323,9 @@ mod tests {
 
     #[test]
     fn the_refetch_time_or_a_command_for_the_sizes_is_reported() {
-        let reported = |facts: &StartupFacts| check_failed(facts, Path::new("/a")).unwrap().remove(0).finding.text;
+        let reported = |facts: &StartupFacts| {
+            check_failed(facts, Path::new("/a"), &BrokerView::default()).unwrap().remove(0).finding.text
+        };
         let mut facts = broker(vec![1, 2, 3]);
         let text = reported(&facts);
         assert!(text.contains("about 5 min for 25.1 GiB at 100 MB/s"), "{text}");

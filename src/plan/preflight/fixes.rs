@@ -16,21 +16,23 @@ use crate::terms::Order;
 
 /// The parts of a fix plan that do not come from the problems.
 #[derive(Debug, Clone)]
-pub struct FixInputs {
+pub(crate) struct FixInputs {
     /// How the Kafka version was determined.
     pub version_source: String,
+    pub is_version_guessed: bool,
     /// The directory in which replaced files are saved.
     pub quarantine: Option<PathBuf>,
 }
 
 /// Plans all fixes of `problems`. Log dirs and partitions without a fix stay unchanged.
-pub fn plan_fixes(facts: &StartupFacts, problems: &[Problem], inputs: FixInputs) -> RecoveryPlan {
+pub(crate) fn plan_fixes(facts: &StartupFacts, problems: &[Problem], inputs: FixInputs) -> RecoveryPlan {
     let dirs = facts.dirs.iter().filter(|dir| dir.has_logs && dir.state == DirState::Listed);
     RecoveryPlan {
         schema: 1,
         act: PlanKind::Mend,
         kafka_version: facts.version,
         version_source: inputs.version_source,
+        is_version_guessed: inputs.is_version_guessed,
         now: facts.now,
         hand_over: HandOver::None,
         quarantine: inputs.quarantine,

@@ -11,7 +11,7 @@ use crate::plan::preflight::StartupEffect;
 /// The rule that found a problem. The JSON names are stable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ProblemKind {
+pub(crate) enum ProblemKind {
     /// A finding of a scan.
     Log,
     /// Files that krescue's user may not read.

@@ -16,7 +16,7 @@ const NOT_EMPTIED: &str = "Do not just empty the file: the broker would start, b
      diverge from its leader.";
 
 /// Returns whether the checkpoint is malformed or has a bad sector, so that its repair needs the epochs from the batches.
-pub fn needs_log_epochs(epochs: &SmallFile) -> bool {
+pub(crate) fn needs_log_epochs(epochs: &SmallFile) -> bool {
     match epochs {
         SmallFile::Missing => false,
         SmallFile::Bytes(bytes) => leader_epoch_checkpoint::parse(bytes).is_err(),

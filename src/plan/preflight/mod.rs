@@ -42,19 +42,19 @@ pub(crate) use broker_view::BrokerView;
 pub(crate) use checkpoints::rewrite_unreadable_checkpoint;
 pub(crate) use duplicates::duplicates;
 pub(crate) use evacuation::{advise_evacuated_in, evacuated};
-pub use facts::{
+pub(crate) use facts::{
     Access, CheckpointFacts, ConfigFacts, ControllerFacts, DirState, EntryFacts, ExpectedMount, HostFacts, Limit,
     LockFacts, LogDirFacts, MetadataStore, PartitionFacts, PortFacts, SegmentFacts, SmallFile, StartupFacts,
     StartupUser, VolumeBacking, VolumeFacts,
 };
-pub(crate) use failed_disk::check_failed_in;
-pub use failed_disk::{check_failed, failed_verdict};
-pub use fixes::{FixInputs, plan_fixes};
+pub(crate) use failed_disk::check_failed;
+pub(crate) use failed_disk::failed_verdict;
+pub(crate) use fixes::{FixInputs, plan_fixes};
 pub(crate) use fixes::{dir_plan, stamp};
 pub(crate) use history::History;
 pub(crate) use identity::agreed;
 pub(crate) use kind::ProblemKind;
-pub use leader_epochs::needs_log_epochs;
+pub(crate) use leader_epochs::needs_log_epochs;
 pub(crate) use lost_identity::{ClusterIdTrace, lacks_cluster_id};
 pub(crate) use metadata_log::{
     Diagnosis, Distribution, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataLogFacts, MetadataStartup, QuorumConfig,
@@ -62,17 +62,12 @@ pub(crate) use metadata_log::{
 };
 pub(crate) use obstacles::startup_obstacles;
 pub(crate) use partitions::is_index_lost;
-pub use problem::{Fix, Problem, StartupEffect};
-pub use rules::check_startup;
-pub(crate) use rules::{check_startup_with, metadata_log_problems};
+pub(crate) use problem::{Fix, Problem, StartupEffect};
+pub(crate) use rules::{check_startup, metadata_log_problems};
 pub(crate) use sources::{CheckSource, CheckSources, SourceState, not_checked, out_of_reach_text};
 pub(crate) use space::{SpaceNeed, freed_threshold, is_exhausted, log_need, missing_inodes, most_needed};
-pub use startup_time::{ASSUMED_RATES, DirReads, StartupRates, StartupTime, dir_reads, estimate_startup_time};
-pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds};
+pub(crate) use startup_time::{ASSUMED_RATES, DirReads, StartupRates, dir_reads, estimate_startup_time};
+pub(crate) use stop::{Grace, StopFacts, crash_cost};
 pub(crate) use stop::{min_isr_of, stop_risks, unknown_isr, without_metadata};
-pub use stop_verdict::stop_verdict;
 pub(crate) use stop_verdict::{StopEvidence, StopObjection, StopReport, StopVerdict, judge_stop};
 pub(crate) use stray::MISSING_ID_IS_STRAY;
-
-#[doc(hidden)]
-pub use crate::compat::plan::preflight::*;

@@ -13,7 +13,7 @@ use crate::terms::FileError;
 /// The effect of a problem on Kafka's startup. The JSON names are stable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum StartupEffect {
+pub(crate) enum StartupEffect {
     /// Startup is not affected.
     Nothing,
     /// Startup takes longer.
@@ -36,7 +36,7 @@ pub enum StartupEffect {
 
 impl StartupEffect {
     /// Returns the default severity of this effect.
-    pub fn severity(self) -> Severity {
+    pub(crate) fn severity(self) -> Severity {
         match self {
             Self::Nothing => Severity::Routine,
             Self::TakesLonger | Self::FailsLater => Severity::Warning,
@@ -50,7 +50,7 @@ impl StartupEffect {
 
 /// A change that repairs a problem.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Fix {
+pub(crate) enum Fix {
     /// A change to a top-level entry of the log dir.
     Dir(Repair),
     /// A step in the partition dir of the problem.
@@ -59,7 +59,7 @@ pub enum Fix {
 
 /// A problem that a preflight rule found.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Problem {
+pub(crate) struct Problem {
     /// The rule that found it.
     pub kind: ProblemKind,
     /// The log dir; `None` for the host.
@@ -78,7 +78,7 @@ pub struct Problem {
 
 impl Problem {
     /// Returns a host-level problem with the default severity of `at_boot`.
-    pub fn new(code: FindingCode, at_boot: StartupEffect, text: impl Into<String>) -> Self {
+    pub(crate) fn new(code: FindingCode, at_boot: StartupEffect, text: impl Into<String>) -> Self {
         Self {
             kind: ProblemKind::Other(""),
             dir: None,
@@ -97,56 +97,56 @@ impl Problem {
 
     /// Sets the log dir.
     #[must_use]
-    pub fn dir(mut self, dir: &Path) -> Self {
+    pub(crate) fn dir(mut self, dir: &Path) -> Self {
         self.dir = Some(dir.to_owned());
         self
     }
 
     /// Sets the partition directory.
     #[must_use]
-    pub fn partition(mut self, name: &str) -> Self {
+    pub(crate) fn partition(mut self, name: &str) -> Self {
         self.partition = Some(name.to_owned());
         self
     }
 
     /// Sets the file name.
     #[must_use]
-    pub fn file(mut self, name: impl Into<String>) -> Self {
+    pub(crate) fn file(mut self, name: impl Into<String>) -> Self {
         self.finding = self.finding.file(name);
         self
     }
 
     /// Sets the 1-based line number.
     #[must_use]
-    pub fn line(mut self, line: Option<usize>) -> Self {
+    pub(crate) fn line(mut self, line: Option<usize>) -> Self {
         self.line = line;
         self
     }
 
     /// Overrides the default severity.
     #[must_use]
-    pub fn severity(mut self, severity: Severity) -> Self {
+    pub(crate) fn severity(mut self, severity: Severity) -> Self {
         self.finding.severity = severity;
         self
     }
 
     /// Sets the number of log bytes that are lost. The record count stays unknown.
     #[must_use]
-    pub fn loses(mut self, bytes: u64) -> Self {
+    pub(crate) fn loses(mut self, bytes: u64) -> Self {
         self.finding = self.finding.loses(bytes, None);
         self
     }
 
     /// Sets the operator's next step.
     #[must_use]
-    pub fn next(mut self, next: impl Into<String>) -> Self {
+    pub(crate) fn next(mut self, next: impl Into<String>) -> Self {
         self.finding = self.finding.next(next);
         self
     }
 
     /// Adds changes that repair the problem.
     #[must_use]
-    pub fn fix(mut self, fixes: impl IntoIterator<Item = Fix>) -> Self {
+    pub(crate) fn fix(mut self, fixes: impl IntoIterator<Item = Fix>) -> Self {
         self.fixes.extend(fixes);
         self
     }

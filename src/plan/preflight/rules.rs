@@ -11,14 +11,6 @@ use super::{
 use crate::plan::preflight::{ProblemKind, SpaceNeed};
 use crate::terms::Order;
 
-/// Returns the problems of all rules, worst first. Ties keep the order of the rules.
-///
-/// `facts` holds no batches, so the segments and snapshots of the metadata log are not checked.
-/// The `preflight` command checks them too.
-pub fn check_startup(facts: &StartupFacts) -> Vec<Problem> {
-    check_startup_with(facts, &MetadataLogFacts::default(), &SpaceNeed::of(facts, &|_| 0), &[])
-}
-
 /// Returns the problems of the metadata log alone, the worst first.
 pub(crate) fn metadata_log_problems(facts: &StartupFacts, metadata: &MetadataLogFacts) -> Vec<Problem> {
     let mut problems = check_metadata_log(facts, metadata).problems;
@@ -26,8 +18,8 @@ pub(crate) fn metadata_log_problems(facts: &StartupFacts, metadata: &MetadataLog
     problems
 }
 
-/// Returns what [`check_startup`] returns, with the contents of the metadata log and the `needs` of the followers.
-pub(crate) fn check_startup_with(
+/// Returns the problems of all rules, worst first. Ties keep the order of the rules. `needs` are those of the followers.
+pub(crate) fn check_startup(
     facts: &StartupFacts,
     metadata: &MetadataLogFacts,
     needs: &[SpaceNeed],

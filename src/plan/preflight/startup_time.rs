@@ -10,7 +10,7 @@ use super::facts::{LogDirFacts, StartupFacts};
 
 /// The data that Kafka scans in one log dir at startup.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DirReads {
+pub(crate) struct DirReads {
     /// The path of the log dir.
     pub dir: PathBuf,
     /// The name and the scanned bytes of each log, sorted by name.
@@ -21,7 +21,7 @@ pub struct DirReads {
 
 /// The throughput figures that an estimate is based on.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct StartupRates {
+pub(crate) struct StartupRates {
     /// The bytes per second of one warmed-up thread.
     pub thread: f64,
     /// The bytes per second of one log dir's disk.
@@ -32,11 +32,11 @@ pub struct StartupRates {
 
 /// The default rates. Real brokers reached 1.4 to 1.8 GB/s per thread, and took 10 ms plus three syncs per log. The
 /// disk rate is a guess.
-pub const ASSUMED_RATES: StartupRates = StartupRates { thread: 1.4e9, disk: 400e6, per_log: 0.02 };
+pub(crate) const ASSUMED_RATES: StartupRates = StartupRates { thread: 1.4e9, disk: 400e6, per_log: 0.02 };
 
 /// The estimated startup time for one thread count.
 #[derive(Debug, Clone, PartialEq)]
-pub struct StartupTime {
+pub(crate) struct StartupTime {
     /// The number of recovery threads per log dir.
     pub threads: usize,
     /// The estimated duration in seconds.
@@ -47,7 +47,7 @@ pub struct StartupTime {
 
 /// Returns the data that startup scans in each dir: everything from the recovery points in `unclean` dirs, and nothing
 /// in the others.
-pub fn dir_reads(facts: &StartupFacts, unclean: impl Fn(&LogDirFacts) -> bool) -> Vec<DirReads> {
+pub(crate) fn dir_reads(facts: &StartupFacts, unclean: impl Fn(&LogDirFacts) -> bool) -> Vec<DirReads> {
     let dirs = facts.dirs.iter().filter(|dir| dir.has_logs);
     dirs.map(|dir| DirReads {
         dir: dir.path.clone(),
@@ -66,7 +66,7 @@ pub fn dir_reads(facts: &StartupFacts, unclean: impl Fn(&LogDirFacts) -> bool) -
 
 /// Estimates the startup time with `threads` per log dir. Each idle thread takes the next log, and the disk rate caps
 /// the throughput.
-pub fn estimate_startup_time(dirs: &[DirReads], threads: usize, rates: StartupRates) -> StartupTime {
+pub(crate) fn estimate_startup_time(dirs: &[DirReads], threads: usize, rates: StartupRates) -> StartupTime {
     let mut time = StartupTime { threads, seconds: 0.0, slowest: None };
     for dir in dirs {
         let mut busy = vec![0.0_f64; threads.max(1)];

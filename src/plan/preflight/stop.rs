@@ -15,7 +15,7 @@ use crate::terms::{KafkaVersion, Order, Timestamp};
 
 /// The time that a shutdown may take before the broker is killed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Grace {
+pub(crate) enum Grace {
     /// The broker is killed after a timeout.
     Seconds {
         /// The timeout in seconds.
@@ -37,7 +37,7 @@ impl Default for Grace {
 
 /// How the broker will be stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct StopFacts {
+pub(crate) struct StopFacts {
     /// The shutdown timeout.
     pub grace: Grace,
     /// The stop signal and where it is set, if the unit does not use SIGTERM.
@@ -68,18 +68,10 @@ const FLUSH_RATE: u64 = 100_000_000;
 const CONTROLLED_SHUTDOWN_TIMEOUT_S: u64 = 300;
 
 /// Estimates the duration of a clean shutdown in seconds.
-pub fn stop_seconds(facts: &StartupFacts, stop: &StopFacts) -> u64 {
+pub(crate) fn stop_seconds(facts: &StartupFacts, stop: &StopFacts) -> u64 {
     let logs: u64 = facts.dirs.iter().map(|dir| dir.logs().count() as u64).sum();
     let flush = stop.dirty_bytes.unwrap_or(0) / FLUSH_RATE;
     FIXED_S + logs * per_log_ms(facts.version) / 1000 + flush
-}
-
-/// Returns the risks and costs of stopping the broker, worst first.
-pub fn check_stop(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
-    let mut problems = stop_risks(facts, stop);
-    problems.extend(without_metadata(facts));
-    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
-    problems
 }
 
 /// Returns the risks and costs that the facts show. A missing fact gives no problem here.
@@ -339,7 +331,7 @@ fn span(seconds: f64) -> String {
 }
 
 /// Returns the bytes that Kafka would scan after a crash now. A clean dir counts only if the broker is running.
-pub fn crash_cost(facts: &StartupFacts, runs: bool) -> u64 {
+pub(crate) fn crash_cost(facts: &StartupFacts, runs: bool) -> u64 {
     let reads = dir_reads(facts, |dir: &LogDirFacts| runs || !dir.is_clean());
     reads.iter().flat_map(|dir| &dir.logs).map(|(_, bytes)| bytes).sum()
 }
@@ -350,8 +342,9 @@ mod tests {
 
     use super::*;
     use crate::cluster::image_of;
-    use crate::plan::preflight::stop_verdict;
+    use crate::plan::preflight::stop_verdict::STOP_SOURCES;
     use crate::plan::preflight::testing::{facts, log, log_dir};
+    use crate::plan::preflight::{CheckSource, CheckSources, SourceState, StopEvidence, judge_stop};
 
     /// Returns two dirs, the first with larger logs. After a crash, Kafka scans the last two segments of each log.
     fn two_dirs() -> StartupFacts {
@@ -375,6 +368,10 @@ mod tests {
             grace: Grace::Seconds { seconds, source: "TimeoutStopSec= of kafka.service".to_owned() },
             ..StopFacts::default()
         }
+    }
+
+    fn check_stop(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
+        stop_risks(facts, stop).into_iter().chain(without_metadata(facts)).collect()
     }
 
     #[test]
@@ -478,7 +475,11 @@ mod tests {
             facts.config.node_id = Some(1);
             facts.image = isr.map(|isr| Arc::new(image_of(&[("t", isr)])));
             let stop = StopFacts { min_isr: Some(2), ..with_grace(300) };
-            stop_verdict(&facts, &check_stop(&facts, &stop))
+            let mut sources = CheckSources::read(STOP_SOURCES);
+            if let Some(unknown) = without_metadata(&facts) {
+                sources = sources.with(CheckSource::Metadata, SourceState::Missing(Box::new(unknown)));
+            }
+            judge_stop(StopEvidence { by_rules: stop_risks(&facts, &stop), objections: Vec::new(), sources }).headline()
         };
         assert!(verdict(Some(vec![1, 2, 3])).starts_with("SAFE TO STOP"));
         assert!(verdict(Some(vec![1, 2])).starts_with("DO NOT STOP YET: 1 topic "));

@@ -1,15 +1,13 @@
 //! Decides whether a broker may stop.
 
-use super::facts::StartupFacts;
 use super::problem::Problem;
-use super::sources::{CheckSource, CheckSources, SourceState};
-use super::stop::without_metadata;
+use super::sources::{CheckSource, CheckSources};
 use crate::format::quantity::counted;
 use crate::log::{FindingCode, Severity};
 use crate::terms::Order;
 
 /// What SAFE TO STOP needs.
-const STOP_SOURCES: &[CheckSource] = &[
+pub(super) const STOP_SOURCES: &[CheckSource] = &[
     CheckSource::LogDirs,
     CheckSource::Metadata,
     CheckSource::Peers,
@@ -124,18 +122,6 @@ fn reason_of_rules(problems: &[Problem]) -> Option<(StopVerdict, String)> {
         0 => None,
         warnings => Some((StopVerdict::WithCare, format!("{}.", counted(warnings, "warning")))),
     }
-}
-
-/// Returns a one-line verdict for the problems of [`check_stop`](super::check_stop). It covers only what `facts` hold,
-/// and so not the controller quorum.
-pub fn stop_verdict(facts: &StartupFacts, problems: &[Problem]) -> String {
-    let mut by_rules = problems.to_vec();
-    let mut sources = CheckSources::read(STOP_SOURCES);
-    if let Some(unknown) = without_metadata(facts) {
-        by_rules.retain(|problem| *problem != unknown);
-        sources = sources.with(CheckSource::Metadata, SourceState::Missing(Box::new(unknown)));
-    }
-    judge_stop(StopEvidence { by_rules, objections: Vec::new(), sources }).headline()
 }
 
 #[cfg(test)]

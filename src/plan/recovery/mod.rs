@@ -22,7 +22,8 @@ mod steps;
 mod swap;
 mod truncate;
 
-pub use need::{CutRequest, LogPart, LookupRequest, Need, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
+pub(crate) use need::{CutRequest, LookupRequest, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
+pub use need::{LogPart, Need};
 
 use std::borrow::Cow;
 use std::collections::VecDeque;

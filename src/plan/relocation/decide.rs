@@ -9,7 +9,7 @@ use crate::plan::{Quarantine, Step, StepAction, StopState, Verdict};
 use crate::terms::{CommandLine, Offset};
 
 /// Plans the move of one partition to another log dir.
-pub fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
+pub(crate) fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
     let mut plan = RelocationPlan {
         verdict: Verdict::Nothing,
         steps: Vec::new(),

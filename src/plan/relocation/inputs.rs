@@ -7,7 +7,7 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// A file of the partition's dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SourceFile {
+pub(crate) struct SourceFile {
     /// The file name, without its directory.
     pub name: String,
     /// The length in bytes.
@@ -20,7 +20,7 @@ pub struct SourceFile {
 
 /// What already exists under the partition's name in the destination log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum TargetCopy {
+pub(crate) enum TargetCopy {
     /// The name is unused.
     Nothing,
     /// A directory whose `.log` files have the same names and bytes, left by an interrupted move.
@@ -31,7 +31,7 @@ pub enum TargetCopy {
 
 /// The free space on the destination volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct FreeCapacity {
+pub(crate) struct FreeCapacity {
     /// The writable bytes, if known.
     pub bytes: Option<u64>,
     /// The free inodes. `None` if the file system allocates them dynamically.
@@ -40,7 +40,7 @@ pub struct FreeCapacity {
 
 /// All that decides the relocation of one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RelocationInputs {
+pub(crate) struct RelocationInputs {
     /// The partition, which is its dir's name too.
     pub topic_partition: TopicPartition,
     /// The source log dir.

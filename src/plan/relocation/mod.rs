@@ -16,9 +16,6 @@ mod decide;
 mod inputs;
 mod outcome;
 
-pub use decide::plan_relocation;
-pub use inputs::{FreeCapacity, RelocationInputs, SourceFile, TargetCopy};
-pub use outcome::{Relocation, RelocationPlan};
-
-#[doc(hidden)]
-pub use crate::compat::plan::relocation::*;
+pub(crate) use decide::plan_relocation;
+pub(crate) use inputs::{FreeCapacity, RelocationInputs, SourceFile, TargetCopy};
+pub(crate) use outcome::{Relocation, RelocationPlan};

@@ -35,7 +35,7 @@ impl Relocation {
 
 /// The verdict, steps and findings of a move.
 #[derive(Debug, Clone, PartialEq)]
-pub struct RelocationPlan {
+pub(crate) struct RelocationPlan {
     /// [`Verdict::Move`], or the reason why the move is refused.
     pub verdict: Verdict,
     /// The steps in execution order.

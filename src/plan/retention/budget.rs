@@ -6,7 +6,7 @@ use crate::cluster::CleanupPolicy;
 
 /// The inputs of a topic's disk budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct TopicBudget {
+pub(crate) struct TopicBudget {
     /// How many partitions it has in the cluster.
     pub partitions: u64,
     /// How many replicas each has.
@@ -19,7 +19,7 @@ pub struct TopicBudget {
 
 impl TopicBudget {
     /// Returns the budget of a log's topic. Returns `None` if no size limit applies or the partition count is unknown.
-    pub fn of(log: &RetainedLog) -> Option<Self> {
+    pub(crate) fn of(log: &RetainedLog) -> Option<Self> {
         let placement = log.placement?;
         let limit = u64::try_from(log.limits.retention_bytes).ok()?;
         let deletes = matches!(log.limits.policy, CleanupPolicy::Delete | CleanupPolicy::CompactDelete);
@@ -32,20 +32,20 @@ impl TopicBudget {
     }
 
     /// Returns the limit over all partitions and replicas, in bytes.
-    pub fn nominal(self) -> u64 {
+    pub(crate) fn nominal(self) -> u64 {
         self.over_all(self.limit)
     }
 
     /// Returns the topic's realistic peak size in bytes. Each log can reach its limit plus one segment, and indexes add
     /// at most 20 bytes per 4 KiB.
-    pub fn peak(self) -> u64 {
+    pub(crate) fn peak(self) -> u64 {
         let log = self.limit.saturating_add(self.segment_bytes);
         self.over_all(log.saturating_add(log / 200))
     }
 
     /// Returns the bytes in `.deleted` segments if every log has one waiting for `file.delete.delay.ms` at the same
     /// time.
-    pub fn pending(self) -> u64 {
+    pub(crate) fn pending(self) -> u64 {
         self.over_all(self.segment_bytes)
     }
 

@@ -38,7 +38,7 @@ const PASSED_OVER_MS: i64 = 3_600_000;
 
 /// The inputs of the compaction prediction for one log.
 #[derive(Debug, Clone, Copy)]
-pub struct CompactionFacts<'a> {
+pub(crate) struct CompactionFacts<'a> {
     /// The log's segments and offsets.
     pub log: &'a LogFacts,
     /// The log's retention and compaction settings.
@@ -49,7 +49,7 @@ pub struct CompactionFacts<'a> {
 
 impl CompactionFacts<'_> {
     /// Returns how far the log is compacted; `None` if it has no segment.
-    pub fn dirty_part(&self) -> Option<DirtyPart> {
+    pub(crate) fn dirty_part(&self) -> Option<DirtyPart> {
         let segments = &self.log.segments;
         let active = segments.last()?;
         let start = self.log.log_start_offset;

@@ -313,7 +313,11 @@ mod tests {
     }
 
     fn labels(judged: &LogRetention) -> Vec<String> {
-        judged.segments.iter().map(|it| format!("{} {}", it.verdict.name(), it.reason.name())).collect()
+        let label = |segment| {
+            let [verdict, reason]: [String; 2] = serde_json::from_value(segment).unwrap();
+            format!("{verdict} {reason}")
+        };
+        judged.segments.iter().map(|segment| label(serde_json::json!([segment.verdict, segment.reason]))).collect()
     }
 
     #[test]

@@ -56,7 +56,7 @@ pub enum PolicyEvidence {
 
 impl RetentionEvidence {
     /// The evidence for a topic without tiered storage whose settings were all read.
-    pub const COMPLETE: Self = Self {
+    pub(crate) const COMPLETE: Self = Self {
         time_known: true,
         size_known: true,
         policy: PolicyEvidence::Known,

@@ -65,7 +65,7 @@ impl RetainedLog {
     }
 
     /// Replaces the limits with what-if values and records them as such in the config.
-    pub fn set_limits(&mut self, overrides: WhatIf) {
+    pub(crate) fn set_limits(&mut self, overrides: WhatIf) {
         self.limits = self.limits.what_if(overrides);
         let config = Arc::make_mut(&mut self.config);
         if let Some(ms) = overrides.retention_ms {

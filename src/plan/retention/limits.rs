@@ -96,7 +96,7 @@ impl RetentionLimits {
 
     /// Returns the limits with other values, as a topic's override would set them.
     #[must_use]
-    pub fn what_if(mut self, overrides: WhatIf) -> Self {
+    pub(crate) fn what_if(mut self, overrides: WhatIf) -> Self {
         self.retention_ms = overrides.retention_ms.unwrap_or(self.retention_ms);
         self.retention_bytes = overrides.retention_bytes.unwrap_or(self.retention_bytes);
         self.evidence.time_known |= overrides.retention_ms.is_some();
@@ -133,13 +133,13 @@ impl RetentionLimits {
 
     /// Returns whether Kafka applies retention to this log at all. The cleaner does that for logs with `compact`, and
     /// it may be disabled or have marked them as uncleanable.
-    pub fn is_visited(&self) -> bool {
+    pub(crate) fn is_visited(&self) -> bool {
         (self.cleaner_enabled && !self.cleaner_gave_up) || !self.policy.compacts()
     }
 
     /// Returns how much earlier than `segment.ms` a segment can roll, in ms. `LogConfig.randomSegmentJitter` draws a
     /// value below both settings.
-    pub fn max_jitter_ms(&self) -> i64 {
+    pub(crate) fn max_jitter_ms(&self) -> i64 {
         self.segment_jitter_ms.min(self.segment_ms).max(0)
     }
 }
@@ -148,7 +148,7 @@ impl RetentionLimits {
 ///
 /// The `threads` share `buffer` bytes, and `load` is the load factor. A slot of `SkimpyOffsetMap` has 16 bytes of hash
 /// and 8 of offset.
-pub fn cleaner_map_keys(buffer: i64, threads: i64, load: f64) -> i64 {
+pub(crate) fn cleaner_map_keys(buffer: i64, threads: i64, load: f64) -> i64 {
     const SLOT: i64 = 24;
     let slots = (buffer / threads.max(1)).min(i64::from(i32::MAX)) / SLOT;
     #[expect(
@@ -161,7 +161,7 @@ pub fn cleaner_map_keys(buffer: i64, threads: i64, load: f64) -> i64 {
 }
 
 /// Returns whether this is one of Kafka's internal topics, which are never tiered and never deleted to free space.
-pub fn is_internal(topic: &str) -> bool {
+pub(crate) fn is_internal(topic: &str) -> bool {
     matches!(
         topic,
         "__consumer_offsets"

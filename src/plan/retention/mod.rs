@@ -26,19 +26,20 @@ pub(crate) mod uploads;
 mod verdict;
 mod what_if;
 
-pub use budget::TopicBudget;
-pub use compaction::{CompactionFacts, DirtyPart};
+pub(crate) use budget::TopicBudget;
+pub(crate) use compaction::{CompactionFacts, DirtyPart};
 pub use evaluate::plan_retention;
-pub use evidence::{PolicyEvidence, RetentionEvidence};
-pub use facts::{
-    HighWatermark, LogFacts, LogRole, OpenTransaction, SegmentFacts, StaleSegment, StaleSegmentKind, TimeSource,
-};
-pub use host::{CleanerGaveUp, HostRetention, Placement, RetainedLog, TopicRetention, WhatIfScope};
-pub use limits::{BrokerRules, RetentionLimits, cleaner_map_keys, is_internal};
-pub use sources::{CheckpointTimes, FactSources};
-pub use totals::{Amount, RetentionTotals};
-pub use verdict::{LogRetention, RetentionReason, RetentionVerdict, SegmentRetention};
-pub use what_if::{WhatIf, parse_retention_bytes, parse_retention_ms};
-
-#[doc(hidden)]
-pub use crate::compat::plan::retention::*;
+pub(crate) use evidence::{PolicyEvidence, RetentionEvidence};
+pub use facts::{HighWatermark, LogFacts, LogRole, SegmentFacts, TimeSource};
+pub(crate) use facts::{OpenTransaction, StaleSegment, StaleSegmentKind};
+pub(crate) use host::{CleanerGaveUp, Placement, TopicRetention};
+pub use host::{HostRetention, RetainedLog, WhatIfScope};
+pub use limits::{BrokerRules, RetentionLimits};
+pub(crate) use limits::{cleaner_map_keys, is_internal};
+pub(crate) use sources::CheckpointTimes;
+pub use sources::FactSources;
+pub(crate) use totals::{Amount, RetentionTotals};
+pub(crate) use verdict::{LogRetention, SegmentRetention};
+pub use verdict::{RetentionReason, RetentionVerdict};
+pub use what_if::WhatIf;
+pub(crate) use what_if::{parse_retention_bytes, parse_retention_ms};

@@ -69,47 +69,6 @@ pub enum RetentionReason {
     RetentionUnknown,
 }
 
-impl RetentionVerdict {
-    /// Returns its name in JSON.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Delete => "delete",
-            Self::Keep => "keep",
-            Self::Held => "held",
-            Self::Compact => "compact",
-            Self::Leftover => "leftover",
-        }
-    }
-}
-
-impl RetentionReason {
-    /// Returns its name in JSON.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::LogStart => "log_start",
-            Self::Size => "size",
-            Self::Time => "time",
-            Self::Active => "active",
-            Self::HighWatermark => "high_watermark",
-            Self::FutureTimestamp => "future_timestamp",
-            Self::OlderSegment => "older_segment",
-            Self::Policy => "policy",
-            Self::Unlimited => "unlimited",
-            Self::NotUploaded => "not_uploaded",
-            Self::CleanerOff => "cleaner_off",
-            Self::CleanerGaveUp => "cleaner_gave_up",
-            Self::DirtyRatio => "dirty_ratio",
-            Self::Compacted => "compacted",
-            Self::CompactionLag => "compaction_lag",
-            Self::OpenTransaction => "open_transaction",
-            Self::Deleted => "deleted",
-            Self::Cleaned => "cleaned",
-            Self::Swap => "swap",
-            Self::RetentionUnknown => "retention_unknown",
-        }
-    }
-}
-
 /// The verdict on one segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SegmentRetention {
@@ -151,7 +110,7 @@ pub struct LogRetention {
 
 impl LogRetention {
     /// Returns how many of the oldest segments are deleted.
-    pub fn deleted(&self) -> usize {
+    pub(crate) fn deleted(&self) -> usize {
         usize::try_from(self.totals.delete.segments).unwrap_or(usize::MAX)
     }
 }

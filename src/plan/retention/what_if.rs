@@ -60,7 +60,7 @@ impl fmt::Display for WhatIf {
 /// # Errors
 ///
 /// Returns a message fragment that describes the problem.
-pub fn parse_retention_ms(text: &str) -> Result<i64, String> {
+pub(crate) fn parse_retention_ms(text: &str) -> Result<i64, String> {
     let text = text.trim();
     match text.parse() {
         Ok(ms) if ms >= -1 => Ok(ms),
@@ -73,7 +73,7 @@ pub fn parse_retention_ms(text: &str) -> Result<i64, String> {
 /// # Errors
 ///
 /// Returns a message fragment that describes the problem.
-pub fn parse_retention_bytes(text: &str) -> Result<i64, String> {
+pub(crate) fn parse_retention_bytes(text: &str) -> Result<i64, String> {
     let text = text.trim();
     if text == "-1" {
         return Ok(-1);

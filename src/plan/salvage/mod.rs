@@ -55,7 +55,7 @@ impl Salvage {
     }
 
     /// Returns the number of lost offsets, which is the most records that are lost.
-    pub fn lost_records(&self) -> u64 {
+    pub(crate) fn lost_records(&self) -> u64 {
         count(&self.lost_offsets())
     }
 

@@ -50,11 +50,6 @@ pub struct LogUsage {
 }
 
 impl LogUsage {
-    /// Returns the bytes that it takes on its volume.
-    pub fn allocated(&self) -> u64 {
-        self.usage.sum(|_| true).allocated
-    }
-
     /// Returns the bytes that are allocated after the ends of its `.log` files, unless whole blocks explain them.
     fn beyond_ends(&self) -> u64 {
         let beyond = self.data.allocated.saturating_add(self.holes).saturating_sub(self.data.len);
@@ -115,7 +110,7 @@ pub struct DirUsage {
 
 impl DirUsage {
     /// Returns the usage by category, counting only the log dir's own volume.
-    pub fn by_kind(&self) -> UsageByKind {
+    pub(crate) fn by_kind(&self) -> UsageByKind {
         let mut sum = UsageByKind::default();
         for log in self.logs.iter().filter(|log| !log.elsewhere) {
             sum.merge(&log.usage);
@@ -154,12 +149,12 @@ impl SpaceFacts {
     }
 
     /// Returns the bytes that are in use.
-    pub fn used(&self) -> u64 {
+    pub(crate) fn used(&self) -> u64 {
         self.total.saturating_sub(self.free_root)
     }
 
     /// Returns the bytes that are reserved for root.
-    pub fn reserved(&self) -> u64 {
+    pub(crate) fn reserved(&self) -> u64 {
         self.free_root.saturating_sub(self.free)
     }
 
@@ -171,7 +166,7 @@ impl SpaceFacts {
     }
 
     /// Returns the used percentage of the space that is available to the broker, rounded up as in `df`.
-    pub fn used_percent(&self) -> u64 {
+    pub(crate) fn used_percent(&self) -> u64 {
         let whole = self.used().saturating_add(self.free);
         if whole == 0 {
             return 0;

@@ -8,7 +8,7 @@ use super::{Cause, ReplicaLoad, Written};
 use crate::terms::{Order, Timestamp};
 
 /// The windows over which rates are reported, in ms: 10 minutes and 24 hours.
-pub const WINDOWS_MS: [i64; 2] = [600_000, 86_400_000];
+pub(crate) const WINDOWS_MS: [i64; 2] = [600_000, 86_400_000];
 
 /// How much of a volume was in use at a moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,7 +69,7 @@ pub struct Growth {
 
 /// Returns the rate over `WINDOWS_MS[window]`, from a sample of about that age or else from `written`. Returns `None`
 /// if neither is available.
-pub fn growth(
+pub(crate) fn growth(
     samples: &[UsedSample],
     (volume, used, now): (&str, u64, Timestamp),
     written: Option<Written>,

@@ -64,23 +64,23 @@ impl VolumeRow {
     }
 
     /// Returns the usage of the dir's stale files.
-    pub fn leftovers(&self) -> Usage {
+    pub(crate) fn leftovers(&self) -> Usage {
         self.kinds.sum(UsageKind::is_leftover)
     }
 
     /// Returns how much larger its indexes look than they are, in bytes.
-    pub fn sparse_indexes(&self) -> u64 {
+    pub(crate) fn sparse_indexes(&self) -> u64 {
         let logs = self.facts.usage.logs.iter();
         logs.map(|log| log.indexes.len.saturating_sub(log.indexes.allocated)).sum()
     }
 
     /// Returns the bytes of `.log` files that have no block.
-    pub fn holes(&self) -> u64 {
+    pub(crate) fn holes(&self) -> u64 {
         self.facts.usage.logs.iter().map(|log| log.holes).sum()
     }
 
     /// Returns the bytes of deleted files that are still open.
-    pub fn held(&self) -> u64 {
+    pub(crate) fn held(&self) -> u64 {
         self.facts.held.iter().map(|held| held.allocated).sum()
     }
 
@@ -113,7 +113,7 @@ impl VolumeReport {
     }
 
     /// Returns whether every dir was inspected completely.
-    pub fn is_whole(&self) -> bool {
+    pub(crate) fn is_whole(&self) -> bool {
         self.rows.iter().all(|row| row.facts.usage.is_whole)
     }
 
@@ -246,7 +246,7 @@ impl VolumeReport {
     /// Returns about how many bytes the file system can be grown by on its device, as it is now.
     ///
     /// The reported size leaves out the file system's journal and tables, so a difference that they may explain is `None`.
-    pub fn growable(row: &VolumeRow) -> Option<u64> {
+    pub(crate) fn growable(row: &VolumeRow) -> Option<u64> {
         let (device, total) = (row.facts.device_bytes?, row.facts.space?.total);
         let beyond = device.checked_sub(total)?;
         (beyond > total / TABLES_SHARE + total.min(MAX_JOURNAL_BYTES)).then_some(beyond)

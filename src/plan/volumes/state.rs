@@ -29,7 +29,7 @@ pub enum DirState {
 
 impl DirState {
     /// Returns the state's label.
-    pub fn label(self) -> &'static str {
+    pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Online => "online",
             Self::Cordoned => "cordoned",

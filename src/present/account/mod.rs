@@ -254,12 +254,6 @@ pub(crate) fn admin_lines(account: &LossAccount) -> Vec<PlanLine> {
     lines_with(account, "Afterwards")
 }
 
-/// Returns what a plan deletes, as a phrase.
-pub(crate) fn deleted_text(account: &LossAccount) -> Option<String> {
-    let deleted: Vec<_> = account.of_cause(Cause::Plan).collect();
-    (!deleted.is_empty()).then(|| entries_text(&deleted))
-}
-
 /// Returns a line for each broker on which a change to the running cluster frees nothing.
 pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
     let replicas = account.entries.iter().flat_map(|it| &it.offline_replicas);

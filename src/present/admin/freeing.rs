@@ -11,7 +11,7 @@ pub struct Freeing {
     /// The plan that made it.
     pub plan: Arc<LivePlan>,
     /// The results of the apply.
-    pub done: Vec<String>,
+    pub(crate) done: Vec<super::ResultLine>,
     /// The space that the brokers have freed.
     pub so_far: FreeingProgress,
     /// Why the other segments remain; `None` until the deletion has finished.
@@ -20,7 +20,7 @@ pub struct Freeing {
 
 impl Freeing {
     /// Checks whether the change is for `topic`.
-    pub fn is_of(&self, topic: &str) -> bool {
+    pub(crate) fn is_of(&self, topic: &str) -> bool {
         self.plan.frees().is_some_and(|(of, _)| of == topic)
     }
 }

@@ -2,23 +2,22 @@
 
 pub(crate) mod combined;
 pub(crate) mod freed;
-pub mod freeing;
+pub(crate) mod freeing;
 mod next_check;
 pub(crate) mod quotas;
 pub(crate) mod report;
 pub(crate) mod review;
 
+pub(crate) use next_check::next_check_text;
 pub(crate) use next_check::wait_text;
-pub use next_check::{next_check_countdown, next_check_text};
 
 use jiff::tz::TimeZone;
 
 use super::account;
 use super::balance::{move_text, pace_notes};
 use crate::plan::loss::LossAccount;
-use crate::plan::{BrokerFreed, BrokerResult, Class, LiveAction, LiveMirrors, LivePlan};
+use crate::plan::{BrokerResult, Class, LiveAction, LiveMirrors, LivePlan};
 use crate::present::admin::freeing::Freeing;
-use crate::present::command_line::short_hash;
 use crate::present::text::{age, bytes, date_time, offset, plural};
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::Quota;
@@ -33,23 +32,6 @@ pub(super) const LOSES_RECORDS: &str = "Class C: valid records are lost.";
 const MAX_RISKS: usize = 8;
 /// The command line lists this many offset changes and counts the rest.
 const MAX_OFFSET_CHANGES: usize = 24;
-
-/// Returns a plan as plain lines of text.
-pub fn plan_lines(hash: &str, plan: &LivePlan) -> Vec<String> {
-    let mut lines =
-        vec![format!("PLAN {} · class {:?}", short_hash(hash), plan.class()), format!("  {}", plan.description())];
-    let loss = account::admin_lines(&LossAccount::of_admin_plan(plan));
-    let mut rows: Vec<_> = loss.into_iter().map(|it| (it.label, it.text)).collect();
-    rows.extend(report::plan_effects(plan));
-    if let Some(restore) = restoring_saved(plan) {
-        let text = format!("the old value is saved: {restore}");
-        rows.push(("Undo", text));
-    }
-    for (label, text) in rows {
-        lines.push(format!("  {:<11}{text}", label.to_lowercase()));
-    }
-    lines
-}
 
 /// Lists the reasons why some consumer groups could not be checked.
 pub(crate) fn unchecked_groups(plan: &LivePlan) -> Vec<String> {
@@ -152,11 +134,6 @@ pub(crate) fn warnings(plan: &LivePlan) -> Vec<String> {
     plan.notes.iter().cloned().chain(own).chain(pace).collect()
 }
 
-/// Returns the command that previews the plan's retention limits on the topic's first partition, if it sets any.
-pub fn what_if_arguments(plan: &LivePlan) -> Option<String> {
-    what_if_command(plan).map(|it| it.arguments_text())
-}
-
 /// Returns the command that shows which segments the new limits of `plan` delete.
 pub(crate) fn what_if_command(plan: &LivePlan) -> Option<CommandLine> {
     let LiveAction::TopicConfigs { topic, changes } = &plan.act else {
@@ -181,30 +158,9 @@ fn risk_label(plan: &LivePlan) -> Option<&'static str> {
     }
 }
 
-/// Explains the risk of a plan.
-pub fn class_text(plan: &LivePlan) -> &'static str {
-    match (plan.class(), &plan.act) {
-        (Class::A, _) => "Class A: no data is lost.",
-        (Class::B, LiveAction::ProducerQuota { .. }) => "Class B: a cluster-wide default changes.",
-        (Class::B, LiveAction::GroupPositions(_)) => "Class B: committed offsets are overwritten.",
-        (Class::B, _) => "Class B: the brokers delete what the new config no longer retains.",
-        (Class::C, _) => LOSES_RECORDS,
-    }
-}
-
-/// Returns how much a plan deletes.
-pub fn loss(plan: &LivePlan) -> String {
-    account::deleted_text(&LossAccount::of_admin_plan(plan)).unwrap_or_else(|| "nothing".to_owned())
-}
-
 /// Returns the text that follows the host name in the command line's confirmation of a loss.
-pub fn loss_phrase(plan: &LivePlan) -> String {
+pub(crate) fn loss_phrase(plan: &LivePlan) -> String {
     plan.loss.bytes.map_or_else(|| plan.object(), bytes)
-}
-
-/// Returns the arguments of the command that restores the old values.
-pub fn restore_arguments(plan: &LivePlan) -> String {
-    restoring(plan).map(|it| it.arguments_text()).unwrap_or_default()
 }
 
 /// Returns the command that plans to restore the values that `plan` has replaced, if its kind has one.
@@ -233,7 +189,7 @@ pub(crate) fn restoring_saved(plan: &LivePlan) -> Option<CommandLine> {
 }
 
 /// Returns which brokers confirm a change, and which do not.
-pub fn read_back(has: &[i32], has_not: &[i32]) -> Vec<String> {
+pub(crate) fn read_back(has: &[i32], has_not: &[i32]) -> Vec<String> {
     let brokers = |ids: &[i32]| {
         let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
         let noun = if ids.len() == 1 { "broker" } else { "brokers" };
@@ -244,33 +200,9 @@ pub fn read_back(has: &[i32], has_not: &[i32]) -> Vec<String> {
     has.into_iter().chain(has_not).collect()
 }
 
-/// Returns what a broker has freed since a change, and what the plan expected.
-pub fn freed_line(of: &BrokerFreed, promised: Option<u64>) -> String {
-    let expected = promised.map_or_else(
-        || "the plan had no estimate".to_owned(),
-        |promised| format!("expected at most {}", bytes(promised)),
-    );
-    let broker = of.broker;
-    let (Some(now), Some(freed)) = (of.now, of.freed()) else {
-        return format!("broker {broker}: unknown; {expected}");
-    };
-    format!(
-        "broker {broker}: {} ({} -> {}), {} deleted; {expected}",
-        bytes(freed),
-        bytes(of.before),
-        bytes(now),
-        plural(of.records, "record", "records")
-    )
-}
-
-/// Summarizes what a change has freed so far.
-pub fn freed_so_far(freeing: &Freeing, now: Timestamp) -> String {
-    freed::summary(freeing, &BrokerResult::all(&freeing.so_far), now)
-}
-
 /// The kind of a line in the result of an applied plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum OutcomeKind {
+pub(crate) enum OutcomeKind {
     /// The line describes the plan.
     Act,
     /// The line reports an immediate result.
@@ -283,22 +215,25 @@ pub enum OutcomeKind {
     Next,
 }
 
-/// Returns the result of an applied plan as lines with a kind, a label and a text.
-pub fn outcome_lines(
-    plan: &LivePlan,
-    done: &[String],
-    freeing: Option<&Freeing>,
-    now: Timestamp,
-) -> Vec<(OutcomeKind, &'static str, String)> {
-    let brokers = freeing.map_or_else(Vec::new, |it| BrokerResult::all(&it.so_far));
-    let freeing = freeing.map(|it| (it, brokers.as_slice()));
-    result_lines((plan, &LossAccount::of_admin_plan(plan)), done, freeing, now)
+/// One phrase of what an apply has reported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum ResultLine {
+    Done(String),
+    /// The time until the brokers' next retention check.
+    NextCheck(String),
 }
 
-/// Like [`outcome_lines`], with the account that was shown with the plan.
+impl ResultLine {
+    pub(crate) fn text(&self) -> &str {
+        let (Self::Done(text) | Self::NextCheck(text)) = self;
+        text
+    }
+}
+
+/// Returns the labelled lines of an applied plan's result. `loss` is the account that was shown with the plan.
 pub(crate) fn result_lines(
     (plan, loss): (&LivePlan, &LossAccount),
-    done: &[String],
+    done: &[ResultLine],
     freeing: Option<(&Freeing, &[BrokerResult])>,
     now: Timestamp,
 ) -> Vec<(OutcomeKind, &'static str, String)> {
@@ -309,9 +244,9 @@ pub(crate) fn result_lines(
     let offline = account::offline_lines(loss).into_iter();
     lines.extend(offline.map(|it| (OutcomeKind::Stays, it.label, it.text)));
     // The countdown replaces the fixed line about the next retention check.
-    let is_current = |line: &&String| freeing.is_none() || !next_check::is_next_check(line);
+    let is_current = |line: &&ResultLine| freeing.is_none() || !matches!(line, ResultLine::NextCheck(_));
     let done = done.iter().filter(is_current);
-    lines.extend(done.map(|line| (OutcomeKind::Done, "Done", line.clone())));
+    lines.extend(done.map(|line| (OutcomeKind::Done, "Done", line.text().to_owned())));
     if let Some((freeing, brokers)) = freeing {
         let so_far = &freeing.so_far;
         if freeing.stays.is_none() {
@@ -330,7 +265,7 @@ pub(crate) fn result_lines(
 }
 
 /// Returns the reminder of a temporary change that is still in effect.
-pub fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> String {
+pub(crate) fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> String {
     let (verb, command) = match plan.keep_request().filter(|_| plan.limits_size()) {
         Some(keep) => ("keep it", Some(keep.command_line())),
         None => ("restore", restoring(plan)),

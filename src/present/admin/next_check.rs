@@ -1,4 +1,4 @@
-//! Writes and recognizes the line about the brokers' next retention check. The result of an apply holds it only as text.
+//! The text about the brokers' next retention check.
 
 use crate::plan::FreeingProgress;
 use crate::present::text::duration;
@@ -7,14 +7,14 @@ use crate::terms::Timestamp;
 const NEXT_CHECK: &str = "each broker's next retention check";
 
 /// Returns when the brokers apply a changed retention config.
-pub fn next_check_text(every_ms: Option<u64>) -> String {
+pub(crate) fn next_check_text(every_ms: Option<u64>) -> String {
     let when = every_ms
         .map_or_else(|| "at an unknown time".to_owned(), |ms| format!("within {}", duration(ms.div_ceil(1000))));
     format!("{NEXT_CHECK} runs {when} (log.retention.check.interval.ms)")
 }
 
 /// Returns the longest time until every broker has applied a change that was made at `since`.
-pub fn next_check_countdown(since: Timestamp, every_ms: Option<u64>, now: Timestamp) -> String {
+pub(crate) fn next_check_countdown(since: Timestamp, every_ms: Option<u64>, now: Timestamp) -> String {
     let Some(every) = every_ms else {
         return format!("{NEXT_CHECK} runs at an unknown time");
     };
@@ -40,20 +40,13 @@ fn time_left(since: Timestamp, wait_ms: u64, now: Timestamp) -> Option<String> {
     (elapsed < wait_ms).then(|| duration((wait_ms - elapsed).div_ceil(1000)))
 }
 
-/// Checks whether `line` is from [`next_check_text`].
-pub(super) fn is_next_check(line: &str) -> bool {
-    line.starts_with(NEXT_CHECK)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn the_released_line_is_written_and_recognized() {
-        let released = "each broker's next retention check runs within 5 min (log.retention.check.interval.ms)";
-        assert_eq!(next_check_text(Some(300_000)), released);
-        assert!(is_next_check(released));
-        assert!(!is_next_check("brokers 1 and 2 have the change"));
+    fn the_line_names_the_interval() {
+        let line = "each broker's next retention check runs within 5 min (log.retention.check.interval.ms)";
+        assert_eq!(next_check_text(Some(300_000)), line);
     }
 }

@@ -5,13 +5,12 @@ pub(crate) mod compaction;
 pub(crate) mod lasting;
 pub(crate) mod list;
 pub(crate) mod live;
-pub mod offer;
-pub mod request;
+pub(crate) mod offer;
+pub(crate) mod request;
 pub(crate) mod summary;
 
 use crate::format::argument::{parse_percent, share_of};
 use crate::log::UsageKind;
-use crate::plan::Class;
 use crate::plan::cleanup::{Alternative, AlternativeAction, Choices, DeletionCost, RowName, groups_text};
 use crate::plan::retention::parse_retention_bytes;
 use crate::terms::command_line::Builder;
@@ -27,7 +26,7 @@ use crate::terms::{CommandLine, shell};
 const MAX_KEPT_NOTES: usize = 20;
 
 /// Returns a size that can be typed again: a whole number of the largest unit that leaves at least two digits.
-pub fn size(bytes: u64) -> String {
+pub(crate) fn size(bytes: u64) -> String {
     let units = [("GiB", 30), ("MiB", 20), ("KiB", 10)];
     let fits = units.iter().find(|(_, shift)| bytes >> shift >= 10);
     let fits = fits.or_else(|| units.iter().find(|(_, shift)| bytes >> shift > 0));
@@ -42,7 +41,7 @@ pub fn size(bytes: u64) -> String {
 /// # Errors
 ///
 /// Returns a message if `text` is not a size above zero.
-pub fn parse_target(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_target(text: &str) -> Result<u64, String> {
     match parse_retention_bytes(text) {
         Ok(bytes) if bytes > 0 => Ok(bytes.unsigned_abs()),
         Ok(_) => Err("The amount must be more than 0.".to_owned()),
@@ -61,7 +60,7 @@ pub(crate) fn parse_amount(text: &str, volume_size: Option<u64>) -> Result<u64, 
 }
 
 /// Returns the name of a dir with its id shortened: `old-3.3f0c…-delete`.
-pub fn short_dir(name: &str) -> String {
+pub(crate) fn short_dir(name: &str) -> String {
     const ID: usize = 32;
     let parts = name.rsplit_once('.').and_then(|(head, tail)| {
         let (id, kind) = tail.split_at_checked(ID)?;
@@ -71,15 +70,6 @@ pub fn short_dir(name: &str) -> String {
     match parts {
         Some((head, id, kind)) => format!("{head}.{id}…{kind}"),
         None => name.to_owned(),
-    }
-}
-
-/// Returns a class as its letter.
-pub fn letter(class: Class) -> &'static str {
-    match class {
-        Class::A => "A",
-        Class::B => "B",
-        Class::C => "C",
     }
 }
 
@@ -109,7 +99,7 @@ pub(crate) fn contents(line: &FreeLine) -> String {
 }
 
 /// Returns what deleting the marked pieces of a line loses.
-pub fn loses(line: &FreeLine) -> String {
+pub(crate) fn loses(line: &FreeLine) -> String {
     match line.cost {
         DeletionCost::Leftover(UsageKind::FutureDirs) => "no record, but the move is cancelled".to_owned(),
         DeletionCost::Leftover(_) => "nothing that Kafka still uses".to_owned(),
@@ -122,7 +112,7 @@ pub fn loses(line: &FreeLine) -> String {
 }
 
 /// Returns which consumer groups have not read the marked pieces of a line; `None` for stale files.
-pub fn groups(line: &FreeLine) -> Option<String> {
+pub(crate) fn groups(line: &FreeLine) -> Option<String> {
     if matches!(line.cost, DeletionCost::Leftover(_) | DeletionCost::Stray | DeletionCost::Uploaded) {
         return None;
     }
@@ -137,7 +127,7 @@ pub fn groups(line: &FreeLine) -> Option<String> {
 }
 
 /// Returns another way to free space, and its command.
-pub fn way(way: &Alternative) -> (String, String) {
+pub(crate) fn way(way: &Alternative) -> (String, String) {
     match &way.act {
         AlternativeAction::Shorten { topic, limits } => {
             let ms = limits.retention_ms.unwrap_or_default().unsigned_abs();
@@ -158,7 +148,7 @@ pub fn way(way: &Alternative) -> (String, String) {
 }
 
 /// Returns what Kafka does at startup after the marked pieces are deleted.
-pub fn startup_effect(line: &FreeLine) -> String {
+pub(crate) fn startup_effect(line: &FreeLine) -> String {
     match (line.cost, line.next_start().or(line.log_start)) {
         (DeletionCost::Leftover(UsageKind::FutureDirs), _) => {
             "Kafka starts the move again if it is still wanted".to_owned()
@@ -177,7 +167,7 @@ pub fn startup_effect(line: &FreeLine) -> String {
 }
 
 /// Returns the free space and the time that the next startup needs.
-pub fn startup_needs(offer: &FreeOffer) -> String {
+pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
     format!(
         "needs about {} free and about {} to read {} (at an assumed {})",
         text::bytes(offer.boot_free),
@@ -235,11 +225,6 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
     let startup = note(Note::STARTUP, format!("Kafka {}.", startup_needs(offer)), None);
     let all = warnings.chain(costless).chain(ways).chain(kept).chain(more);
     all.chain([startup]).collect()
-}
-
-/// Returns the arguments of `krescue` for the same plan. A manual selection has no arguments, so only its size is given.
-pub fn command_arguments(request: &CleanupRequest, freed: u64) -> Vec<String> {
-    base_command(request, Some(freed)).build().arguments()
 }
 
 /// Returns the command without the choices. Marked rows become `--free`, if it is given how much they free.

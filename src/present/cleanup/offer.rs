@@ -52,7 +52,7 @@ pub struct FreeLine {
 
 impl FreeLine {
     /// Returns the bytes that its marked pieces free.
-    pub fn freed(&self) -> u64 {
+    pub(crate) fn freed(&self) -> u64 {
         self.pieces.iter().take(self.marked).map(|of| of.freed).sum()
     }
 
@@ -70,7 +70,7 @@ impl FreeLine {
     }
 
     /// Returns the log start offset after the marked pieces are deleted.
-    pub fn next_start(&self) -> Option<Offset> {
+    pub(crate) fn next_start(&self) -> Option<Offset> {
         if self.cost == DeletionCost::Uploaded {
             return self.log_start;
         }
@@ -79,7 +79,7 @@ impl FreeLine {
     }
 
     /// Returns the groups that have not read all of the marked pieces; `None` if their offsets are unknown.
-    pub fn groups_below(&self) -> Option<Vec<GroupBelow>> {
+    pub(crate) fn groups_below(&self) -> Option<Vec<GroupBelow>> {
         let start = self.next_start();
         let below = |of: &&GroupBelow| start.is_some_and(|start| of.committed < start);
         let known = self.groups.as_ref()?;
@@ -88,7 +88,7 @@ impl FreeLine {
 
     /// Returns the line with all of its pieces marked.
     #[must_use]
-    pub fn whole_line(&self) -> Self {
+    pub(crate) fn whole_line(&self) -> Self {
         Self { marked: self.pieces.len(), ..self.clone() }
     }
 
@@ -142,7 +142,7 @@ pub struct FreeOffer {
 /// Returns what can be deleted, safest first: stale files, segments past retention, then valid records.
 ///
 /// The selection of `chosen` is marked. `elsewhere` describes the other replicas of a partition.
-pub fn free_lines(
+pub(crate) fn free_lines(
     leftovers: &[StaleFiles],
     logs: &[FreeableLog],
     (chosen, groups): (&CleanupPlan, &GroupCommits),
@@ -217,7 +217,7 @@ pub(crate) fn ranked_lines(
 
 impl FreeOffer {
     /// Returns the seconds that the next startup spends reading, at the assumed rate.
-    pub fn boot_seconds(&self) -> u64 {
+    pub(crate) fn boot_seconds(&self) -> u64 {
         self.boot_reads.div_ceil(self.boot_rate.max(1))
     }
 }

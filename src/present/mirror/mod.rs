@@ -1,6 +1,6 @@
 //! The state of MirrorMaker 2, computed once for each read.
 
-pub mod failover;
+pub(crate) mod failover;
 pub(crate) mod finding;
 pub(crate) mod loss;
 pub(crate) mod summary;
@@ -60,22 +60,8 @@ pub struct MirrorFlow {
 
 impl MirrorFlow {
     /// Returns what the flow does, to follow its name in a sentence.
-    pub fn state_text(&self) -> &'static str {
+    pub(crate) fn state_text(&self) -> &'static str {
         summary::flow_state(self.state)
-    }
-
-    /// Describes how far a partition is copied. The text is empty if the flow does not copy it.
-    pub fn partition_text(&self, topic: &str, partition: i32, now: Timestamp) -> String {
-        let mut lags = self.status.partitions.iter();
-        let lag = lags.find(|it| it.topic == topic && it.partition == partition);
-        lag.map(|lag| text::partition(lag, now)).unwrap_or_default()
-    }
-
-    /// Describes where a group resumes in a partition. The text is empty if the group does not read it.
-    pub fn position_text(&self, group: &str, topic: &str, partition: i32) -> String {
-        let mut positions = self.positions.iter();
-        let found = positions.find(|it| it.group == group && it.topic == topic && it.partition == partition);
-        found.map(text::position).unwrap_or_default()
     }
 }
 
@@ -122,13 +108,13 @@ impl MirrorState {
     }
 
     /// Returns the numbers of errors and of warnings.
-    pub fn lint_counts(&self) -> (usize, usize) {
+    pub(crate) fn lint_counts(&self) -> (usize, usize) {
         let count = |severity| self.lints.iter().filter(|it| it.severity() == severity).count();
         (count(LintSeverity::Error), count(LintSeverity::Warning))
     }
 
     /// Returns a flow by its name.
-    pub fn flow(&self, name: &FlowName) -> Option<&MirrorFlow> {
+    pub(crate) fn flow(&self, name: &FlowName) -> Option<&MirrorFlow> {
         self.flows.iter().find(|flow| flow.name == *name)
     }
 }
@@ -156,4 +142,4 @@ fn merge_repeated(lints: Vec<Lint>) -> Vec<Lint> {
 }
 
 /// The state of MirrorMaker 2, or why it could not be read.
-pub type MirrorRead = Result<Arc<MirrorState>, String>;
+pub(crate) type MirrorRead = Result<Arc<MirrorState>, String>;

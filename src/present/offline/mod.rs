@@ -4,7 +4,7 @@ pub(crate) mod brief;
 pub(crate) mod compare;
 pub(crate) mod decision;
 pub(super) mod details;
-pub mod effect;
+pub(crate) mod effect;
 mod evacuation;
 pub(crate) mod metadata;
 pub(crate) mod options;

@@ -14,7 +14,7 @@
 pub(crate) mod text;
 mod verified;
 
-pub use verified::Verified;
+pub(crate) use verified::Verified;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -75,7 +75,7 @@ impl Header {
 #[serde(rename_all = "snake_case")]
 pub enum Fact {
     /// The broker's identity, version and state.
-    Broker(Box<BrokerFacts>),
+    Broker(#[serde(deserialize_with = "BrokerFacts::read_recorded")] Box<BrokerFacts>),
     /// The log dirs, as listed from file names, sizes and checkpoints.
     Listed(Vec<LogDirFacts>),
     /// A report on the startup.

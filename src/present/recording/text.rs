@@ -3,10 +3,11 @@
 use jiff::tz::TimeZone;
 
 use super::{Fact, Header, Recorded};
+use crate::check::crash_loop;
 use crate::observe::cluster::HiddenTopics;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::replicas;
-use crate::present::startup::{crash_loop, status};
+use crate::present::startup::status;
 use crate::present::text::{self, count, plural, sentence};
 
 /// Returns the host, the start and the length of a recording, and how its last startup ended.

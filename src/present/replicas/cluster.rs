@@ -4,20 +4,9 @@ use super::ids;
 use crate::observe::cluster::{HiddenTopics, Quorum};
 use crate::present::metadata::features;
 use crate::present::replicas::facts::{ClusterFacts, ClusterTotals, ReplicaForecast};
-use crate::present::text::{age, count, duration, plural};
-use crate::terms::Timestamp;
+use crate::present::text::{count, duration, plural};
 
 pub(crate) const HIDDEN_TOPICS_REMEDY: &str = "Use a principal with Describe on all topics: --command-config FILE.";
-
-/// Returns the state of the cluster after the name of a scope and the age of the sample.
-pub fn title(facts: &ClusterFacts, scope: &str, now: Timestamp) -> String {
-    format!("{scope} ({}): {}", age(facts.at, now), state(facts))
-}
-
-/// Returns the number of brokers and the problems of a sample in one line.
-pub fn state(facts: &ClusterFacts) -> String {
-    state_with_hidden(facts, &HiddenTopics::default())
-}
 
 /// Returns the state of a cluster in which ACLs may hide topics, in one line.
 pub(crate) fn state_with_hidden(facts: &ClusterFacts, hidden: &HiddenTopics) -> String {
@@ -59,7 +48,7 @@ pub(super) fn hidden_cause(hidden: &HiddenTopics) -> Option<String> {
 }
 
 /// Returns the active controller, the voters that stopped fetching, and how many more may fail.
-pub fn quorum(quorum: &Quorum) -> String {
+pub(crate) fn quorum(quorum: &Quorum) -> String {
     let voters: Vec<i32> = quorum.voters.iter().map(|voter| voter.id).collect();
     let mut text = format!("Quorum: controller {} (epoch {}), voters {}.", quorum.leader, quorum.epoch, ids(&voters));
     let (Some(current), Some(may_fail)) = (quorum.current_voters(), quorum.may_fail()) else {
@@ -77,19 +66,12 @@ pub fn quorum(quorum: &Quorum) -> String {
     }
 }
 
-/// Returns the quorum and the features of the cluster, or `None` if neither is known.
-pub fn cluster_line(facts: &ClusterFacts) -> Option<String> {
-    let parts = [facts.quorum.as_ref().map(quorum), features_text(facts)];
-    let parts: Vec<String> = parts.into_iter().flatten().collect();
-    (!parts.is_empty()).then(|| parts.join(" "))
-}
-
 pub(crate) fn features_text(facts: &ClusterFacts) -> Option<String> {
     (!facts.features.is_empty()).then(|| format!("Features: {}.", features(&facts.features)))
 }
 
 /// Returns what this host's replicas will truncate in total, or `None` if they truncate nothing.
-pub fn truncation_summary<'a>(forecasts: impl Iterator<Item = &'a ReplicaForecast>) -> Option<String> {
+pub(crate) fn truncation_summary<'a>(forecasts: impl Iterator<Item = &'a ReplicaForecast>) -> Option<String> {
     let (mut records, mut committed) = (0_u64, 0_u64);
     for it in forecasts {
         records = records.saturating_add(it.forecast.unexpired_records());
@@ -108,7 +90,7 @@ pub(crate) fn truncation_text(records: u64) -> String {
 }
 
 /// Returns the problems of the cluster's replicas as a phrase.
-pub fn state_text(sums: &ClusterTotals) -> String {
+pub(crate) fn state_text(sums: &ClusterTotals) -> String {
     let partitions = |number| plural(number, "partition", "partitions");
     let mut parts = Vec::new();
     if sums.without_leader > 0 {

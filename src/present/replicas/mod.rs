@@ -4,20 +4,20 @@ pub(crate) mod cluster;
 pub(crate) mod report;
 
 pub(crate) use cluster::{HIDDEN_TOPICS_REMEDY, hidden_text, state_with_hidden};
-pub use cluster::{cluster_line, quorum, state, state_text, title, truncation_summary};
+pub(crate) use cluster::{quorum, state_text, truncation_summary};
 
 pub use crate::check::cluster_facts as facts;
 use crate::observe::cluster::{Cause, InSyncIn, ReplicaRow};
 use crate::plan::TruncationCause;
 use crate::present::replicas::facts::ReplicaForecast;
-use crate::present::text::{self, age, bytes, count, duration, offset, plural, rate};
-use crate::terms::{CommandLine, Timestamp};
+use crate::present::text::{self, bytes, count, duration, offset, plural, rate};
+use crate::terms::CommandLine;
 
 pub(crate) const UNKNOWN: &str = "unknown";
 
 /// The kind of a line of advice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Advice {
+pub(crate) enum Advice {
     /// The line states a fact.
     Says,
     /// The line says what to do.
@@ -25,12 +25,12 @@ pub enum Advice {
 }
 
 /// Returns the lag in records: `0`, `1,204,331` or `unknown`.
-pub fn lag_records(row: &ReplicaRow) -> String {
+pub(crate) fn lag_records(row: &ReplicaRow) -> String {
     row.lag_records.map_or_else(|| UNKNOWN.to_owned(), count)
 }
 
 /// Returns the lag in bytes. `~` marks an estimate from the average record size.
-pub fn lag_bytes(row: &ReplicaRow) -> String {
+pub(crate) fn lag_bytes(row: &ReplicaRow) -> String {
     match row.lag_bytes {
         None => UNKNOWN.to_owned(),
         Some(lag) if row.has_exact_lag_bytes() => bytes(lag),
@@ -39,7 +39,7 @@ pub fn lag_bytes(row: &ReplicaRow) -> String {
 }
 
 /// Returns the lag in time. `~` marks an estimate from the leader's current rate.
-pub fn lag_time(row: &ReplicaRow) -> String {
+pub(crate) fn lag_time(row: &ReplicaRow) -> String {
     match row.lag_ms {
         None => UNKNOWN.to_owned(),
         Some(ms) if row.lag_ms_exact => duration(ms.div_ceil(1000)),
@@ -48,7 +48,7 @@ pub fn lag_time(row: &ReplicaRow) -> String {
 }
 
 /// Returns the bytes that a replica writes per second, or `-` before the second sample and while it gives no answer.
-pub fn bytes_rate(row: &ReplicaRow) -> String {
+pub(crate) fn bytes_rate(row: &ReplicaRow) -> String {
     match row.log_end.and(row.bytes_per_s) {
         None => "-".to_owned(),
         Some(per_second) => format!("+{}", rate(rounded(per_second))),
@@ -56,7 +56,7 @@ pub fn bytes_rate(row: &ReplicaRow) -> String {
 }
 
 /// Returns the time until a replica is in sync: `in ISR`, `~11 s`, `never` or `unknown`.
-pub fn in_sync_in(row: &ReplicaRow) -> String {
+pub(crate) fn in_sync_in(row: &ReplicaRow) -> String {
     match row.in_sync_in {
         InSyncIn::Now => "in ISR".to_owned(),
         InSyncIn::Seconds(seconds) => format!("~{}", duration(seconds)),
@@ -79,22 +79,13 @@ pub(crate) fn eta_text(eta: InSyncIn) -> String {
 }
 
 /// Returns broker ids as Kafka's tools write them, or `none`.
-pub fn ids(list: &[i32]) -> String {
+pub(crate) fn ids(list: &[i32]) -> String {
     let ids: Vec<_> = list.iter().map(ToString::to_string).collect();
     if ids.is_empty() { "none".to_owned() } else { ids.join(",") }
 }
 
-/// Returns the facts about a replica in one line: its truncation, the state of its partition, and why it lags.
-pub fn note(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> String {
-    let mut notes: Vec<_> = forecast.and_then(truncation_note).into_iter().collect();
-    notes.extend(partition_notes(row));
-    notes.extend(row.causes.iter().map(cause));
-    notes.extend(missing_fact(row).map(str::to_owned));
-    notes.join("; ")
-}
-
 /// Returns why no cause is known for a replica outside the ISR, or `None` if it has a cause or is catching up.
-pub fn missing_fact(row: &ReplicaRow) -> Option<&'static str> {
+pub(crate) fn missing_fact(row: &ReplicaRow) -> Option<&'static str> {
     // An unclean election is a possible consequence, not a cause.
     let has_cause = row.causes.iter().any(|it| *it != Cause::UncleanElection);
     if has_cause || row.is_in_sync() {
@@ -129,14 +120,14 @@ fn partition_notes(row: &ReplicaRow) -> Vec<String> {
 }
 
 /// Returns what is left of a move to another log dir: `1,200 records left, ~3 s`.
-pub fn move_left(records: i64, seconds: Option<u64>) -> String {
+pub(crate) fn move_left(records: i64, seconds: Option<u64>) -> String {
     let left = count(u64::try_from(records).unwrap_or(0));
     let until = seconds.map(|seconds| format!(", ~{}", duration(seconds)));
     format!("{left} records left{}", until.unwrap_or_default())
 }
 
 /// Returns what a replica will truncate when it starts to follow its leader, or `None` if it truncates nothing.
-pub fn truncation_note(forecast: &ReplicaForecast) -> Option<String> {
+pub(crate) fn truncation_note(forecast: &ReplicaForecast) -> Option<String> {
     let cut = &forecast.forecast;
     let (records, at) = (plural(cut.records, "record", "records"), offset(cut.cut_to));
     let reason = match (cut.cause?, cut.epoch) {
@@ -181,7 +172,7 @@ fn truncation_advice(forecast: &ReplicaForecast) -> Vec<(String, Advice)> {
 const COPY_FIRST: &str = "Copy the partition's directory first if you need these records.";
 
 /// Returns why a replica is behind, as a phrase.
-pub fn cause(cause: &Cause) -> String {
+pub(crate) fn cause(cause: &Cause) -> String {
     match cause {
         Cause::BrokerGone => "the broker is down, or fenced by the controller".to_owned(),
         Cause::NoAnswer { failure } => format!("the broker does not answer: {failure}"),
@@ -218,7 +209,7 @@ pub fn cause(cause: &Cause) -> String {
 }
 
 /// Returns the remedy for a cause.
-pub fn remedy(cause: &Cause) -> &'static str {
+pub(crate) fn remedy(cause: &Cause) -> &'static str {
     match cause {
         Cause::BrokerGone => "Run krescue status on the broker's host.",
         Cause::NoAnswer { .. } => {
@@ -282,13 +273,6 @@ pub(crate) fn rounded(per_second: f64) -> u64 {
     per_second.round() as u64
 }
 
-/// Returns the name of a replica and what it reported about its log.
-pub fn sentence(row: &ReplicaRow, now: Timestamp) -> String {
-    let at = row.log_end_at.map(|at| format!(" ({})", age(at, now)));
-    let (name, at) = (&row.partition, at.unwrap_or_default());
-    format!("{name} on broker {}{at}. {}", row.broker, log_text(row))
-}
-
 /// Returns the offsets, the size and the directory of a replica's log, and its lag in time.
 pub(crate) fn log_text(row: &ReplicaRow) -> String {
     let Some(end) = row.log_end else {
@@ -312,7 +296,7 @@ pub(crate) fn log_text(row: &ReplicaRow) -> String {
 }
 
 /// Returns the state of a replica's partition, its truncation, and each cause of its lag with the remedy.
-pub fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(String, Advice)> {
+pub(crate) fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(String, Advice)> {
     let fact = |phrase: &str| (text::sentence(phrase), Advice::Says);
     let notes = partition_notes(row).into_iter().map(|it| fact(&it));
     let truncation = forecast.map(truncation_advice).unwrap_or_default();

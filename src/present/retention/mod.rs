@@ -10,7 +10,7 @@ pub(crate) mod summary;
 
 pub(crate) use explain::{explain_segment, explain_stale_file};
 
-pub use settings::{budget, limits, policy, setting, source, sources};
+pub(crate) use settings::{budget, limits, policy, setting, source, sources};
 pub(crate) use settings::{high_watermark_text, limit_rows, marked_limits_label, setting_origin};
 
 use std::fmt::Write as _;
@@ -25,7 +25,7 @@ use crate::terms::{Offset, Timestamp};
 const UNKNOWN: &str = "unknown";
 
 /// Returns a verdict as one word in capitals.
-pub fn verdict(verdict: RetentionVerdict) -> &'static str {
+pub(crate) fn verdict(verdict: RetentionVerdict) -> &'static str {
     match verdict {
         RetentionVerdict::Delete => "DELETE",
         RetentionVerdict::Keep => "KEEP",
@@ -36,7 +36,7 @@ pub fn verdict(verdict: RetentionVerdict) -> &'static str {
 }
 
 /// Returns a reason as a short phrase that can follow "by".
-pub fn reason(reason: RetentionReason) -> &'static str {
+pub(crate) fn reason(reason: RetentionReason) -> &'static str {
     match reason {
         RetentionReason::LogStart => "the log start offset",
         RetentionReason::Size => "retention.bytes",
@@ -62,7 +62,7 @@ pub fn reason(reason: RetentionReason) -> &'static str {
 }
 
 /// Returns the verdict on a segment with its cause: `DELETE: 1 d 4 h past retention.ms`.
-pub fn segment(log: &RetainedLog, judged: &LogRetention, index: usize, now: Timestamp) -> String {
+pub(crate) fn segment(log: &RetainedLog, judged: &LogRetention, index: usize, now: Timestamp) -> String {
     let Some(segment) = judged.segments.get(index) else {
         return UNKNOWN.to_owned();
     };
@@ -147,7 +147,7 @@ pub(crate) fn roll_time(judged: &LogRetention, at: Timestamp, now: Timestamp) ->
 }
 
 /// Returns what a stale segment file is, why it exists and when Kafka removes it.
-pub fn leftover(log: &RetainedLog, of: &StaleSegment, now: Timestamp, is_served: bool) -> String {
+pub(crate) fn leftover(log: &RetainedLog, of: &StaleSegment, now: Timestamp, is_served: bool) -> String {
     let explanation = explain_stale_file(log, of, now, is_served);
     format!("{}: {explanation}", verdict(RetentionVerdict::Leftover))
 }
@@ -162,7 +162,7 @@ pub(crate) fn suffix(kind: StaleSegmentKind) -> &'static str {
 }
 
 /// Returns the compaction backlog of a partition and what stalls the log cleaner, or `None` if it is not compacted.
-pub fn backlog(log: &RetainedLog, judged: &LogRetention) -> Option<String> {
+pub(crate) fn backlog(log: &RetainedLog, judged: &LogRetention) -> Option<String> {
     let dirty = judged.dirty?;
     let mut message = format!(
         "The compaction backlog is {} of {}, with up to {} keys.",
@@ -195,7 +195,7 @@ pub fn backlog(log: &RetainedLog, judged: &LogRetention) -> Option<String> {
 }
 
 /// Returns why a topic's segments stay: what blocks them, else the reason that keeps the most bytes.
-pub fn why(topic: &TopicRetention) -> String {
+pub(crate) fn why(topic: &TopicRetention) -> String {
     let part = |verb: &str, (cause, amount): &(RetentionReason, Amount)| {
         format!("{} {verb} by {}", text::bytes(amount.bytes), reason(*cause))
     };
@@ -211,14 +211,14 @@ pub fn why(topic: &TopicRetention) -> String {
 }
 
 /// Returns the largest timestamp of a segment. A `*` marks a time that comes from the file, not from a record.
-pub fn largest(segment: &SegmentFacts) -> String {
+pub(crate) fn largest(segment: &SegmentFacts) -> String {
     let is_file_time = segment.time_source == TimeSource::FileTime;
     let mark = if is_file_time { "*" } else { "" };
     format!("{}{mark}", day(segment.largest_timestamp))
 }
 
 /// Returns a time in UTC to the minute.
-pub fn day(at: Timestamp) -> String {
+pub(crate) fn day(at: Timestamp) -> String {
     let full = text::date_time(at, &jiff::tz::TimeZone::UTC);
     match full.rsplit_once(':') {
         Some((minute, _)) => minute.to_owned(),

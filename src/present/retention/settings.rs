@@ -11,7 +11,7 @@ use crate::present::text;
 use crate::terms::Timestamp;
 
 /// Returns a cleanup policy as it is written in a config.
-pub fn policy(policy: CleanupPolicy) -> &'static str {
+pub(crate) fn policy(policy: CleanupPolicy) -> &'static str {
     match policy {
         CleanupPolicy::Delete => "delete",
         CleanupPolicy::Compact => "compact",
@@ -21,7 +21,7 @@ pub fn policy(policy: CleanupPolicy) -> &'static str {
 }
 
 /// Returns the retention limits and the cleanup policy of a partition, each with the level that set it.
-pub fn limits(log: &RetainedLog) -> String {
+pub(crate) fn limits(log: &RetainedLog) -> String {
     let rows = limit_rows(log).map(|(key, value)| format!("{key} {value}"));
     let tiered = if log.limits.tiered { ". The topic is tiered, so these are its local limits." } else { "" };
     format!("{}{tiered}", rows.join(", "))
@@ -94,7 +94,7 @@ pub(crate) fn high_watermark_text(high_watermark: HighWatermark) -> String {
 }
 
 /// Returns the source and the age of a partition's high watermark, log start offset and settings.
-pub fn sources(log: &RetainedLog, sources: &FactSources, now: Timestamp) -> String {
+pub(crate) fn sources(log: &RetainedLog, sources: &FactSources, now: Timestamp) -> String {
     let facts = &log.facts;
     let dated = |source: &str, at: Option<Timestamp>| match at {
         Some(at) => format!("{source}, {}", text::age(at, now)),
@@ -139,7 +139,7 @@ pub fn sources(log: &RetainedLog, sources: &FactSources, now: Timestamp) -> Stri
 }
 
 /// Returns the disk space that a partition's size limit allows for the whole topic, or `None` without such a limit.
-pub fn budget(log: &RetainedLog) -> Option<String> {
+pub(crate) fn budget(log: &RetainedLog) -> Option<String> {
     let budget = TopicBudget::of(log).filter(|_| log.limits.evidence.size_applies())?;
     Some(format!(
         "{} x {} x RF {} = {}. The peak is {}, plus up to {} in .deleted files.",
@@ -153,7 +153,7 @@ pub fn budget(log: &RetainedLog) -> Option<String> {
 }
 
 /// Returns a setting with its value, the level and the key that set it, and the values that it overrides.
-pub fn setting(of: &EffectiveSetting) -> String {
+pub(crate) fn setting(of: &EffectiveSetting) -> String {
     format!("{:<32} {:<20} {}", of.name, of.in_force.value, setting_origin(of))
 }
 
@@ -171,6 +171,6 @@ pub(crate) fn setting_origin(of: &EffectiveSetting) -> String {
 }
 
 /// Returns the level that set a value.
-pub fn source<T>(value: &LogConfigValue<T>) -> String {
+pub(crate) fn source<T>(value: &LogConfigValue<T>) -> String {
     value.source.to_string()
 }

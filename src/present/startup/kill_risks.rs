@@ -9,7 +9,7 @@ use crate::present::text;
 const TOLERANCE_PERCENT: i64 = 25;
 
 /// Returns the kill risks that the earlier startups and the supervisor show.
-pub fn kill_risks(history: &History) -> Vec<String> {
+pub(crate) fn kill_risks(history: &History) -> Vec<String> {
     let supervision = &history.supervision;
     let mut found = Vec::new();
     found.extend(probe(&history.failed, supervision.in_pod));
@@ -72,7 +72,10 @@ fn probe(failed: &[Attempt], in_pod: bool) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::observe::{Cgroup, KernelKill, Supervision, UnitLimits};
+    use crate::observe::KernelKill;
+    use crate::observe::supervisor::Supervision;
+    use crate::observe::supervisor::cgroup::Cgroup;
+    use crate::observe::supervisor::systemd::UnitLimits;
 
     fn attempt(seconds: i64, end: BootEnd) -> Attempt {
         Attempt { began: None, lasted_ms: Some(seconds * 1000), logs: (1, 9), end }

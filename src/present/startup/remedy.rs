@@ -7,7 +7,7 @@ const TRUNCATED_METADATA: &str = "Kafka truncated the metadata log, and topics c
      startup. Stop the other brokers too, before they truncate their copies. Then run krescue metadata check";
 
 /// Returns the remedy for an exception or an error line.
-pub fn remedy(text: &str) -> Option<&'static str> {
+pub(crate) fn remedy(text: &str) -> Option<&'static str> {
     Signature::of(text)?.next.as_deref()
 }
 
@@ -21,7 +21,7 @@ pub(crate) fn urgent(trouble: &BootProblem) -> Option<&'static str> {
 }
 
 /// Returns the remedy for a failed startup: by its fatal error, or without one by the last known problem.
-pub fn after(boot: &Boot) -> Option<&'static str> {
+pub(crate) fn after(boot: &Boot) -> Option<&'static str> {
     let metadata = || boot.troubles.iter().find_map(urgent);
     if let Some(BootEnd::Died { cause }) = &boot.end {
         return remedy(cause).or_else(metadata);

@@ -158,7 +158,7 @@ impl TroubleText {
 }
 
 /// Describes how a startup ended.
-pub fn ended(end: &BootEnd) -> String {
+pub(crate) fn ended(end: &BootEnd) -> String {
     match end {
         BootEnd::Up => "the broker is up".to_owned(),
         BootEnd::Died { cause } if is_hang(cause) => cause.clone(),
@@ -174,7 +174,7 @@ pub fn ended(end: &BootEnd) -> String {
 }
 
 /// Describes how a startup ended, including a kill by the kernel.
-pub fn ended_by(end: &BootEnd, kernel: Option<&KernelKill>) -> String {
+pub(crate) fn ended_by(end: &BootEnd, kernel: Option<&KernelKill>) -> String {
     match kernel {
         Some(kill) => {
             let limit = if kill.by_cgroup {
@@ -192,7 +192,7 @@ pub fn ended_by(end: &BootEnd, kernel: Option<&KernelKill>) -> String {
 }
 
 /// Describes how far a broker has caught up, and the age of that information.
-pub fn catch_up(seen: &CatchUp, now: Timestamp) -> String {
+pub(crate) fn catch_up(seen: &CatchUp, now: Timestamp) -> String {
     let state = match seen.fenced {
         Some(true) => "fenced (no clients yet)",
         Some(false) => "registered",
@@ -210,7 +210,7 @@ pub fn catch_up(seen: &CatchUp, now: Timestamp) -> String {
 }
 
 /// Describes what the first retention pass after startup deletes. Returns `None` if it is known to delete nothing.
-pub fn first_pass(pass: &FirstPass) -> Option<String> {
+pub(crate) fn first_pass(pass: &FirstPass) -> Option<String> {
     let unknown = (!pass.unknown_topics.is_empty()).then(|| {
         format!(
             "the retention of {} is unknown, so the first retention pass may delete from them (see krescue segments)",
@@ -241,7 +241,7 @@ fn known_deletions(pass: &FirstPass) -> Option<String> {
 }
 
 /// Returns the name of a phase.
-pub fn phase(phase: BootPhase) -> &'static str {
+pub(crate) fn phase(phase: BootPhase) -> &'static str {
     match phase {
         BootPhase::Starting => "starting",
         BootPhase::Loading => "loading",
@@ -252,7 +252,7 @@ pub fn phase(phase: BootPhase) -> &'static str {
 }
 
 /// Describes the progress of a startup in one line: `loading 120 of 400 partitions (42%), about 18 min, until 14:20:31`.
-pub fn sentence(report: &BootReport, zone: &TimeZone) -> String {
+pub(crate) fn sentence(report: &BootReport, zone: &TimeZone) -> String {
     let activity = progress::activity(report);
     let bytes = report.progress.filter(|it| it.bytes_total > 0 && report.phase == BootPhase::Loading);
     let Some(bytes) = bytes else {
@@ -263,21 +263,14 @@ pub fn sentence(report: &BootReport, zone: &TimeZone) -> String {
     format!("{activity} ({percent}%), {left}")
 }
 
-/// Describes the progress of a startup like [`sentence`], and says whether it follows an unclean shutdown.
-pub fn situation(report: &BootReport, zone: &TimeZone) -> String {
-    let is_unclean = report.dirs.iter().any(|dir| dir.unclean == Some(true));
-    let after = if is_unclean { " after an unclean shutdown" } else { "" };
-    format!("the broker is starting{after}: {}", sentence(report, zone))
-}
-
 /// Returns the time left, its range and the expected end: `about 18 min (15 min to 24 min), until 14:20:31`.
-pub fn end(left: TimeEstimate, at: Timestamp, zone: &TimeZone) -> String {
+pub(crate) fn end(left: TimeEstimate, at: Timestamp, zone: &TimeZone) -> String {
     let until = Timestamp(at.0.saturating_add(left.likely_ms));
     format!("about {}, until {}", spread(left), text::clock(until, zone))
 }
 
 /// Returns an estimate with its range: `18 min (15 min to 24 min)`.
-pub fn spread(left: TimeEstimate) -> String {
+pub(crate) fn spread(left: TimeEstimate) -> String {
     let of = |ms: i64| text::duration(u64::try_from(ms).unwrap_or(0).div_ceil(1000));
     let (min, likely, max) = (of(left.least_ms), of(left.likely_ms), of(left.most_ms));
     if min == max {
@@ -288,13 +281,13 @@ pub fn spread(left: TimeEstimate) -> String {
 
 /// Returns each source with the numbers it provides, its problem and its file rotations. Ages are left out, so that
 /// callers can detect a change.
-pub fn source_state(report: &BootReport) -> Vec<(&'static str, &'static str, Option<&str>, u64)> {
+pub(crate) fn source_state(report: &BootReport) -> Vec<(&'static str, &'static str, Option<&str>, u64)> {
     let sources = report.sources.iter();
     sources.map(|of| (of.source.name(), provided(report, of.source), of.trouble.as_deref(), of.turned)).collect()
 }
 
 /// Returns the age of the byte progress once it is stale: `threads 12 s ago`.
-pub fn stale(report: &BootReport) -> Option<String> {
+pub(crate) fn stale(report: &BootReport) -> Option<String> {
     let by = report.bytes_by.filter(|_| report.phase == BootPhase::Loading)?;
     let source = report.sources.iter().find(|of| of.source == by)?;
     let at = source.at?;
@@ -313,7 +306,7 @@ fn provided(report: &BootReport, source: BootSource) -> &'static str {
 }
 
 /// Returns where a report's numbers come from and how old they are: `threads (bytes) now, log (partitions) 3 s ago`.
-pub fn sources(report: &BootReport, now: Timestamp) -> String {
+pub(crate) fn sources(report: &BootReport, now: Timestamp) -> String {
     let parts = report.sources.iter().map(|source| {
         let name = format!("{}{}", source.source.name(), provided(report, source.source));
         let name = match source.turned {

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use crate::check::label::Label;
-use crate::plan::version_source::is_guessed;
+use crate::plan::version_source::is_stored_guess;
 use crate::plan::{DownHost, HostVote, ReplicaEnd};
 use crate::present::findings::printable;
 use crate::present::text::{bytes, count, plural};
@@ -91,7 +91,7 @@ impl Host {
 
     /// Returns the host's Kafka release, unless krescue has only guessed it.
     pub(crate) fn release(&self) -> Option<KafkaVersion> {
-        let is_known = !self.version_source.as_deref().is_some_and(is_guessed);
+        let is_known = !self.version_source.as_deref().is_some_and(is_stored_guess);
         self.kafka_version.as_ref().filter(|_| is_known)?.parse().ok()
     }
 

@@ -278,7 +278,7 @@ mod tests {
     use super::*;
 
     fn overrides(text: &str) -> BTreeMap<String, Overrides> {
-        crate::settings::parse_topic_config(text.as_bytes()).unwrap()
+        crate::settings::topic_config::parse_topic_config(text.as_bytes()).unwrap()
     }
 
     #[test]

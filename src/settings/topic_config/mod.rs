@@ -13,13 +13,9 @@
 mod file;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 pub(crate) use self::file::{TopicConfigFile, TopicEntry};
-use super::SettingsError;
-use crate::format::text::decode;
 use crate::plan::LogConfig;
-use crate::terms::limits;
 
 /// A topic's overrides, by Kafka's key.
 pub type Overrides = BTreeMap<String, String>;
@@ -30,7 +26,7 @@ pub type Overrides = BTreeMap<String, String>;
 /// # Errors
 ///
 /// Returns the key and the reason if Kafka would reject a value.
-pub fn apply_overrides<'a>(
+pub(crate) fn apply_overrides<'a>(
     base: LogConfig,
     overrides: impl IntoIterator<Item = (&'a str, &'a str)>,
 ) -> Result<LogConfig, (String, String)> {
@@ -67,22 +63,15 @@ pub fn apply_overrides<'a>(
     Ok(config)
 }
 
-/// Reads a file of topic overrides.
-///
-/// # Errors
-///
-/// Fails if the file is unreadable, a line is malformed, or Kafka would reject a value.
-pub fn read_topic_config(path: &Path) -> Result<BTreeMap<String, Overrides>, SettingsError> {
-    Ok(TopicConfigFile::read(path)?.overrides())
-}
-
 /// Parses the bytes of a file of topic overrides.
 ///
 /// # Errors
 ///
 /// Returns the line, counted from 1, and the reason why it cannot be used.
+#[cfg(feature = "testing")]
 pub fn parse_topic_config(bytes: &[u8]) -> Result<BTreeMap<String, Overrides>, (usize, String)> {
-    let text = decode(bytes, limits::TOPIC_CONFIG.len()).map_err(|error| (1, error.to_string()))?;
+    let text = crate::format::text::decode(bytes, crate::terms::limits::TOPIC_CONFIG.len())
+        .map_err(|error| (1, error.to_string()))?;
     Ok(TopicConfigFile::parse(&text)?.overrides())
 }
 

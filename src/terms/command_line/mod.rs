@@ -148,11 +148,6 @@ impl<S> Builder<S> {
         values.into_iter().fold(self, add)
     }
 
-    /// Adds `…`, which stands for the options of the current run.
-    pub(crate) fn and_so_on(self) -> Self {
-        self.followed_by([Word::flag("…")])
-    }
-
     fn followed_by(self, words: impl IntoIterator<Item = Word>) -> Self {
         Self(self.0.followed_by(words), PhantomData)
     }

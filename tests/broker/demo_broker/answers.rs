@@ -18,7 +18,7 @@ use kafka_protocol::messages::{
     MetadataResponse, OffsetForLeaderEpochRequest, RequestHeader, TopicName,
 };
 use kafka_protocol::protocol::{Encodable as _, StrBytes};
-use krescue::client::{Api, decode_response};
+use krescue::testing::client::{Api, decode_response};
 use serde_json::json;
 use test_support::real_kafka::broker::{Broker, STARTUP_TIMEOUT};
 

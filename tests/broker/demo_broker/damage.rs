@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use krescue::demo::{DemoTree, write_broker};
+use krescue::demo::DemoTree;
+use krescue::testing::demo::write_broker;
 use test_support::fixture::partition_dir;
 use test_support::real_kafka::batches::batches;
 use test_support::real_kafka::compare::{differences, is_compared, order};

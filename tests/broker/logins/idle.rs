@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use krescue::client::{Address, Client, ClientError};
-use krescue::format::properties::Properties;
 use krescue::terms::TopicPartition;
+use krescue::testing::client::{Address, Client, ClientError};
+use krescue::testing::format::properties::Properties;
 use test_support::real_kafka::admin::Admin;
 use test_support::real_kafka::broker::STARTUP_TIMEOUT;
 use test_support::security::{PASSWORD, login};

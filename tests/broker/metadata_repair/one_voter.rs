@@ -1,7 +1,8 @@
 //! A quorum of one voter: a combined node, or a controller with one broker.
 
-use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who};
 use krescue::terms::Timestamp;
+use krescue::testing::engine::apply_here;
 use test_support::metadata_damage::{DAMAGE, Log, damage, names};
 use test_support::real_kafka::tree;
 use test_support::storage::StoppingStorage;

@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
-use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who};
 use krescue::terms::Timestamp;
+use krescue::testing::engine::apply_here;
 use serde_json::Value;
 
 use crate::reference_loader::work_folder;
@@ -259,13 +260,14 @@ impl StoppedNode {
         let hash = hash.unwrap_or_else(|| panic!("no plan: {}", planned.tail()));
         let stored = PlanStore::new(&self.state_dir()).find(hash).unwrap();
         let (now, who) = (Timestamp(self.source.now), Who::named("a test"));
-        let spec = JobSpec { threads: Some(1), ..JobSpec::of(&stored, now, who, Confirmed::YesToAll) };
+        let mut spec = JobSpec::of(&stored, now, who, Confirmed::YesToAll);
+        spec.threads = Some(1);
         let job = self.state_dir().join("jobs/killed");
         fs::create_dir_all(&job).unwrap();
         fs::write(job.join("spec.json"), serde_json::to_vec(&spec).unwrap()).unwrap();
         let (dir, mut last, mut seen) = (dir.to_owned(), listing(dir), 0);
         let storage = FaultyStorage::new(move |call| {
-            use krescue::disk::DiskAction::{List, Open, Read, Stat};
+            use krescue::testing::disk::DiskAction::{List, Open, Read, Stat};
             if matches!(call.action, List | Open | Read | Stat) {
                 return Fault::None;
             }

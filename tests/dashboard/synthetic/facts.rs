@@ -43,6 +43,7 @@ pub(super) fn broker() -> BrokerFacts {
         cluster_id: Some("MkU3OEVBNTcwNTJENDM2Qg".to_owned()),
         version: KafkaVersion::new(4, 1, 1),
         version_source: "jar beside kafka.service".to_owned(),
+        is_version_guessed: false,
         config: Some(PathBuf::from("/etc/kafka/server.properties")),
         presence: Presence::Down,
         supervisor: Some(Supervisor {
@@ -339,6 +340,7 @@ fn plan_of(logs: Logs<'_>) -> RecoveryPlan {
         act: PlanKind::Recover,
         kafka_version: KafkaVersion::new(4, 1, 1),
         version_source: "jar beside kafka.service".to_owned(),
+        is_version_guessed: false,
         now: NOW,
         hand_over: HandOver::Verify,
         quarantine: Some(PathBuf::from("/var/lib/krescue/quarantine")),

@@ -7,7 +7,7 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::submission::{FormResult, Submission};
-use crate::dashboard::kit::PROMPT_GUARD_MS;
+use crate::dashboard::kit::prompt::PROMPT_GUARD_MS;
 use crate::dashboard::state::advice::PlanFacts;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::work::WorkKind;

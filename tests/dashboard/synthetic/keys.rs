@@ -6,7 +6,7 @@ use crate::dashboard::event::Event;
 use crate::dashboard::forms::command::help::COMMANDS;
 use crate::dashboard::forms::command::parse::parse;
 use crate::dashboard::forms::overlay::Overlay;
-use crate::dashboard::kit::PROMPT_GUARD_MS;
+use crate::dashboard::kit::prompt::PROMPT_GUARD_MS;
 use crate::dashboard::kit::view::Theme;
 use crate::plan::StopState;
 use crate::present::facts::Presence;

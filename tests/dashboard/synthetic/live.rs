@@ -8,12 +8,14 @@ use crate::dashboard::event::Event;
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::admin_state::TemporaryChange;
 use crate::dashboard::forms::plan::admin_state::{ActiveChanges, CheckedPlan};
-use crate::dashboard::kit::PROMPT_GUARD_MS;
+use crate::dashboard::kit::prompt::PROMPT_GUARD_MS;
 use crate::observe::cluster::BrokerVolume;
+use crate::plan::admin::freed::BrokerFreed;
 use crate::plan::{
-    AdminPlan, AdminRequest, BrokerFreed, BrokerResult, FreeingProgress, GroupBelow, KeyChange, LiveAction, LiveLoss,
-    LiveMirrors, LivePlan, MirrorBelow, PlanFormat,
+    AdminPlan, AdminRequest, BrokerResult, FreeingProgress, GroupBelow, KeyChange, LiveAction, LiveLoss, LiveMirrors,
+    LivePlan, MirrorBelow, PlanFormat,
 };
+use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;
 use crate::present::facts::Presence;
 use crate::terms::{Offset, Timestamp, TopicPartition};
@@ -45,6 +47,7 @@ fn shortened() -> LivePlan {
         groups: Vec::new(),
         groups_unasked: Vec::new(),
         notes: Vec::new(),
+        deletes_later: false,
         mirrors: LiveMirrors::default(),
     }
 }
@@ -161,8 +164,8 @@ fn a_plan_is_applied_after_write_mode_and_the_confirmation() {
     session.event(Event::ChangeEnded {
         hash,
         result: Ok(vec![
-            "in effect, read back from brokers 1, 2, 3".to_owned(),
-            "each broker's next retention check runs within 5 min".to_owned(),
+            ResultLine::Done("in effect, read back from brokers 1, 2, 3".to_owned()),
+            ResultLine::NextCheck("each broker's next retention check runs within 5 min".to_owned()),
         ]),
     });
     assert_eq!(session.take_acts(), [Effect::AskCluster]);
@@ -188,8 +191,8 @@ fn freed_after(seconds: i64, stays: Option<Vec<String>>) -> Event {
         },
         plan: Arc::new(plan),
         done: vec![
-            "in effect, read back from brokers 1, 2, 3".to_owned(),
-            "each broker's next retention check runs within 5 min".to_owned(),
+            ResultLine::Done("in effect, read back from brokers 1, 2, 3".to_owned()),
+            ResultLine::NextCheck("each broker's next retention check runs within 5 min".to_owned()),
         ],
         stays,
     };
@@ -207,8 +210,8 @@ fn the_freed_space_is_followed_and_the_remaining_segments_are_explained() {
     session.event(Event::ChangeEnded {
         hash,
         result: Ok(vec![
-            "in effect, read back from brokers 1, 2, 3".to_owned(),
-            "each broker's next retention check runs within 5 min".to_owned(),
+            ResultLine::Done("in effect, read back from brokers 1, 2, 3".to_owned()),
+            ResultLine::NextCheck("each broker's next retention check runs within 5 min".to_owned()),
         ]),
     });
     session.event(freed_after(47, None));

@@ -9,6 +9,7 @@ use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::panes::mirror::columns::MirrorPage;
 use crate::dashboard::panes::mirror::state::MirrorRow;
+use crate::dashboard::panes::mirror::state::{Item, Section};
 use crate::disk::RealStorage;
 use crate::engine::{FactsRequest, read_cluster_facts};
 use crate::mirror::{Facts, FailoverPosition, FlowName, MirrorProperties, Thinning, known_flows};
@@ -119,9 +120,11 @@ fn rows_are_sorted_and_filtered_and_the_cursor_stays_on_its_row() {
     let again = |session: &mut Session| -> Vec<u64> {
         session.state.refresh();
         let Some(Ok(world)) = &session.state.world.mirror else { panic!("nothing was read") };
-        let order = session.state.view.mirror.order().iter();
-        let positions = &world.flows[0].positions;
-        order.map(|index| positions[*index].read_again.unwrap_or(u64::MAX)).collect()
+        let read_again = |item: &Item| {
+            let Item::Group(0, index) = *item else { panic!("not a group of the flow: {item:?}") };
+            world.flows[0].positions[index].read_again.unwrap_or(u64::MAX)
+        };
+        session.state.view.mirror.rows(Section::Groups).0.iter().map(read_again).collect()
     };
     let down = again(&mut session);
     assert!(down.is_sorted_by(|a, b| a >= b) && down.first() > down.last(), "{down:?}");
@@ -134,11 +137,11 @@ fn rows_are_sorted_and_filtered_and_the_cursor_stays_on_its_row() {
     let all = down.len();
     session.type_keys(&format!("/!^{}$\n", here.0));
     session.state.refresh();
-    assert!(session.state.view.mirror.order().len() < all);
+    assert!(session.state.view.mirror.rows(Section::Groups).0.len() < all);
     assert_ne!(selected(&mut session).0, here.0);
     session.press(KeyCode::Esc);
     session.state.refresh();
-    assert_eq!(session.state.view.mirror.order().len(), all);
+    assert_eq!(session.state.view.mirror.rows(Section::Groups).0.len(), all);
     session.type_keys(":sort nonsense\n");
     assert!(session.screen(200, 50).contains("There is no column named nonsense"));
 }

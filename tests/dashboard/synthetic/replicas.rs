@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::cli::Recording;
+use crate::client::admin::quorum::QuorumReplica;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::panes::replicas::state::stored::StoredReplicas;
@@ -11,7 +11,8 @@ use crate::dashboard::panes::replicas::state::table::ReplicaScope;
 use crate::dashboard::screen::root::Charset;
 use crate::dashboard::state::{Setup, Subject};
 use crate::disk::RealStorage;
-use crate::observe::cluster::{Cause, InSyncIn, Quorum, QuorumReplica, ReplicaRow};
+use crate::observe::cluster::{Cause, InSyncIn, Quorum, ReplicaRow};
+use crate::ops::recording::Recording;
 use crate::plan::{TruncationCause, TruncationForecast};
 use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::recording::{Fact, Recorded};

@@ -1,19 +1,21 @@
 //! A starting broker on the dashboard: its log dirs, its recovery threads, its losses and how the startup ends.
 
+use crate::check::crash_loop::forecast_report;
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::verdict::HostVerdict;
 use crate::log::FindingCode;
+use crate::observe::boot::report::SourceReport;
 use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
+use crate::observe::supervisor::Supervision;
+use crate::observe::supervisor::systemd::UnitLimits;
 use crate::observe::{
-    Attempt, BootProgress, BootReport, BootSource, CatchUp, DirReport, History, SourceReport, Supervision,
-    TimeEstimate, UnitLimits, WorkReport,
+    Attempt, BootProgress, BootReport, BootSource, CatchUp, DirReport, History, TimeEstimate, WorkReport,
 };
 use crate::plan::StopState;
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::facts::{BrokerFacts, Presence};
 use crate::present::recording::{Fact, Recorded};
-use crate::present::startup::crash_loop::forecast_report;
 use crate::present::urgency::Urgency;
 use crate::terms::{Offset, Timestamp};
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::{Duration, UNIX_EPOCH};
 
-use krescue::format::archive::{Node, entries};
+use krescue::testing::format::archive::{Node, entries};
 use serde_json::Value;
 use tempfile::TempDir;
 use test_support::namespace::{is_inside, mount_tmpfs};
@@ -72,7 +72,7 @@ impl Broker {
     /// Returns broker 3 of `krescue demo`, whose peers answer from a recording. It has three damaged partitions.
     pub(super) fn replicated() -> Self {
         let broker = Self::empty();
-        krescue::demo::write_broker(&broker.path("")).unwrap();
+        krescue::testing::demo::write_broker(&broker.path("")).unwrap();
         broker
     }
 

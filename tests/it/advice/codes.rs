@@ -48,7 +48,7 @@ const MOUNT: Next =
     Next::Outside("Only the administrator knows which device belongs there, and whether it is healthy.");
 const OTHER_PROCESS: Next = Next::Outside("krescue neither starts nor stops other processes.");
 
-/// Lists the codes with their steps. The match has no wildcard, so a new code does not compile without a row.
+/// Lists the codes with their steps.
 macro_rules! table {
     ($($($code:ident)|+ => $next:expr,)*) => {
         const CODES: &[FindingCode] = &[$($(FindingCode::$code,)+)*];
@@ -57,6 +57,7 @@ macro_rules! table {
             use Next::{AfterVerify, Harmless, HarmlessIn, OnFullVolume, Outside, OutsideIn, Step, UnloadableIn};
             match code {
                 $($(FindingCode::$code)|+ => $next,)*
+                other => panic!("{other:?} has no row"),
             }
         }
     };
@@ -247,6 +248,17 @@ fn prove(code: FindingCode) -> Result<(), String> {
         && summary["next_code"] == serde_json::to_value(about).unwrap()
         && (summary["verdict"] == "do_not_start") == about.is_some();
     holds.then_some(()).ok_or_else(|| format!("{why} But found {found:?}: {summary}"))
+}
+
+#[test]
+fn every_code_has_a_row() {
+    // The error for an unknown code lists all known ones.
+    let error = serde_json::from_str::<FindingCode>(r#""""#).unwrap_err().to_string();
+    let mut known: Vec<&str> = error.split_once("one of").unwrap().1.split('`').skip(1).step_by(2).collect();
+    let mut listed: Vec<String> = serde_json::from_value(serde_json::json!(CODES)).unwrap();
+    known.sort_unstable();
+    listed.sort_unstable();
+    assert_eq!(listed, known);
 }
 
 #[test]

@@ -208,7 +208,7 @@ fn after_ordinary_growth_each_topic_with_a_time_limit_loses_the_same_share() {
     }
     let cluster = Scripted::start();
     let (tree, topics) = (&cluster.tree, [("week", 4), ("short", 2), ("archive", 24)]);
-    let id = |hours: u64| krescue::terms::Uuid([u8::try_from(hours).unwrap(); 16]);
+    let id = |hours: u64| krescue::testing::terms::Uuid([u8::try_from(hours).unwrap(); 16]);
     crate::live::leaders::assign_topics(&cluster, &[1], 1, &topics.map(|it| (it.0, id(it.1))));
     fs::rename(tree.path("d1/__cluster_metadata-0"), tree.path("metadata")).unwrap();
     mount_tmpfs(&tree.path("d1"), "size=16m");

@@ -76,7 +76,7 @@ fn the_default_plan_says_what_kafka_rereads_and_names_the_faster_command() {
     let bytes = last.map(|it| it.used_len() as u64).sum();
     tear_tail(&broker);
     let plan = broker.run("recover").out;
-    let size = krescue::plan::size_text(bytes);
+    let size = krescue::testing::plan::size_text(bytes);
     assert!(plan.contains(&format!("Kafka rereads {size}")), "{size}: {plan}");
     assert!(plan.contains(" recover --hand-over clean\n"), "{plan}");
     flip_bit(&broker);

@@ -299,7 +299,7 @@ fn old_records_are_a_flood_only_in_a_replica_that_was_in_sync() {
     };
     assert!(is_blamed());
     let text = broker.read("data1/plain-0/partition.metadata");
-    let id = krescue::terms::Uuid::parse(text.split_whitespace().last().unwrap()).unwrap();
+    let id = krescue::testing::terms::Uuid::parse(text.split_whitespace().last().unwrap()).unwrap();
     // A `PartitionRecord` by which broker 9 leads, and is alone in the ISR.
     let (replicas, isr) = ([3, 0, 0, 0, 1, 0, 0, 0, 9], [2, 0, 0, 0, 9]);
     let record =

@@ -10,7 +10,7 @@ const EXCEPTIONS: &[&str] = &[
     // The help, and the hints of the parser about its own grammar.
     "cli/args/guesses.rs",
     "cli/help",
-    // A released constant or function gives the sentence as a `&'static str`.
+    // A constant or a function gives the sentence as a `&'static str`.
     "log/offset_gap.rs",
     "present/replicas/mod.rs",
     // The dashboard's state takes the sentence as a `&'static str`.
@@ -51,7 +51,7 @@ fn commands_in(file: &SourceFile, pattern: &Regex) -> Vec<String> {
 fn a_printed_command_is_a_value() {
     let pattern = command_pattern();
     let mut files = all_files();
-    files.retain(|it| !it.is_compat() && !it.path.to_string_lossy().ends_with("tests.rs"));
+    files.retain(|it| !it.path.to_string_lossy().ends_with("tests.rs"));
     let is_in = |file: &SourceFile, module: &str| file.path.starts_with(module);
     let checked = files.iter().filter(|file| !EXCEPTIONS.iter().any(|it| is_in(file, it)));
     let unused = EXCEPTIONS

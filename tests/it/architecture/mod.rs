@@ -72,8 +72,8 @@ fn may_use(file: &SourceFile, layer: &str, table: &BTreeMap<String, Vec<String>>
 fn forbidden_uses(files: &[SourceFile]) -> BTreeSet<String> {
     let table = layer_table();
     let mut origins = BTreeMap::new();
-    for file in files.iter().filter(|file| !file.is_compat()) {
-        for import in file.reexports().into_iter().filter(|it| !is_in_compat(&it.target)) {
+    for file in files {
+        for import in file.reexports() {
             if file.layer().as_ref() != import.target.first() {
                 origins.insert([file.module(), vec![import.name]].concat(), import.target);
             }
@@ -82,7 +82,7 @@ fn forbidden_uses(files: &[SourceFile]) -> BTreeSet<String> {
     let mut wrong = BTreeSet::new();
     // Tests may use any layer, whether they are inline or in a file of their own.
     for file in files.iter().filter(|file| file.layer().is_some() && !file.is_tests()) {
-        for mut path in file.paths().into_iter().filter(|path| !path.is_empty() && !is_in_compat(path)) {
+        for mut path in file.paths().into_iter().filter(|path| !path.is_empty()) {
             let mut used = vec![path[0].clone()];
             while let Some(origin) = (1..=path.len()).find_map(|end| origins.get(&path[..end])) {
                 path.clone_from(origin);
@@ -94,10 +94,6 @@ fn forbidden_uses(files: &[SourceFile]) -> BTreeSet<String> {
         }
     }
     wrong
-}
-
-fn is_in_compat(path: &[String]) -> bool {
-    path.first().is_some_and(|layer| layer == "compat")
 }
 
 #[track_caller]
@@ -152,42 +148,6 @@ fn a_forbidden_use_is_found_in_groups_and_through_reexports() {
             "ops/mod.rs may not use dashboard",
         ]
     );
-}
-
-/// The old paths in the `compat` files cross layers, so krescue itself must not use them.
-#[test]
-fn released_paths_are_only_for_other_programs() {
-    let files = all_files();
-    let modules: BTreeSet<_> = files.iter().map(SourceFile::module).collect();
-    let paths: Vec<_> = files.iter().map(|file| (file, file.layer(), file.paths())).collect();
-    let mut wrong = Vec::new();
-    for compat in files.iter().filter(|file| file.is_compat()) {
-        let layer = compat.module().pop().unwrap();
-        let moved = compat.reexports().into_iter().filter(|it| it.target[0] != layer);
-        let names: BTreeSet<String> = moved.map(|import| import.name).collect();
-        for (file, _, paths) in paths.iter().filter(|(file, own, _)| own.as_ref() != Some(&layer) && !file.is_compat())
-        {
-            for path in paths.iter().filter(|path| path.first() == Some(&layer)) {
-                let is_module = |end: usize| modules.contains(&path[..end]);
-                let item = (1..path.len()).find(|&index| !is_module(index + 1));
-                if item.is_some_and(|index| names.contains(&path[index])) {
-                    wrong.push(format!("{} uses {}", file.path.display(), path.join("::")));
-                }
-            }
-        }
-    }
-    assert_none(wrong);
-}
-
-#[test]
-fn the_layers_only_reexport_the_adapters() {
-    let files = all_files().into_iter().filter(|file| !file.is_compat());
-    assert_none(files.filter_map(|file| {
-        // A recording holds no report, so the dashboard reads its verdict from the rows.
-        let named = file.paths().iter().filter(|it| is_in_compat(it) && it[1] != "row_verdict").count();
-        let reexported = file.reexports().iter().filter(|it| is_in_compat(&it.target)).count();
-        (named > reexported).then(|| format!("{} uses compat", file.path.display()))
-    }));
 }
 
 #[test]

@@ -50,13 +50,9 @@ impl SourceFile {
         self.path.starts_with("dashboard/screen") || module.contains(&"view".to_owned()) && module[1] != "state"
     }
 
-    /// Checks whether the file is a test module.
+    /// Checks whether the file is a test module, or the exports for tests.
     pub(super) fn is_tests(&self) -> bool {
-        self.path.ends_with("tests.rs")
-    }
-
-    pub(super) fn is_compat(&self) -> bool {
-        self.path.starts_with("compat")
+        self.path.ends_with("tests.rs") || self.path == Path::new("testing.rs")
     }
 
     /// Returns every path that starts with `crate` or `super`, with `use` groups expanded.

@@ -24,17 +24,14 @@ const FOREIGN_TEXT: &[&str] = &[
 /// The modules that parse what the operator typed.
 const TYPED_TEXT: &[&str] = &["dashboard/panes/replicas/state/table.rs", "dashboard/forms/retention/state.rs"];
 
-/// The one reader of each sentence or keyword that a stored file or public type holds in place of a value.
+/// The one reader of each sentence or keyword that a stored file holds in place of a value.
 const STORED_SENTENCES: &[&str] = &[
     "check/cluster_facts.rs",
-    "compat/live_apply.rs",
     "log/finding.rs",
-    "plan/admin/later_loss.rs",
+    "plan/admin/plan.rs",
     "plan/version_source.rs",
-    "present/admin/next_check.rs",
     "present/metadata.rs",
     "terms/io_failure.rs",
-    "dashboard/kit/view/theme.rs",
 ];
 
 /// A method of `str` that looks for a pattern.

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
 
-use krescue::demo::{DemoTree, write_broker};
+use krescue::demo::DemoTree;
+use krescue::testing::demo::write_broker;
 use serde_json::Value;
 use test_support::demo::write_only_copy;
 use test_support::program::{RunOutput, run};

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use krescue::cli::command::{DumpDepth, dump};
-use krescue::ops::Exit;
+use krescue::testing::cli::Exit;
+use krescue::testing::cli::{DumpDepth, dump};
 use proptest::prelude::*;
 use serde_json::Value;
 use test_support::golden_archive::{Files, below, unpack};

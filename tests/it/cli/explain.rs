@@ -5,8 +5,8 @@ use std::fmt::Debug;
 use std::path::Path;
 
 use krescue::log::FindingCode;
-use krescue::observe::server_log::BootEnd;
-use krescue::ops::ErrorCode;
+use krescue::testing::observe::server_log::BootEnd;
+use krescue::testing::ops::ErrorCode;
 use regex::Regex;
 use serde::de::DeserializeOwned;
 use test_support::program::{RunOutput, run};

@@ -3,9 +3,10 @@
 use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
-use krescue::format::producer_snapshot::{SnapshotEntry, encode};
-use krescue::format::record_batch::BatchHeader;
-use krescue::terms::{Offset, ProducerEpoch, ProducerId};
+use krescue::terms::Offset;
+use krescue::testing::format::producer_snapshot::{SnapshotEntry, encode};
+use krescue::testing::format::record_batch::BatchHeader;
+use krescue::testing::terms::{ProducerEpoch, ProducerId};
 use test_support::fixture::{Tree, aborted_transaction};
 use test_support::program::{RunOutput, run};
 

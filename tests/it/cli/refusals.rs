@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::Read as _;
 use std::process::Stdio;
 
-use krescue::disk::{users_in, writers_in};
+use krescue::testing::disk::{users_in, writers_in};
 use test_support::fake_broker::FakeBroker;
 use test_support::fixture::Tree;
 use test_support::lock::hold_lock;

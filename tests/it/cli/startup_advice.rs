@@ -246,7 +246,7 @@ fn a_broker_that_is_still_fenced_is_catching_up() {
     let folder = tempfile::tempdir().unwrap();
     // The controller fenced this node when it shut down.
     let node = include_bytes!("../../golden/retention/node-4.4.0-clean.tar.zst");
-    krescue::disk::unpack(node, folder.path()).unwrap();
+    krescue::testing::disk::unpack(node, folder.path()).unwrap();
     let config = format!(
         "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:9093\n\
          controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n\

@@ -84,7 +84,7 @@ fn completions_and_manual_name_every_command() {
 fn every_help_fits_80_lines_of_80_columns() {
     let home = tempfile::tempdir().unwrap();
     let mut paths = vec![vec![], vec!["explain".to_owned()]];
-    let root = <krescue::cli::args::Args as clap::CommandFactory>::command();
+    let root = krescue::testing::cli::grammar();
     for command in root.get_subcommands().filter(|command| !command.is_hide_set()) {
         let name = command.get_name().to_owned();
         paths.extend(command.get_subcommands().map(|inner| vec![name.clone(), inner.get_name().to_owned()]));

@@ -158,7 +158,7 @@ fn the_text_of_watch_matches_its_snapshots() {
 fn the_text_of_replay_matches_its_snapshot() {
     let tmp = tempfile::tempdir().unwrap();
     let mut file = fs::File::create(tmp.path().join("r.jsonl")).unwrap();
-    std::io::copy(&mut krescue::demo::boot_recording(), &mut file).unwrap();
+    std::io::copy(&mut krescue::testing::demo::boot_recording(), &mut file).unwrap();
     let output = program(tmp.path()).env("TZ", "UTC").args(["replay", "r.jsonl"]).output();
     super::assert_snapshot("cli-replay", &finished(output.unwrap()).exits(0).out);
 }
@@ -436,7 +436,7 @@ fn a_recorded_watch_can_be_replayed() {
 fn a_recorded_cluster_is_replayed_as_text() {
     let tmp = tempfile::tempdir().unwrap();
     let mut recording = String::new();
-    krescue::demo::cluster_recording().read_to_string(&mut recording).unwrap();
+    krescue::testing::demo::cluster_recording().read_to_string(&mut recording).unwrap();
     // Kinds of facts from a newer krescue are skipped and counted.
     let later = "{\"at\":1796101499000,\"weather\":{\"rain\":true}}\n";
     let (head, rest) = recording.split_once('\n').unwrap();

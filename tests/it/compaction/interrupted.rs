@@ -33,7 +33,7 @@ fn stored_plan(host: &Host) -> StoredPlan {
     PlanStore::new(&host.path("kept")).find(summary["plan"].as_str().unwrap()).unwrap()
 }
 
-fn apply_on(host: &Host, storage: &dyn krescue::disk::Storage, plan: &StoredPlan) -> JobOutcome {
+fn apply_on(host: &Host, storage: &dyn krescue::testing::disk::Storage, plan: &StoredPlan) -> JobOutcome {
     apply(storage, &host.path("kept"), plan)
 }
 

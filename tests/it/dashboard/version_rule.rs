@@ -4,16 +4,13 @@ use std::fs;
 use std::sync::Arc;
 
 use crossterm::event::KeyCode;
-use krescue::dashboard::event::Event;
-use krescue::dashboard::kit::view::Theme;
-use krescue::dashboard::screen::root::{Appearance, Charset, Root};
-use krescue::dashboard::state::plan_request::PlanRequest;
-use krescue::dashboard::state::{Setup, State, Subject};
-use krescue::dashboard::update::handle;
 use krescue::demo::write_crashed;
 use krescue::engine::PlanStore;
-use krescue::present::facts::{BrokerFacts, Presence};
 use krescue::terms::{KafkaVersion, Timestamp};
+use krescue::testing::dashboard::{
+    Appearance, Charset, Event, PlanRequest, Root, Setup, State, Subject, Theme, handle,
+};
+use krescue::testing::present::facts::{BrokerFacts, Presence};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use test_support::fixture::{SEGMENT, Tree};
@@ -114,6 +111,7 @@ fn without_version() -> State {
         cluster_id: None,
         version: KafkaVersion::NEWEST_KNOWN,
         version_source: String::new(),
+        is_version_guessed: false,
         config: None,
         presence: Presence::Down,
         supervisor: None,

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::time::{Duration, SystemTime};
 
-use krescue::demo::write_broker;
+use krescue::testing::demo::write_broker;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use test_support::program::{RunOutput, run};

@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use std::process::Command;
 use std::sync::atomic::AtomicBool;
 
-use krescue::demo::{DemoTree, LargeSpec, write_crashed, write_full_disk, write_large, write_retention};
+use krescue::demo::{DemoTree, write_crashed};
 use krescue::engine::{PlanSpec, start_plan};
 use krescue::plan::{RecoveryPlan, Verdict};
+use krescue::testing::demo::{FullVolume, LargeSpec, fill_disk, write_large};
 use test_support::namespace::{alone, inside, is_alone, run_again};
 use test_support::program::run;
 use test_support::skip::skip;
@@ -45,7 +46,7 @@ fn the_crashed_demo_has_one_decision_and_two_trimmed_tails() {
     for name in ["notifications-0", "orders-2"] {
         let log = plan.partitions().find(|log| log.dir_name == name).unwrap();
         assert_eq!(log.verdict, Verdict::Recover);
-        assert!(krescue::present::offline::effect::shortens(log), "{name}");
+        assert!(krescue::testing::present::offline::effect::shortens(log), "{name}");
     }
 }
 
@@ -68,7 +69,8 @@ fn the_large_demo_is_valid_except_for_its_deliberate_damage() {
     assert_eq!(added.len(), 48);
     let count = |is: &dyn Fn(&krescue::plan::PartitionPlan) -> bool| added.iter().filter(|log| is(log)).count();
     assert_eq!(count(&|log| matches!(log.verdict, Verdict::Ask(_))), 4);
-    let cut = count(&|log| log.verdict == Verdict::Recover && krescue::present::offline::effect::shortens(log));
+    let cut =
+        count(&|log| log.verdict == Verdict::Recover && krescue::testing::present::offline::effect::shortens(log));
     assert_eq!(cut, 8);
     // Nothing was flushed, so everything is read.
     let read: u64 = added.iter().map(|log| log.scan_bytes).sum();
@@ -85,33 +87,13 @@ fn the_large_demo_is_valid_except_for_its_deliberate_damage() {
 }
 
 #[test]
-fn the_retention_demo_has_both_expired_and_retained_segments() {
-    let folder = tempfile::tempdir().unwrap();
-    let tree = write_retention(folder.path()).unwrap();
-    let config = tree.config.display().to_string();
-    let now = tree.now.0.to_string();
-    let arguments = ["--config", &config, "--now", &now, "segments", "--json"];
-    let ran = run(folder.path(), &arguments);
-    let mut found: BTreeMap<String, usize> = BTreeMap::new();
-    for line in ran.kind("segment") {
-        let word = |key: &str| line[key].as_str().unwrap().to_owned();
-        *found.entry(format!("{} {}", word("verdict"), word("reason"))).or_default() += 1;
-    }
-    for wanted in ["delete time", "delete size", "keep time", "keep active", "compact dirty_ratio"] {
-        assert!(found.contains_key(wanted), "{wanted} in {found:?}");
-    }
-    let limits = &ran.kind("retention")[0];
-    assert!(!limits["retention_ms_source"].is_null());
-}
-
-#[test]
 fn the_full_disk_demo_is_full_and_has_reclaimable_stale_files() {
     if !inside() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let demo = write_full_disk(folder.path()).unwrap();
-    assert_eq!(demo.volume.limit(), None);
+    let demo = fill_disk(folder.path(), write_crashed, Ok).unwrap();
+    assert!(matches!(demo.volume, FullVolume::Own(_)));
     let config = demo.tree.config.display().to_string();
     let now = demo.tree.now.0.to_string();
     let see = |words: &[&str]| {
@@ -152,10 +134,11 @@ fn the_full_disk_demo_is_full_and_has_reclaimable_stale_files() {
 
 #[test]
 fn the_recorded_startup_is_complete() {
-    use krescue::observe::server_log::BootEnd;
-    use krescue::present::recording::Fact;
+    use krescue::testing::observe::server_log::BootEnd;
+    use krescue::testing::present::recording::Fact;
 
-    let recording = krescue::cli::Recording::read(krescue::demo::boot_recording(), "demo").unwrap();
+    let recording =
+        krescue::testing::ops::recording::Recording::read(krescue::testing::demo::boot_recording(), "demo").unwrap();
     assert!(!recording.is_torn);
     let looks: Vec<_> = recording
         .facts
@@ -196,14 +179,13 @@ fn inside_without_mounts() -> bool {
 }
 
 #[test]
-fn the_full_disk_demo_states_its_limits_if_it_cannot_mount() {
+fn the_full_disk_demo_has_its_stale_files_even_if_it_cannot_mount() {
     if !inside_without_mounts() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let demo = write_full_disk(folder.path()).unwrap();
-    let limit = demo.volume.limit().unwrap();
-    assert!(limit.contains("no volume of its own could be mounted"), "{limit}");
+    let demo = fill_disk(folder.path(), write_crashed, Ok).unwrap();
+    assert!(matches!(demo.volume, FullVolume::Limited));
     let config = demo.tree.config.display().to_string();
     let now = demo.tree.now.0.to_string();
     let words = ["--config", &config, "--now", &now, "cleanup", "--leftovers", "--json"];

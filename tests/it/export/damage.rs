@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::{Attributes, BatchHeader, encode_batch};
 
 use super::{batch, export, offsets, plain, report, segment, skipped, value};
 

@@ -5,7 +5,8 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use krescue::demo::{write_broker, write_crashed};
+use krescue::demo::write_crashed;
+use krescue::testing::demo::write_broker;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;

@@ -4,8 +4,8 @@ use std::fs;
 use std::io::Read as _;
 use std::process::Stdio;
 
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::Attributes;
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::Attributes;
 use serde_json::json;
 use test_support::program::{program, run_output};
 

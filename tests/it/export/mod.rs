@@ -8,9 +8,10 @@ mod sources;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
-use krescue::terms::{ProducerEpoch, ProducerId, Timestamp};
+use krescue::terms::Timestamp;
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::{Attributes, BatchHeader, encode_batch};
+use krescue::testing::terms::{ProducerEpoch, ProducerId};
 use serde_json::Value;
 use test_support::batch::plain_header;
 use test_support::program::{RunOutput, run};

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use krescue::demo::write_crashed;
-use krescue::format::txn_index;
+use krescue::testing::format::txn_index;
 use serde_json::Value;
 use test_support::program::{RunOutput, run};
 
@@ -21,7 +21,7 @@ fn files(dir: &Path, extension: &str) -> Vec<String> {
 #[test]
 fn aborted_records_are_those_in_the_transaction_indexes_of_a_real_broker() {
     let home = tempfile::tempdir().unwrap();
-    krescue::disk::unpack(include_bytes!("../../golden/crashed/4.4.0.tar.zst"), home.path()).unwrap();
+    krescue::testing::disk::unpack(include_bytes!("../../golden/crashed/4.4.0.tar.zst"), home.path()).unwrap();
     let dirs = ["data1", "data2"].map(|dir| home.path().join(dir).join("transactions-0"));
     let dir = dirs.iter().find(|dir| dir.exists()).unwrap();
     let indexes: Vec<u8> = files(dir, ".txnindex").iter().flat_map(|it| fs::read(it).unwrap()).collect();

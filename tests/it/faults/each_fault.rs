@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-use krescue::disk::{DiskAction, RealStorage};
-use krescue::engine::{
-    CleanupSpec, JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpec, make_cleanup, plan_undo,
-};
-use krescue::plan::cleanup::{CleanupGoal, GroupCommits, StaleProof};
-use krescue::plan::{EvidenceSource, HandOver, OnLoss, ReplicaEvidence, TruncationTarget};
+use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, plan_undo};
+use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::testing::disk::{DiskAction, RealStorage};
+use krescue::testing::engine::{CleanupSpec, TruncationSpec, make_cleanup};
+use krescue::testing::plan::cleanup::{CleanupGoal, GroupCommits, StaleProof};
+use krescue::testing::plan::{EvidenceSource, ReplicaEvidence, TruncationTarget};
 use nix::libc::{EINTR, EIO, EMFILE, ENOSPC, EROFS};
 use test_support::apply::{apply, contents, copy_tree, sole_replica_evidence, stored};
 use test_support::faults::{Call, Fault, FaultyStorage};
@@ -226,6 +226,7 @@ fn faults_in_a_cleanup_are_recoverable() {
             logs: Vec::new(),
             kafka_version: KafkaVersion::NEWEST_KNOWN,
             version_source: "a test".to_owned(),
+            is_version_guessed: false,
             now: NOW,
             quarantine: Some(work.path("quarantine")),
             beside_broker: false,

@@ -6,11 +6,12 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use krescue::disk::{DiskAction, RealStorage};
-use krescue::engine::{DraftPlan, JobOutcome, PlanSpec, PlanStore, plan_here};
-use krescue::plan::retention::{HighWatermark, TimeSource};
+use krescue::engine::{DraftPlan, JobOutcome, PlanSpec, PlanStore};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
+use krescue::testing::disk::{DiskAction, RealStorage};
+use krescue::testing::engine::plan_here;
+use krescue::testing::plan::retention::{HighWatermark, TimeSource};
 use nix::libc::{EACCES, EINTR, EIO, EMFILE, ENOENT, ENOSPC, EROFS};
 use test_support::apply::{apply, contents, copy_tree, stored};
 use test_support::faults::{Call, Fault, FaultyStorage};
@@ -284,8 +285,9 @@ fn an_io_error_in_a_survey_is_reported_for_the_affected_dir() {
     let tree = Tree::t4();
     tree.add_partition("d1", "u-0", 2);
     let dirs = [tree.path("d1")];
-    let look =
-        |storage: &FaultyStorage| krescue::engine::survey_all(storage, &dirs, Timestamp(1_700_000_100_000)).remove(0);
+    let look = |storage: &FaultyStorage| {
+        krescue::testing::engine::survey_all(storage, &dirs, Timestamp(1_700_000_100_000)).remove(0)
+    };
     let storage = bad_sectors(|call| call.action == DiskAction::List && call.path.ends_with("t-0"));
     let usage = look(&storage).unwrap();
     let of = |name: &str| usage.logs.iter().find(|log| log.name == name).unwrap();
@@ -305,15 +307,15 @@ fn an_io_error_in_retention_is_a_finding_and_no_verdict_is_guessed() {
     tree.add_partition("d1", "u-0", 2);
     // After a clean shutdown only the ends of the indexes are read.
     tree.write("d1/.kafka_cleanshutdown", "");
-    let spec = krescue::engine::RetentionSpec {
+    let spec = krescue::testing::engine::RetentionSpec {
         log_dirs: vec![tree.path("d1")],
         selection: None,
-        beside: krescue::engine::BrokerActivity::Nobody,
+        beside: krescue::testing::engine::BrokerActivity::Nobody,
         is_sole_in_sync: Arc::new(|_| true),
         is_compacted: Arc::new(|_| false),
         threads: None,
     };
-    let read = |storage: &FaultyStorage| krescue::engine::read_retention(storage, &spec, &|| true).unwrap();
+    let read = |storage: &FaultyStorage| krescue::testing::engine::read_retention(storage, &spec, &|| true).unwrap();
     let bad_index = "t-0/00000000000000001000.timeindex";
     let storage = bad_sectors(move |call| call.action == DiskAction::Read && call.path.ends_with(bad_index));
     let reading = read(&storage);
@@ -350,11 +352,11 @@ fn files_that_a_running_broker_deletes_during_listing_are_not_findings() {
         if gone.iter().any(|name| call.path.ends_with(name)) { Fault::Fails(ENOENT) } else { Fault::None }
     });
     let dirs = [tree.path("d1")];
-    let usage = krescue::engine::survey_all(&storage, &dirs, Timestamp(0)).remove(0).unwrap();
+    let usage = krescue::testing::engine::survey_all(&storage, &dirs, Timestamp(0)).remove(0).unwrap();
     assert!(usage.is_whole && usage.logs.iter().all(|log| log.error.is_none()));
     assert_eq!(usage.logs.iter().map(|log| log.segments).sum::<u64>(), 4);
     let unreadable = |beside| {
-        let spec = krescue::engine::RetentionSpec {
+        let spec = krescue::testing::engine::RetentionSpec {
             log_dirs: dirs.to_vec(),
             selection: None,
             beside,
@@ -362,12 +364,12 @@ fn files_that_a_running_broker_deletes_during_listing_are_not_findings() {
             is_compacted: Arc::new(|_| false),
             threads: None,
         };
-        let read = krescue::engine::read_retention(&storage, &spec, &|| true).unwrap();
+        let read = krescue::testing::engine::read_retention(&storage, &spec, &|| true).unwrap();
         assert_eq!(read.logs.len(), 1);
         let of_dir = read.findings.iter().map(|(_, finding)| finding);
         let mut all = of_dir.chain(&read.logs[0].findings);
         all.any(|of| of.code == krescue::log::FindingCode::Unreadable)
     };
-    assert!(!unreadable(krescue::engine::BrokerActivity::LiveBroker { bytes_per_second: None }));
-    assert!(unreadable(krescue::engine::BrokerActivity::Nobody));
+    assert!(!unreadable(krescue::testing::engine::BrokerActivity::LiveBroker { bytes_per_second: None }));
+    assert!(unreadable(krescue::testing::engine::BrokerActivity::Nobody));
 }

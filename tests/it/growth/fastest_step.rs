@@ -4,8 +4,8 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
 use std::process::Command;
 
-use krescue::format::record_batch::UncheckedBatch;
 use krescue::terms::Offset;
+use krescue::testing::format::record_batch::UncheckedBatch;
 use serde_json::Value;
 use test_support::program::{run, run_output};
 use test_support::tools::can_trace;

@@ -10,10 +10,10 @@ use std::io::Write as _;
 use std::path::Path;
 
 use flate2::write::GzEncoder;
-use krescue::format::legacy_message::NewMessage;
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use krescue::terms::{Offset, Timestamp};
+use krescue::testing::format::legacy_message::NewMessage;
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use test_support::fixture::segment;
 use test_support::program::run;
 use test_support::volumes::fast_tempdir;

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use krescue::observe::server_log::{BootEvent, LogLine, LogReader};
+use krescue::testing::observe::server_log::{BootEvent, LogLine, LogReader};
 use proptest::prelude::*;
 use test_support::sweep;
 

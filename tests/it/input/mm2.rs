@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use krescue::mirror::ConnectFile;
+use krescue::testing::mirror::ConnectFile;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use test_support::program::{RunOutput, run};

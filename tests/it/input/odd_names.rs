@@ -3,7 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use krescue::plan::AdminRequest;
+use krescue::testing::cli::{grammar, normalized};
+use krescue::testing::plan::AdminRequest;
 use test_support::fixture::{Tree, file_name};
 use test_support::program::{RunOutput, run};
 use test_support::volumes::fast_tempdir;
@@ -87,12 +88,10 @@ fn a_request_for_the_cluster_never_has_a_topic_that_reads_as_an_option() {
     for topic in TOPICS {
         let command = AdminRequest::Restore { topic: topic.to_owned() }.command_text();
         let words: Vec<&str> = command.split(' ').collect();
-        let parsed = krescue::cli::args::normalized(["krescue"].iter().chain(&words).map(Into::into).collect());
-        let parsed = <krescue::cli::args::Args as clap::Parser>::try_parse_from(parsed.unwrap());
-        let Some(krescue::cli::args::Command::Retention(args)) = parsed.unwrap().command else {
-            panic!("{command}");
-        };
-        assert_eq!(args.topic, topic);
+        let words = normalized(["krescue"].iter().chain(&words).map(Into::into).collect()).unwrap();
+        let parsed = grammar().try_get_matches_from(words).unwrap();
+        let retention = parsed.subcommand_matches("retention").expect(&command);
+        assert_eq!(retention.get_one::<String>("topic").unwrap(), topic);
     }
     // A mistyped option is still an error.
     assert!(run(home.path(), &["segments", "--jsno"]).exits(2).err.contains("--json"));

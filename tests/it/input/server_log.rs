@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use krescue::observe::server_log::{Boot, BootEnd, BootEvent, Boots, LogReader, TimedEvent};
+use krescue::testing::observe::server_log::{Boot, BootEnd, BootEvent, Boots, LogReader, TimedEvent};
 use regex::Regex;
 use test_support::golden_archive::unpack;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use krescue::settings::{Overrides, parse_topic_config};
+use krescue::testing::settings::{Overrides, parse_topic_config};
 use proptest::prelude::*;
 
 use super::layouts::{ENCODINGS, with_encoding, with_prefix};

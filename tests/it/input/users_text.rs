@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use krescue::plan::{AdminRequest, QuotaLimit};
+use krescue::testing::plan::{AdminRequest, QuotaLimit};
 use tempfile::TempDir;
 use test_support::growth::clusters::Shape;
 use test_support::program::{RunOutput, run};

@@ -3,10 +3,11 @@
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::Path;
 
-use krescue::disk::{LogDirLock, RealStorage};
-use krescue::engine::{AUDIT_FILE, JobOutcome, PlanSpec};
+use krescue::engine::{JobOutcome, PlanSpec};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp, TopicPartition};
+use krescue::testing::disk::{LogDirLock, RealStorage};
+use krescue::testing::engine::AUDIT_FILE;
 use test_support::apply::{apply, contents, copy_tree, job_spec, stored};
 use test_support::fixture::{BATCH, SEGMENT, Tree};
 use test_support::namespace::needs_root;
@@ -213,7 +214,7 @@ fn apply_is_refused_if_any_configured_log_dir_is_locked() {
         let lock = LogDirLock::acquire(&RealStorage, &tree.path(dir)).unwrap();
         let mut job = job_spec(&plan);
         job.also_locked = vec![tree.path("d2")];
-        let outcome = krescue::engine::apply_here(&RealStorage, &state, &plan, &job, |_| ());
+        let outcome = krescue::testing::engine::apply_here(&RealStorage, &state, &plan, &job, |_| ());
         assert!(refused(outcome).contains("is locked by"));
         drop(lock);
     }

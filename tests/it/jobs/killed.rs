@@ -6,7 +6,8 @@ use std::io::{BufRead, BufReader, Read as _};
 use std::path::PathBuf;
 use std::process::{Child, Stdio};
 
-use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who};
+use krescue::testing::engine::apply_here;
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::signal::Signal;
 use test_support::apply::{contents, copy_tree};

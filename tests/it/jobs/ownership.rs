@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
-use krescue::disk::{DiskAction, LogDirLock, RealStorage};
 use krescue::engine::{JobOutcome, PlanSpec, PlanStore, plan_undo};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
+use krescue::testing::disk::{DiskAction, LogDirLock, RealStorage};
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 use test_support::apply::{apply, contents, stored};

@@ -7,10 +7,12 @@ use std::path::PathBuf;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use krescue::engine::{BrokerActivity, DraftPlan, EngineError, PlanSpec, Reading, start_plan};
+use krescue::engine::{DraftPlan, EngineError, PlanSpec, Reading, start_plan};
 use krescue::log::FindingCode;
-use krescue::plan::{HandOver, LogDirPlan, LossReason, OnLoss, PartitionPlan, StepAction, Verdict};
+use krescue::plan::{HandOver, LogDirPlan, OnLoss, PartitionPlan, StepAction, Verdict};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::testing::engine::BrokerActivity;
+use krescue::testing::plan::LossReason;
 use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
 use test_support::memory_t4::codes;
 use test_support::sweep;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::{Arc, Mutex};
 
-use krescue::disk::{DiskAction, RealStorage};
 use krescue::engine::{JobOutcome, PlanSpec, StoredPlan};
 use krescue::terms::{KafkaVersion, Timestamp};
+use krescue::testing::disk::{DiskAction, RealStorage};
 use test_support::apply::{apply, contents, stored};
 use test_support::faults::{Fault, FaultyStorage};
 use test_support::fixture::{BATCH, Tree, file_name, indexes};

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::process::Command;
 
-use krescue::format::properties::Properties;
+use krescue::testing::format::properties::Properties;
 use test_support::program::{RunOutput, run_output};
 
 const PLUGIN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/kubectl-krescue");

@@ -1,6 +1,6 @@
 //! The settings of the sample configurations in Kafka's releases.
 
-use krescue::settings::ConfigCheck;
+use krescue::testing::settings::ConfigCheck;
 use test_support::shipped::shipped;
 
 #[test]

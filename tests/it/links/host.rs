@@ -22,7 +22,7 @@ pub(super) fn owned_by_user() -> Host {
         .with_options("--config server.properties --state-dir kafka/state --kafka-version 4.4.0");
     let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/damaged-metadata/combined-4.4.0.tar.zst");
     fs::create_dir(host.path("kafka")).unwrap();
-    krescue::disk::unpack(&fs::read(archive).unwrap(), &host.path("kafka")).unwrap();
+    krescue::testing::disk::unpack(&fs::read(archive).unwrap(), &host.path("kafka")).unwrap();
     let config = format!(
         "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:0\n\
          listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0\ncontroller.listener.names=CONTROLLER\n\

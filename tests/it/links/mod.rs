@@ -7,7 +7,7 @@ use std::fs;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use krescue::disk::{Ownership, Piece, RealStorage, Storage as _};
+use krescue::testing::disk::{Ownership, Piece, RealStorage, Storage as _};
 use rustix::fs::{CWD, RenameFlags, XattrFlags, getxattr, renameat_with, setxattr};
 use test_support::host::Host;
 use test_support::namespace::needs_root;

@@ -2,7 +2,7 @@
 
 use std::sync::mpsc::channel;
 
-use krescue::engine::LiveStore;
+use krescue::testing::engine::LiveStore;
 use test_support::program::run;
 
 use super::scripted::{NOT_LEADER, Scripted, TIMED_OUT};

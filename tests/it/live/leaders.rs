@@ -6,7 +6,7 @@ use std::fs;
 use std::process::Stdio;
 use std::sync::mpsc;
 
-use krescue::terms::Uuid;
+use krescue::testing::terms::Uuid;
 use serde_json::{Value, json};
 use test_support::fixture::TOPIC_ID;
 use test_support::program::{RunOutput, program, run};

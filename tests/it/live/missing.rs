@@ -326,7 +326,7 @@ fn a_removed_segment_whose_indexes_remain_is_counted_once() {
 #[test]
 fn a_sole_replica_and_a_running_follower_warn_unless_kafka_deleted_the_segment() {
     let (sole, running) = (without(sole_replica(), 0), without_head());
-    let id = krescue::terms::Uuid::parse(running.script().topic_id).unwrap().0;
+    let id = krescue::testing::terms::Uuid::parse(running.script().topic_id).unwrap().0;
     let led_by_3 = [vec![1, 5, 0], int(0), id.to_vec(), vec![1, 1, 4], int(3)].concat();
     append(&running, "d1/__cluster_metadata-0/00000000000000000000.log", &metadata_batch(5, &led_by_3));
     let _lock = hold_lock_as_broker(&running.tree.path("d1"));
@@ -375,7 +375,7 @@ fn the_metadata_log_shows_that_a_high_watermark_is_from_a_deleted_topic() {
         ["preflight", "scan", "recover"].map(|it| severity(&cluster, it, "end_below_high_watermark") == "loss")
     };
     assert_eq!(is_reported(1, 2), [true; 3]);
-    let id = krescue::terms::Uuid::parse(cluster.script().topic_id).unwrap().0;
+    let id = krescue::testing::terms::Uuid::parse(cluster.script().topic_id).unwrap().0;
     let replicas = list([int(1)]);
     let records = [
         fields![[1, 2, 0], text("t"), old_id],

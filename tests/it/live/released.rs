@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::{env, fs};
 
-use krescue::engine::LiveStore;
+use krescue::testing::engine::LiveStore;
 use serde_json::{Value, json};
 use test_support::program::RunOutput;
 

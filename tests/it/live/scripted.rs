@@ -5,7 +5,7 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 
-use krescue::terms::Uuid;
+use krescue::testing::terms::Uuid;
 use test_support::fixture::{BatchSpec, TOPIC_ID, Tree};
 use test_support::program::{RunOutput, run};
 

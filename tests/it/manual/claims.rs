@@ -209,8 +209,8 @@ fn help_leads_with_the_names_of_the_manual_and_the_older_names_work() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_has_exactly_the_listed_commands() {
-    use krescue::dashboard::forms::command::parse::complete;
-    use krescue::dashboard::state::{Setup, State, Subject};
+    use krescue::testing::dashboard::complete;
+    use krescue::testing::dashboard::{Setup, State, Subject};
 
     let state = State::new(Setup {
         host: "kafka-01".to_owned(),

@@ -47,7 +47,7 @@ fn uneven_log_dirs() {
 #[ignore = "slow"]
 fn a_disk_is_failing() {
     let home = tempfile::tempdir().unwrap();
-    let broker = krescue::demo::write_broker(home.path()).unwrap();
+    let broker = krescue::testing::demo::write_broker(home.path()).unwrap();
     let mut book = Runbook::open("failing-disk", home.path()).on_host_of(&broker);
     let [kept, failing] = [0, 1].map(|it| broker.log_dirs[it].to_str().unwrap());
     book.replace("/data2 --to /data1", &format!("{failing} --to {kept}"));

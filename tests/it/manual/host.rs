@@ -1,6 +1,6 @@
 //! The demo's broker, as the host of an operator who follows the manual.
 
-use krescue::demo::write_broker;
+use krescue::testing::demo::write_broker;
 use test_support::demo::write_only_copy;
 use test_support::host::Host;
 

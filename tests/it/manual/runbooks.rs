@@ -3,7 +3,8 @@
 use std::fs;
 use std::io::Write as _;
 
-use krescue::demo::{write_broker, write_crashed, write_mirror};
+use krescue::demo::write_crashed;
+use krescue::testing::demo::{write_broker, write_mirror};
 use test_support::BINARY;
 use test_support::apply::copy_tree;
 use test_support::examples::{commands_under, examples, is_excerpt};
@@ -306,7 +307,7 @@ fn a_partition_has_no_leader() {
         fs::remove_dir_all(dir).unwrap();
     }
     let archive = include_bytes!("../../../demo-data/no-leader.tar.zst");
-    krescue::disk::unpack(archive, home.path()).unwrap();
+    krescue::testing::disk::unpack(archive, home.path()).unwrap();
     let config = fs::read_to_string(&broker.config).unwrap();
     fs::write(&broker.config, config.replace("/var/lib/kafka", home.path().to_str().unwrap())).unwrap();
     let mut book = Runbook::open("no-leader", home.path()).on_host_of(&broker);

@@ -95,7 +95,7 @@ fn lost_feature_levels_are_those_of_the_oldest_installed_release() {
 fn the_levels_of_the_formatting_are_not_used() {
     let (node, old) = (lost(), tempfile::tempdir().unwrap());
     let archive = include_bytes!("../../golden/damaged-metadata/broker-3.9.1.tar.zst");
-    krescue::disk::unpack(archive, old.path()).unwrap();
+    krescue::testing::disk::unpack(archive, old.path()).unwrap();
     let formatted = "data1/bootstrap.checkpoint";
     fs::copy(old.path().join(formatted), node.path(formatted)).unwrap();
     node.apply(&["rebuild"]);

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use krescue::disk::Storage;
 use krescue::engine::{JobOutcome, PlanStore, StoredPlan, plan_undo};
 use krescue::terms::Timestamp;
+use krescue::testing::disk::Storage;
 use test_support::apply::apply;
 use test_support::metadata_damage::damage;
 use test_support::power_cut::RecordingStorage;

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::UNIX_EPOCH;
 
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{BatchHeader, encode_batch};
 use krescue::terms::{LeaderEpoch, Timestamp};
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::{BatchHeader, encode_batch};
 use serde_json::Value;
 use tempfile::TempDir;
 use test_support::apply::contents;
@@ -32,7 +32,7 @@ pub(crate) struct Node {
 static FILES: LazyLock<Files> = LazyLock::new(|| {
     let folder = tempfile::tempdir().unwrap();
     let archive = include_bytes!("../../golden/damaged-metadata/combined-4.4.0.tar.zst");
-    krescue::disk::unpack(archive, folder.path()).unwrap();
+    krescue::testing::disk::unpack(archive, folder.path()).unwrap();
     fs::remove_dir_all(folder.path().join("rebuilt")).unwrap();
     for log_dir in ["data1", "data2"].map(|name| folder.path().join(name)) {
         for dir in names(&log_dir).iter().map(|name| log_dir.join(name)) {

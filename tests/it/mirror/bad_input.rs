@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use krescue::format::cursor::Cursor;
-use krescue::format::record_batch::HEADER_LEN;
+use krescue::testing::format::cursor::Cursor;
+use krescue::testing::format::record_batch::HEADER_LEN;
 use serde_json::Value;
 use test_support::program::{RunOutput, run};
 

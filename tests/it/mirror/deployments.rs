@@ -38,7 +38,7 @@ fn strimzi() -> Value {
 /// Runs `mirror` on a configuration, and on a source whose topic `big` accepts 5 MB.
 fn mirror(words: &[&str], configuration: &str) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
-    krescue::demo::write_mirror(home.path()).unwrap();
+    krescue::testing::demo::write_mirror(home.path()).unwrap();
     let source = ["mirror", "facts", "--cluster", "a=primary/data1,primary/data2"];
     let mut facts = run(home.path(), &source).lines().remove(0);
     let topics = &mut facts["facts"]["clusters"]["a"]["metadata"]["topics"];

@@ -3,16 +3,16 @@
 
 use std::collections::BTreeMap;
 
-use krescue::format::mirror_record::OffsetSync;
-use krescue::format::properties::Properties;
-use krescue::mirror::{
+use krescue::terms::{KafkaVersion, Offset, Timestamp};
+use krescue::testing::format::mirror_record::OffsetSync;
+use krescue::testing::format::properties::Properties;
+use krescue::testing::mirror::{
     AclFact, Acls, CheckpointFact, ClusterFacts, ClusterMetadata, CommitFact, ConfigOrigin, ConfigValue, Content,
     CopyFact, CopyProducer, ExcessFact, Facts, Flow, FlowName, FlowState, Folded, GroupFacts, InternalRecord,
     InternalTopic, LintReport, LiveFacts, LogFacts, MirrorProperties, PositionFact, PositionNote, PositionSource,
-    ReplicationPolicy, SyncsFacts, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason,
-    failover_positions, flow_status, flows_of_file, lint, partition_lag, promote_steps, translate, translations,
+    ReplicationPolicy, SyncsFacts, Thinning, TopicMetadata, TransactionalIds, Translated, TranslationReason, checklist,
+    failover_positions, flow_status, flows_of_file, lint, translate, translations,
 };
-use krescue::terms::{KafkaVersion, Offset, Timestamp};
 
 const NEW: KafkaVersion = KafkaVersion::new(4, 3, 1);
 const TOPIC: &str = "t";
@@ -164,11 +164,11 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
             Some(ClusterMetadata { brokers: BTreeMap::from([(1, None)]), ..ClusterMetadata::default() });
     }
     let report = lint(&facts, &flows);
-    let factor = |lint: &krescue::mirror::Lint| {
+    let factor = |lint: &krescue::testing::mirror::Lint| {
         let (key, rest) = lint.text.split_once(" is ")?;
         Some((key.to_owned(), rest.chars().next()?))
     };
-    let of_flow = |it: &&krescue::mirror::Lint| it.code == "E-RF" && it.flow.as_ref() == Some(&to.name);
+    let of_flow = |it: &&krescue::testing::mirror::Lint| it.code == "E-RF" && it.flow.as_ref() == Some(&to.name);
     let factors: BTreeMap<String, char> = report.lints.iter().filter(of_flow).filter_map(factor).collect();
     for (key, wanted) in [
         ("replication.factor", '2'),
@@ -367,7 +367,7 @@ fn offsets_reveal_retention_and_recreated_topics() {
 #[test]
 fn the_lag_is_counted_from_positions_syncs_and_ends() {
     let facts = facts(((0, 2100), (0, 1500)), Some(1999), &[(1990, 1490)]);
-    let lag = partition_lag(&facts, &flow(), TOPIC, 0);
+    let lag = flow_status(&facts, &flow()).partitions.remove(0);
     assert_eq!((lag.copied, lag.behind), (Some(Offset(1999)), Some(100)));
     let staleness = lag.copied.unwrap().0 - lag.last_sync.unwrap().upstream.0;
     assert_eq!(staleness, 9);
@@ -419,7 +419,7 @@ fn who_could_write_before_and_cannot_after_is_named() {
     }
     // The copied ACLs let no one write to the remote topic.
     assert_no_finding(&facts, &["W-ACL-WRITE", "I-NO-AUTHZ"]);
-    let steps = promote_steps(&facts, &flow(), Timestamp(0));
+    let steps = checklist(&facts, &flow(), Timestamp(0), Vec::new());
     let text = format!("{steps:?}");
     for (who, named) in [("alice", true), ("bob", true), ("eve", false), ("carl", false)] {
         assert_eq!(text.contains(&format!("User:{who}")), named, "{who}: {text}");
@@ -578,11 +578,11 @@ fn a_sync_that_cannot_be_decoded_is_counted_and_the_one_before_stays() {
 fn missing_write_access_is_found_from_the_target_alone() {
     let mut facts = facts(((0, 1), (0, 1)), None, &[]);
     facts.clusters.remove("primary");
-    let looks = krescue::mirror::detail_requests(&facts, &[flow()]);
+    let looks = krescue::testing::mirror::detail_requests(&facts, &[flow()]);
     assert_eq!(looks["secondary"].copies.len(), 1);
     let rules = vec![acl("alice", REMOTE, "READ", true), acl("mm2", "primary.^", "WRITE", true)];
     cluster(&mut facts, "secondary").live = Some(LiveFacts { acls: Some(Acls::Rules(rules)), ..LiveFacts::default() });
-    let steps = promote_steps(&facts, &flow(), Timestamp(0));
+    let steps = checklist(&facts, &flow(), Timestamp(0), Vec::new());
     assert_eq!(
         steps[4].facts[1..],
         ["on secondary, no ACL grants WRITE on t", "on secondary, only User:mm2 can WRITE to primary.t"]
@@ -599,7 +599,7 @@ fn where_names_are_kept_the_targets_own_topics_are_those_that_the_source_lacks()
     for topic in [TOPIC, "local.x"] {
         target.put(topic, 0, log((0, 1)));
     }
-    let steps = promote_steps(&facts, &flow, Timestamp(0));
+    let steps = checklist(&facts, &flow, Timestamp(0), Vec::new());
     assert_eq!(steps[7].facts, ["local.x"]);
     assert_eq!(steps[8].lines[1], "secondary->primary.topics = local[.]x, t");
 }

@@ -23,7 +23,7 @@ impl Mirror {
         let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/mirror");
         let packed = fs::read(golden.join(format!("active-active-{version}.tar.zst"))).unwrap();
         let folder = tempfile::tempdir().unwrap();
-        krescue::disk::unpack(&packed, folder.path()).unwrap();
+        krescue::testing::disk::unpack(&packed, folder.path()).unwrap();
         let text = fs::read_to_string(golden.join(format!("facts-{version}.txt"))).unwrap();
         Self { folder, lines: text.lines().map(str::to_owned).collect() }
     }

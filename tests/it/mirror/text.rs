@@ -15,7 +15,7 @@ fn clusters() -> tempfile::TempDir {
     let home = tempfile::tempdir().unwrap();
     let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/mirror");
     let packed = std::fs::read(golden.join("source-killed-4.3.1.tar.zst")).unwrap();
-    krescue::disk::unpack(&packed, home.path()).unwrap();
+    krescue::testing::disk::unpack(&packed, home.path()).unwrap();
     home
 }
 

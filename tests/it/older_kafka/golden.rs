@@ -11,7 +11,7 @@ use test_support::program::{RunOutput, run};
 fn unpack(version: &str) -> (TempDir, PathBuf) {
     let home = tempfile::tempdir().unwrap();
     let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/golden/zookeeper/{version}.tar.zst"));
-    krescue::disk::unpack(&fs::read(archive).unwrap(), home.path()).unwrap();
+    krescue::testing::disk::unpack(&fs::read(archive).unwrap(), home.path()).unwrap();
     let folder = home.path().join(format!("zookeeper-{version}"));
     (home, folder)
 }

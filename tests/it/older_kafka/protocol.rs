@@ -1,7 +1,10 @@
 //! The client sends only what an older broker supports.
 
-use krescue::client::{Address, Client, ClientConfig, ClientError};
+use std::time::Duration;
+
 use krescue::terms::TopicPartition;
+use krescue::testing::client::{Address, Client, ClientError};
+use krescue::testing::format::properties::Properties;
 
 use crate::live::scripted::Scripted;
 
@@ -19,7 +22,8 @@ fn replicas_needs_no_describe_topic_partitions() {
 async fn the_largest_timestamp_is_not_requested_with_version_6_of_list_offsets() {
     let cluster = Scripted::start();
     let address = Address::parse(&cluster.address()).unwrap();
-    let client = Client::new(ClientConfig::plaintext(vec![address])).unwrap();
+    let client =
+        Client::of_properties(vec![address], &Properties::parse(b"").unwrap(), Duration::from_mins(1)).unwrap();
     client.metadata(None).await.unwrap();
     let before = cluster.script().reads;
     let answer = client.newest(3, &[TopicPartition::new("t", 0)]).await;

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use krescue::disk::RealStorage;
-use krescue::engine::{CleanupSpec, JobOutcome, PlanStore, StoredPlan, make_cleanup, plan_undo};
-use krescue::plan::cleanup::{CleanupGoal, FreeableLog, FreeableSegment, GroupCommits, StaleProof};
+use krescue::engine::{JobOutcome, PlanStore, StoredPlan, plan_undo};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::testing::disk::RealStorage;
+use krescue::testing::engine::{CleanupSpec, make_cleanup};
+use krescue::testing::plan::cleanup::{CleanupGoal, FreeableLog, FreeableSegment, GroupCommits, StaleProof};
 use test_support::apply::{apply, contents, copy_tree, sole_replica_evidence};
 use test_support::fixture::{SEGMENT, Tree};
 use test_support::memory_t4::inputs;
@@ -100,6 +101,7 @@ impl CleanupCase {
             logs: self.log().into_iter().collect(),
             kafka_version: KafkaVersion::NEWEST_KNOWN,
             version_source: "a test".to_owned(),
+            is_version_guessed: false,
             now: NOW,
             quarantine: self.keeps.then(|| self.path("quarantine")),
             beside_broker: false,

@@ -14,9 +14,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use krescue::engine::{EngineError, JobOutcome, PlanStore, StoredPlan, plan_undo};
-use krescue::format::checkpoint::CheckpointFailure;
-use krescue::format::offset_checkpoint::OffsetCheckpoint;
-use krescue::plan::{HandOver, OnLoss, Quarantine, RecoveryInputs, StepAction, StopState, Verdict};
+use krescue::plan::{HandOver, OnLoss, Quarantine, StepAction, Verdict};
+use krescue::testing::format::checkpoint::CheckpointFailure;
+use krescue::testing::format::offset_checkpoint::OffsetCheckpoint;
+use krescue::testing::plan::{RecoveryInputs, StopState};
 use test_support::apply::{apply, stored};
 use test_support::golden_archive::unpack;
 use test_support::memory_dir::MemoryDir;
@@ -125,6 +126,7 @@ impl Judge<'_> {
                 | StepAction::CopyOut { .. }
                 | StepAction::MoveDir { .. }
                 | StepAction::SetOwner { .. } => continue,
+                other => panic!("unknown step: {other:?}"),
             };
             let path = Path::new("d1").join(self.name).join(&step.file);
             let Some(old) = self.before.get(&path) else {

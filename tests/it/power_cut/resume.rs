@@ -6,9 +6,11 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpec, plan_undo};
-use krescue::plan::{HandOver, OnLoss, TruncationTarget};
+use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, plan_undo};
+use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::testing::engine::TruncationSpec;
+use krescue::testing::plan::TruncationTarget;
 use test_support::apply::{apply, contents, copy_tree, sole_replica_evidence, stored};
 use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
 use test_support::power_cut::{CUTS_ONE_IN, CrashState, Files, Recording, RecordingStorage};

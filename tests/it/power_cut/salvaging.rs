@@ -1,7 +1,7 @@
 //! Power cuts during a salvage.
 
 use krescue::engine::JobOutcome;
-use krescue::format::offset_index;
+use krescue::testing::format::offset_index;
 use test_support::apply::{apply, copy_tree, stored};
 use test_support::memory_t4::inputs;
 use test_support::power_cut::{CUTS_ONE_IN, RecordingStorage};

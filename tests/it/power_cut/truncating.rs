@@ -1,9 +1,11 @@
 //! Power cuts during truncations.
 
-use krescue::engine::{JobOutcome, TruncationSpec};
-use krescue::format::file_name::PartitionFile;
-use krescue::plan::{HandOver, TruncationTarget};
+use krescue::engine::JobOutcome;
+use krescue::plan::HandOver;
 use krescue::terms::{Offset, TopicPartition};
+use krescue::testing::engine::TruncationSpec;
+use krescue::testing::format::file_name::PartitionFile;
+use krescue::testing::plan::TruncationTarget;
 use std::sync::Arc;
 use test_support::apply::{apply, sole_replica_evidence, stored};
 use test_support::golden_archive::unpack;

@@ -102,7 +102,7 @@ fn rank(verdict: &str) -> usize {
 /// Returns the verdict of `preflight` on the broker of `seed`, and whether its startup fails.
 fn compare(seed: u64) -> (String, bool) {
     let (home, folder, mut random) = (fast_tempdir(), fast_tempdir(), Random::new(seed));
-    let tree = krescue::demo::write_broker(folder.path()).unwrap();
+    let tree = krescue::testing::demo::write_broker(folder.path()).unwrap();
     // The demo's own damage would decide every verdict.
     for name in ["payments-1", "orders-2"] {
         fs::remove_dir_all(tree.log_dirs[0].join(name)).unwrap();
@@ -177,7 +177,7 @@ fn every_command_the_metrics_and_the_banner_give_one_verdict() {
 #[test]
 fn a_read_only_epoch_checkpoint_is_fatal_for_no_command() {
     let (home, folder) = (fast_tempdir(), fast_tempdir());
-    let tree = krescue::demo::write_broker(folder.path()).unwrap();
+    let tree = krescue::testing::demo::write_broker(folder.path()).unwrap();
     Fault::ReadOnlyEpochs.apply(&tree.log_dirs[0].join("orders-1"), &mut Random::new(0));
     if is_root() {
         tree.log_dirs.iter().for_each(|it| give_away(it));
@@ -194,7 +194,7 @@ fn a_read_only_epoch_checkpoint_is_fatal_for_no_command() {
 #[test]
 fn a_plan_names_a_duplicate_partition_once() {
     let (home, folder) = (fast_tempdir(), fast_tempdir());
-    let tree = krescue::demo::write_broker(folder.path()).unwrap();
+    let tree = krescue::testing::demo::write_broker(folder.path()).unwrap();
     Fault::Duplicate.apply(&tree.log_dirs[0].join("orders-1"), &mut Random::new(0));
     let ran = run(home.path(), &["--config", tree.config.to_str().unwrap(), "--kafka-version", "4.4.0", "recover"]);
     assert!(ran.out.contains("Kafka cannot load orders-1, and"), "{}", ran.out);

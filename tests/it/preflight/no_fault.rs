@@ -65,7 +65,7 @@ fn nodes(version: &'static str) -> Vec<Node> {
     let temporary = Rc::new(tempfile::tempdir().unwrap());
     let home = temporary.path();
     let archive = format!("{}/tests/golden/no-fault/{version}.tar.zst", env!("CARGO_MANIFEST_DIR"));
-    krescue::disk::unpack(&fs::read(archive).unwrap(), home).unwrap();
+    krescue::testing::disk::unpack(&fs::read(archive).unwrap(), home).unwrap();
     let states = fs::read_dir(home).unwrap().map(|it| it.unwrap().path());
     let nodes = states.flat_map(|it| [it.join("node1"), it.join("node2")]);
     let mut nodes: Vec<_> = nodes.filter(|it| it.exists()).collect();

@@ -1,6 +1,6 @@
 //! Plans, confirmations and jobs.
 
-use krescue::disk::{LockState, lock_state};
+use krescue::testing::disk::{LockState, lock_state};
 
 use super::*;
 
@@ -170,8 +170,8 @@ fn large_demo(temp: &Path) -> (Vec<String>, PathBuf) {
     let tree = temp.join("tree");
     std::fs::create_dir(&tree).unwrap();
     let cancel = std::sync::atomic::AtomicBool::new(false);
-    let spec = krescue::demo::LargeSpec { size: 16 << 20, cancel: &cancel };
-    let demo = krescue::demo::write_large(&tree, spec, &mut |_, _| {}).unwrap();
+    let spec = krescue::testing::demo::LargeSpec { size: 16 << 20, cancel: &cancel };
+    let demo = krescue::testing::demo::write_large(&tree, spec, &mut |_, _| {}).unwrap();
     let state = temp.join("state");
     let words = vec![
         "--config".to_owned(),

@@ -416,8 +416,8 @@ pub(super) fn damaged_and_full(size: (u16, u16)) -> (TempDir, Terminal) {
     let temp = tempfile::tempdir().unwrap();
     let (home, dir) = (temp.path(), temp.path().join("data1"));
     mount_tmpfs(&dir, "size=64m");
-    let tree = krescue::demo::write_broker(home).unwrap();
-    krescue::disk::unpack(include_bytes!("../../../demo-data/only-copy.tar.zst"), home).unwrap();
+    let tree = krescue::testing::demo::write_broker(home).unwrap();
+    krescue::testing::disk::unpack(include_bytes!("../../../demo-data/only-copy.tar.zst"), home).unwrap();
     for number in 0..3 {
         let deleted = dir.join(format!("old-clicks-{number}.{number:032x}-delete"));
         let copied = std::process::Command::new("cp").arg("-a").arg(home.join("data2/clicks-0")).arg(deleted).status();

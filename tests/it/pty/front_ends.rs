@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use krescue::demo::{write_broker, write_crashed};
+use krescue::demo::write_crashed;
+use krescue::testing::demo::write_broker;
 use test_support::fake_broker::unreachable_cluster;
 use test_support::namespace::mount_tmpfs;
 use test_support::program::{program, run_output};

@@ -37,7 +37,7 @@ fn the_mirror_demo_ends_with_offset_files_and_a_checklist() {
 #[test]
 fn mirror_without_a_command_shows_what_is_named_and_plans_for_the_flows_target() {
     let temp = tempfile::tempdir().unwrap();
-    let demo = krescue::demo::write_mirror(temp.path()).unwrap();
+    let demo = krescue::testing::demo::write_mirror(temp.path()).unwrap();
     let source = format!("primary={}", demo.tree.log_dirs[0].display());
     // Naming a broker prevents the chooser, whatever runs on this host.
     let (config, mm2) = (demo.tree.config.to_str().unwrap(), demo.mm2.to_str().unwrap());

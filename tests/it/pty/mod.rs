@@ -28,7 +28,7 @@ mod verdict;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use krescue::engine::{JobState, list_jobs};
+use krescue::testing::engine::{JobState, list_jobs};
 
 use crate::cli::preflight_stop::{broker, install_unit};
 use crate::cli::watch::{BEGUN, STARTED, say};

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use krescue::demo::{write_broker, write_crashed};
+use krescue::demo::write_crashed;
+use krescue::testing::demo::write_broker;
 use tempfile::TempDir;
 use test_support::fake_broker::unreachable_cluster;
 use test_support::lock::{hold_lock, hold_lock_as_broker};

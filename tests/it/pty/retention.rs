@@ -1,6 +1,6 @@
 //! Lasting and temporary changes of a topic's retention, against mock brokers.
 
-use krescue::demo::write_broker;
+use krescue::testing::demo::write_broker;
 use test_support::apply::copy_tree;
 use test_support::fixture::Tree;
 use test_support::lock::hold_lock_as_broker;

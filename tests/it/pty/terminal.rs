@@ -151,7 +151,7 @@ fn child_that_is_lost() {
 #[test]
 #[ignore = "started by a_panic_gives_the_terminal_back"]
 fn child_that_panics() {
-    let mut screen = krescue::dashboard::run::terminal::Screen::open().unwrap();
+    let mut screen = krescue::testing::dashboard::Screen::open().unwrap();
     screen.terminal().draw(|frame| frame.render_widget("the screen is taken", frame.area())).unwrap();
     // The parent presses a key once it has seen the frame.
     std::io::Read::read_exact(&mut std::io::stdin(), &mut [0]).unwrap();

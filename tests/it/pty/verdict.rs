@@ -1,6 +1,6 @@
 //! The verdict and the checks behind it.
 
-use krescue::demo::write_broker;
+use krescue::testing::demo::write_broker;
 use test_support::demo::write_only_copy;
 use test_support::fake_broker::unreachable_cluster;
 use test_support::fixture::{edit, file_name};

@@ -5,8 +5,9 @@
 //! uses real Kafka.
 
 use krescue::log::FindingCode;
-use krescue::plan::{HandOver, LossDecision, OnLoss, PartitionPlan, RecoveryInputs, StopState, Verdict};
+use krescue::plan::{HandOver, LossDecision, OnLoss, PartitionPlan, Verdict};
 use krescue::terms::Offset;
+use krescue::testing::plan::{RecoveryInputs, StopState};
 use test_support::fixture::{BATCH, SEGMENT, segment};
 use test_support::memory_dir::MemoryDir;
 use test_support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4, wrong_prefixes};

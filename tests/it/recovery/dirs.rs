@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use krescue::disk::RealStorage;
 use krescue::engine::{JobOutcome, PlanSpec, start_plan};
 use krescue::log::{Finding, FindingCode, Severity};
 use krescue::plan::{HandOver, LogDirPlan, Verdict};
 use krescue::terms::{KafkaVersion, Timestamp};
+use krescue::testing::disk::RealStorage;
 use test_support::apply::{apply, contents, stored};
 use test_support::fixture::{SEGMENT, Tree, segment};
 

@@ -1,9 +1,10 @@
 //! Missing, wrong and stale indexes, snapshots and other auxiliary files.
 
-use krescue::format::file_name::{FileKind, segment_file_name};
 use krescue::log::FindingCode;
-use krescue::plan::{OnLoss, RecoveryInputs, Verdict};
+use krescue::plan::{OnLoss, Verdict};
 use krescue::terms::{KafkaVersion, Offset};
+use krescue::testing::format::file_name::{FileKind, segment_file_name};
+use krescue::testing::plan::RecoveryInputs;
 use test_support::fixture::{BATCH, BatchSpec, indexes, segment};
 use test_support::memory_dir::MemoryDir;
 use test_support::memory_t4::{bytes_of, codes, inputs, log_name, open_transaction, run, t4, wrong_prefixes};

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use krescue::format::offset_checkpoint::OffsetCheckpoint;
-use krescue::format::producer_snapshot;
-use krescue::plan::{LogConfig, OnLoss, PartitionPlan, RecoveryInputs, StopState, Verdict};
+use krescue::plan::{OnLoss, PartitionPlan, Verdict};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::testing::format::offset_checkpoint::OffsetCheckpoint;
+use krescue::testing::format::producer_snapshot;
+use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
 use test_support::golden_archive::{Files, below, unpack};
 use test_support::memory_dir::MemoryDir;
 

@@ -5,8 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use krescue::engine::{JobOutcome, PlanSpec};
-use krescue::format::offset_checkpoint::OffsetCheckpoint;
-use krescue::plan::{HandOver, OnLoss, RecoveryInputs};
+use krescue::plan::{HandOver, OnLoss};
+use krescue::testing::format::offset_checkpoint::OffsetCheckpoint;
+use krescue::testing::plan::RecoveryInputs;
 use test_support::apply::{apply, stored};
 use test_support::golden_archive::{Files, unpack};
 use test_support::memory_dir::MemoryDir;

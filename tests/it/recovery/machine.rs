@@ -1,10 +1,13 @@
 //! Tests the recovery machine on small logs with known sizes and offsets, and on random damage.
 
-use krescue::format::file_name::{FileKind, PartitionFile, segment_file_name};
-use krescue::format::legacy_message::NewMessage;
-use krescue::log::{FindingCode, ScanStop, SegmentLimits, SegmentScan, SegmentScanner};
-use krescue::plan::{LossReason, OnLoss, RecoveryInputs, StepAction, StopState, Verdict};
+use krescue::log::FindingCode;
+use krescue::plan::{OnLoss, StepAction, Verdict};
 use krescue::terms::{Offset, Position, Timestamp};
+use krescue::testing::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use krescue::testing::format::legacy_message::NewMessage;
+use krescue::testing::log::RebuiltIndex;
+use krescue::testing::log::{ScanStop, SegmentLimits, SegmentScan, SegmentScanner};
+use krescue::testing::plan::{LossReason, RecoveryInputs, StopState};
 use proptest::prelude::*;
 use test_support::damage::{apply_damage, damage};
 use test_support::fixture::{BatchSpec, SEGMENT, segment};
@@ -26,7 +29,11 @@ fn a_whole_segment_gets_the_reference_indexes() {
     assert_eq!(bytes.len(), SEGMENT);
     let scan = scan(0, &bytes);
     assert_eq!((scan.valid_up_to, scan.next_offset), (Position(115_100), Offset(1000)));
-    assert_eq!((scan.offset_index.len(), scan.time_index.len()), (192, 300));
+    let (RebuiltIndex::Bytes(offset_index), RebuiltIndex::Bytes(time_index)) = (&scan.offset_index, &scan.time_index)
+    else {
+        panic!("the indexes are not in memory");
+    };
+    assert_eq!((offset_index.len(), time_index.len()), (192, 300));
     assert_eq!((scan.batches, scan.records, scan.stop), (100, 1000, ScanStop::EndOfFile));
 }
 

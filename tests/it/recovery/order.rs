@@ -1,9 +1,10 @@
 //! Logs for which the order of the steps matters. A startup after any prefix of the steps must reach the planned
 //! result.
 
-use krescue::format::producer_snapshot;
-use krescue::plan::{OnLoss, RecoveryInputs};
+use krescue::plan::OnLoss;
 use krescue::terms::Offset;
+use krescue::testing::format::producer_snapshot;
+use krescue::testing::plan::RecoveryInputs;
 use test_support::fixture::{BATCH, BatchSpec, aborted_transaction, file_name};
 use test_support::memory_dir::MemoryDir;
 use test_support::memory_t4::{bytes_of, inputs, log_name, open_transaction, run, t4, wrong_prefixes};

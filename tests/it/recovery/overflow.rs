@@ -1,9 +1,10 @@
 //! Segments whose offsets overflow the relative offsets of their index.
 
-use krescue::format::file_name::{FileKind, segment_file_name};
 use krescue::log::FindingCode;
-use krescue::plan::{LossReason, OnLoss, RecoveryInputs, StepAction, StopState, Verdict};
+use krescue::plan::{OnLoss, StepAction, Verdict};
 use krescue::terms::{KafkaVersion, Offset};
+use krescue::testing::format::file_name::{FileKind, segment_file_name};
+use krescue::testing::plan::{LossReason, RecoveryInputs, StopState};
 use test_support::fixture::{BATCH, BatchSpec, SEGMENT, indexes, segment};
 use test_support::memory_dir::MemoryDir;
 use test_support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4, wrong_prefixes};

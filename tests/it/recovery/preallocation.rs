@@ -1,8 +1,9 @@
 //! Logs with preallocated segments and indexes.
 
 use krescue::log::FindingCode;
-use krescue::plan::{LogConfig, OnLoss, RecoveryInputs, StepAction, StopState, Verdict};
+use krescue::plan::{OnLoss, StepAction, Verdict};
 use krescue::terms::{Offset, Position};
+use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
 use test_support::fixture::{SEGMENT, segment};
 use test_support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4};
 

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use krescue::disk::Storage;
 use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, plan_undo};
 use krescue::log::FindingCode;
-use krescue::plan::{Class, EvidenceSource, HandOver, LossReason, OnLoss, RecoveryInputs, ReplicaEvidence, Verdict};
+use krescue::plan::{Class, HandOver, OnLoss, Verdict};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::testing::disk::Storage;
+use krescue::testing::plan::{EvidenceSource, LossReason, RecoveryInputs, ReplicaEvidence};
 use test_support::apply::{apply, contents, copy_tree, stored};
 use test_support::fixture::{BATCH, SEGMENT, Tree, segment};
 use test_support::memory_dir::MemoryDir;

@@ -1,7 +1,8 @@
 //! A compaction that was interrupted with any subset of its `.swap` files, and an apply that is interrupted at any
 //! step.
 
-use krescue::plan::{OnLoss, RecoveryInputs};
+use krescue::plan::OnLoss;
+use krescue::testing::plan::RecoveryInputs;
 use test_support::memory_dir::MemoryDir;
 use test_support::memory_t4::{bytes_of, inputs, t4, wrong_prefixes};
 

@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use krescue::engine::{JobOutcome, PlanSpec, PlanStore, TruncationSpec, plan_undo};
-use krescue::format::file_name::FileKind;
+use krescue::engine::{JobOutcome, PlanSpec, PlanStore, plan_undo};
 use krescue::log::FindingCode;
-use krescue::plan::{
-    EvidenceSource, LogConfig, OnLoss, PartitionPlan, RecoveryInputs, ReplicaEvidence, StepAction, StopState,
-    Truncation, TruncationTarget, Verdict,
-};
+use krescue::plan::{OnLoss, PartitionPlan, StepAction, Verdict};
 use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, TopicPartition};
+use krescue::testing::engine::TruncationSpec;
+use krescue::testing::format::file_name::FileKind;
+use krescue::testing::plan::{
+    EvidenceSource, LogConfig, RecoveryInputs, ReplicaEvidence, StopState, Truncation, TruncationTarget,
+};
 use test_support::apply::{apply, contents, copy_tree, stored};
 use test_support::fixture::{BATCH, SEGMENT, TOPIC_ID, Tree, indexes, segment};
 use test_support::memory_dir::MemoryDir;

@@ -7,7 +7,7 @@ use std::os::unix::fs::{MetadataExt as _, symlink};
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
-use krescue::cli::Recording;
+use krescue::testing::ops::recording::Recording;
 use serde_json::Value;
 use test_support::apply::contents;
 use test_support::golden_archive::{Files, unpack};

@@ -1,6 +1,7 @@
 //! The files that each release has stored keep opening. `tests/golden/released/README.md` describes the fixtures.
 
 mod archive;
+mod library;
 pub(crate) mod scenarios;
 mod stored;
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
-use krescue::engine::LiveStore;
+use krescue::testing::engine::LiveStore;
 use serde_json::Value;
 use test_support::program::{RunOutput, run};
 

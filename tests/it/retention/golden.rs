@@ -5,13 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use krescue::cluster::{ConfigLevels, ConfigPhase, LogConfig};
-use krescue::disk::RealStorage;
-use krescue::engine::{BrokerActivity, RetentionSpec, read_retention};
-use krescue::plan::retention::{
+use krescue::terms::Timestamp;
+use krescue::testing::cluster::{ConfigLevels, ConfigPhase, LogConfig};
+use krescue::testing::disk::RealStorage;
+use krescue::testing::engine::{BrokerActivity, RetentionSpec, read_retention};
+use krescue::testing::plan::retention::{
     BrokerRules, LogFacts, RetentionLimits, RetentionReason, RetentionVerdict, TimeSource, plan_retention,
 };
-use krescue::terms::Timestamp;
 use serde_json::Value;
 use test_support::golden_archive::{Files, below, unpack};
 
@@ -111,8 +111,8 @@ fn verdicts_match_the_segments_that_brokers_deleted_and_their_rules() {
                 .filter(|(judged, _)| judged.verdict == RetentionVerdict::Delete)
                 .map(|(judged, segment)| {
                     let reason = match judged.reason {
-                        RetentionReason::LogStart => "start",
-                        other => other.name(),
+                        RetentionReason::LogStart => serde_json::json!("start"),
+                        other => serde_json::json!(other),
                     };
                     let source = match (judged.reason, segment.time_source) {
                         (RetentionReason::Time, TimeSource::FileTime) => Some("mtime"),

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use krescue::demo::{DemoTree, write_broker, write_crashed};
+use krescue::demo::{DemoTree, write_crashed};
+use krescue::testing::demo::write_broker;
 use serde_json::json;
 use test_support::apply::contents;
 use test_support::fixture::{BATCH, BatchSpec, Tree, indexes, segment};

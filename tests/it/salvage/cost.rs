@@ -3,8 +3,9 @@
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
 
-use krescue::engine::{JobEvent, Phase, start_plan};
-use krescue::format::producer_snapshot;
+use krescue::engine::{JobEvent, start_plan};
+use krescue::testing::engine::Phase;
+use krescue::testing::format::producer_snapshot;
 use test_support::fixture::{BatchSpec, Tree};
 use test_support::program::{RunOutput, run_output};
 use test_support::{BINARY, test_host};

@@ -1,6 +1,7 @@
 //! Whatever the damage, a salvage invents no record, and gives up a valid batch only by a decision.
 
-use krescue::engine::{JobOutcome, PlanStore, plan_here};
+use krescue::engine::{JobOutcome, PlanStore};
+use krescue::testing::engine::plan_here;
 use proptest::prelude::*;
 use test_support::apply::apply;
 use test_support::faults::{Fault, FaultyStorage};
@@ -70,7 +71,7 @@ proptest! {
         let plan = PlanStore::new(&tree.path("state")).save(made).unwrap();
         prop_assert_eq!(apply(&storage, &tree.path("state"), &plan), JobOutcome::Done);
         let salvage = plan.plan.log_dirs[0].partitions[0].verdict.salvage();
-        let lost = salvage.map(krescue::plan::salvage::Salvage::lost_offsets).unwrap_or_default();
+        let lost = salvage.map(krescue::testing::plan::salvage::Salvage::lost_offsets).unwrap_or_default();
 
         let mut expected = Vec::new();
         for (at, (base, old)) in (1000..).step_by(10).zip(original.chunks(BATCH)).enumerate() {

@@ -2,9 +2,10 @@
 
 use std::fs;
 
-use krescue::disk::{DiskAction, RealStorage};
-use krescue::engine::{JobOutcome, PlanStore, StoredPlan, plan_here, plan_undo};
+use krescue::engine::{JobOutcome, PlanStore, StoredPlan, plan_undo};
 use krescue::terms::Offset;
+use krescue::testing::disk::{DiskAction, RealStorage};
+use krescue::testing::engine::plan_here;
 use test_support::apply::{apply, contents};
 use test_support::faults::{Fault, FaultyStorage};
 use test_support::fixture::{BATCH, Tree, segment};

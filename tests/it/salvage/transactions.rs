@@ -2,9 +2,10 @@
 
 use std::fs;
 
-use krescue::format::producer_snapshot::{self, SnapshotEntry};
-use krescue::format::txn_index::{self, AbortedTxn};
-use krescue::terms::{Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::terms::{Offset, Timestamp};
+use krescue::testing::format::producer_snapshot::{self, SnapshotEntry};
+use krescue::testing::format::txn_index::{self, AbortedTxn};
+use krescue::testing::terms::{ProducerEpoch, ProducerId};
 use serde_json::{Value, json};
 use test_support::fixture::{Tree, aborted_transaction};
 use test_support::program::RunOutput;

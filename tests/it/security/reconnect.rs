@@ -4,9 +4,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::AlterReplicaLogDirsRequest;
-use krescue::client::{Address, Client, ClientError, Recipient};
-use krescue::format::properties::Properties;
 use krescue::terms::TopicPartition;
+use krescue::testing::client::{Address, Client, ClientError, Recipient};
+use krescue::testing::format::properties::Properties;
 use test_support::security::{PASSWORD, login};
 
 use super::mock::{ClientFolder, METADATA, MOVE, MockBroker};

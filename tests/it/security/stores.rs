@@ -1,6 +1,6 @@
 //! Key stores and trust stores, as `keytool` and `openssl` write them.
 
-use krescue::client::fuzzing;
+use krescue::testing::client::fuzzing;
 use test_support::security::{TRUST, inline_pem, key_store, stores};
 
 use super::mock::{ClientFolder, MockBroker, tls, tls_with_key};

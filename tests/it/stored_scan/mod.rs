@@ -15,7 +15,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use krescue::format::producer_snapshot;
+use krescue::testing::format::producer_snapshot;
 use test_support::fixture::{BatchSpec, Tree};
 use test_support::memory_t4::open_transaction;
 use test_support::program::{RunOutput, run_output};

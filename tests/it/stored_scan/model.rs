@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 
-use krescue::format::producer_snapshot;
+use krescue::testing::format::producer_snapshot;
 use rustix::fs::{FallocateFlags, fallocate};
 use test_support::fixture::{BatchSpec, aborted_transaction, file_name};
 use test_support::random::Random;

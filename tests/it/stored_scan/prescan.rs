@@ -230,7 +230,8 @@ fn a_broker_that_restarts_with_another_log_dir_is_followed() {
     let mut service = Service::start(&tree, "--config server.properties --interval 20ms");
     assert_eq!(service.pass()["partitions"], 1);
     tree.write("server.properties", format!("log.dirs={first},{second}\n"));
-    let _broker = krescue::disk::LogDirLock::acquire(&krescue::disk::RealStorage, &tree.path("d1")).unwrap();
+    let _broker =
+        krescue::testing::disk::LogDirLock::acquire(&krescue::testing::disk::RealStorage, &tree.path("d1")).unwrap();
     let pass = service.pass_with(|it| it["partitions"] == 2);
     assert_eq!(bytes(&pass), json!([segment(0).len(), 0]));
 }
@@ -241,7 +242,7 @@ fn the_rate_limits_only_reads_from_the_disk() {
     // At this rate the segment would take two minutes.
     let cached = Service::start(&tree, &format!("{ONCE} --rate 1KiB/s")).pass();
     assert!(cached["duration_ms"].as_u64().unwrap() < 60_000, "{cached}");
-    if krescue::settings::is_tmpfs(&tree.path(".")) {
+    if krescue::testing::settings::is_tmpfs(&tree.path(".")) {
         return skip("a temporary directory on a disk");
     }
     fs::remove_dir_all(tree.path("state")).unwrap();

@@ -5,7 +5,7 @@ use std::io::{BufRead as _, BufReader};
 use std::os::unix::fs::{FileExt as _, chown};
 use std::process::Stdio;
 
-use krescue::format::producer_snapshot;
+use krescue::testing::format::producer_snapshot;
 use rustix::fs::{FallocateFlags, fallocate};
 use test_support::fixture::BatchSpec;
 use test_support::namespace::needs_root;

@@ -123,7 +123,7 @@ fn a_reboot_and_an_error_in_the_kernel_log_end_the_trust() {
     host.assert_scanned_once();
     show("boot", "another\n", "/proc/sys/kernel/random/boot_id");
     host.assert_scanned_once();
-    let device = krescue::disk::Volume::of(&host.segment).unwrap().device_name().unwrap();
+    let device = krescue::testing::disk::Volume::of(&host.segment).unwrap().device_name().unwrap();
     show("kmsg", &format!("3,1,{},-;I/O error, dev {device}, sector 8\n", u64::MAX), "/dev/kmsg");
     assert_eq!([host.passes("preflight"), host.passes("preflight")], [1, 1]);
     host.shell("umount d1");

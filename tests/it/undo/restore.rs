@@ -5,10 +5,12 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use krescue::disk::{RealStorage, Storage};
-use krescue::engine::{EngineError, JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpec, plan_undo};
-use krescue::plan::{Class, EvidenceSource, HandOver, OnLoss, ReplicaEvidence, TruncationTarget};
+use krescue::engine::{EngineError, JobOutcome, PlanSpec, PlanStore, StoredPlan, plan_undo};
+use krescue::plan::{Class, HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::testing::disk::{RealStorage, Storage};
+use krescue::testing::engine::TruncationSpec;
+use krescue::testing::plan::{EvidenceSource, ReplicaEvidence, TruncationTarget};
 use proptest::prelude::*;
 use test_support::apply::{apply, copy_tree, stored};
 use test_support::damage::{apply_damage, damage};

@@ -3,10 +3,10 @@
 use std::io::Write as _;
 use std::path::Path;
 
-use krescue::disk::{DiskAction, RealStorage};
 use krescue::engine::{JobOutcome, PlanSpec};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
+use krescue::testing::disk::{DiskAction, RealStorage};
 use test_support::apply::{apply, contents, copy_tree, stored};
 use test_support::faults::{Fault, FaultyStorage};
 use test_support::fixture::{SEGMENT, Tree, indexes};

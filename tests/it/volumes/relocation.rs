@@ -6,10 +6,11 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use krescue::disk::RealStorage;
-use krescue::engine::{JobOutcome, PlanStore, RelocationSpec, StoredPlan, make_relocation};
+use krescue::engine::{JobOutcome, PlanStore, StoredPlan};
 use krescue::plan::{Class, Verdict};
 use krescue::terms::{KafkaVersion, Timestamp, TopicPartition};
+use krescue::testing::disk::RealStorage;
+use krescue::testing::engine::{RelocationSpec, make_relocation};
 use test_support::apply::{apply, contents, copy_tree, sole_replica_evidence};
 use test_support::faults::{Call, Fault, FaultyStorage};
 use test_support::fixture::Tree;
@@ -94,6 +95,7 @@ impl TwoLogDirs {
             to: self.path("d2"),
             kafka_version: KafkaVersion::NEWEST_KNOWN,
             version_source: "a test".to_owned(),
+            is_version_guessed: false,
             now: NOW,
             replicas: Arc::new(|_| Some(sole_replica_evidence(NOW))),
         };

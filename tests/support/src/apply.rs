@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use krescue::disk::Storage;
-use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, StoredPlan, Who, apply_here, start_plan};
-use krescue::plan::{EvidenceSource, ReplicaEvidence};
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, StoredPlan, Who, start_plan};
 use krescue::terms::Timestamp;
+use krescue::testing::disk::Storage;
+use krescue::testing::engine::apply_here;
+use krescue::testing::plan::{EvidenceSource, ReplicaEvidence};
 
 use super::fixture::data_of;
 
@@ -35,7 +36,9 @@ pub fn apply(storage: &dyn Storage, state: &Path, plan: &StoredPlan) -> JobOutco
 /// Returns the job spec that applies a plan.
 pub fn job_spec(plan: &StoredPlan) -> JobSpec {
     let at = Timestamp(1_796_033_700_000);
-    JobSpec { threads: Some(2), ..JobSpec::of(plan, at, Who::named("a test"), Confirmed::YesToAll) }
+    let mut spec = JobSpec::of(plan, at, Who::named("a test"), Confirmed::YesToAll);
+    spec.threads = Some(2);
+    spec
 }
 
 /// Returns every file below `dir` with its bytes, except the lock file.

@@ -1,7 +1,8 @@
 //! The header of a batch for krescue's own encoder. `fixture` has an encoder that is independent of it.
 
-use krescue::format::record_batch::{Attributes, BatchHeader, MAGIC};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::terms::{LeaderEpoch, Offset, Timestamp};
+use krescue::testing::format::record_batch::{Attributes, BatchHeader, MAGIC};
+use krescue::testing::terms::{ProducerEpoch, ProducerId};
 
 /// Returns the header of `count` uncompressed records in leader epoch 0, without a producer id.
 pub fn plain_header(base_offset: i64, time: Timestamp, count: i32) -> BatchHeader {

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
-use krescue::demo::{DemoTree, write_broker};
+use krescue::demo::DemoTree;
+use krescue::testing::demo::write_broker;
 
 /// Unpacks the broker that has the only replica of the damaged `payments-1`.
 pub fn write_only_copy(folder: &Path) -> DemoTree {
     let tree = write_broker(folder).unwrap();
     let changes = include_bytes!("../../../demo-data/only-copy.tar.zst");
-    krescue::disk::unpack(changes, folder).unwrap();
+    krescue::testing::disk::unpack(changes, folder).unwrap();
     tree
 }

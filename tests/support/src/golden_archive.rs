@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Read as _;
 
-use krescue::format::archive::{Node, entries};
+use krescue::testing::format::archive::{Node, entries};
 
 /// Path inside the archive → bytes; a directory's path ends in a slash.
 pub type Files = BTreeMap<String, Vec<u8>>;

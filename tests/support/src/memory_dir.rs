@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use krescue::log::{
+use krescue::plan::{PartitionPlan, Step, StepAction};
+use krescue::testing::log::{
     CutSearch, Feed, NextOffsetWalk, OffsetIndexSearch, ProducerReplay, SegmentParser, SegmentScanner, SplitWalk,
 };
-use krescue::plan::recovery::{LogPart, Need, Recovery};
-use krescue::plan::{DirEntry, EntryKind, FileStamp, PartitionPlan, RecoveryInputs, Step, StepAction};
+use krescue::testing::plan::recovery::{LogPart, Need, Recovery};
+use krescue::testing::plan::{DirEntry, EntryKind, FileStamp, RecoveryInputs};
 
 /// Names and bytes of a partition dir; `None` is a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -111,18 +112,12 @@ impl MemoryDir {
             StepAction::Allocate { len, replaces } => {
                 self.put(step, vec![0; usize::try_from(*len).unwrap()], *replaces);
             }
-            StepAction::Restore { .. }
-            | StepAction::Append { .. }
-            | StepAction::CopyOut { .. }
-            | StepAction::MoveDir { .. }
-            | StepAction::SetOwner { .. } => {
-                panic!("a step of an undo, of a mend or of a move")
-            }
             StepAction::RemoveDir => assert!(self.files.is_empty()),
             StepAction::Rename { to } => {
                 let bytes = self.files.remove(&step.file).unwrap();
                 self.files.insert(to.clone(), bytes);
             }
+            other => panic!("not a step of a recovery: {other:?}"),
         }
     }
 }

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use krescue::format::file_name::{FileKind, segment_file_name};
-use krescue::format::producer_snapshot::{self, SnapshotEntry};
 use krescue::log::FindingCode;
-use krescue::plan::{LogConfig, OnLoss, PartitionPlan, RecoveryInputs, StopState};
-use krescue::terms::{KafkaVersion, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
+use krescue::plan::{OnLoss, PartitionPlan};
+use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::testing::format::file_name::{FileKind, segment_file_name};
+use krescue::testing::format::producer_snapshot::{self, SnapshotEntry};
+use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
+use krescue::testing::terms::{ProducerEpoch, ProducerId};
 
 use super::fixture::{TOPIC_ID, indexes, segment};
 use super::memory_dir::MemoryDir;

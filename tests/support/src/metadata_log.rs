@@ -17,7 +17,7 @@ pub const PAYLOAD: usize = 70;
 /// Unpacks one archive of `tests/golden/damaged-metadata` into `folder`.
 pub fn unpack(name: &str, folder: &Path) {
     let archive = format!("{REPOSITORY}/tests/golden/damaged-metadata/{name}.tar.zst");
-    krescue::disk::unpack(&fs::read(archive).unwrap(), folder).unwrap();
+    krescue::testing::disk::unpack(&fs::read(archive).unwrap(), folder).unwrap();
 }
 
 pub fn segment(base_offset: i64) -> String {

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
-use krescue::disk::{DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage};
+use krescue::testing::disk::{DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage};
 
 use super::apply::contents;
 use super::random::Random;

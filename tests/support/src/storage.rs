@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use krescue::disk::{DiskAction, DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage};
+use krescue::testing::disk::{DiskAction, DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage, Storage};
 
 /// Changes real files up to a limit, then fails every change, as after SIGKILL.
 ///

@@ -9,10 +9,8 @@ use crate::cli::args::Answers;
 use crate::cli::value::parse_topic_or_partition;
 use crate::plan::cleanup::{Also, Choices, RowName, VolumeGoal};
 use crate::plan::retention::WhatIf;
-use crate::present::cleanup::command_arguments;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, Shorten};
 use crate::settings::{Quarantine, parse_size};
-use crate::terms::shell;
 
 pub(in crate::cli) const HELP: &str = "\
 == cleanup
@@ -28,11 +26,11 @@ Examples:
 {plan}
 ";
 
-/// What to delete. Exactly one field is set.
+/// What to delete. At most one field is set, because `--select` is enough to say what is deleted.
 #[derive(Debug, Clone, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-#[group(required = true, multiple = false)]
-pub struct CleanupWhat {
+#[group(multiple = false)]
+pub(crate) struct CleanupWhat {
     /// Free at least this much (50GiB, 10%) on the volume of --on: stale files first, valid records last
     #[arg(long, value_name = "SIZE", value_parser = parse_size, requires = "on")]
     pub free: Option<u64>,
@@ -49,8 +47,14 @@ pub struct CleanupWhat {
 
 /// Arguments of `cleanup`.
 #[derive(Debug, ClapArgs)]
+#[command(
+    group = ArgGroup::new("goal")
+        .args(["free", "leftovers", "past_retention", "strays", "select"])
+        .multiple(true)
+        .required(true)
+)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct CleanupArgs {
+pub(crate) struct CleanupArgs {
     /// The files or segments to delete.
     #[command(flatten)]
     pub what: CleanupWhat,
@@ -72,19 +76,6 @@ pub struct CleanupArgs {
     /// Keep what is deleted in this dir on another volume, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
     pub quarantine: Option<Quarantine>,
-}
-
-/// The options of `cleanup` that [`CleanupArgs`] does not have, because it is public API and cannot grow.
-#[derive(Debug, Default, ClapArgs)]
-// `--select` is enough to say what is deleted.
-#[command(
-    mut_group("CleanupWhat", |group| group.required(false)),
-    group = ArgGroup::new("goal")
-        .args(["free", "leftovers", "past_retention", "strays", "select"])
-        .multiple(true)
-        .required(true)
-)]
-pub(in crate::cli) struct CleanupChoiceArgs {
     /// Also free this much on another volume; can be repeated
     #[arg(
         long,
@@ -118,6 +109,9 @@ pub(in crate::cli) struct CleanupChoiceArgs {
         conflicts_with_all = ["leftovers", "past_retention", "strays"]
     )]
     select: Vec<RowName>,
+    /// With --past-retention, only these topics or partitions
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = parse_topic_or_partition)]
+    pub names: Vec<String>,
 }
 
 fn parse_goal(text: &str) -> Result<VolumeGoal, String> {
@@ -132,20 +126,10 @@ fn parse_kind(text: &str) -> Result<Also, String> {
     found.ok_or_else(|| "expected backups, compaction, moves or replicas".to_owned())
 }
 
-impl CleanupChoiceArgs {
-    pub(in crate::cli) fn request(&self, args: &CleanupArgs) -> CleanupRequest {
-        let mut request = args.request();
-        if !self.select.is_empty() && args.what.free.is_none() {
-            request.ask = CleanupAsk::Marked(Vec::new());
-        }
-        request
-    }
-
+impl CleanupArgs {
     pub(in crate::cli) fn choices(&self) -> Choices {
-        let (added, left_out) = (
-            self.also_topic.iter().map(|it| (it.clone(), true)),
-            self.except_topic.iter().map(|it| (it.clone(), false)),
-        );
+        let added = self.also_topic.iter().map(|topic| (topic.clone(), true));
+        let left_out = self.except_topic.iter().map(|topic| (topic.clone(), false));
         Choices {
             topics: added.chain(left_out).collect(),
             also: self.also.iter().copied().collect(),
@@ -155,9 +139,7 @@ impl CleanupChoiceArgs {
             volumes: self.and_free.clone(),
         }
     }
-}
 
-impl CleanupArgs {
     /// Returns the request that these arguments make.
     pub(crate) fn request(&self) -> CleanupRequest {
         let copies = match self.quarantine {
@@ -165,6 +147,7 @@ impl CleanupArgs {
             Some(Quarantine::Dir(_)) | None => Copies::Kept,
         };
         let ask = match (self.what.past_retention.clone(), self.what_if, self.what.free) {
+            (_, _, None) if !self.select.is_empty() => CleanupAsk::Marked(Vec::new()),
             (Some(names), Some(limits), _) => CleanupAsk::Shorten(Shorten { names, limits, copies }),
             (Some(names), None, _) => CleanupAsk::PastRetention(names),
             (None, _, Some(bytes)) => CleanupAsk::Free(bytes),
@@ -172,18 +155,5 @@ impl CleanupArgs {
             (None, _, None) => CleanupAsk::Leftovers,
         };
         CleanupRequest { ask, on: self.on.clone(), copies }
-    }
-
-    /// Returns the arguments that make the same plan again, quoted for a shell.
-    pub fn words(&self) -> String {
-        let mut words = command_arguments(&self.request(), 0);
-        if self.beside_broker {
-            words.push("--while-running".to_owned());
-        }
-        if let Some(Quarantine::Dir(dir)) = &self.quarantine {
-            words.extend(["--quarantine".to_owned(), dir.display().to_string()]);
-        }
-        let quoted: Vec<String> = words.iter().map(shell::quote).collect();
-        quoted.join(" ")
     }
 }

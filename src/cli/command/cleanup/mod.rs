@@ -9,7 +9,7 @@ mod text;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use self::args::{CleanupArgs, CleanupChoiceArgs};
+use self::args::CleanupArgs;
 use self::json::write_json;
 use self::text::CleanupText;
 use crate::cli::output;
@@ -35,12 +35,8 @@ use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
 use crate::present::text::bytes;
 use crate::terms::{CommandLine, shell};
 
-pub(in crate::cli) fn cleanup(
-    context: &Context,
-    (args, more): (&CleanupArgs, &CleanupChoiceArgs),
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
-    let mut choices = more.choices();
+pub(in crate::cli) fn cleanup(context: &Context, args: &CleanupArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    let mut choices = args.choices();
     for row in std::mem::take(&mut choices.rows) {
         if let RowName::Move(name) = &row
             && let Some(hash) = lists::parse_name(name)
@@ -51,7 +47,7 @@ pub(in crate::cli) fn cleanup(
             choices.rows.push(row);
         }
     }
-    let request = Request::Cleanup { request: more.request(args), choices, beside_broker: args.beside_broker };
+    let request = Request::Cleanup { request: args.request(), choices, beside_broker: args.beside_broker };
     let mut run = PlanRun::new(context, request, (&args.answers, args.json), out);
     run.cleanup =
         Some(CleanupReports { before_planning: report_live_ways, on_draft: report, after_apply: report_afterwards });

@@ -23,7 +23,7 @@ Exit codes:
 /// Arguments of `dump`.
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 #[derive(Debug, ClapArgs)]
-pub struct DumpArgs {
+pub(crate) struct DumpArgs {
     /// The file to decode. Its name gives its format
     #[arg(value_name = "FILE")]
     pub file: PathBuf,

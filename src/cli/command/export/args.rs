@@ -31,7 +31,7 @@ Exit codes:
 /// Arguments of `export`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct ExportArgs {
+pub(crate) struct ExportArgs {
     /// A topic, a partition such as orders-7, or the path of a partition dir
     #[arg(value_name = "TOPIC[-N]|DIR")]
     pub(crate) target: String,

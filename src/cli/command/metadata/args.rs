@@ -78,7 +78,7 @@ Examples:
 /// Arguments of `metadata`.
 #[derive(Debug, ClapArgs)]
 #[non_exhaustive]
-pub struct MetadataArgs {
+pub(crate) struct MetadataArgs {
     /// Print JSON lines
     #[arg(long, global = true)]
     pub json: bool,
@@ -90,7 +90,7 @@ pub struct MetadataArgs {
 /// The subcommands of `metadata`.
 #[derive(Debug, Subcommand)]
 #[non_exhaustive]
-pub enum MetadataCommand {
+pub(crate) enum MetadataCommand {
     /// Show the damage, what startup would do, and the recommended repair
     Check,
     /// Show the topics, partitions, configs and voters in the log
@@ -131,7 +131,7 @@ pub enum MetadataCommand {
 #[derive(Debug, ClapArgs)]
 #[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
-pub struct MetadataPlanArgs {
+pub(crate) struct MetadataPlanArgs {
     /// Use another node's log: a folder with its metadata log and meta.properties
     #[arg(long, value_name = "DIR", conflicts_with = "yes")]
     pub from: Option<PathBuf>,

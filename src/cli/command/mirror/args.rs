@@ -75,7 +75,7 @@ Examples:
 
 /// Arguments of `mirror`.
 #[derive(Debug, ClapArgs)]
-pub struct MirrorArgs {
+pub(crate) struct MirrorArgs {
     /// Where to read the state of the clusters.
     #[command(flatten)]
     pub sources: MirrorSources,
@@ -89,7 +89,7 @@ pub struct MirrorArgs {
 
 /// The subcommands of `mirror`.
 #[derive(Debug, Subcommand)]
-pub enum MirrorCommand {
+pub(crate) enum MirrorCommand {
     /// Show each flow's topics, lag and last heartbeat
     Flows(MirrorFlowsArgs),
     /// Translate a group's committed offsets to the other cluster
@@ -106,7 +106,7 @@ pub enum MirrorCommand {
 
 /// Arguments of `mirror flows`.
 #[derive(Debug, ClapArgs)]
-pub struct MirrorFlowsArgs {
+pub(crate) struct MirrorFlowsArgs {
     /// Also show each topic and partition
     #[arg(long)]
     pub partitions: bool,
@@ -115,7 +115,7 @@ pub struct MirrorFlowsArgs {
 /// Arguments of `mirror translate`.
 #[derive(Debug, ClapArgs)]
 #[command(group(clap::ArgGroup::new("which").required(true).args(["group", "all"])))]
-pub struct TranslateArgs {
+pub(crate) struct TranslateArgs {
     /// The consumer group (--group GROUP works too)
     #[arg(value_name = "GROUP")]
     pub group: Option<String>,
@@ -131,7 +131,7 @@ pub struct TranslateArgs {
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct FailoverArgs {
+pub(crate) struct FailoverArgs {
     /// The flow, such as "primary->secondary"
     #[arg(value_name = "FLOW", value_parser = parse_flow)]
     pub flow: FlowName,
@@ -154,7 +154,7 @@ pub struct FailoverArgs {
 
 /// Arguments of `mirror promote`.
 #[derive(Debug, ClapArgs)]
-pub struct PromoteArgs {
+pub(crate) struct PromoteArgs {
     /// The flow, such as "primary->secondary"
     #[arg(value_name = "FLOW", value_parser = parse_flow)]
     pub flow: FlowName,

@@ -35,8 +35,9 @@ Exit codes:
 
 /// Arguments of `replicas`.
 #[derive(Debug, ClapArgs)]
+#[command(mut_arg("apply", |apply| apply.requires("cancel_reassignment")))]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct ReplicasArgs {
+pub(crate) struct ReplicasArgs {
     /// Show only these topics or partitions
     #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = crate::cli::value::parse_topic)]
     pub topic: Vec<String>,
@@ -52,12 +53,6 @@ pub struct ReplicasArgs {
     /// Also show the replicas that are in sync
     #[arg(long)]
     pub all: bool,
-}
-
-// These options are added to `replicas` beside `ReplicasArgs`, whose fields are public API.
-#[derive(Debug, ClapArgs)]
-#[command(mut_arg("apply", |apply| apply.requires("cancel_reassignment")))]
-pub(in crate::cli) struct ReassignmentArgs {
     /// Plan to cancel the running reassignment of these partitions
     #[arg(
         long,
@@ -66,7 +61,7 @@ pub(in crate::cli) struct ReassignmentArgs {
         value_parser = parse_partition,
         conflicts_with_all = ["topic", "broker", "wait_in_sync", "all"]
     )]
-    pub(in crate::cli) cancel_reassignment: Vec<TopicPartition>,
+    pub cancel_reassignment: Vec<TopicPartition>,
     #[command(flatten)]
-    pub(in crate::cli) answers: Answers,
+    pub answers: Answers,
 }

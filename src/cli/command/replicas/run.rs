@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::time::{Duration, Instant};
 
-use super::args::{ReassignmentArgs, ReplicasArgs};
+use super::args::ReplicasArgs;
 use super::json::{BrokerLine, CatchUpLine, LiveRunLine, QuorumLine, ReplicaLine, ReplicasSummaryLine};
 use super::stored::write_stored;
 use super::text::write_report;
@@ -29,24 +29,20 @@ const JSON_INTERVAL: Duration = Duration::from_secs(2);
 /// The width of the progress bar.
 const BAR_CELLS: usize = 10;
 
-pub(in crate::cli) fn replicas(
-    context: &Context,
-    (args, more): (&ReplicasArgs, &ReassignmentArgs),
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn replicas(context: &Context, args: &ReplicasArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let live = match BlockingClient::new(context) {
         Ok(live) => live,
         Err(error) => {
-            let is_report = more.cancel_reassignment.is_empty() && args.wait_in_sync.is_none();
+            let is_report = args.cancel_reassignment.is_empty() && args.wait_in_sync.is_none();
             if is_report && let Some(facts) = stored_replicas(context, &error) {
                 write_stored(facts, args, out)?;
             }
             return Err(error);
         }
     };
-    if !more.cancel_reassignment.is_empty() {
-        let request = ClusterRequest::CancelReassignments(more.cancel_reassignment.clone());
-        return Ok(run_request(context, &live, request, &more.answers, args.json, out)?.exit);
+    if !args.cancel_reassignment.is_empty() {
+        let request = ClusterRequest::CancelReassignments(args.cancel_reassignment.clone());
+        return Ok(run_request(context, &live, request, &args.answers, args.json, out)?.exit);
     }
     let mut scope = ReplicaScope { broker: args.broker, ..live.run(scope_of(&live.client, &args.topic)) };
     let mut report = if let Some(seconds) = args.wait_in_sync {

@@ -49,7 +49,7 @@ To change the default for all topics, use Kafka's tool:
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct RetentionArgs {
+pub(crate) struct RetentionArgs {
     /// The topic to show or change (--topic TOPIC works too)
     // In the protocol, an empty name means the default for all topics.
     #[arg(value_name = "TOPIC", value_parser = crate::cli::value::parse_topic)]
@@ -72,45 +72,33 @@ pub struct RetentionArgs {
     /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
-}
-
-/// The options that [`RetentionArgs`] does not have, because it is public API and cannot grow.
-#[derive(Debug, ClapArgs)]
-#[group(skip)]
-#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub(in crate::cli) struct MoreRetentionArgs {
     /// Further topics, which change in the same plan
     #[arg(value_name = "MORE", value_parser = crate::cli::value::parse_further_topic)]
-    pub(in crate::cli) more_topics: Vec<String>,
+    pub more_topics: Vec<String>,
     /// Keep krescue's changes of the topic for good, and forget the old values. With --set, the new values stay for good
     #[arg(long, conflicts_with_all = ["reset", "restore", "wait_freed"])]
-    pub(in crate::cli) keep: bool,
+    pub keep: bool,
     /// Keep the limits of --set until this host's broker answers, as the last step of its route. --restore drops them
     #[arg(long, conflicts_with_all = ["reset", "wait_freed", "keep", "apply"])]
-    pub(in crate::cli) after_start: bool,
+    pub after_start: bool,
 }
 
-pub(in crate::cli) fn retention(
-    context: &Context,
-    args: &RetentionArgs,
-    more: &MoreRetentionArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let mut topics = vec![args.topic.clone()];
-    for topic in &more.more_topics {
+    for topic in &args.more_topics {
         if !topics.contains(topic) {
             topics.push(topic.clone());
         }
     }
-    if more.after_start {
+    if args.after_start {
         let request = if args.set.is_empty() { None } else { change_request(args, &topics)? };
         if request.is_none() && !args.restore {
             return Err(OpError::usage("--after-start needs --set or --restore"));
         }
         return later::run(context, &topics, request.as_ref(), args.json, out);
     }
-    let (live, keep) = (BlockingClient::new(context)?, more.keep);
-    if keep && args.set.is_empty() {
+    let live = BlockingClient::new(context)?;
+    if args.keep && args.set.is_empty() {
         return Ok(
             run_request(context, &live, ClusterRequest::keep_topics(topics), &args.answers, args.json, out)?.exit
         );
@@ -118,7 +106,7 @@ pub(in crate::cli) fn retention(
     let request = change_request(args, &topics)?;
     let only_shows = request.is_none();
     if let Some(request) = request {
-        let exit = if keep {
+        let exit = if args.keep {
             run_lasting_request(context, &live, &request, &args.answers, args.json, out)?.exit
         } else {
             run_request(context, &live, request, &args.answers, args.json, out)?.exit

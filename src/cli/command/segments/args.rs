@@ -2,7 +2,7 @@
 
 use clap::Args as ClapArgs;
 
-use crate::cli::value::parse_partition;
+use crate::cli::value::parse_topic_or_partition;
 use crate::plan::retention::WhatIf;
 use crate::settings::parse_rate;
 use crate::terms::TopicPartition;
@@ -21,26 +21,24 @@ Examples:
 
 /// Arguments of `segments`.
 #[derive(Debug, ClapArgs)]
-pub struct SegmentsArgs {
-    /// Show these partitions, such as orders-7, segment by segment
-    #[arg(value_name = "PARTITION", num_args = 0.., value_delimiter = ',', value_parser = parse_partition)]
-    pub partition: Vec<TopicPartition>,
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+pub(crate) struct SegmentsArgs {
     /// Preview other limits, such as retention.ms=3d,retention.bytes=20GiB (-1: no limit)
     #[arg(long, value_name = "KEY=VALUE,..", value_parser = WhatIf::parse)]
     pub what_if: Option<WhatIf>,
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-}
-
-/// More arguments of `segments`. [`SegmentsArgs`] is released, so it cannot grow.
-#[derive(Debug, ClapArgs)]
-#[group(skip)]
-pub(in crate::cli) struct MoreSegmentsArgs {
     /// Read compacted partitions, and count their live, overwritten and deleted bytes
     #[arg(long)]
-    pub(in crate::cli) keys: bool,
+    pub keys: bool,
     /// The read limit of --keys while the broker is running [default: 50MiB/s]
     #[arg(long, value_name = "RATE", value_parser = parse_rate, requires = "keys")]
-    pub(in crate::cli) rate: Option<u64>,
+    pub rate: Option<u64>,
+    /// Show these topics' totals, or these partitions segment by segment
+    #[arg(value_name = "TOPIC[-N]", value_delimiter = ',', value_parser = parse_topic_or_partition)]
+    pub names: Vec<String>,
+    /// The partitions that `names` selects on this host.
+    #[arg(skip)]
+    pub partition: Vec<TopicPartition>,
 }

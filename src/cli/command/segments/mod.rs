@@ -34,18 +34,13 @@ use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::{Cleanup, Segments};
 use crate::terms::{CommandLine, TopicPartition};
 
-pub(in crate::cli) fn segments(
-    context: &Context,
-    args: &SegmentsArgs,
-    reads_keys: bool,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
+pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let host = Host::find(context, HostAccess::FILES)?;
     let selection = (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect());
     let mut read = read_logs_with_cluster(context, &host, selection)?;
     check_selection(args, &host, &read)?;
     add_cleaner_facts(&host, &mut read.host);
-    let keys = if reads_keys { KeyCounts::read(context, &host, &mut read)? } else { KeyCounts::default() };
+    let keys = if args.keys { KeyCounts::read(context, &host, &mut read)? } else { KeyCounts::default() };
     let what_if = args.what_if.unwrap_or_default();
     for log in &mut read.host.logs {
         log.set_limits(what_if);

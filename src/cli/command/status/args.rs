@@ -20,7 +20,7 @@ Examples:
 
 /// Arguments of `status`.
 #[derive(Debug, Default, ClapArgs)]
-pub struct StatusArgs {
+pub(crate) struct StatusArgs {
     /// Print one line of JSON
     #[arg(long)]
     pub json: bool,

@@ -22,7 +22,7 @@ Examples:
 
 /// Arguments of `volumes`.
 #[derive(Debug, ClapArgs)]
-pub struct VolumesArgs {
+pub(crate) struct VolumesArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,

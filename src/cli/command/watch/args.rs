@@ -23,7 +23,7 @@ Exit codes:
 /// Arguments of `watch`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
-pub struct WatchArgs {
+pub(crate) struct WatchArgs {
     /// The broker's server.log. "-" reads standard input [default: the file that the broker logs to]
     #[arg(long, value_name = "FILE|-")]
     pub log: Option<PathBuf>,

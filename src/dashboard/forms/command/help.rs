@@ -2,7 +2,7 @@
 
 /// The description of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CommandHelp {
+pub(crate) struct CommandHelp {
     /// The name that is typed on the `:` command line.
     pub name: &'static str,
     /// The syntax of the arguments.

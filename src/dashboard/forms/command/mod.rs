@@ -3,7 +3,7 @@
 pub(crate) mod arguments;
 pub(crate) mod help;
 mod options;
-pub mod parse;
+pub(crate) mod parse;
 pub(crate) mod state;
 pub(crate) mod update;
 #[cfg(feature = "tui")]

@@ -21,7 +21,7 @@ use crate::present::cleanup::parse_target;
 use crate::present::cleanup::request::{CleanupAsk, Copies};
 
 /// Returns the action of a command, or an error message.
-pub fn parse(line: &str, state: &State) -> Result<Action, String> {
+pub(crate) fn parse(line: &str, state: &State) -> Result<Action, String> {
     let line = line.trim();
     let (name, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
     let rest = rest.trim();

@@ -4,7 +4,7 @@ use tui_input::Input;
 
 /// The `:` command line.
 #[derive(Debug, Clone, Default)]
-pub struct CommandLine {
+pub(crate) struct CommandLine {
     /// The typed text.
     pub input: Input,
     /// The completions, as whole lines.

@@ -64,7 +64,7 @@ fn can_apply(state: &State, act: &Operation) -> bool {
 }
 
 /// Returns the actions for the selected row. Where no row is selected, they are those for the whole broker.
-pub fn menu(state: &State) -> Vec<MenuItem> {
+pub(crate) fn menu(state: &State) -> Vec<MenuItem> {
     let (view, partition) = (&state.view, selected_partition(state));
     let of_partition = || partition.map_or_else(Vec::new, |row| partition_menu(state, row));
     match view.pane {

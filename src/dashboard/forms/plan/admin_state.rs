@@ -35,7 +35,7 @@ pub struct LiveWork {
 
 /// A temporary change to the running cluster whose old values are not restored yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TemporaryChange {
+pub(crate) struct TemporaryChange {
     /// The plan that made it.
     pub plan: LivePlan,
     /// The time when it was applied.
@@ -44,7 +44,7 @@ pub struct TemporaryChange {
 
 impl TemporaryChange {
     /// Returns the topic whose settings it changed.
-    pub fn topic(&self) -> Option<&String> {
+    pub(crate) fn topic(&self) -> Option<&String> {
         match &self.plan.act {
             LiveAction::TopicConfigs { topic, .. } => Some(topic),
             _ => None,

@@ -17,6 +17,7 @@ use crate::dashboard::update::common::notify;
 use crate::plan::volumes::{NEARLY_FULL, Pressure};
 use crate::plan::{AdminChange, AdminPlan, BrokerResult, ChangeRequest, LiveAction, LivePlan, PlanFormat};
 use crate::present::admin;
+use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::review::action_text;
 use crate::present::facts::Presence;
@@ -120,10 +121,16 @@ pub(super) fn apply(state: &mut State, plan: &AdminPlan, effects: &mut Effects) 
 }
 
 /// Reports the result of an applied plan.
-pub(crate) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<String>, String>, effects: &mut Effects) {
+pub(crate) fn on_applied(
+    state: &mut State,
+    hash: &str,
+    result: Result<Vec<ResultLine>, String>,
+    effects: &mut Effects,
+) {
     state.world.live_work = None;
+    let texts = |lines: &[ResultLine]| lines.iter().map(|line| line.text().to_owned()).collect::<Vec<_>>();
     let (level, text) = match &result {
-        Ok(lines) => (Level::Note, format!("Applied: {}", lines.join("; "))),
+        Ok(lines) => (Level::Note, format!("Applied: {}", texts(lines).join("; "))),
         Err(cause) => (Level::Error, cause.clone()),
     };
     effects.push(Effect::Log { target: Target::Audit, level, text: text.clone() });
@@ -134,7 +141,8 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, result: Result<Vec<Strin
     match result_dialog(state, hash) {
         Some(dialog) => (dialog.outcome, dialog.scroll) = (Some(result), 0),
         None if needs_dialog => {
-            let (title, lines) = result.map_or_else(|cause| ("Failed", vec![cause]), |lines| ("Applied", lines));
+            let (title, lines) =
+                result.map_or_else(|cause| ("Failed", vec![cause]), |lines| ("Applied", texts(&lines)));
             state.view.overlays.push(Overlay::Lines { title: title.to_owned(), lines, scroll: 0 });
         }
         None => state.view.tell(level, text, state.now),

@@ -13,6 +13,7 @@ use crate::dashboard::state::world::ShownPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::{AdminPlan, BrokerResult, LivePlan, NothingFreed};
 use crate::present::account::brief;
+use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::report::change_text;
 use crate::present::admin::{OutcomeKind, freed, result_lines};
@@ -64,7 +65,7 @@ impl State {
     pub(crate) fn result_lines(
         &self,
         dialog: &PlanDialog,
-        done: &[String],
+        done: &[ResultLine],
     ) -> Vec<(OutcomeKind, &'static str, String)> {
         let (Some(checked), Some(plan)) = (&dialog.change, dialog.live()) else {
             return Vec::new();

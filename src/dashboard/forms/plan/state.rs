@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::admin_state::CheckedPlan;
 use crate::dashboard::kit::Prompt;
 use crate::plan::LivePlan;
+use crate::present::admin::ResultLine;
 use crate::present::confirm::Confirmation;
 use crate::present::plan_line::PlanLine;
 use crate::present::review::{BriefReview, PlanReview, ReviewContext};
@@ -109,7 +110,7 @@ pub(crate) struct PlanDialog {
     /// Whether the plan was sent to the brokers.
     pub(crate) applied: bool,
     /// The result, once the brokers have answered.
-    pub(crate) outcome: Option<Result<Vec<String>, String>>,
+    pub(crate) outcome: Option<Result<Vec<ResultLine>, String>>,
 }
 
 impl PlanDialog {

@@ -43,7 +43,7 @@ pub struct WhatIfEdit {
 
 impl WhatIfEdit {
     /// Returns the parsed limits and the first error. An empty or invalid value keeps the current setting.
-    pub fn wish(&self) -> (WhatIf, Option<String>) {
+    pub(crate) fn wish(&self) -> (WhatIf, Option<String>) {
         let (time, size) = (self.time(), self.size());
         let limits = WhatIf {
             retention_ms: time.clone().unwrap_or_default(),

@@ -32,7 +32,7 @@ pub(crate) fn plan_command(state: &State, shown: &ShownPlan) -> String {
 }
 
 /// Returns the commands for this screen. A line that starts with `#` is a heading.
-pub fn lines(state: &State) -> Vec<String> {
+pub(crate) fn lines(state: &State) -> Vec<String> {
     let line = |words: &[&str]| command(state, words);
     let world = state.shown();
     let mut lines = Vec::new();

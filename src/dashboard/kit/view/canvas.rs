@@ -159,7 +159,7 @@ fn ascii(symbol: &str) -> &'static str {
 }
 
 /// Returns the screen as text, one line for each row, without trailing spaces.
-pub fn to_text(buf: &Buffer) -> String {
+pub(crate) fn to_text(buf: &Buffer) -> String {
     let mut text = String::new();
     for y in buf.area.top()..buf.area.bottom() {
         let mut line = String::new();

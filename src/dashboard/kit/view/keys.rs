@@ -80,14 +80,14 @@ pub(crate) fn with_keys(text: &str, theme: &Theme) -> Vec<Span<'static>> {
 
 /// A key and what it does in a word or two, such as `Enter Open`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KeyHint {
+pub(crate) struct KeyHint {
     pub(crate) key: &'static str,
     pub(crate) label: &'static str,
 }
 
 impl KeyHint {
     /// Returns the hint for `key`.
-    pub const fn new(key: &'static str, label: &'static str) -> Self {
+    pub(crate) const fn new(key: &'static str, label: &'static str) -> Self {
         Self { key, label }
     }
 }

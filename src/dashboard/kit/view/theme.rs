@@ -156,7 +156,7 @@ impl Theme {
     }
 
     /// Returns the style of a situation.
-    pub fn urgency(&self, urgency: Urgency) -> Style {
+    pub(crate) fn urgency(&self, urgency: Urgency) -> Style {
         match urgency {
             Urgency::Fine => self.good,
             Urgency::Busy => self.busy,
@@ -166,7 +166,7 @@ impl Theme {
     }
 
     /// Returns the style of a finding.
-    pub fn severity(&self, severity: Severity) -> Style {
+    pub(crate) fn severity(&self, severity: Severity) -> Style {
         match severity {
             Severity::Routine => self.dim,
             Severity::Warning => self.warn,
@@ -175,7 +175,7 @@ impl Theme {
     }
 
     /// Returns the style of a notice.
-    pub fn level(&self, level: Level) -> Style {
+    pub(crate) fn level(&self, level: Level) -> Style {
         match level {
             Level::Note => self.busy,
             Level::Warn => self.warn,
@@ -184,24 +184,12 @@ impl Theme {
     }
 
     /// Returns the style of a plan's line.
-    pub fn tone(&self, tone: Tone) -> Style {
+    pub(crate) fn tone(&self, tone: Tone) -> Style {
         match tone {
             Tone::Plain => self.text,
             Tone::Good => self.good,
             Tone::Warn => self.warn,
             Tone::Danger => self.danger,
-        }
-    }
-
-    /// Returns the style for the value of [`LogRow::word`](crate::dashboard::state::logs::row::LogRow::word).
-    pub fn word(&self, word: &str) -> Style {
-        match word {
-            "ASK" | "REFUSED" | "UNREADABLE" | "LOST" | "EMPTIED" | "FAILED" | "STRAY" | "RE-CREATED" => self.danger,
-            "ASK: left" | "would cut" | "cut" | "set aside" | "aside" => self.warn,
-            "scanning" | "applying" => self.busy,
-            "no change" | "done" => self.good,
-            "waiting" | "not read" | "skipped" | "left" => self.dim,
-            _ => self.text,
         }
     }
 }

@@ -8,12 +8,12 @@ use crate::observe::cluster::BrokerVolume;
 use crate::present::volumes::state_word;
 
 /// Returns whether the table is on screen.
-pub fn is_in_front(state: &State) -> bool {
+pub(crate) fn is_in_front(state: &State) -> bool {
     state.view.pane == PaneId::Volumes && state.view.cluster_volumes.is_some()
 }
 
 /// Returns the rows that match the filter, and the position of the cursor among them.
-pub fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
+pub(crate) fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
     let facts = state.shown().cluster.facts.iter().filter(|it| !it.is_partial);
     let passes = |it: &&BrokerVolume| {
         let broker = format!("broker {}", it.broker);

@@ -19,7 +19,7 @@ use crate::present::volumes::{CAVEAT, TITLES, cells};
 use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
 
 /// Keys of the whole cluster's log dirs.
-pub static CLUSTER_VOLUMES: [Binding; 3] = [
+pub(crate) static CLUSTER_VOLUMES: [Binding; 3] = [
     binding(&[KeyCode::Char('v')], "v", "Show this host's volumes", act(Action::ClusterVolumes)),
     binding(&[KeyCode::Char('/')], "/", "Filter by dir, state or \"broker N\" (! inverts it)", act(Action::OpenFilter)),
     QUERY_BROKERS,
@@ -27,7 +27,7 @@ pub static CLUSTER_VOLUMES: [Binding; 3] = [
 
 /// The log dirs of the whole cluster.
 #[derive(Debug, Default)]
-pub struct ClusterVolumesPane {
+pub(crate) struct ClusterVolumesPane {
     table: DataTable,
 }
 

@@ -35,7 +35,7 @@ const fn key(shown: &'static str, words: &'static str) -> Binding {
 }
 
 /// The log pane.
-pub struct LogPane {
+pub(crate) struct LogPane {
     widget: TuiWidgetState,
     /// Whether lines begin with their time.
     times: bool,
@@ -70,7 +70,7 @@ impl std::fmt::Debug for LogPane {
 
 impl LogPane {
     /// Returns a pane at the log's end; `times` decides whether lines begin with their time.
-    pub fn new(times: bool) -> Self {
+    pub(crate) fn new(times: bool) -> Self {
         Self {
             widget: TuiWidgetState::new().set_default_display_level(LevelFilter::Info),
             times,

@@ -60,7 +60,7 @@ pub enum MirrorColumn {
 
 impl MirrorColumn {
     /// The columns of flows.
-    pub const FLOWS: [Self; 8] = [
+    pub(crate) const FLOWS: [Self; 8] = [
         Self::Flow,
         Self::State,
         Self::Behind,
@@ -74,13 +74,14 @@ impl MirrorColumn {
     pub const PARTITIONS: [Self; 6] =
         [Self::Partition, Self::Behind, Self::CopiedTo, Self::SourceEnd, Self::Headroom, Self::NewestCopied];
     /// The columns that only groups have.
-    pub const GROUPS: [Self; 6] = [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Note];
+    pub(crate) const GROUPS: [Self; 6] =
+        [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Note];
     /// All columns of groups.
     pub(crate) const GROUPS_WITH_LOSS: [Self; 7] =
         [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Behind, Self::Note];
 
     /// Returns the title of the column.
-    pub fn title(self) -> &'static str {
+    pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Flow => "FLOW",
             Self::State => "STATE",
@@ -118,7 +119,7 @@ impl MirrorColumn {
     }
 
     /// Returns whether the column sorts in descending order by default, so that problems come first.
-    pub fn descends(self) -> bool {
+    pub(crate) fn descends(self) -> bool {
         matches!(self, Self::Topics | Self::Behind | Self::Again | Self::Note)
     }
 
@@ -131,7 +132,7 @@ impl MirrorColumn {
     }
 
     /// Returns the name of the column as it is typed.
-    pub fn command_name(self) -> String {
+    pub(crate) fn command_name(self) -> String {
         self.title().to_ascii_lowercase().replace(' ', "-")
     }
 

@@ -11,7 +11,7 @@ use crate::terms::Order;
 
 /// The identity of a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum MirrorRow {
+pub(crate) enum MirrorRow {
     /// A flow.
     Flow(FlowName),
     /// A finding: its rule, its flow and its place.
@@ -137,7 +137,7 @@ impl MirrorPage {
     }
 
     /// Returns the columns of the page's first table, from left to right.
-    pub fn columns(&self) -> &'static [MirrorColumn] {
+    pub(crate) fn columns(&self) -> &'static [MirrorColumn] {
         self.section().columns()
     }
 
@@ -149,8 +149,8 @@ impl MirrorPage {
         }
     }
 
-    /// Returns the rows of the page before the filter, each with its index for [`MirrorView::order`].
-    fn items(&self, world: &MirrorState) -> Vec<(Item, usize)> {
+    /// Returns the rows of the page before the filter.
+    fn items(&self, world: &MirrorState) -> Vec<Item> {
         let flows = world.flows.iter().enumerate();
         let open = flows.clone().find(|(_, it)| Some(&it.name) == self.flow());
         match (self, open) {
@@ -159,17 +159,16 @@ impl MirrorPage {
                 let groups =
                     active.flat_map(|(of, flow)| (0..flow.positions.len()).map(move |index| Item::Group(of, index)));
                 let lints = (0..world.lints.len()).map(Item::Lint);
-                let all = (0..world.flows.len()).map(Item::Flow).chain(lints).chain(groups);
-                all.zip(0..).collect()
+                (0..world.flows.len()).map(Item::Flow).chain(lints).chain(groups).collect()
             }
             (Self::Partitions(_), Some((of, flow))) => {
                 let indexes = 0..flow.status.partitions.len();
-                indexes.map(|it| (Item::Partition(of, it), it)).collect()
+                indexes.map(|index| Item::Partition(of, index)).collect()
             }
             (Self::Groups(_, topic), Some((of, flow))) => {
                 let all = flow.positions.iter().enumerate();
                 let shown = all.filter(|(_, it)| topic.as_ref().is_none_or(|name| it.topic == *name));
-                shown.map(|(it, _)| (Item::Group(of, it), it)).collect()
+                shown.map(|(index, _)| Item::Group(of, index)).collect()
             }
             (_, None) => Vec::new(),
         }
@@ -195,7 +194,6 @@ pub struct MirrorView {
     selected_flow: Option<FlowName>,
     /// The shown rows, table by table.
     items: Vec<Item>,
-    order: Vec<usize>,
     /// The cursor's place in `items`.
     place: usize,
     figures: Vec<FlowFigures>,
@@ -205,22 +203,12 @@ pub struct MirrorView {
 
 impl MirrorView {
     /// Marks the order as stale. The next [`MirrorView::refresh`] rebuilds it.
-    pub fn touch(&mut self) {
+    pub(crate) fn touch(&mut self) {
         self.is_fresh = false;
     }
 
-    /// Returns the indexes of the shown rows, in order. On the first page they count through flows, findings and groups.
-    pub fn order(&self) -> &[usize] {
-        &self.order
-    }
-
-    /// Returns the cursor's place in the order, or `None` if there is no row.
-    pub fn cursor(&self) -> Option<usize> {
-        (!self.order.is_empty()).then_some(self.place)
-    }
-
     /// Returns the row under the cursor.
-    pub fn selected(&self) -> Option<&MirrorRow> {
+    pub(crate) fn selected(&self) -> Option<&MirrorRow> {
         self.selected.as_ref()
     }
 
@@ -282,13 +270,13 @@ impl MirrorView {
     }
 
     /// Sorts by the column `step` places to the right, and wraps around.
-    pub fn sort_beside(&mut self, step: isize) {
+    pub(crate) fn sort_beside(&mut self, step: isize) {
         let (column, direction) = sort_beside(self.section().columns(), self.sort().column, step);
         self.sort_by(MirrorSort { column, direction });
     }
 
     /// Reverses the order.
-    pub fn turn(&mut self) {
+    pub(crate) fn turn(&mut self) {
         let sort = self.sort();
         let direction = sort.direction.turned();
         self.sort_by(MirrorSort { direction, ..sort });
@@ -300,7 +288,6 @@ impl MirrorView {
             return;
         }
         let Some(Ok(world)) = read else {
-            self.order.clear();
             self.items.clear();
             return;
         };
@@ -309,10 +296,10 @@ impl MirrorView {
         let mut shown = self.page.items(world);
         if self.filter.is_active() {
             let filter = &self.filter;
-            shown.retain(|(it, _)| filter.lets_pass(it.names(world).iter().map(String::as_str)));
+            shown.retain(|item| filter.lets_pass(item.names(world).iter().map(String::as_str)));
         }
-        shown.order_by(|(a, _), (b, _)| self.compare(world, *a, *b).then(a.cmp(b)));
-        (self.items, self.order) = shown.into_iter().unzip();
+        shown.order_by(|a, b| self.compare(world, *a, *b).then(a.cmp(b)));
+        self.items = shown;
         let is_selected = |it: &Item| {
             it.flow(world).map(|flow| &flow.name) == self.selected_flow.as_ref() && it.row(world) == self.selected
         };
@@ -354,7 +341,7 @@ impl MirrorView {
     }
 
     /// Moves the cursor by `rows`, and stops at both ends.
-    pub fn move_by(&mut self, world: &MirrorState, rows: isize) {
+    pub(crate) fn move_by(&mut self, world: &MirrorState, rows: isize) {
         self.select(world, cursor::moved(self.place, rows, self.items.len()));
     }
 
@@ -383,7 +370,7 @@ impl MirrorView {
     }
 
     /// Clears the filter, or else leaves the page. Returns `false` if there is nothing to go back from.
-    pub fn back(&mut self) -> bool {
+    pub(crate) fn back(&mut self) -> bool {
         if self.filter.clear() {
             self.touch();
             return true;
@@ -417,7 +404,7 @@ impl MirrorView {
     /// # Errors
     ///
     /// Returns the reason if that flow copies no records, or if none does.
-    pub fn active_flow(&self, world: &MirrorState) -> Result<FlowName, String> {
+    pub(crate) fn active_flow(&self, world: &MirrorState) -> Result<FlowName, String> {
         let chosen = self.page.flow().or(self.selected_flow.as_ref());
         let mut active = world.flows.iter().filter(|it| it.state == FlowState::Active);
         match (active.find(|it| chosen.is_none_or(|name| it.name == *name)), chosen) {

@@ -12,7 +12,7 @@ impl Focus {
     pub(crate) const PANES: [PaneId; 4] = [PaneId::Recovery, PaneId::Segments, PaneId::Volumes, PaneId::Replicas];
 
     /// Returns the focused pane.
-    pub fn pane(self) -> PaneId {
+    pub(crate) fn pane(self) -> PaneId {
         Self::PANES.get(self.0).copied().unwrap_or(PaneId::Recovery)
     }
 

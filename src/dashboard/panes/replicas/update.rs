@@ -11,7 +11,7 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::request;
 use crate::dashboard::kit::FOLD_KEY;
 use crate::dashboard::state::{State, Subject};
-use crate::plan::{ClusterRequest, parse_partition};
+use crate::plan::ClusterRequest;
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::Timestamp;
 
@@ -100,10 +100,9 @@ pub(crate) fn selected_partition(state: &State) -> Option<String> {
     (view.page() != ReplicaPage::Brokers).then(|| row.partition.to_string())
 }
 
-/// Plans the election for the partition with this dir name, or for all that have no leader.
-pub(crate) fn elect(state: &mut State, selected: Option<&str>, effects: &mut Effects) {
-    let partition = selected.and_then(|it| parse_partition(it).ok());
-    request::plan_change(state, ClusterRequest::Elect(Vec::from_iter(partition)), effects);
+/// Plans an election for every partition that has no leader.
+pub(crate) fn elect_all(state: &mut State, effects: &mut Effects) {
+    request::plan_change(state, ClusterRequest::Elect(Vec::new()), effects);
 }
 
 pub(crate) fn move_by(state: &mut State, rows: isize) {

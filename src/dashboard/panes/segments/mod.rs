@@ -3,7 +3,7 @@
 pub(crate) mod keys;
 mod marking;
 pub(crate) mod reading;
-pub mod state;
+pub(crate) mod state;
 pub(crate) mod text;
 pub(crate) mod update;
 #[cfg(feature = "tui")]

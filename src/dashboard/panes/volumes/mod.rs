@@ -1,6 +1,6 @@
 //! Pane 4: what fills each volume.
 
-pub mod state;
+pub(crate) mod state;
 pub(crate) mod text;
 pub(crate) mod update;
 #[cfg(feature = "tui")]

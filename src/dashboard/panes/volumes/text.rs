@@ -19,7 +19,7 @@ use crate::terms::Timestamp;
 const HORIZON_SECONDS: u64 = 30 * 86_400;
 
 /// Returns the label of a log dir: the shortest part of its path that tells it apart.
-pub fn label(world: &World, dir: &Path) -> String {
+pub(crate) fn label(world: &World, dir: &Path) -> String {
     let index = world.logs.dir_at(dir);
     if let Some(row) = index.and_then(|index| world.logs.dirs.get(index)) {
         return row.label.clone();
@@ -102,7 +102,7 @@ pub(crate) fn outlook_urgency(forecast: &Forecast) -> Urgency {
 }
 
 /// Returns what an operator should know about an item besides its size.
-pub fn item_note(item: &UsageItem) -> String {
+pub(crate) fn item_note(item: &UsageItem) -> String {
     if let Some(note) = &item.note {
         return note.clone();
     }
@@ -162,7 +162,7 @@ pub(crate) fn remedy(row: &VolumeRow, finding: &Finding) -> Option<String> {
 }
 
 /// Returns since when and why a log dir is offline, or `None` if it is not.
-pub fn state_line(row: &VolumeRow, now: Timestamp) -> Option<String> {
+pub(crate) fn state_line(row: &VolumeRow, now: Timestamp) -> Option<String> {
     row.facts.problems.iter().find_map(|problem| {
         let DirProblem::Offline { since, cause } = problem else {
             return None;

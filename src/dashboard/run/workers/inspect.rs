@@ -24,7 +24,7 @@ use crate::ops::offline::find_plan;
 use crate::ops::service::control;
 use crate::ops::startup::background::{broker_process, launched_at};
 use crate::ops::startup::lifecycle::locking_krescue;
-use crate::ops::{Context, OpError, broker};
+use crate::ops::{Context, OpError};
 
 /// The dashboard's inspection, for a thread that reads more about the broker.
 pub(crate) struct Opened {
@@ -44,7 +44,7 @@ impl Opened {
     /// stopped need not be listed again.
     pub(super) fn for_plan(&self, context: &Context, access: HostAccess) -> Result<Host, OpError> {
         let opened = &self.host;
-        if self.shares_snapshot && broker::presence_of(&opened.candidate, &opened.guarded).is_down() {
+        if self.shares_snapshot && crate::host::presence_of(&opened.candidate, &opened.guarded).is_down() {
             return Ok(opened.at(context, access));
         }
         Host::open(context, opened.candidate.clone(), access)
@@ -149,7 +149,7 @@ impl InspectionThread {
         {
             self.send(Message::Listed(Arc::clone(&host), listed));
         }
-        if let (Some(unit), broker::Presence::Down) = (&host.candidate.unit, &host.presence) {
+        if let (Some(unit), crate::host::Presence::Down) = (&host.candidate.unit, &host.presence) {
             let history = History::of_unit(Path::new("/"), unit);
             self.emit(Event::PastBoots(Box::new(history)));
         }
@@ -203,7 +203,7 @@ pub(crate) fn poll_presence(
     let (candidate, host, messages) = (candidate.clone(), host.cloned(), messages.clone());
     std::thread::spawn(move || {
         let is_running = host.as_ref().is_some_and(|it| !it.presence.is_down());
-        let presence = host.map(|it| broker::presence_of(&it.candidate, &it.guarded));
+        let presence = host.map(|it| crate::host::presence_of(&it.candidate, &it.guarded));
         let _ = messages.send(Message::Presence(presence, compares.then(|| Modified::read(&candidate, is_running))));
     });
 }

@@ -23,6 +23,7 @@ use crate::ops::mirror::{failover_client, make_failover_plan};
 use crate::ops::{Context, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::{AdminPlan, ChangeRequest, DeletionTimes, LiveAction, Pace, PlanFormat};
+use crate::present::admin::ResultLine;
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::review::nothing_text;
 use crate::present::mirror::failover::FailoverRequest;
@@ -140,7 +141,8 @@ fn apply(
 ) -> Result<AppliedPlan, OpError> {
     let live = client_for(context, candidate, plan)?;
     // A balance can take hours, and must not hold up other changes meanwhile.
-    let mut started = Some(Event::ChangeEnded { hash: plan.hash.clone(), result: Ok(vec![BALANCING.to_owned()]) });
+    let mut started =
+        Some(Event::ChangeEnded { hash: plan.hash.clone(), result: Ok(vec![ResultLine::Done(BALANCING.to_owned())]) });
     let mut on_progress = |_: i64, _: Option<u64>| {
         if let Some(event) = started.take() {
             let _ = messages.send(Message::Event(event));
@@ -163,17 +165,17 @@ fn apply(
     Ok(applied)
 }
 
-fn result_lines(applied: &AppliedPlan) -> Vec<String> {
+fn result_lines(applied: &AppliedPlan) -> Vec<ResultLine> {
     let left = applied.result.left.iter().map(|left| format!("not finished: {left}"));
     let reports = applied.reports.iter().map(|report| format!("check :{}", report.command()));
-    applied.result.lines.iter().cloned().chain(left).chain(reports).collect()
+    applied.result.lines.iter().cloned().chain(left.chain(reports).map(ResultLine::Done)).collect()
 }
 
 /// A change that was made just now.
 struct Change {
     hash: String,
     applied: AppliedChange,
-    done: Vec<String>,
+    done: Vec<ResultLine>,
 }
 
 /// Polls in a thread what a change frees, and finally reports why the other segments remain.

@@ -13,7 +13,6 @@ use crate::dashboard::event::Event;
 use crate::dashboard::state::advice::Advice;
 use crate::engine::JobId;
 use crate::host::{Candidate, Host};
-use crate::ops::broker;
 use crate::ops::check::Bans;
 use crate::plan::RecoveryPlan;
 use crate::present::facts::LogDirFacts;
@@ -43,7 +42,7 @@ pub(crate) enum Message {
     /// The broker was inspected for a requested scan, or that failed.
     ReadyToScan(Result<Arc<Host>, String>),
     /// The result of a poll. The presence is polled only once a log dir could be inspected.
-    Presence(Option<broker::Presence>, Option<Modified>),
+    Presence(Option<crate::host::Presence>, Option<Modified>),
     /// A job is running on these log dirs.
     JobRuns(JobId),
 }

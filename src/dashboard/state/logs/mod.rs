@@ -47,7 +47,6 @@ pub struct Logs {
     /// The log dirs, in the order of `log.dirs`.
     pub dirs: Vec<DirRow>,
     rows: Vec<LogRow>,
-    longest_name: usize,
     /// The topics that were seen in this session, sorted.
     topics: Arc<Vec<String>>,
     has_mirror_topic: bool,
@@ -67,38 +66,23 @@ impl Logs {
         self.rows.iter().filter(|row| row.place == Place::Listed)
     }
 
-    /// Returns the number of partition dirs.
-    pub fn len(&self) -> u64 {
-        self.rows().count() as u64
-    }
-
-    /// Returns how many characters the longest name has.
-    pub fn longest_name(&self) -> usize {
-        self.longest_name
-    }
-
-    /// Checks whether there is no partition dir.
-    pub fn is_empty(&self) -> bool {
-        self.rows().next().is_none()
-    }
-
     /// Returns the partition with this id.
     pub fn row(&self, id: LogId) -> Option<&LogRow> {
         self.rows.get(usize::try_from(id.0).ok()?)
     }
 
     /// Returns the partition with this id, mutably.
-    pub fn row_mut(&mut self, id: LogId) -> Option<&mut LogRow> {
+    pub(crate) fn row_mut(&mut self, id: LogId) -> Option<&mut LogRow> {
         self.rows.get_mut(usize::try_from(id.0).ok()?)
     }
 
     /// Returns the log dir of a partition.
-    pub fn dir_of(&self, row: &LogRow) -> Option<&DirRow> {
+    pub(crate) fn dir_of(&self, row: &LogRow) -> Option<&DirRow> {
         self.dirs.get(row.dir)
     }
 
     /// Returns the index of the log dir at `path`.
-    pub fn dir_at(&self, path: &Path) -> Option<usize> {
+    pub(crate) fn dir_at(&self, path: &Path) -> Option<usize> {
         self.dirs.iter().position(|dir| dir.path == path)
     }
 
@@ -108,7 +92,7 @@ impl Logs {
     }
 
     /// Takes a new listing. Partitions that are gone lose their row; the others keep their id and their results.
-    pub fn on_listed(&mut self, listing: &[LogDirFacts]) {
+    pub(crate) fn on_listed(&mut self, listing: &[LogDirFacts]) {
         for row in &mut self.rows {
             row.place = Place::Gone;
         }
@@ -228,7 +212,7 @@ impl Logs {
     }
 
     /// Takes one event of a scan or of a job, and returns whether the order of the rows may have changed.
-    pub fn on_event(&mut self, event: &JobEvent) -> bool {
+    pub(crate) fn on_event(&mut self, event: &JobEvent) -> bool {
         match event {
             JobEvent::Log { log_dir, dir_name, state, verdict } => {
                 if let Some(id) = self.find_or_add(log_dir, dir_name).map(|row| row.id) {
@@ -269,7 +253,7 @@ impl Logs {
     }
 
     /// Takes the counters of a scan or job.
-    pub fn on_progress(&mut self, dirs: &[DirProgress]) {
+    pub(crate) fn on_progress(&mut self, dirs: &[DirProgress]) {
         for progress in dirs {
             if let Some(dir) = self.dir_at(&progress.log_dir).and_then(|at| self.dirs.get_mut(at)) {
                 dir.progress = Some(progress.clone());
@@ -312,7 +296,6 @@ impl Logs {
             boot: None,
             place: Place::Listed,
         });
-        self.longest_name = self.longest_name.max(dir_name.chars().count());
         self.by_name.insert((dir, dir_name.to_owned()), id);
         id
     }

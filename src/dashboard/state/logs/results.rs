@@ -29,7 +29,7 @@ impl Logs {
     }
 
     /// Marks the rows that a new scan covers as pending.
-    pub fn on_scan_started(&mut self) {
+    pub(crate) fn on_scan_started(&mut self) {
         let request = self.results.requested.take().unwrap_or_default();
         self.begin_scan(&request);
     }
@@ -134,12 +134,6 @@ impl Logs {
         self.results.reach.is_none()
     }
 
-    /// Copies the verdict, the findings and the plan index of each partition in a plan to its row.
-    pub fn on_plan(&mut self, plan: &RecoveryPlan) {
-        self.take_rows(&Arc::new(plan.clone()), |_, _| true);
-        self.take_dirs(plan);
-    }
-
     /// Takes what a plan that is not applied shows about the host. Only a recovery plan shows what startup would do.
     pub(crate) fn on_preview(&mut self, plan: &Arc<RecoveryPlan>) {
         if !is_recovery(plan) {
@@ -186,7 +180,7 @@ impl Logs {
     }
 
     /// Marks the partitions of the newest plan as pending.
-    pub fn on_apply_started(&mut self) {
+    pub(crate) fn on_apply_started(&mut self) {
         (self.results.reach, self.results.summary) = (None, None);
         for row in &mut self.rows {
             if row.verdict.as_ref().is_some_and(Verdict::is_applied) {

@@ -14,26 +14,51 @@ pub struct BootRow {
     pub segments: Option<u64>,
     /// The bytes that Kafka reads; `None` if that is unknown.
     pub bytes: Option<u64>,
-    /// The keyword for what happened to it.
-    pub word: Option<&'static str>,
+    /// What the most severe event did to the partition.
+    pub(crate) damage: Option<StartupDamage>,
     /// The most severe event.
     pub worst: Option<(Severity, String)>,
 }
 
+/// What a startup did to a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StartupDamage {
+    Truncated,
+    SegmentEmptied,
+    SegmentsDeleted,
+    Stray,
+    Failed,
+    Recreated,
+}
+
+impl StartupDamage {
+    /// Returns the keyword that the filter matches.
+    fn keyword(self) -> &'static str {
+        match self {
+            Self::Truncated => "cut",
+            Self::SegmentEmptied => "EMPTIED",
+            Self::SegmentsDeleted => "LOST",
+            Self::Stray => "STRAY",
+            Self::Failed => "FAILED",
+            Self::Recreated => "RE-CREATED",
+        }
+    }
+}
+
 impl BootRow {
     /// Takes an event of the partition.
-    pub fn record_event(&mut self, severity: Severity, told: &TroubleText) {
-        let word = match told.code {
-            "cut" => "cut",
-            "segment_emptied" => "EMPTIED",
-            "segments_deleted" | "all_deleted" => "LOST",
-            "stray" => "STRAY",
-            "log_failed" => "FAILED",
-            "recreated_empty" => "RE-CREATED",
+    pub(crate) fn record_event(&mut self, severity: Severity, told: &TroubleText) {
+        let damage = match told.code {
+            "cut" => StartupDamage::Truncated,
+            "segment_emptied" => StartupDamage::SegmentEmptied,
+            "segments_deleted" | "all_deleted" => StartupDamage::SegmentsDeleted,
+            "stray" => StartupDamage::Stray,
+            "log_failed" => StartupDamage::Failed,
+            "recreated_empty" => StartupDamage::Recreated,
             _ => return,
         };
         if self.worst.as_ref().is_none_or(|(worst, _)| severity >= *worst) {
-            self.word = Some(word);
+            self.damage = Some(damage);
             self.worst = Some((severity, told.text.clone()));
         }
     }
@@ -128,9 +153,9 @@ impl LogRow {
     }
 
     /// Returns the keyword of its state, which the filter matches. The screen shows a plainer label.
-    pub fn word(&self) -> &'static str {
-        if let Some(word) = self.boot.as_ref().and_then(|boot| boot.word) {
-            return word;
+    pub(crate) fn word(&self) -> &'static str {
+        if let Some(damage) = self.boot.as_ref().and_then(|boot| boot.damage) {
+            return damage.keyword();
         }
         match (self.state, &self.verdict) {
             (None, _) => "not read",
@@ -177,23 +202,17 @@ impl LogRow {
     }
 
     /// Returns the first of its most severe findings.
-    pub fn worst(&self) -> Option<&Finding> {
+    pub(crate) fn worst(&self) -> Option<&Finding> {
         self.findings.iter().reduce(|worst, finding| if finding.severity > worst.severity { finding } else { worst })
     }
 
     /// Returns the severity of its worst finding.
-    pub fn severity(&self) -> Option<Severity> {
+    pub(crate) fn severity(&self) -> Option<Severity> {
         self.worst().map(|finding| finding.severity)
     }
 
-    /// Checks whether a repair was chosen but is not applied yet.
-    pub fn is_decided_only(&self) -> bool {
-        let decided = matches!(&self.verdict, Some(Verdict::Ask(ask)) if ask.accepted);
-        decided && self.state != Some(LogState::Done)
-    }
-
     /// Returns the decision that it needs, if any.
-    pub fn open_ask(&self) -> Option<&crate::plan::LossDecision> {
+    pub(crate) fn open_ask(&self) -> Option<&crate::plan::LossDecision> {
         match &self.verdict {
             Some(Verdict::Ask(ask)) if !ask.accepted && self.state != Some(LogState::Done) => Some(ask),
             _ => None,
@@ -202,6 +221,6 @@ impl LogRow {
 }
 
 /// Checks whether a file name is that of a segment's `.log` file.
-pub fn is_log(file: &str) -> bool {
+pub(crate) fn is_log(file: &str) -> bool {
     file.strip_suffix(".log").is_some()
 }

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use super::Logs;
+use super::row::StartupDamage;
 use super::row::{Choice, LogId, LogRow};
 use crate::dashboard::kit::is_minor;
 use crate::engine::LogState;
@@ -99,9 +100,9 @@ impl LogRow {
     /// Returns the state during and after a startup, which makes the results of earlier scans obsolete.
     fn startup_status(&self) -> Option<Status> {
         let boot = self.boot.as_ref()?;
-        Some(match (boot.word, self.state) {
-            (Some("cut") | None, Some(LogState::Scanning)) => Status::InProgress,
-            (Some("cut"), _) => Status::Trimmed,
+        Some(match (boot.damage, self.state) {
+            (Some(StartupDamage::Truncated) | None, Some(LogState::Scanning)) => Status::InProgress,
+            (Some(StartupDamage::Truncated), _) => Status::Trimmed,
             (Some(_), _) => Status::Lost,
             (None, Some(LogState::Waiting)) => Status::Waiting,
             (None, _) if self.findings.iter().any(Finding::survives_startup) => Status::Damaged,
@@ -169,10 +170,10 @@ impl LogRow {
             Status::NeedsDecision => "Needs decision",
             Status::CannotLoad => "Cannot load",
             Status::Unreadable => "Unreadable",
-            Status::Lost => match self.word() {
-                "STRAY" => "Stray",
-                "FAILED" => "Failed to load",
-                "RE-CREATED" => "Recreated empty",
+            Status::Lost => match self.boot.as_ref().and_then(|boot| boot.damage) {
+                Some(StartupDamage::Stray) => "Stray",
+                Some(StartupDamage::Failed) => "Failed to load",
+                Some(StartupDamage::Recreated) => "Recreated empty",
                 _ => "Lost records",
             },
             Status::Damaged => "Damaged",

@@ -39,6 +39,7 @@ pub(crate) struct EvacuationSpec {
     pub(crate) is_dynamic_controller: bool,
     pub(crate) kafka_version: KafkaVersion,
     pub(crate) version_source: String,
+    pub(crate) is_version_guessed: bool,
     pub(crate) now: Timestamp,
     pub(crate) replicas: Replicas,
 }
@@ -136,6 +137,7 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
         act: PlanKind::Move,
         kafka_version: spec.kafka_version,
         version_source: spec.version_source.clone(),
+        is_version_guessed: spec.is_version_guessed,
         now: spec.now,
         hand_over: HandOver::None,
         quarantine: None,

@@ -111,7 +111,7 @@ mod tests {
         let dir = demo.log_dirs[0].join("payments-1");
         std::fs::remove_file(dir.join("00000000000000000000.index")).unwrap();
         let bytes = std::fs::read(dir.join("00000000000000000000.log")).unwrap();
-        let batches = crate::log::valid_batches(&bytes, Offset(0));
+        let batches = crate::log::walk::valid_batches(&bytes, Offset(0));
         let mut donor = DirDonor::open(&RealStorage, &dir).unwrap();
         for number in [3, 4, 4, 9, 1] {
             let [start, end] = [batches[number].start, batches[number].end].map(|it| usize::try_from(it).unwrap());

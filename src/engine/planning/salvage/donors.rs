@@ -223,7 +223,7 @@ mod tests {
         let [ours, theirs] = folders.each_ref().map(|it| crate::demo::write_crashed(it.path()).unwrap());
         let name = "payments-1/00000000000000000000.log";
         let mut bytes = std::fs::read(ours.log_dirs[0].join(name)).unwrap();
-        let batches = crate::log::valid_batches(&bytes, Offset(0));
+        let batches = crate::log::walk::valid_batches(&bytes, Offset(0));
         let at = |position: u64| usize::try_from(position).unwrap();
         let before = BatchHeader::decode(&bytes[at(batches[2].start)..]).unwrap();
         bytes[at(batches[3].start)..at(batches[4].end)].fill(0);

@@ -32,11 +32,11 @@ const CLOCK_SLACK_MS: i64 = 5000;
 
 /// How long to keep reading the server log after the broker has started. Kafka logs some losses only then, within a
 /// tenth of a second.
-pub const SETTLE: Duration = Duration::from_secs(3);
+pub(crate) const SETTLE: Duration = Duration::from_secs(3);
 
 /// The inputs of a startup watch.
 #[derive(Debug)]
-pub struct BootSources {
+pub(crate) struct BootSources {
     /// The broker's process, if it runs on this host.
     pub process: Option<ProcessIdentity>,
     /// The source of events.
@@ -51,7 +51,7 @@ pub struct BootSources {
 
 /// Whether a server log belongs to the local broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Origin {
+pub(crate) enum Origin {
     /// The log belongs to the local broker.
     Own,
     /// The log belongs to the local broker if it names the same log dirs.
@@ -60,7 +60,7 @@ pub enum Origin {
 
 /// Watches one startup.
 #[derive(Debug)]
-pub struct BootWatch {
+pub(crate) struct BootWatch {
     process: Option<ProcessIdentity>,
     /// The start time of the process in Unix ms.
     began_ms: Option<i64>,
@@ -103,7 +103,7 @@ struct Reported {
 
 impl BootWatch {
     /// Creates a watch that has not polled yet.
-    pub fn new(sources: BootSources) -> Self {
+    pub(crate) fn new(sources: BootSources) -> Self {
         let BootSources { process, told_by, logs, origin, metrics } = sources;
         tracing::debug!(
             target: "startup",
@@ -136,39 +136,34 @@ impl BootWatch {
     }
 
     /// Sets the segments that the startup reads, if they became known after the watch was created.
-    pub fn take_logs(&mut self, logs: Option<Vec<LogBytes>>) {
+    pub(crate) fn take_logs(&mut self, logs: Option<Vec<LogBytes>>) {
         self.meter = meter_of(logs, self.process);
         self.reported = Reported { changes: std::mem::take(&mut self.reported.changes), ..Reported::default() };
     }
 
-    /// Returns all startups in the server log, oldest first.
-    pub fn boots(&self) -> &Boots {
-        &self.boots
-    }
-
     /// Returns whether the broker's process is known.
-    pub fn has_process(&self) -> bool {
+    pub(crate) fn has_process(&self) -> bool {
         self.process.is_some()
     }
 
     /// Returns whether the process is known and still running.
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.process.is_some_and(|life| life.is_running(Path::new(PROC)))
     }
 
     /// Returns whether the server log certainly belongs to the local broker.
-    pub fn is_ours(&self) -> bool {
+    pub(crate) fn is_ours(&self) -> bool {
         self.origin == Origin::Own && !self.is_other_broker
     }
 
     /// Returns whether the input is not a Kafka server log.
-    pub fn is_foreign(&self) -> bool {
+    pub(crate) fn is_foreign(&self) -> bool {
         self.events.is_foreign()
     }
 
     /// Returns whether the server log may still grow. For a file with a known process, the process must be running.
     /// Otherwise the log must not have ended.
-    pub fn may_grow(&self) -> bool {
+    pub(crate) fn may_grow(&self) -> bool {
         match (self.process, self.events.is_file()) {
             (Some(_), true) => self.is_running(),
             _ => self.growth == LogGrowth::Possible && self.events.no_log().is_none(),
@@ -176,22 +171,22 @@ impl BootWatch {
     }
 
     /// Marks the broker as gone. The next poll reads the rest of its log file and ends the startup.
-    pub fn give_up(&mut self) {
+    pub(crate) fn give_up(&mut self) {
         self.growth = LogGrowth::BrokerGone;
     }
 
     /// Returns whether a log file is the only source, with no known process.
-    pub fn is_by_file_alone(&self) -> bool {
+    pub(crate) fn is_by_file_alone(&self) -> bool {
         self.process.is_none() && self.events.is_file()
     }
 
     /// Returns the reason why the server log is unavailable, as a clause; `None` if it is available.
-    pub fn no_log(&self) -> Option<&str> {
+    pub(crate) fn no_log(&self) -> Option<&str> {
         self.events.no_log()
     }
 
     /// Returns the watched startup: the newest in the log, unless it is older than the process.
-    pub fn boot(&self) -> Option<&Boot> {
+    pub(crate) fn boot(&self) -> Option<&Boot> {
         self.present(&self.boots)
     }
 
@@ -214,7 +209,7 @@ impl BootWatch {
     /// # Errors
     ///
     /// Fails if the server log cannot be read.
-    pub fn poll(&mut self, now: Timestamp, timeout: Duration) -> io::Result<Option<BootReport>> {
+    pub(crate) fn poll(&mut self, now: Timestamp, timeout: Duration) -> io::Result<Option<BootReport>> {
         let proc = Path::new(PROC);
         // Check the process before reading the log, so that the last lines of a process that has exited are not missed.
         let own = self.process.filter(|_| self.origin == Origin::Own);

@@ -79,6 +79,7 @@ async fn plan(
         cluster_id: metadata.cluster_id.clone(),
         act: LiveAction::TopicConfigs { topic: topic.to_owned(), changes },
         restores,
+        deletes_later: false,
         loss: deleted.amount,
         groups: groups.below,
         groups_unasked: groups.unchecked,

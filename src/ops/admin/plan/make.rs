@@ -8,16 +8,11 @@ use crate::ops::admin::{abort, balance};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::{AdminRequest, LiveAction, LiveLoss, LiveMirrors, LivePlan, Pace};
 
-/// Makes the plan of a request. The brokers validate a config change first, without applying it.
+/// Makes the plan of a request, with its loss account. The brokers validate a config change first, without applying it.
 ///
 /// # Errors
 ///
 /// No broker answers, or the request is invalid or cannot be met.
-pub async fn make_live_plan(context: &Context, client: &Client, wish: &AdminRequest) -> Result<LivePlan, OpError> {
-    Ok(plan_request(context, client, wish).await?.plan)
-}
-
-/// Like [`make_live_plan`], with the plan's loss account.
 pub(crate) async fn plan_request(
     context: &Context,
     client: &Client,
@@ -89,6 +84,7 @@ pub(crate) fn lossless_plan(cluster_id: Option<String>, act: LiveAction, restore
         groups: Vec::new(),
         groups_unasked: Vec::new(),
         notes: Vec::new(),
+        deletes_later: false,
         mirrors: LiveMirrors::default(),
     }
 }

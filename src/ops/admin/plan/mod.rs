@@ -11,7 +11,6 @@ mod topics;
 
 pub(crate) use configs::saved_topic_changes;
 pub(crate) use cordon::cordoned;
-pub use make::make_live_plan;
 pub(crate) use make::{is_recreated, lossless_plan, plan_request, topic_id};
 pub(crate) use quotas::plan_quota;
 pub(crate) use saved::{nothing_to_restore, unreadable_changes};

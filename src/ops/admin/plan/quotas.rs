@@ -74,7 +74,7 @@ pub(crate) async fn plan_quota(
     Ok(AdminPlan::new(AdminChange::Combined(Arc::new(combined)), LossAccount::default()))
 }
 
-/// Like [`plan_quota`], for the released type of plan. That cannot hold the quota of a user.
+/// Like [`plan_quota`], for a single [`LivePlan`], which cannot hold the quota of a user.
 pub(super) async fn plan(
     context: &Context,
     client: &Client,

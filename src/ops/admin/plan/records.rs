@@ -78,6 +78,7 @@ pub(super) async fn plan(client: &Client, partition: &TopicPartition, to: Record
         groups: groups.below,
         groups_unasked: groups.unchecked,
         notes: Vec::new(),
+        deletes_later: false,
         mirrors: mirrors_below(client, &partition.topic, Some(&cuts)).await?,
     });
     if let Some(offset) = unblocks {

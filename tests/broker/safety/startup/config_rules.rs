@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use krescue::settings::{ConfigCheck, ConfigIssueKind};
+use krescue::testing::settings::{ConfigCheck, ConfigIssueKind};
 use test_support::real_kafka::kafka::rows_of;
 
 use crate::reference_loader::work_folder;

@@ -460,8 +460,10 @@ fn every_setting_of_a_topic_is_shown_with_the_level_that_set_it() {
 
 #[test]
 fn the_map_fills_any_width_and_ends_with_the_active_segment() {
-    use crate::dashboard::panes::segments::state::facts::{MapCell, MapScale};
+    use crate::dashboard::panes::segments::state::facts::MapScale;
+    use crate::dashboard::panes::segments::state::map::{Block, SegmentMap};
     use crate::plan::retention::RetentionVerdict::{Delete, Keep};
+    use crate::present::retention::fate::Fate;
     for count in [2, 3, 40, 1_000] {
         let mut segments = vec![(5, 200); count];
         segments[count - 1] = (0, 0);
@@ -469,13 +471,13 @@ fn the_map_fills_any_width_and_ends_with_the_active_segment() {
         facts.host.logs = vec![log("long-0", 0, &segments, &LogConfig::default())];
         let mut session = with_facts(facts.clone());
         session.state.refresh();
-        let view = &mut session.state.view.segments;
+        let judged = &session.state.view.segments.judged().logs[0];
+        let verdict = |block: &Block| (block.fate != Fate::Soon).then(|| judged.segments[block.segments.start].verdict);
         for scale in [MapScale::Bytes, MapScale::Time] {
-            view.scale = scale;
             for width in 2..100 {
-                let map = view.map(&facts, 0, width);
-                let ends = (map[0], map[usize::from(width) - 1]);
-                assert_eq!(ends, (MapCell::Of(Delete), MapCell::Of(Keep)), "{count} in {width}");
+                let blocks = SegmentMap::new(&facts.host.logs[0].facts, judged, scale, facts.host.now, width).blocks;
+                let at = |column| blocks.iter().find(|block| block.columns.contains(&column)).and_then(verdict);
+                assert_eq!((at(0), at(width - 1)), (Some(Delete), Some(Keep)), "{count} in {width}");
             }
         }
     }

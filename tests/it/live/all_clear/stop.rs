@@ -4,7 +4,7 @@ use std::io::{self, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::time::{Duration, SystemTime};
 
-use krescue::terms::Uuid;
+use krescue::testing::terms::Uuid;
 use test_support::fixture::{TOPIC_ID, set_modified};
 use test_support::ports::stop_listening;
 

@@ -1,6 +1,6 @@
 //! Admin plans, saved settings and their audit, as written for running Kafka 4.4.0 brokers.
 
-use krescue::engine::LiveStore;
+use krescue::testing::engine::LiveStore;
 use serde_json::Value;
 use test_support::namespace::inside_with;
 use test_support::program::run;

@@ -1,6 +1,6 @@
 //! Recordings, status and facts files, and what a state dir holds besides plans.
 
-use krescue::engine::{VerifyStore, volume_samples};
+use krescue::testing::engine::{VerifyStore, volume_samples};
 use serde_json::Value;
 
 use super::{archives, archives_since, assert_done, assert_history, assert_includes, folder, on_host};

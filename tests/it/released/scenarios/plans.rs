@@ -1,7 +1,7 @@
 //! Each kind of plan for a stopped broker is opened, applied, listed and undone.
 
-use krescue::plan::PlanKind;
-use krescue::plan::metadata::MetadataMethod;
+use krescue::testing::plan::PlanKind;
+use krescue::testing::plan::metadata::MetadataMethod;
 
 use super::{
     archives, archives_since, assert_done, assert_history, assert_includes, assert_log_dirs, on_host, open_whole,

@@ -1,6 +1,6 @@
 //! The saves of deleted records, the lasting settings and the status of a running Kafka 4.4.0 broker.
 
-use krescue::engine::LiveStore;
+use krescue::testing::engine::LiveStore;
 use serde_json::Value;
 use test_support::program::run;
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::Write as _;
 use std::process::Stdio;
 
-use krescue::observe::server_log::{BootEnd, Boots, LogReader};
+use krescue::testing::observe::server_log::{BootEnd, Boots, LogReader};
 use test_support::golden_archive::unpack;
 use test_support::program::{RunOutput, program, run_output};
 

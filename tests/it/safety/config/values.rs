@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use krescue::settings::{ConfigCheck, ConfigOrigin};
 use krescue::terms::KafkaVersion;
+use krescue::testing::settings::{ConfigCheck, ConfigOrigin};
 use serde_json::Value;
 use test_support::host::Host;
 

@@ -5,9 +5,10 @@ use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 use std::time::{Duration, UNIX_EPOCH};
 
-use krescue::engine::{BrokerActivity, JobEvent, PlanSpec, Reading, start_plan};
+use krescue::engine::{JobEvent, PlanSpec, Reading, start_plan};
 use krescue::log::{FindingCode, Severity};
 use krescue::terms::{KafkaVersion, Offset, Timestamp};
+use krescue::testing::engine::BrokerActivity;
 use test_support::fixture::{BatchSpec, Tree, set_modified};
 use test_support::lock::hold_lock_as_broker;
 use test_support::program::program;

@@ -4,8 +4,8 @@ use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use krescue::format::record_batch::encode_batch;
 use krescue::terms::Timestamp;
+use krescue::testing::format::record_batch::encode_batch;
 
 use crate::batch::plain_header;
 

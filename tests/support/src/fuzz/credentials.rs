@@ -1,6 +1,6 @@
 //! Fuzz checks for the files and responses that a login reads.
 
-use krescue::client::fuzzing;
+use krescue::testing::client::fuzzing;
 
 /// Reads a key store and a certificate. Without a password no checksum stops the parsers early.
 pub(crate) fn key_store(bytes: &[u8]) {

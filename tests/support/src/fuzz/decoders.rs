@@ -1,26 +1,26 @@
 //! Decoders never panic on any input, and decoded values encode back to the same bytes.
 
-use krescue::cluster::fold_dir;
-use krescue::format::batch::frame;
-use krescue::format::checksum::crc32c;
-use krescue::format::clean_shutdown::parse_broker_epoch;
-use krescue::format::compression::{Compression, Lz4Header, decompress};
-use krescue::format::control_record::decode_end_txn_marker;
-use krescue::format::file_name::{DirName, PartitionFile, leading_offset, segment_file_name};
-use krescue::format::leader_epoch_checkpoint;
-use krescue::format::legacy_message::{base_offset, messages};
-use krescue::format::meta_properties::MetaProperties;
-use krescue::format::metadata_record::{
+use krescue::testing::cluster::fold_dir;
+use krescue::testing::format::batch::frame;
+use krescue::testing::format::checksum::crc32c;
+use krescue::testing::format::clean_shutdown::parse_broker_epoch;
+use krescue::testing::format::compression::{Compression, Lz4Header, decompress};
+use krescue::testing::format::control_record::decode_end_txn_marker;
+use krescue::testing::format::file_name::{DirName, PartitionFile, leading_offset, segment_file_name};
+use krescue::testing::format::leader_epoch_checkpoint;
+use krescue::testing::format::legacy_message::{base_offset, messages};
+use krescue::testing::format::meta_properties::MetaProperties;
+use krescue::testing::format::metadata_record::{
     MetadataRecord, decode_kraft_version, decode_leader_change, decode_snapshot_header, decode_voters,
 };
-use krescue::format::offset_checkpoint::OffsetCheckpoint;
-use krescue::format::partition_metadata::PartitionMetadata;
-use krescue::format::producer_snapshot::{decode, encode};
-use krescue::format::properties::Properties;
-use krescue::format::quorum_state::QuorumState;
-use krescue::format::record::{Records, plain_records};
-use krescue::format::record_batch::{BatchHeader, HEADER_LEN, UncheckedBatch, crc_matches};
-use krescue::format::{offset_index, time_index, txn_index};
+use krescue::testing::format::offset_checkpoint::OffsetCheckpoint;
+use krescue::testing::format::partition_metadata::PartitionMetadata;
+use krescue::testing::format::producer_snapshot::{decode, encode};
+use krescue::testing::format::properties::Properties;
+use krescue::testing::format::quorum_state::QuorumState;
+use krescue::testing::format::record::{Records, plain_records};
+use krescue::testing::format::record_batch::{BatchHeader, HEADER_LEN, UncheckedBatch, crc_matches};
+use krescue::testing::format::{offset_index, time_index, txn_index};
 
 /// Checks that no frame extends past the end of the input.
 pub(crate) fn batch_framing(bytes: &[u8]) {

@@ -2,12 +2,13 @@
 
 use std::fs;
 
-use krescue::observe::{self, kernel_io_errors, supervision_of};
-use krescue::ops;
+use krescue::testing::observe::fuzzing::{metrics as parse_metrics, shell_script as parse_script, unit_words};
+use krescue::testing::observe::{read_kernel_io_errors, supervision_of};
+use krescue::testing::ops::fuzzing;
 
 /// Reads a broker's pod. A rescue pod has a name that Kubernetes accepts as a host name.
 pub(crate) fn pod(bytes: &[u8]) {
-    if let Some(manifest) = ops::fuzzing::rescue_pod(bytes) {
+    if let Some(manifest) = fuzzing::rescue_pod(bytes) {
         let name = manifest["metadata"]["name"].as_str().unwrap();
         assert!(name.starts_with("krescue-") && name.len() <= 63, "{name}");
     }
@@ -16,8 +17,8 @@ pub(crate) fn pod(bytes: &[u8]) {
 /// Reads a start script and the quoted words of systemd, none of which is empty.
 pub(crate) fn shell_script(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
-    observe::fuzzing::shell_script(&text);
-    assert!(!observe::fuzzing::unit_words(&text).contains(&String::new()));
+    parse_script(&text);
+    assert!(!unit_words(&text).contains(&String::new()));
 }
 
 /// Reads the input as a systemd unit, as the kernel's log, as a mount and as a superblock.
@@ -33,12 +34,12 @@ pub(crate) fn host_files(bytes: &[u8]) {
         fs::write(root.join(file), bytes).unwrap();
     }
     assert!(supervision_of(root, 1).unit.is_some());
-    kernel_io_errors(&root.join("dev/kmsg"));
-    ops::fuzzing::mount(bytes);
-    ops::fuzzing::superblock(bytes);
+    read_kernel_io_errors(&root.join("dev/kmsg"));
+    fuzzing::mount(bytes);
+    fuzzing::superblock(bytes);
 }
 
 /// Reads the response of Jolokia or of the JMX exporter.
 pub(crate) fn metrics(bytes: &[u8]) {
-    observe::fuzzing::metrics(bytes);
+    parse_metrics(bytes);
 }

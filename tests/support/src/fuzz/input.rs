@@ -3,17 +3,17 @@
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 
-use krescue::cli::args::normalized;
-use krescue::client::Address;
-use krescue::format::argument::{parse_duration_ms, parse_partition, parse_percent, parse_time};
-use krescue::format::properties::Properties;
-use krescue::format::quantity::{parse_rate, parse_size};
-use krescue::format::text::{decode, host_output as find_hosts};
-use krescue::mirror::{ConnectFile, NamePattern};
-use krescue::observe::server_log::LogReader;
-use krescue::observe::{MetricsAgent, seconds_of, version_of_jar_name};
-use krescue::settings::{ConfigCheck, parse_topic_config};
 use krescue::terms::KafkaVersion;
+use krescue::testing::cli::normalized;
+use krescue::testing::client::Address;
+use krescue::testing::format::argument::{parse_duration_ms, parse_partition, parse_percent, parse_time};
+use krescue::testing::format::properties::Properties;
+use krescue::testing::format::quantity::{parse_rate, parse_size};
+use krescue::testing::format::text::{decode, host_output as find_hosts};
+use krescue::testing::mirror::{ConnectFile, NamePattern};
+use krescue::testing::observe::server_log::LogReader;
+use krescue::testing::observe::{MetricsAgent, seconds_of, version_of_jar_name};
+use krescue::testing::settings::{ConfigCheck, parse_topic_config};
 
 const LIMIT: usize = 1 << 20;
 

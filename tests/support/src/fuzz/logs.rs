@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use krescue::format::file_name::{FileKind, PartitionFile, segment_file_name};
-use krescue::format::record_batch::{BatchHeader, encode_batch};
-use krescue::log::{ScanStop, SegmentLimits, SegmentScan, SegmentScanner};
-use krescue::plan::{LogConfig, OnLoss, RecoveryInputs, StopState};
-use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
+use krescue::plan::OnLoss;
+use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, TopicPartition};
+use krescue::testing::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use krescue::testing::format::record_batch::{BatchHeader, encode_batch};
+use krescue::testing::log::{ScanStop, SegmentLimits, SegmentScan, SegmentScanner};
+use krescue::testing::plan::{LogConfig, RecoveryInputs, StopState};
+use krescue::testing::terms::{ProducerEpoch, ProducerId};
 
 use crate::batch::plain_header;
 use crate::memory_dir::{MemoryDir, feed};
@@ -22,11 +24,11 @@ fn scan(base: Offset, bytes: &[u8]) -> SegmentScan {
 /// Searches any bytes for batches. Those that are found have valid checksums, and neither overlap nor go backward.
 pub(crate) fn batch_search(bytes: &[u8]) {
     let (mut position, mut next_offset) = (0, i64::MIN);
-    for range in krescue::log::valid_batches(bytes, Offset(0)) {
+    for range in krescue::testing::log::valid_batches(bytes, Offset(0)) {
         assert!(position <= range.start);
         position = range.end;
         let batch = &bytes[usize::try_from(range.start).unwrap()..usize::try_from(range.end).unwrap()];
-        assert!(krescue::format::record_batch::crc_matches(batch));
+        assert!(krescue::testing::format::record_batch::crc_matches(batch));
         let header = BatchHeader::decode(batch).unwrap();
         assert!(header.base_offset.0 >= next_offset);
         next_offset = header.next_offset().0;

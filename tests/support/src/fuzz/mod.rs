@@ -67,7 +67,7 @@ fn sealed(log: &[u8]) -> Vec<u8> {
             break;
         }
         let (batch, after) = rest.split_at_mut(length);
-        let crc = krescue::format::checksum::crc32c(&batch[21..]);
+        let crc = krescue::testing::format::checksum::crc32c(&batch[21..]);
         batch[17..21].copy_from_slice(&crc.to_be_bytes());
         rest = after;
     }

@@ -1,10 +1,10 @@
 //! Fuzz checks for the records of internal topics. The first byte is the length of the key, and the value follows the key.
 
-use krescue::format::connect_record::{SourcePosition, connect_status, connector_config};
-use krescue::format::group_record::{ClassicGroupValue, GroupRecordKey, OffsetCommitValue};
-use krescue::format::mirror_record::{Heartbeat, MirrorCheckpoint, OffsetSync};
-use krescue::format::transaction_record::transactional_id;
-use krescue::ops::fuzzing::remote_log_record;
+use krescue::testing::format::connect_record::{SourcePosition, connect_status, connector_config};
+use krescue::testing::format::group_record::{ClassicGroupValue, GroupRecordKey, OffsetCommitValue};
+use krescue::testing::format::mirror_record::{Heartbeat, MirrorCheckpoint, OffsetSync};
+use krescue::testing::format::transaction_record::transactional_id;
+use krescue::testing::ops::fuzzing::remote_log_record;
 
 fn key_and_value(bytes: &[u8]) -> (&[u8], &[u8]) {
     let (length, rest) = bytes.split_first().unwrap_or((&0, &[]));

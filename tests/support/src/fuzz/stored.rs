@@ -2,10 +2,10 @@
 
 use std::path::{Component, Path};
 
-use krescue::format::archive::{Node, entries};
-use krescue::ops::fuzzing;
-use krescue::plan::Content;
-use krescue::present::recording::{Header, Recorded};
+use krescue::testing::format::archive::{Node, entries};
+use krescue::testing::ops::fuzzing;
+use krescue::testing::plan::Content;
+use krescue::testing::present::recording::{Header, Recorded};
 
 /// The length of the last line of a backup.
 const CHECKSUM_LEN: usize = 72;

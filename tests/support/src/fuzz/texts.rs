@@ -3,14 +3,13 @@
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 
-use clap::Parser as _;
-use krescue::cli::args::Args;
-use krescue::observe::server_log::{BootEvent, LogLine, cause};
+use krescue::testing::cli::grammar;
+use krescue::testing::observe::server_log::{BootEvent, LogLine, cause};
 
 /// Parses one argument per line. The result must be a command or a usage error.
 pub(crate) fn arguments(bytes: &[u8]) {
     let words = bytes.split(|byte| *byte == b'\n').map(OsStr::from_bytes);
-    if let Err(error) = Args::try_parse_from(std::iter::once(OsStr::new("krescue")).chain(words)) {
+    if let Err(error) = grammar().try_get_matches_from(std::iter::once(OsStr::new("krescue")).chain(words)) {
         assert!(!error.to_string().is_empty());
     }
 }

@@ -1,6 +1,6 @@
 //! Fuzz checks for Kafka's wire protocol.
 
-use krescue::client::{FrameReader, MAX_FRAME, decode_any};
+use krescue::testing::client::{FrameReader, MAX_FRAME, decode_any};
 
 /// Splits a stream into chunks sized by its first byte. The frames must not depend on the chunk size.
 pub(crate) fn frames(bytes: &[u8]) {

@@ -5,12 +5,13 @@ use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::Path;
 
-use krescue::format::group_record::partition_of_group;
-use krescue::format::mirror_record::{MirrorCheckpoint, OffsetSync};
-use krescue::format::producer_snapshot;
-use krescue::format::record::NewRecord;
-use krescue::format::record_batch::{BatchHeader, HEADER_LEN, UncheckedBatch, encode_batch};
-use krescue::terms::{LeaderEpoch, Offset, Timestamp, Uuid};
+use krescue::terms::{LeaderEpoch, Offset, Timestamp};
+use krescue::testing::format::group_record::partition_of_group;
+use krescue::testing::format::mirror_record::{MirrorCheckpoint, OffsetSync};
+use krescue::testing::format::producer_snapshot;
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::{BatchHeader, HEADER_LEN, UncheckedBatch, encode_batch};
+use krescue::testing::terms::Uuid;
 
 use crate::REPOSITORY;
 use crate::fixture::partition_dir;
@@ -54,7 +55,7 @@ impl Shape {
     pub fn write(&self, folder: &Path) {
         let golden = Path::new(REPOSITORY).join("tests/golden/mirror");
         let packed = fs::read(golden.join("source-killed-4.3.1.tar.zst")).unwrap();
-        krescue::disk::unpack(&packed, folder).unwrap();
+        krescue::testing::disk::unpack(&packed, folder).unwrap();
         // `preflight` binds the broker's ports to see whether they are free. With port 0 it cannot take another test's port.
         let config = folder.join("primary/server.properties");
         let text = fs::read_to_string(&config).unwrap();

@@ -5,9 +5,9 @@ use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
-use krescue::format::producer_snapshot;
-use krescue::format::record_batch::UncheckedBatch;
 use krescue::terms::{LeaderEpoch, Offset, Timestamp};
+use krescue::testing::format::producer_snapshot;
+use krescue::testing::format::record_batch::UncheckedBatch;
 
 use super::clusters::{Shape, batch, commit};
 use crate::fixture::partition_dir;
@@ -52,7 +52,7 @@ impl Node {
 
     /// Adds a segment in which the group `busy` commits offset 1 of `t0-0` again and again, and an active one.
     pub fn add_commits(&self, bytes: u64) {
-        let number = krescue::format::group_record::partition_of_group("busy", 4).unwrap();
+        let number = krescue::testing::format::group_record::partition_of_group("busy", 4).unwrap();
         // Long names make few records of many bytes, which are quick to decode.
         let mut commits = vec![commit("busy", &"x".repeat(249), 0); 100];
         commits.push(commit("busy", "t0", 0));

@@ -73,7 +73,7 @@ impl Source {
         let folder = target().join(format!("kafka/committed/{name}-{version}"));
         let _ = fs::remove_dir_all(&folder);
         fs::create_dir_all(&folder).unwrap();
-        krescue::disk::unpack(&fs::read(archive).unwrap(), &folder).unwrap();
+        krescue::testing::disk::unpack(&fs::read(archive).unwrap(), &folder).unwrap();
         Arc::new(Self::open(Kafka::resolve(version), folder))
     }
 

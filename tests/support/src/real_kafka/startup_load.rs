@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use krescue::format::record_batch::encode_batch;
 use krescue::terms::Timestamp;
+use krescue::testing::format::record_batch::encode_batch;
 
 use super::broker::Broker;
 use super::random::Random;

@@ -26,7 +26,7 @@ pub(crate) const ADD_RECORDS: char = 'A';
 
 /// Whether the form knows what can be deleted.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub enum FreeStage {
+pub(crate) enum FreeStage {
     /// There is no offer: the volumes are not known yet, reading failed, or the broker serves the volume.
     #[default]
     Asking,
@@ -66,7 +66,7 @@ pub(crate) struct FreeFacts {
 /// The form that frees space.
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct FreeDialog {
+pub(crate) struct FreeDialog {
     /// A log dir on the volume. It is empty until the volumes are known.
     pub dir: PathBuf,
     /// Whether the offer was read.
@@ -121,7 +121,7 @@ pub(crate) enum AfterRead {
 
 impl FreeDialog {
     /// Returns the form for the volume of `dir`, with `input` as the proposed amount.
-    pub fn new(dir: PathBuf, input: &str) -> Self {
+    pub(crate) fn new(dir: PathBuf, input: &str) -> Self {
         Self { dir, amount: Field::proposed(input), target: parse_target(input).ok(), ..Self::default() }
     }
 
@@ -149,7 +149,7 @@ impl FreeDialog {
     }
 
     /// Returns the offer, once it is read.
-    pub fn offer(&self) -> Option<&Arc<FreeOffer>> {
+    pub(crate) fn offer(&self) -> Option<&Arc<FreeOffer>> {
         match &self.stage {
             FreeStage::Ranked(offer) => Some(offer),
             FreeStage::Asking | FreeStage::Looking => None,
@@ -157,18 +157,18 @@ impl FreeDialog {
     }
 
     /// Returns the bytes that the marked lines free.
-    pub fn freed(&self) -> u64 {
+    pub(crate) fn freed(&self) -> u64 {
         let ways = self.marked_ways().map(|it| it.freed);
         self.lines.iter().map(FreeLine::freed).chain(ways).sum()
     }
 
     /// Returns the bytes of valid records in the marked lines.
-    pub fn lost(&self) -> u64 {
+    pub(crate) fn lost(&self) -> u64 {
         self.lines.iter().map(FreeLine::lost).sum()
     }
 
     /// Returns the highest risk among the marked lines.
-    pub fn class(&self) -> Option<Class> {
+    pub(crate) fn class(&self) -> Option<Class> {
         let marked = self.lines.iter().filter(|line| line.marked > 0);
         let ways = self.marked_ways().map(|way| match way.action {
             RemedyAction::Files { is_recognized: false, .. } => Class::C,
@@ -181,7 +181,7 @@ impl FreeDialog {
     /// Marks or unmarks the line under the cursor, and moves to the next one.
     ///
     /// Of valid records, only as many segments are marked as the target still needs.
-    pub fn toggle(&mut self) {
+    pub(crate) fn toggle(&mut self) {
         let target = self.offer().map_or(0, |offer| offer.target);
         let missing = target.saturating_sub(self.gain());
         let Some(line) = self.lines.get(self.cursor) else {
@@ -207,7 +207,7 @@ impl FreeDialog {
     }
 
     /// Marks `step` more pieces of the line under the cursor.
-    pub fn mark_by(&mut self, step: isize) {
+    pub(crate) fn mark_by(&mut self, step: isize) {
         if let Some(line) = self.lines.get(self.cursor) {
             let wanted = line.marked.saturating_add_signed(step);
             self.mark(wanted.min(line.pieces.len()));
@@ -243,7 +243,7 @@ impl FreeDialog {
     }
 
     /// Returns the request for the plan of the marked lines.
-    pub fn request(&self) -> CleanupRequest {
+    pub(crate) fn request(&self) -> CleanupRequest {
         let ask = match self.offer() {
             Some(offer) if self.is_automatic() => CleanupAsk::Free(offer.target),
             _ => CleanupAsk::Marked(self.choices()),

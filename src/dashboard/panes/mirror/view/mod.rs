@@ -66,7 +66,7 @@ static KEYS: [Binding; 12] = [
 
 /// The Mirror pane.
 #[derive(Debug, Default)]
-pub struct MirrorPane {
+pub(crate) struct MirrorPane {
     flows: DataTable,
     partitions: DataTable,
     groups: DataTable,

@@ -36,7 +36,7 @@ const WIDE_FOOTER: u16 = 110;
 
 /// The overview.
 #[derive(Debug, Default)]
-pub struct OverviewPane {
+pub(crate) struct OverviewPane {
     recovery: RecoverySummary,
     segments: SegmentsSummary,
     volumes: VolumesSummary,
@@ -48,7 +48,7 @@ pub struct OverviewPane {
 
 impl OverviewPane {
     /// Returns the pane. `times` decides whether events begin with their time.
-    pub fn new(times: bool) -> Self {
+    pub(crate) fn new(times: bool) -> Self {
         Self { log_times: times, ..Self::default() }
     }
 }

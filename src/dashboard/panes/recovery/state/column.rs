@@ -1,6 +1,6 @@
 //! The columns by which the partition table can be sorted.
 
-use crate::dashboard::kit::{column_named, cursor};
+use crate::dashboard::kit::column_named;
 
 /// A column of the partition table, from left to right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -27,7 +27,7 @@ impl LogColumn {
         [Self::Partition, Self::Dir, Self::State, Self::Segments, Self::Bytes, Self::Offsets, Self::Finding];
 
     /// Returns the column's name for `:sort`.
-    pub fn title(self) -> &'static str {
+    pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Partition => "PARTITION",
             Self::Dir => "DIR",
@@ -40,7 +40,7 @@ impl LogColumn {
     }
 
     /// Checks whether the natural order is descending: large numbers and severe findings come first.
-    pub fn descends(self) -> bool {
+    pub(crate) fn descends(self) -> bool {
         matches!(self, Self::Segments | Self::Bytes | Self::Offsets | Self::Finding)
     }
 
@@ -53,11 +53,5 @@ impl LogColumn {
             other => other,
         };
         column_named(Self::ALL, name, Self::title)
-    }
-
-    /// Returns the column `step` places to the right, wrapping around.
-    #[must_use]
-    pub fn beside(self, step: isize) -> Self {
-        cursor::neighbor(&Self::ALL, self, step)
     }
 }

@@ -85,27 +85,21 @@ impl Default for LogTable {
 
 impl LogTable {
     /// Notes that rows changed, so that the next refresh sorts them again.
-    pub fn touch(&mut self) {
+    pub(crate) fn touch(&mut self) {
         self.is_stale = true;
     }
 
     /// Returns the partitions that pass the filter in their order, folded ones included.
-    pub fn order(&self) -> &[LogId] {
+    pub(crate) fn order(&self) -> &[LogId] {
         &self.order
     }
 
     /// Returns the selected partition; `None` if the cursor is on another kind of row.
-    pub fn selected(&self) -> Option<LogId> {
+    pub(crate) fn selected(&self) -> Option<LogId> {
         match self.selected? {
             Entry::Partition(id) => Some(id),
             Entry::Finding { .. } | Entry::Healthy | Entry::Minor => None,
         }
-    }
-
-    /// Returns the index of the selected partition in [`LogTable::order`].
-    pub fn cursor(&self) -> Option<usize> {
-        let selected = self.selected()?;
-        self.order.iter().position(|&id| id == selected)
     }
 
     /// Returns the rows of the table.
@@ -238,7 +232,7 @@ impl LogTable {
     }
 
     /// Moves the cursor by `rows`, and stops at both ends.
-    pub fn move_by(&mut self, rows: isize) {
+    pub(crate) fn move_by(&mut self, rows: isize) {
         self.anchor = Anchor::Row;
         self.selected = cursor::moved_row(&self.entries, self.entry_cursor(), rows).copied();
     }
@@ -258,7 +252,7 @@ impl LogTable {
     }
 
     /// Marks or unmarks the selected partition, and moves to the next row.
-    pub fn toggle_mark(&mut self) {
+    pub(crate) fn toggle_mark(&mut self) {
         if let Some(id) = self.selected() {
             if !self.marks.remove(&id) {
                 self.marks.insert(id);
@@ -318,7 +312,7 @@ mod tests {
         table.touch();
         table.refresh(&logs);
         assert_eq!(names(&table, &logs), ["c-0", "b-0", "a-0"]);
-        assert_eq!((table.selected(), table.cursor()), (selected, Some(0)));
+        assert_eq!((table.selected(), table.order.first().copied()), (selected, selected));
     }
 
     #[test]
@@ -346,7 +340,5 @@ mod tests {
         assert_eq!(LogColumn::parse("size"), Some(LogColumn::Bytes));
         assert_eq!(LogColumn::parse("se"), Some(LogColumn::Segments));
         assert_eq!(LogColumn::parse(""), None);
-        assert_eq!(LogColumn::Finding.beside(1), LogColumn::Partition);
-        assert_eq!(LogColumn::Partition.beside(-1), LogColumn::Finding);
     }
 }

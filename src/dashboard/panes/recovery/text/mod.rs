@@ -7,6 +7,7 @@ pub(crate) mod progress;
 use crate::dashboard::state::boot::Boot;
 use crate::dashboard::state::logs::Logs;
 use crate::dashboard::state::logs::row::LogRow;
+use crate::dashboard::state::logs::row::StartupDamage;
 use crate::dashboard::state::logs::status::{Loss, Status};
 use crate::dashboard::state::work::WorkKind;
 use crate::dashboard::state::world::World;
@@ -72,11 +73,11 @@ pub(crate) fn row_finding_kind(row: &LogRow) -> String {
 }
 
 fn row_label(row: &LogRow, describe: fn(&Finding) -> String) -> String {
-    match (row.boot.as_ref().map(|boot| boot.word), row.status()) {
+    match (row.boot.as_ref().map(|boot| boot.damage), row.status()) {
         (_, Status::MetadataLog) => "Not part of a scan".to_owned(),
-        (Some(Some("cut")), _) => "Truncated by Kafka".to_owned(),
-        (Some(Some("EMPTIED")), _) => "Segment emptied".to_owned(),
-        (Some(Some("LOST")), _) => "Segments deleted".to_owned(),
+        (Some(Some(StartupDamage::Truncated)), _) => "Truncated by Kafka".to_owned(),
+        (Some(Some(StartupDamage::SegmentEmptied)), _) => "Segment emptied".to_owned(),
+        (Some(Some(StartupDamage::SegmentsDeleted)), _) => "Segments deleted".to_owned(),
         (Some(_), status) if status != Status::Damaged => String::new(),
         (_, Status::Waiting) => String::new(),
         _ => row.worst().map(describe).unwrap_or_default(),

@@ -63,7 +63,7 @@ const MIN_TABLE_LINES: u16 = 4;
 
 /// The Recovery pane.
 #[derive(Debug, Default)]
-pub struct RecoveryPane {
+pub(crate) struct RecoveryPane {
     table: DataTable,
     detail: DetailView,
     page: Viewport,

@@ -44,7 +44,7 @@ impl ReplicaColumn {
     ];
 
     /// Returns the title of the column.
-    pub fn title(self) -> &'static str {
+    pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Partition => "PARTITION",
             Self::Leader => "LEADER",
@@ -71,7 +71,7 @@ impl ReplicaColumn {
     }
 
     /// Returns whether the column sorts in descending order by default.
-    pub fn descends(self) -> bool {
+    pub(crate) fn descends(self) -> bool {
         matches!(self, Self::LagRecords | Self::LagBytes | Self::Rate | Self::InSyncIn | Self::Note)
     }
 

@@ -22,7 +22,7 @@ pub struct ClusterView {
 }
 
 /// The partition and the broker id of a replica.
-pub type ReplicaKey = (TopicPartition, i32);
+pub(crate) type ReplicaKey = (TopicPartition, i32);
 
 #[cfg(test)]
 mod tests {

@@ -1,6 +1,5 @@
 //! The leaders and ISRs in this host's copy of the metadata log.
 
-use crate::cluster::MetadataImage;
 use crate::present::replicas::facts::ClusterFacts;
 
 /// The leaders and ISRs that the metadata log on disk records. They are shown while no broker can be reached.
@@ -13,7 +12,8 @@ pub struct StoredReplicas {
 
 impl StoredReplicas {
     /// Extracts the state from `image`. `node_id` is the id of this host's broker.
-    pub fn new(image: &MetadataImage, node_id: Option<i32>) -> Self {
+    #[cfg(test)]
+    pub fn new(image: &crate::cluster::MetadataImage, node_id: Option<i32>) -> Self {
         Self { facts: ClusterFacts::of_image(image, None, node_id) }
     }
 }

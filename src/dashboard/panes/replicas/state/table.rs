@@ -120,12 +120,12 @@ impl Default for ReplicaTable {
 
 impl ReplicaTable {
     /// Marks the order as stale. The next [`ReplicaTable::refresh`] rebuilds it.
-    pub fn touch(&mut self) {
+    pub(crate) fn touch(&mut self) {
         self.stale = true;
     }
 
     /// Returns the indexes of the shown rows, in order.
-    pub fn order(&self) -> &[usize] {
+    pub(crate) fn order(&self) -> &[usize] {
         &self.order
     }
 
@@ -353,7 +353,7 @@ impl ReplicaTable {
     }
 
     /// Moves the cursor by `rows`, and stops at both ends.
-    pub fn move_by(&mut self, cluster: &ClusterView, rows: isize) {
+    pub(crate) fn move_by(&mut self, cluster: &ClusterView, rows: isize) {
         if self.page() == ReplicaPage::Brokers {
             let place = self.selected_broker().map(|(place, _)| place);
             self.pinned_broker = cursor::moved_row(&self.summary.brokers, place, rows).map(|broker| broker.id);
@@ -365,7 +365,7 @@ impl ReplicaTable {
     }
 
     /// Sorts by the column `step` places to the right.
-    pub fn sort_beside(&mut self, step: isize) {
+    pub(crate) fn sort_beside(&mut self, step: isize) {
         (self.sort, self.direction) = sort_beside(&ReplicaColumn::ALL, self.sort, step);
         self.touch();
     }

@@ -59,7 +59,7 @@ static KEYS: [Binding; 10] = [
 
 /// The Replicas pane.
 #[derive(Debug, Default)]
-pub struct ReplicasPane {
+pub(crate) struct ReplicasPane {
     brokers: DataTable,
     replicas: DataTable,
 }

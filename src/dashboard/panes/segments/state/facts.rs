@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use crate::cluster::SettingsTable;
 use crate::plan::retention::{
-    FactSources, HostRetention, LogRetention, RetainedLog, RetentionTotals, RetentionVerdict, StaleSegmentKind,
-    TopicRetention,
+    FactSources, HostRetention, LogRetention, RetainedLog, RetentionTotals, StaleSegmentKind, TopicRetention,
 };
 use crate::terms::{Offset, Timestamp};
 
@@ -28,7 +27,7 @@ pub struct RetentionFacts {
 }
 
 /// Identifies a partition by its log dir and the name of its own dir.
-pub type LogKey = (PathBuf, String);
+pub(crate) type LogKey = (PathBuf, String);
 
 /// The quantity that the width of a segment on the map follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -38,17 +37,6 @@ pub enum MapScale {
     Bytes,
     /// The time that the segment spans.
     Time,
-}
-
-/// The content of one column of the map.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MapCell {
-    /// The column is empty, or is the border between two segments.
-    Nothing,
-    /// The column shows a segment with this verdict.
-    Of(RetentionVerdict),
-    /// The column shows a segment that expires within 24 hours.
-    NextDay,
 }
 
 /// A row of the host map.
@@ -71,7 +59,7 @@ pub enum HostKey {
 
 /// The verdicts on all partitions.
 #[derive(Debug, Clone, Default)]
-pub struct Judged {
+pub(crate) struct Judged {
     /// The verdicts on each partition, in the order of the facts.
     pub logs: Vec<LogRetention>,
     /// The sums by topic, largest topic first.
@@ -92,7 +80,7 @@ pub enum SegmentKey {
 }
 
 /// Returns the keys of a partition's rows: its segments, then its stale files.
-pub fn segment_keys(log: &RetainedLog) -> impl Iterator<Item = SegmentKey> + '_ {
+pub(crate) fn segment_keys(log: &RetainedLog) -> impl Iterator<Item = SegmentKey> + '_ {
     let segments = log.facts.segments.iter();
     let stale_files = log.facts.leftovers.iter();
     segments
@@ -101,7 +89,7 @@ pub fn segment_keys(log: &RetainedLog) -> impl Iterator<Item = SegmentKey> + '_ 
 }
 
 /// Returns the key of a partition.
-pub fn key(log: &RetainedLog) -> LogKey {
+pub(crate) fn key(log: &RetainedLog) -> LogKey {
     (log.facts.log_dir.clone(), log.facts.dir_name.clone())
 }
 

@@ -1,7 +1,7 @@
 //! The state of the Segments pane: the verdicts on what was read, the selection and the retention form.
 
 pub(crate) mod expiry;
-pub mod facts;
+pub(crate) mod facts;
 pub(crate) mod impact;
 pub(crate) mod keys;
 pub(crate) mod map;
@@ -11,12 +11,9 @@ pub(crate) mod outlook;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use self::facts::{
-    HostKey, HostRow, Judged, LogKey, MapCell, MapScale, RetentionFacts, SegmentKey, find, key, segment_keys,
-};
+use self::facts::{HostKey, HostRow, Judged, LogKey, MapScale, RetentionFacts, SegmentKey, find, key, segment_keys};
 use self::impact::Impact;
 use self::keys::KeyReads;
-use self::map::SegmentMap;
 use self::marks::SegmentMarks;
 use self::outlook::Outlook;
 use crate::dashboard::forms::retention::state::RetentionForm;
@@ -91,7 +88,7 @@ pub struct SegmentsView {
 
 impl SegmentsView {
     /// Marks the verdicts and the rows as outdated.
-    pub fn touch(&mut self) {
+    pub(crate) fn touch(&mut self) {
         self.is_stale = true;
     }
 
@@ -226,7 +223,7 @@ impl SegmentsView {
     }
 
     /// Returns the verdicts that the pane shows.
-    pub fn judged(&self) -> &Judged {
+    pub(crate) fn judged(&self) -> &Judged {
         &self.outlook().judged
     }
 
@@ -319,12 +316,12 @@ impl SegmentsView {
     }
 
     /// Returns the open partition and its index.
-    pub fn open_log<'a>(&self, facts: &'a RetentionFacts) -> Option<(usize, &'a RetainedLog)> {
+    pub(crate) fn open_log<'a>(&self, facts: &'a RetentionFacts) -> Option<(usize, &'a RetainedLog)> {
         find(facts, self.open.as_ref()?)
     }
 
     /// Returns the index of the selected row of the host map.
-    pub fn host_cursor(&self, facts: &RetentionFacts) -> Option<usize> {
+    pub(crate) fn host_cursor(&self, facts: &RetentionFacts) -> Option<usize> {
         let row = self.selected_row(facts)?;
         self.rows.iter().position(|it| *it == row)
     }
@@ -340,7 +337,7 @@ impl SegmentsView {
     }
 
     /// Returns the key of a row of the host map.
-    pub fn key_of(&self, facts: &RetentionFacts, row: &HostRow) -> Option<HostKey> {
+    pub(crate) fn key_of(&self, facts: &RetentionFacts, row: &HostRow) -> Option<HostKey> {
         Some(match *row {
             HostRow::Topic(it) => HostKey::Topic(self.judged().topics.get(it)?.topic.clone()),
             HostRow::Log(it) => HostKey::Log(key(facts.host.logs.get(it)?)),
@@ -348,29 +345,9 @@ impl SegmentsView {
     }
 
     /// Returns the index of the selected row of a partition. Without a selection it is the first row.
-    pub fn segment_cursor(&self, log: &RetainedLog) -> Option<usize> {
+    pub(crate) fn segment_cursor(&self, log: &RetainedLog) -> Option<usize> {
         let selected = |wanted| segment_keys(log).position(|key| key == wanted);
         let first = || segment_keys(log).next().map(|_| 0);
         self.selected.and_then(selected).or_else(first)
-    }
-
-    /// Returns the map of partition `number` over `width` columns.
-    pub fn map(&self, facts: &RetentionFacts, number: usize, width: u16) -> Vec<MapCell> {
-        let log = facts.host.logs.get(number);
-        let Some((log, judged)) = log.zip(self.judged().logs.get(number)) else {
-            return Vec::new();
-        };
-        let mut cells = Vec::new();
-        for block in SegmentMap::new(&log.facts, judged, self.scale, facts.host.now, width).blocks {
-            let verdict = judged.segments.get(block.segments.start).map(|it| it.verdict);
-            let cell = match block.fate {
-                Fate::Soon => MapCell::NextDay,
-                _ => verdict.map_or(MapCell::Nothing, MapCell::Of),
-            };
-            cells.resize(block.columns.start.into(), MapCell::Nothing);
-            cells.resize(block.columns.end.into(), cell);
-        }
-        cells.resize(width.into(), MapCell::Nothing);
-        cells
     }
 }

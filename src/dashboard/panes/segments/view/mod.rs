@@ -38,7 +38,7 @@ static KEYS: [Binding; 10] = [
 
 /// The Segments pane.
 #[derive(Debug, Default)]
-pub struct SegmentsPane {
+pub(crate) struct SegmentsPane {
     host: DataTable,
     segments: DataTable,
 }

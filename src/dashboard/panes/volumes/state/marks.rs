@@ -2,13 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
+use super::VolumesView;
 use super::items::{UsageItem, UsageKey};
 use super::outside::{OTHER_FILES, ROTATED_LOGS};
-use super::{VolumesView, row_of};
 use crate::log::UsageKind;
-use crate::plan::cleanup::{DeletionCost, Remedy, RemedyAction, RowName};
+use crate::plan::cleanup::{Remedy, RemedyAction, RowName};
 use crate::plan::volumes::{LogUsage, VolumeReport};
-use crate::present::cleanup::offer::FreeLine;
 
 /// A marked item.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,15 +57,6 @@ pub(crate) fn path_of_dir(kind: UsageKind, dir_name: &str) -> Vec<UsageKey> {
     vec![UsageKey::Kind(kind), UsageKey::Topic(topic), UsageKey::Log(dir_name.to_owned())]
 }
 
-fn path_of_line(line: &FreeLine) -> Vec<UsageKey> {
-    let kind = match line.cost {
-        DeletionCost::Leftover(kind) => kind,
-        DeletionCost::Stray => UsageKind::StrayDirs,
-        DeletionCost::Uploaded | DeletionCost::PastRetention | DeletionCost::Records => UsageKind::Topics,
-    };
-    path_of_dir(kind, &line.dir_name)
-}
-
 impl VolumesView {
     pub(super) fn mark_of(&self, item: &UsageItem) -> Option<(PathBuf, Vec<UsageKey>)> {
         let path = self.path.iter().chain([&item.key]).cloned().collect();
@@ -74,7 +64,7 @@ impl VolumesView {
     }
 
     /// Marks or unmarks the item under the cursor, and moves to the next one.
-    pub fn toggle_mark(&mut self, report: &VolumeReport) {
+    pub(crate) fn toggle_mark(&mut self, report: &VolumeReport) {
         let Some(item) = self.item_cursor().and_then(|at| self.items.get(at)) else {
             return;
         };
@@ -95,15 +85,9 @@ impl VolumesView {
     }
 
     /// Returns whether an item on screen is marked, or is inside something that is marked.
-    pub fn is_marked(&self, item: &UsageItem) -> bool {
+    pub(crate) fn is_marked(&self, item: &UsageItem) -> bool {
         let mark = self.mark_of(item);
         mark.is_some_and(|(dir, path)| self.has_mark_over(&dir, &path))
-    }
-
-    /// Returns whether a line of the free-space form is inside something that is marked.
-    pub fn covers(&self, report: &VolumeReport, line: &FreeLine) -> bool {
-        let mut logs = row_of(report, &line.log_dir).into_iter().flat_map(|row| &row.facts.usage.logs);
-        logs.any(|log| log.name == line.dir_name) && self.has_mark_over(&line.log_dir, &path_of_line(line))
     }
 
     /// Returns the marks in the log dirs that `is_wanted` accepts.

@@ -127,7 +127,7 @@ impl VolumesView {
     pub(crate) const RECOUNT_SHARE: u64 = 100;
 
     /// Makes the next refresh rebuild the rows.
-    pub fn touch(&mut self) {
+    pub(crate) fn touch(&mut self) {
         self.outdated = Outdated::Everything;
     }
 
@@ -155,7 +155,7 @@ impl VolumesView {
     }
 
     /// Returns the log dirs on screen, as indexes into the report.
-    pub fn dirs(&self) -> &[usize] {
+    pub(crate) fn dirs(&self) -> &[usize] {
         &self.dirs
     }
 
@@ -198,17 +198,17 @@ impl VolumesView {
     }
 
     /// Returns the order of the rows on screen, for changing it.
-    pub fn sort_mut(&mut self) -> &mut VolumeSort {
+    pub(crate) fn sort_mut(&mut self) -> &mut VolumeSort {
         if self.open.is_some() { &mut self.of_items } else { &mut self.of_dirs }
     }
 
     /// Returns the columns that the rows on screen can be sorted by.
-    pub fn columns(&self) -> &'static [VolumeColumn] {
+    pub(crate) fn columns(&self) -> &'static [VolumeColumn] {
         if self.open.is_some() { &VolumeColumn::OF_ITEMS } else { &VolumeColumn::OF_DIRS }
     }
 
     /// Sorts by the column that is `step` places to the right.
-    pub fn sort_beside(&mut self, step: isize) {
+    pub(crate) fn sort_beside(&mut self, step: isize) {
         let (column, direction) = sort_beside(self.columns(), self.sort().column, step);
         *self.sort_mut() = VolumeSort { column, direction };
         self.touch();
@@ -274,7 +274,7 @@ impl VolumesView {
     }
 
     /// Returns the position of the cursor among the log dirs on screen.
-    pub fn dir_cursor(&self, report: &VolumeReport) -> Option<usize> {
+    pub(crate) fn dir_cursor(&self, report: &VolumeReport) -> Option<usize> {
         let is_selected =
             |index: &usize| report.rows.get(*index).map(|row| &row.facts.dir) == self.dir_selected.as_ref();
         cursor::place_of(&self.dirs, is_selected)
@@ -304,12 +304,12 @@ impl VolumesView {
     }
 
     /// Returns the position of the cursor among the items. It is on the first item until it is moved.
-    pub fn item_cursor(&self) -> Option<usize> {
+    pub(crate) fn item_cursor(&self) -> Option<usize> {
         cursor::place_of(&self.items, |item| Some(&item.key) == self.selected.as_ref())
     }
 
     /// Moves the cursor by `rows`, and stops at both ends.
-    pub fn move_by(&mut self, report: &VolumeReport, rows: isize) {
+    pub(crate) fn move_by(&mut self, report: &VolumeReport, rows: isize) {
         if self.open.is_some() {
             let item = cursor::moved_row(&self.items, self.item_cursor(), rows);
             self.selected = item.map(|item| item.key.clone());
@@ -373,7 +373,7 @@ impl VolumesView {
     }
 
     /// Clears the filter, or else goes up one level. Returns `false` at the top level.
-    pub fn back(&mut self, report: Option<&VolumeReport>) -> bool {
+    pub(crate) fn back(&mut self, report: Option<&VolumeReport>) -> bool {
         if self.filter.clear() {
             self.touch();
             return true;
@@ -397,7 +397,7 @@ impl VolumesView {
 }
 
 /// Returns the row of a log dir.
-pub fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow> {
+pub(crate) fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow> {
     report.rows.iter().find(|row| row.facts.dir == dir)
 }
 

@@ -39,7 +39,7 @@ pub enum VolumeColumn {
 
 impl VolumeColumn {
     /// The columns of the table of log dirs.
-    pub const OF_DIRS: [Self; 9] = [
+    pub(crate) const OF_DIRS: [Self; 9] = [
         Self::Name,
         Self::State,
         Self::Size,
@@ -51,10 +51,10 @@ impl VolumeColumn {
         Self::FullIn,
     ];
     /// The columns of the contents of a log dir.
-    pub const OF_ITEMS: [Self; 5] = [Self::Name, Self::Bytes, Self::Length, Self::Files, Self::Written];
+    pub(crate) const OF_ITEMS: [Self; 5] = [Self::Name, Self::Bytes, Self::Length, Self::Files, Self::Written];
 
     /// Returns the name that `:sort` accepts.
-    pub fn title(self) -> &'static str {
+    pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Name => "NAME",
             Self::State => "STATE",
@@ -73,7 +73,7 @@ impl VolumeColumn {
     }
 
     /// Returns whether the natural order is descending, so that the largest or worst row comes first.
-    pub fn descends(self) -> bool {
+    pub(crate) fn descends(self) -> bool {
         !matches!(self, Self::Name | Self::Free | Self::FullIn)
     }
 }

@@ -71,7 +71,7 @@ static KEYS: [Binding; 12] = [
 
 /// The Volumes pane.
 #[derive(Debug, Default)]
-pub struct VolumesPane {
+pub(crate) struct VolumesPane {
     dirs: DataTable,
     items: DataTable,
 }
