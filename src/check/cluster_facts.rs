@@ -9,11 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// One sample of the cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ClusterFacts {
-    /// The time at which the sample began.
     pub at: Timestamp,
-    /// The duration of the sample in milliseconds.
     pub took_ms: u64,
-    /// The number of requests sent.
     pub requests: u64,
     /// The origin of the bootstrap list.
     pub found_by: String,
@@ -23,7 +20,6 @@ pub struct ClusterFacts {
     /// Whether the cluster has more partitions than `rows`.
     #[serde(skip)]
     pub is_partial: bool,
-    /// The id of this host's broker.
     pub node_id: Option<i32>,
     /// The brokers that the cluster lists, each with its error if it did not answer.
     pub brokers: Vec<(i32, Option<String>)>,
@@ -141,7 +137,6 @@ mod by_partition {
 /// What a replica of this host will truncate when it starts to follow its leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaForecast {
-    /// The predicted truncation.
     pub forecast: TruncationForecast,
     /// Whether Kafka recovers the log at startup first, which may truncate more.
     pub is_recovered: bool,

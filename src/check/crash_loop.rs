@@ -30,7 +30,6 @@ pub(crate) struct ForecastInput<'a> {
     pub history: &'a History,
     /// When the process began.
     pub began: Option<Timestamp>,
-    /// The current time.
     pub now: Timestamp,
     /// The time left; `None` if it is unknown.
     pub left: Option<TimeEstimate>,
@@ -65,7 +64,6 @@ pub(crate) struct Forecast {
 /// A kill of the starting broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Kill {
-    /// The time of the kill.
     pub at: Timestamp,
     /// What kills the broker, and its limit.
     pub who: String,

@@ -33,7 +33,6 @@ pub(crate) struct Outline {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OutlineStep {
     pub(crate) task: Task,
-    /// The code of the finding that it is about.
     pub(crate) code: Option<String>,
     /// What it does, as a command: `Start the broker`.
     pub(crate) title: String,

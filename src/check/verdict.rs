@@ -50,7 +50,6 @@ impl StartVerdict {
 pub(crate) enum Impact {
     /// Startup fails, in whole or in part.
     Fatal,
-    /// Startup loses data.
     DataLoss,
     /// Records are damaged, and startup leaves them in place.
     Damage,
@@ -126,7 +125,6 @@ pub(crate) fn is_refetched(log: &PartitionPlan, loss: &LossAccount) -> bool {
 pub(crate) struct Assessment {
     pub(crate) verdict: StartVerdict,
     pub(crate) cause: StartCause,
-    /// The problem that the cause is about.
     pub(crate) problem: Option<Problem>,
     pub(crate) out_of_reach: Vec<CheckSource>,
     pub(crate) unread_txn_segments: u64,

@@ -17,7 +17,6 @@ pub(crate) enum VoterAnswer {
 /// What a controller knows about the voters of its quorum.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Voters {
-    /// The id of this controller.
     pub(crate) node: i32,
     /// Whether a broker on another node depends on the quorum.
     pub(crate) serves_others: bool,

@@ -29,12 +29,10 @@ impl StopSignal {
         this
     }
 
-    /// Returns the flag itself.
     pub(super) fn flag(&self) -> &Arc<AtomicBool> {
         &self.0
     }
 
-    /// Checks whether a signal has arrived.
     pub(super) fn was_received(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }

@@ -41,7 +41,6 @@ pub enum Recipient {
     Any,
     /// The controller named in the metadata, or another broker if it does not respond. In `KRaft`, any broker forwards the request.
     Controller,
-    /// The broker with this id.
     Broker(i32),
 }
 

@@ -18,7 +18,6 @@ pub struct ClientConfig {
     pub bootstrap: Vec<Address>,
     /// The `client.id` sent with each request.
     pub client_id: String,
-    /// Whether connections use TLS.
     pub transport: Transport,
     /// `request.timeout.ms`: the timeout of one request.
     pub request_timeout: Duration,

@@ -34,7 +34,6 @@ pub enum ClientError {
         address: String,
         /// The name of the API, or "the connection".
         what: &'static str,
-        /// The timeout that expired.
         limit: Duration,
     },
     /// The peer does not use Kafka's framing: the port belongs to another service, or the listener has another security
@@ -73,7 +72,6 @@ pub enum ClientError {
     Refused {
         /// The operation and its subject, such as "deleting records of orders-0".
         what: String,
-        /// The error code in the response.
         code: KafkaError,
         /// The error message in the response, if any.
         message: Option<String>,
@@ -83,7 +81,6 @@ pub enum ClientError {
     Login {
         /// The broker's address, as `HOST:PORT`.
         address: String,
-        /// The SASL mechanism.
         mechanism: String,
         /// The broker's message, or the step that failed. It never contains the password.
         cause: String,
@@ -117,7 +114,6 @@ pub enum ClientError {
         address: String,
         /// The cluster id that the broker reported.
         theirs: String,
-        /// The expected cluster id.
         ours: String,
     },
     /// The broker id is not in the cluster metadata.
@@ -130,7 +126,6 @@ pub enum ClientError {
         address: String,
         /// The time since the failure.
         ago: Duration,
-        /// The message of that failure.
         cause: String,
     },
     /// The cluster of a demo has no answer: the request was not recorded, or is not simulated.
@@ -237,7 +232,6 @@ impl ClientError {
         }
     }
 
-    /// Returns the error with its sources in one line.
     pub(crate) fn in_one_line(&self) -> String {
         let mut text = self.to_string();
         let mut next = std::error::Error::source(self);

@@ -29,7 +29,6 @@ pub struct FrameReader {
 }
 
 impl FrameReader {
-    /// Creates an empty reader.
     pub fn new() -> Self {
         Self::default()
     }

@@ -18,7 +18,6 @@ pub enum MessageError {
     /// The frame responds to a different request.
     #[error("its correlation id is {got}, but {asked} was expected")]
     Correlation {
-        /// The correlation id that was received.
         got: i32,
         /// The correlation id that was sent.
         asked: i32,

@@ -10,7 +10,6 @@ use crate::format::{Cursor, FormatError};
 pub struct Shape {
     /// The first version with compact lengths and tagged fields.
     pub(super) flexible: i16,
-    /// The fields of the message.
     pub(super) fields: &'static [Field],
     /// The tagged fields that the message's decoder knows; others are skipped by their size.
     pub(super) tagged: &'static [(u32, Kind)],

@@ -13,7 +13,6 @@ pub struct LeveledValue {
     pub value: String,
     /// The level that sets the value.
     pub source: ConfigSource,
-    /// The name of the key on that level.
     pub key: String,
 }
 
@@ -22,7 +21,6 @@ pub struct LeveledValue {
 pub struct EffectiveSetting {
     /// The topic-level config key, such as `retention.ms`.
     pub name: String,
-    /// The effective value.
     pub in_force: LeveledValue,
     /// The overridden values in order of precedence. Kafka's default is last.
     pub behind: Vec<LeveledValue>,

@@ -26,7 +26,6 @@ pub enum FoldError {
     /// A batch has a length below 14.
     #[error("batch at {position} has length {size}")]
     TooSmall {
-        /// The byte position of the batch.
         position: u64,
         /// The value of the batch's length field, in bytes.
         size: i32,
@@ -36,10 +35,7 @@ pub enum FoldError {
     NoFooter,
     /// A batch is not of magic 2 or its checksum is wrong.
     #[error("batch at {position} is corrupt")]
-    Corrupt {
-        /// The byte position of the batch.
-        position: u64,
-    },
+    Corrupt { position: u64 },
 }
 
 /// An anomaly in a metadata log. The replay continues after it.
@@ -47,14 +43,12 @@ pub enum FoldError {
 pub enum FoldFinding {
     /// A record does not decode.
     Undecodable {
-        /// The offset of the record.
         offset: Offset,
         /// The decoding error, or `None` if the batch cannot be split into records.
         error: Option<FormatError>,
     },
     /// A record is of a type or a version that krescue does not know.
     UnknownRecord {
-        /// The offset of the record.
         offset: Offset,
         /// Its type and version.
         kind: RecordType,
@@ -67,10 +61,7 @@ pub enum FoldFinding {
         to: Offset,
     },
     /// A record changes a topic, partition or broker that does not exist.
-    Dangling {
-        /// The offset of the record.
-        offset: Offset,
-    },
+    Dangling { offset: Offset },
 }
 
 impl fmt::Display for FoldFinding {

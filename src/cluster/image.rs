@@ -68,11 +68,9 @@ pub struct BrokerImage {
     pub incarnation_id: Uuid,
     /// The value of `broker.rack`, if set.
     pub rack: Option<String>,
-    /// Whether the controller has fenced the broker.
     pub fenced: bool,
     /// The ids of its online log dirs. Empty in metadata from before 3.7.
     pub log_dirs: Vec<Uuid>,
-    /// The advertised listeners.
     pub endpoints: Vec<EndPoint>,
 }
 
@@ -103,7 +101,6 @@ impl MetadataImage {
         names.filter_map(|(name, at)| at.map(|at| (name.clone(), at)))
     }
 
-    /// Returns the topics by name.
     pub fn topics(&self) -> impl Iterator<Item = (&str, &TopicImage)> {
         self.topic_ids.values().filter_map(|id| self.topics.get(id)).map(|(name, topic)| (name.as_str(), topic))
     }

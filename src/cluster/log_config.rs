@@ -11,9 +11,7 @@ use crate::cluster::image::MetadataImage;
 pub enum ConfigSource {
     /// An override of the topic.
     Topic,
-    /// A dynamic config of this broker.
     Broker,
-    /// A dynamic config of all brokers.
     AllBrokers,
     /// The value is set in `server.properties`.
     Static,
@@ -43,7 +41,6 @@ pub struct LogConfigValue<T> {
     pub value: T,
     /// The level that set the value.
     pub source: ConfigSource,
-    /// The name of the key on that level.
     pub key: &'static str,
 }
 
@@ -111,11 +108,9 @@ pub struct ConfigLevels<'a> {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{key} has the value {value:?} ({origin}), which Kafka rejects")]
 pub struct InvalidConfig {
-    /// The name of the key on its level.
     pub key: &'static str,
     /// The rejected text.
     pub value: String,
-    /// The level that set the value.
     pub origin: ConfigSource,
 }
 

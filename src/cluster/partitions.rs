@@ -12,7 +12,6 @@ pub struct PartitionImage {
     pub isr: BrokerIds,
     /// The leader; `None` while there is none.
     pub leader: Option<i32>,
-    /// The leader's epoch.
     pub leader_epoch: LeaderEpoch,
     /// A counter that increases with each change to the partition.
     pub partition_epoch: i32,

@@ -44,9 +44,7 @@ impl From<Exit> for ExitCode {
 /// An error for the operator, with its causes, the next steps and the exit code.
 #[derive(Debug)]
 pub struct OpError {
-    /// The exit code that the process ends with.
     pub exit: Exit,
-    /// The stable code of the cause.
     pub code: ErrorCode,
     /// What failed, in lower case and without a final period.
     pub message: String,

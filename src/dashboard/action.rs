@@ -88,7 +88,6 @@ impl PaneId {
 pub enum Action {
     /// Does nothing, but keeps write mode from timing out.
     Nothing,
-    /// Shows a pane.
     ShowPane(PaneId),
     /// Moves by this many panes. On the overview it moves the focus.
     BesidePane(isize),
@@ -108,23 +107,18 @@ pub enum Action {
     ToggleMark,
     /// Sorts by the column so many places to the right.
     SortBeside(isize),
-    /// Sorts by a column.
     SortBy {
-        /// The column to sort by.
         column: LogColumn,
         /// The direction of the order.
         direction: Direction,
     },
-    /// Sorts the replicas by a column.
     SortReplicas {
-        /// The column to sort by.
         column: ReplicaColumn,
         /// The direction of the order.
         direction: Direction,
     },
     /// Sorts the volumes, or what fills one, by a column.
     SortVolumes {
-        /// The column to sort by.
         column: VolumeColumn,
         /// The direction of the order.
         direction: Direction,
@@ -144,9 +138,7 @@ pub enum Action {
     ClusterVolumes,
     /// Reverses the order.
     TurnOrder,
-    /// Sets the filter.
     SetFilter(String),
-    /// Sets the scale of the segment map.
     SetScale(MapScale),
     /// Opens the retention form.
     OpenWhatIf,
@@ -154,9 +146,7 @@ pub enum Action {
     OpenSettings,
     /// Shows what the newest live change has freed so far.
     ShowFreed,
-    /// Opens the filter's line.
     OpenFilter,
-    /// Opens the command line.
     OpenCommand,
     /// Opens the list of keys.
     OpenHelp,
@@ -170,7 +160,6 @@ pub enum Action {
     Failover,
     /// Freezes or unfreezes the screen.
     Freeze,
-    /// Saves the screen as text.
     SaveScreen,
     /// Starts a recording in this file or in the state dir, or ends the running one.
     Record(Option<PathBuf>),
@@ -208,11 +197,9 @@ pub enum Action {
 pub enum FormKind {
     /// Opens the verdict's next step. Without one, recovers the broker after a choice for each damaged partition.
     Recover,
-    /// Truncates a partition.
     Truncate,
     /// Tries and changes retention limits.
     Retention,
-    /// Frees disk space.
     FreeSpace,
     /// Undoes an applied plan.
     Undo,
@@ -233,7 +220,6 @@ pub enum Target {
     All,
     /// One log dir, by its index.
     Dir(usize),
-    /// The marked partitions.
     Marked,
     /// One partition.
     Log(LogId),
@@ -293,7 +279,6 @@ pub enum Operation {
     Report(Report),
     /// Runs `quarantine save` with these arguments.
     SaveDeleted(Vec<String>),
-    /// Shows the newest plan.
     ShowPlan,
     /// Stops a job after its current step, or a scan at once.
     Stop,
@@ -310,7 +295,6 @@ pub enum Operation {
 pub(crate) struct MenuItem {
     /// The key that selects this row.
     pub letter: char,
-    /// The operation that this row starts.
     pub act: Operation,
     /// The description that the row shows.
     pub text: String,

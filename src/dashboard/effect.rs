@@ -39,7 +39,6 @@ pub enum Effect {
     ReadVolumes,
     /// Measures the free space of the log dirs.
     SampleVolumes,
-    /// Lists the files of a dir.
     ListFiles {
         dir: PathBuf,
         name: String,
@@ -107,7 +106,6 @@ pub enum Effect {
     ApplyChange {
         hash: String,
         format: PlanFormat,
-        /// Whether the change is meant to stay.
         is_lasting: bool,
     },
     MakeChecklist(ChecklistRequest),

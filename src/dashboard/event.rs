@@ -60,7 +60,6 @@ pub enum Event {
     Opened(Box<BrokerFacts>),
     /// A poll found the broker in the same state as before.
     Present(Timestamp),
-    /// The broker's log dirs were listed.
     Listed(Vec<LogDirFacts>),
     /// The log dirs could not be listed.
     ListFailed(String),
@@ -142,7 +141,6 @@ pub enum Event {
     /// The node that is being opened is a dedicated controller.
     ControllerFound,
     ControllerSampled(Arc<ControllerSample>),
-    /// A notice for the operator.
     Notice {
         level: Level,
         text: String,
@@ -157,7 +155,6 @@ pub enum Event {
     CheckScanned(Arc<RecoveryPlan>),
     /// The check was stopped before its end.
     CheckStopped,
-    /// The check failed for this reason.
     CheckFailed(String),
     /// The check has a newer report. The advice is the way to open its next step, if it has one.
     Report(Arc<HostReport>, Option<Arc<Advice>>),

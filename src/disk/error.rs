@@ -9,11 +9,9 @@ use crate::terms::{FileError, IoFailure, Position};
 /// The file operation that failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum DiskAction {
-    /// Listing a directory.
     List,
     /// Reading a file's metadata.
     Stat,
-    /// Opening a file.
     Open,
     /// Reading a file's contents.
     Read,
@@ -67,7 +65,6 @@ impl fmt::Display for DiskAction {
 #[derive(Debug, thiserror::Error)]
 #[error("cannot {action} {}{}", path.display(), At(*position))]
 pub struct DiskError {
-    /// The operation that failed.
     pub action: DiskAction,
     /// The file or directory that the operation was on.
     pub path: PathBuf,

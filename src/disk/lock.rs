@@ -36,7 +36,6 @@ pub enum LockError {
     /// Another process holds the lock.
     #[error("{} is locked by {}", dir.display(), holder(*pid))]
     Held {
-        /// The log dir that is locked.
         dir: PathBuf,
         /// The holder's pid, if the system reports it.
         pid: Option<u32>,

@@ -14,9 +14,7 @@ use std::path::{Path, PathBuf};
 pub(crate) struct Mount {
     /// The device's numbers, `major:minor`.
     pub device: String,
-    /// The directory on which the file system is mounted.
     pub mount_point: PathBuf,
-    /// The file system's type.
     pub fs_type: String,
     /// The device or export.
     pub source: String,

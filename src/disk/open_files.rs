@@ -11,7 +11,6 @@ const BEFORE_EXEC: Duration = Duration::from_millis(100);
 /// A process that may write to a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Writer {
-    /// The process id.
     pub pid: u32,
     /// The command name, such as `java`.
     pub command: String,
@@ -69,7 +68,6 @@ pub fn users_in(dirs: &[PathBuf]) -> Vec<Writer> {
 /// A deleted file that a process still has open. Its space is freed when the process closes it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DeletedOpenFile {
-    /// The id of the process that has the file open.
     pub pid: u32,
     /// The command name, such as `java`.
     pub command: String,
@@ -77,7 +75,6 @@ pub(crate) struct DeletedOpenFile {
     pub file: PathBuf,
     /// The bytes allocated on the volume.
     pub allocated: u64,
-    /// The device number of the volume.
     pub device: u64,
 }
 

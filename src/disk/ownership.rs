@@ -19,7 +19,6 @@ use super::links::{Place, path_of};
 pub struct Ownership {
     /// The numeric user id of the owner.
     pub uid: u32,
-    /// The numeric id of the group.
     pub gid: u32,
     /// The permission bits, at most `0o7777`.
     pub mode: u32,

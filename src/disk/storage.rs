@@ -32,7 +32,6 @@ pub enum EntryKind {
 /// A file's metadata at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FileStat {
-    /// The type of the file.
     pub kind: EntryKind,
     /// The length in bytes, including holes.
     pub len: u64,
@@ -40,7 +39,6 @@ pub struct FileStat {
     pub allocated: u64,
     /// The inode number, unique within the device.
     pub inode: u64,
-    /// The device number of the file system.
     pub device: u64,
     /// Modification time in ns since 1970.
     pub mtime_ns: i64,
@@ -48,7 +46,6 @@ pub struct FileStat {
     pub changed_ns: i64,
     /// The numeric user id of the owner.
     pub uid: u32,
-    /// The numeric id of the group.
     pub gid: u32,
     /// The permission bits, at most `0o7777`.
     pub mode: u32,
@@ -70,7 +67,6 @@ pub struct Listed {
 pub struct Piece {
     /// The start position in the source file.
     pub from: u64,
-    /// The length of the range in bytes.
     pub len: u64,
     /// The start position in the destination file.
     pub to: u64,

@@ -13,7 +13,6 @@ use super::simulated::SimulatedVolume;
 pub struct Volume {
     /// The device's number; equal for all dirs of one file system.
     pub device: u64,
-    /// The directory on which the volume is mounted.
     pub mount_point: PathBuf,
     /// The file system's type (`xfs`).
     pub fs_type: String,
@@ -49,7 +48,6 @@ pub(crate) struct VolumeSpace {
 }
 
 impl Volume {
-    /// Finds the volume of a dir.
     pub fn of(dir: &Path) -> Result<Self, DiskError> {
         let call = guarded(Care::Remote, (DiskAction::Stat, dir), Self::of_here);
         call.map_err(DiskError::of(DiskAction::Stat, dir))?

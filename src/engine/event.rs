@@ -25,7 +25,6 @@ pub enum Phase {
     Syncing,
     /// The job writes checkpoints and clean shutdown markers.
     HandingOver,
-    /// The job has ended.
     Ended,
 }
 
@@ -140,15 +139,12 @@ pub enum JobEvent {
 /// The progress of one log dir.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct DirProgress {
-    /// The log dir that these counters belong to.
     pub log_dir: PathBuf,
     /// Bytes read or copied so far.
     pub bytes_done: u64,
     /// Total bytes to read or copy. This is an estimate until the scan ends, and never less than `bytes_done`.
     pub bytes_total: u64,
-    /// The number of finished partitions.
     pub logs_done: u64,
-    /// The total number of partitions.
     pub logs_total: u64,
 }
 

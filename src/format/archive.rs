@@ -21,32 +21,19 @@ const BLOCK: usize = 512;
 pub enum ArchiveError {
     /// The archive ends inside an entry.
     #[error("archive ends at {position} inside an entry")]
-    Torn {
-        /// The byte position of the header.
-        position: usize,
-    },
+    Torn { position: usize },
     /// The header's checksum does not match its contents.
     #[error("archive header at {position} has a wrong checksum")]
-    Checksum {
-        /// The byte position of the header.
-        position: usize,
-    },
+    Checksum { position: usize },
     /// A number is not octal, or a sparse region extends past the end of its file.
     #[error("archive header at {position} has a bad number")]
-    Number {
-        /// The byte position of the header.
-        position: usize,
-    },
+    Number { position: usize },
     /// A name is not UTF-8, is absolute or contains `..`.
     #[error("archive header at {position} has a name outside the archive")]
-    Name {
-        /// The byte position of the header.
-        position: usize,
-    },
+    Name { position: usize },
     /// The entry has an unsupported type, such as a link or a device.
     #[error("archive header at {position} has the unknown type {kind:#04x}")]
     Kind {
-        /// The byte position of the header.
         position: usize,
         /// The type flag of the header.
         kind: u8,
@@ -60,7 +47,6 @@ pub struct Entry<'a> {
     pub path: Cow<'a, str>,
     /// The type and contents of the entry.
     pub node: Node<'a>,
-    /// The Unix permission bits.
     pub mode: u32,
     /// The modification time, in seconds since 1970.
     pub modified: u64,

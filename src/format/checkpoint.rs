@@ -31,7 +31,6 @@ pub enum CheckpointError {
     MalformedLine {
         /// The line number, counted from 1.
         number: usize,
-        /// The text of the line.
         line: String,
     },
     /// The declared count differs from the number of entries.
@@ -42,7 +41,6 @@ pub enum CheckpointError {
         /// The number of entries in the file.
         found: usize,
     },
-    /// The count is negative.
     #[error("checkpoint declares {count} entries")]
     NegativeCount {
         /// The count as stored.
@@ -53,7 +51,6 @@ pub enum CheckpointError {
     NotANumber {
         /// The line number, counted from 1.
         number: usize,
-        /// The text of the field.
         text: String,
     },
     /// A leader epoch or its start offset is negative.
@@ -61,7 +58,6 @@ pub enum CheckpointError {
     NegativeEpoch {
         /// The line number, counted from 1.
         number: usize,
-        /// The leader epoch as stored.
         epoch: i32,
         /// The start offset as stored.
         start_offset: i64,

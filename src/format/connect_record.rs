@@ -17,11 +17,9 @@ use crate::terms::Offset;
 /// The position of a source connector in one source partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SourcePosition {
-    /// The connector's name.
     pub connector: String,
     /// The alias of the source cluster.
     pub cluster: String,
-    /// The topic on the source.
     pub topic: String,
     /// The partition number, counted from 0.
     pub partition: i32,

@@ -26,7 +26,6 @@ const VALUE_LEN: usize = 6;
 /// The type of a control record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ControlType {
-    /// A transaction was aborted.
     Abort,
     /// A transaction was committed.
     Commit,
@@ -38,7 +37,6 @@ pub enum ControlType {
     SnapshotFooter,
     /// The version of KRaft's own protocol.
     KRaftVersion,
-    /// The voters of the KRaft quorum.
     KRaftVoters,
     /// An unknown type. Kafka ignores it in the metadata log and fails on it elsewhere.
     Unknown(i16),
@@ -73,7 +71,6 @@ impl ControlType {
         }
     }
 
-    /// Decodes the key of a control record.
     pub(crate) fn decode_key(key: &[u8]) -> Result<Self, InvalidControl> {
         let mut cursor = Cursor::new(key);
         let (Ok(version), Ok(id)) = (cursor.i16(), cursor.i16()) else {
@@ -85,7 +82,6 @@ impl ControlType {
         Ok(Self::from_id(id))
     }
 
-    /// Encodes the key of a control record of this type.
     pub(crate) fn encode_key(self) -> [u8; KEY_LEN] {
         let [high, low] = self.id().to_be_bytes();
         [0, 0, high, low]
@@ -113,14 +109,11 @@ impl fmt::Display for ControlType {
 pub struct EndTransactionMarker {
     /// ABORT or COMMIT.
     pub control_type: ControlType,
-    /// The epoch of the coordinator that wrote the marker.
     pub coordinator_epoch: i32,
-    /// The record's timestamp.
     pub timestamp: Timestamp,
 }
 
 impl EndTransactionMarker {
-    /// Encodes the value of the marker's record.
     pub(crate) fn encode_value(&self) -> [u8; VALUE_LEN] {
         let [a, b, c, d] = self.coordinator_epoch.to_be_bytes();
         [0, 0, a, b, c, d]
@@ -145,25 +138,15 @@ pub enum InvalidControl {
     /// The records cannot be decoded.
     #[error("control batch has no valid record")]
     Record(#[source] RecordError),
-    /// The key is too short.
     #[error("key of control record has {length} bytes instead of 4")]
-    ShortKey {
-        /// The length of the key in bytes.
-        length: usize,
-    },
-    /// The version of the key is negative.
+    ShortKey { length: usize },
     #[error("key of control record has version {version}")]
     KeyVersion {
         /// The version as stored.
         version: i16,
     },
-    /// The value is too short.
     #[error("value of transaction marker has {length} bytes instead of 6")]
-    ShortValue {
-        /// The length of the value in bytes.
-        length: usize,
-    },
-    /// The version of the value is negative.
+    ShortValue { length: usize },
     #[error("value of transaction marker has version {version}")]
     ValueVersion {
         /// The version as stored.

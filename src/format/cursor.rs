@@ -15,41 +15,29 @@ pub enum FormatError {
         needed: usize,
         /// The number of bytes left in the input.
         available: usize,
-        /// The byte position of the field.
         position: usize,
     },
     /// A variable-length integer does not end within its maximum length.
     #[error("variable-length integer at byte {position} is unterminated")]
-    InvalidVarint {
-        /// The byte position of the integer.
-        position: usize,
-    },
+    InvalidVarint { position: usize },
     /// A length or count is below what its field allows.
     #[error("invalid length {length} at byte {position}")]
     InvalidLength {
         /// The value as stored.
         length: i64,
-        /// The byte position of the field.
         position: usize,
     },
     /// A string is not valid UTF-8.
     #[error("the string at byte {position} is not UTF-8")]
-    InvalidUtf8 {
-        /// The byte position of the string.
-        position: usize,
-    },
+    InvalidUtf8 { position: usize },
     /// A non-nullable field is null.
     #[error("unexpected null at byte {position}")]
-    UnexpectedNull {
-        /// The byte position of the field.
-        position: usize,
-    },
+    UnexpectedNull { position: usize },
     /// A version that this decoder does not know.
     #[error("unknown version {version} at byte {position}")]
     UnknownVersion {
         /// The value as stored.
         version: i32,
-        /// The byte position of the field.
         position: usize,
     },
     /// Bytes follow the last field.

@@ -30,39 +30,30 @@ const NEWEST: i16 = 4;
 pub enum GroupRecordKey<'a> {
     /// The key of a committed offset.
     Commit {
-        /// The id of the consumer group.
         group: &'a str,
-        /// The name of the topic.
         topic: &'a str,
         /// The partition number, counted from 0.
         partition: i32,
     },
-    /// A classic group.
     Classic {
-        /// The id of the consumer group.
         group: &'a str,
     },
     /// A group of the consumer protocol.
     Consumer {
-        /// The id of the consumer group.
         group: &'a str,
     },
     /// A member of a group of the consumer protocol.
     Member {
-        /// The id of the consumer group.
         group: &'a str,
-        /// The id of the member.
         member: &'a str,
     },
     /// A key that krescue does not decode.
     Other {
-        /// The version of the key.
         version: i16,
     },
 }
 
 impl<'a> GroupRecordKey<'a> {
-    /// Decodes a key.
     pub fn decode(key: &'a [u8]) -> Result<Self, FormatError> {
         let mut cursor = Cursor::new(key);
         Ok(match cursor.i16()? {
@@ -97,7 +88,6 @@ pub struct OffsetCommitValue<'a> {
     pub leader_epoch: Option<LeaderEpoch>,
     /// Free text that the consumer stored with the offset.
     pub metadata: &'a str,
-    /// The time of the commit.
     pub commit_timestamp: Timestamp,
     /// The expiry time, if the consumer set one. Only version 1 has it.
     pub expire_timestamp: Option<Timestamp>,
@@ -150,7 +140,6 @@ pub struct ClassicGroupValue<'a> {
 }
 
 impl<'a> ClassicGroupValue<'a> {
-    /// Decodes a value.
     pub fn decode(value: &'a [u8]) -> Result<Self, FormatError> {
         let mut reader = Reader { cursor: Cursor::new(value), flexible: false };
         let version = known_version(&mut reader.cursor)?;

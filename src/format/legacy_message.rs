@@ -115,7 +115,6 @@ pub enum LegacyError {
     Wrapper {
         /// The magic (message format version) of the wrapper.
         magic: i8,
-        /// The wrapper's codec.
         codec: Compression,
     },
     /// A wrapper has no value.
@@ -136,7 +135,6 @@ pub enum LegacyError {
     /// The offset of a magic 1 wrapper is less than the relative offset of its last inner message.
     #[error("wrapper has offset {wrapper}, its last message {inner}")]
     WrapperOffset {
-        /// The wrapper's offset.
         wrapper: Offset,
         /// The relative offset of the last inner message.
         inner: Offset,

@@ -32,7 +32,6 @@ pub enum MetaPropertiesVersion {
 /// The identity of a log dir.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct MetaProperties {
-    /// The file's version.
     pub version: MetaPropertiesVersion,
     /// The cluster id. It is always present in version 1.
     pub cluster_id: Option<String>,
@@ -63,13 +62,11 @@ pub enum MetaPropertiesError {
         /// The value as stored.
         value: String,
     },
-    /// The directory id is malformed.
     #[error("directory.id {0:?} is not 16 bytes of base64")]
     DirectoryId(String),
 }
 
 impl MetaProperties {
-    /// Parses the bytes of the file.
     pub fn parse(bytes: &[u8]) -> Result<Self, MetaPropertiesError> {
         let properties = Properties::parse(bytes)?;
         let version = match properties.get(VERSION) {

@@ -64,7 +64,6 @@ impl<'a> OffsetSync<'a> {
 /// A group's committed offset on the source, and its translation for the target (`Checkpoint`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MirrorCheckpoint<'a> {
-    /// The id of the consumer group.
     pub group: &'a str,
     /// The topic by its name on the target.
     pub topic: &'a str,
@@ -74,7 +73,6 @@ pub struct MirrorCheckpoint<'a> {
     pub upstream: Offset,
     /// The translated offset on the target.
     pub downstream: Offset,
-    /// The metadata of the commit.
     pub metadata: &'a str,
 }
 
@@ -126,7 +124,6 @@ impl<'a> MirrorCheckpoint<'a> {
 pub struct Heartbeat<'a> {
     /// The source of the flow whose worker wrote it.
     pub source: &'a str,
-    /// The target of that flow.
     pub target: &'a str,
     /// The time when the worker wrote the heartbeat.
     pub timestamp: Timestamp,

@@ -17,7 +17,6 @@ use crate::terms::printable::excerpt;
 pub struct PartitionMetadata {
     /// The file's version. Kafka accepts any value from 0.
     pub version: i32,
-    /// The topic's id.
     pub topic_id: Uuid,
 }
 
@@ -41,7 +40,6 @@ pub enum PartitionMetadataError {
     MalformedLine {
         /// The line number, counted from 1.
         number: usize,
-        /// The text of the line.
         line: String,
     },
     /// `IOException`: the version is negative. The log dir goes offline.
@@ -60,7 +58,6 @@ impl PartitionMetadataError {
 }
 
 impl PartitionMetadata {
-    /// Parses the bytes of the file.
     pub fn parse(bytes: &[u8]) -> Result<Self, PartitionMetadataError> {
         let text = std::str::from_utf8(bytes).map_err(|_| PartitionMetadataError::NotUtf8)?;
         let mut lines = java::lines(text);

@@ -35,7 +35,6 @@ const _: () = assert!(ENTRY_LEN == 8 + 2 + 4 + 8 + 4 + 8 + 4 + 8);
 /// The state of one producer in a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct SnapshotEntry {
-    /// The id that the cluster assigned to the producer.
     pub producer_id: ProducerId,
     /// The producer's current epoch.
     pub producer_epoch: ProducerEpoch,
@@ -78,7 +77,6 @@ pub enum SnapshotError {
     Crc {
         /// The checksum in the header.
         stored: u32,
-        /// The checksum computed from the bytes.
         computed: u32,
     },
 }

@@ -39,7 +39,6 @@ pub struct MalformedEscape {
 }
 
 impl Properties {
-    /// Parses the bytes of a properties file.
     pub fn parse(bytes: &[u8]) -> Result<Self, MalformedEscape> {
         let mut entries = vec![];
         let mut reader = LineReader::new(bytes);

@@ -60,7 +60,6 @@ impl QuorumState {
         state.to_string().into_bytes()
     }
 
-    /// Parses the bytes of the file.
     pub fn parse(bytes: &[u8]) -> Result<Self, QuorumStateError> {
         let line = bytes.split(|byte| matches!(byte, b'\n' | b'\r')).next().unwrap_or_default();
         let value: Value = serde_json::from_slice(line).map_err(|_| QuorumStateError::NotAnObject)?;

@@ -95,7 +95,6 @@ pub enum RecordError {
 pub struct Record<'a> {
     /// The attributes; no bit is in use.
     pub attributes: i8,
-    /// The record's offset.
     pub offset: Offset,
     /// The record's own timestamp, or the batch's with `LogAppendTime`.
     pub timestamp: Timestamp,

@@ -118,7 +118,6 @@ pub struct BatchHeader {
     pub base_offset: Offset,
     /// The declared number of bytes after the length field, not yet validated.
     pub batch_length: i32,
-    /// The epoch of the leader that appended the batch.
     pub partition_leader_epoch: LeaderEpoch,
     /// The magic; Kafka reads 2 to 127 alike.
     pub magic: i8,
@@ -134,7 +133,6 @@ pub struct BatchHeader {
     pub max_timestamp: Timestamp,
     /// The idempotent or transactional producer.
     pub producer_id: ProducerId,
-    /// The producer's epoch.
     pub producer_epoch: ProducerEpoch,
     /// The sequence number of the first record.
     pub base_sequence: i32,
@@ -276,7 +274,6 @@ pub enum BatchError {
     Crc {
         /// The checksum in the header.
         stored: u32,
-        /// The checksum computed from the bytes.
         computed: u32,
     },
 }
@@ -328,12 +325,10 @@ pub struct Batch<'a> {
 }
 
 impl<'a> Batch<'a> {
-    /// Returns the header.
     pub fn header(&self) -> &BatchHeader {
         &self.header
     }
 
-    /// Returns the whole batch.
     pub fn bytes(&self) -> &'a [u8] {
         self.bytes
     }

@@ -23,7 +23,6 @@ const _: () = assert!(ENTRY_LEN == 2 + 4 * 8);
 pub struct AbortedTxn {
     /// The version as stored.
     pub version: i16,
-    /// The producer that aborted.
     pub producer_id: ProducerId,
     /// The transaction's first offset.
     pub first_offset: Offset,

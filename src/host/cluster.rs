@@ -43,7 +43,6 @@ pub(crate) struct ClusterEvidence {
     pub(crate) comparisons: Comparisons,
     /// The partitions whose commits were asked first, and the answer.
     pub(crate) commits: OnceLock<(BTreeSet<TopicPartition>, Option<GroupCommits>)>,
-    /// The time of the answer.
     at: Timestamp,
 }
 

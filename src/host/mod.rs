@@ -84,7 +84,6 @@ pub(crate) struct Host {
     pub(crate) last_release: Option<LastRelease>,
     /// Who has named the log dirs.
     pub(crate) named_by: NamedBy,
-    /// How the broker is started.
     pub(crate) launch: Launch,
     context: Arc<Context>,
     access: HostAccess,

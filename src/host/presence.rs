@@ -28,7 +28,6 @@ pub(crate) enum Presence {
         pid: Option<u32>,
         /// The evidence, as a clause: `/d1 is locked by process 812`.
         how: String,
-        /// The log dirs that are locked.
         locked: Vec<PathBuf>,
     },
     /// A lock could not be checked. This is treated as if the broker were running.

@@ -24,7 +24,6 @@ pub(super) struct DiskReads {
     pub(super) scans: Option<Arc<ScanCache>>,
     pub(super) ignores_saved_scans: AtomicBool,
     pub(super) doubts_saved_scans: OnceLock<bool>,
-    /// The store that the latest check scanned with.
     pub(super) checked_with: Mutex<Option<Arc<ScanStore>>>,
     /// The newest startup facts that were read with batches. Another access takes their log dirs.
     pub(super) startup: Mutex<Weak<StartupFacts>>,
@@ -65,7 +64,6 @@ pub(super) struct Answers {
 }
 
 impl Answers {
-    /// Returns only the answer of the cluster.
     pub(super) fn of_cluster(&self) -> Self {
         Self { cluster: self.cluster.clone(), ..Self::default() }
     }

@@ -57,7 +57,6 @@ impl MetadataDamage {
 pub(crate) struct TopicSettings {
     /// The settings by topic. Other topics use `default`.
     by_topic: BTreeMap<String, LogConfig>,
-    /// The broker's defaults.
     default: LogConfig,
     /// The overrides in the `--topic-config` file, by topic.
     pub named: BTreeMap<String, Overrides>,

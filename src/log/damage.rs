@@ -92,7 +92,6 @@ pub(crate) enum DamageCause {
 pub(crate) struct DamagedPlace {
     pub(crate) cause: DamageCause,
     pub(crate) position: Position,
-    /// How many bytes are damaged.
     pub(crate) len: u64,
     pub(crate) damage: Damage,
     /// Whether this is damage only if the log has no other gap, which would show that it was compacted.

@@ -53,7 +53,6 @@ pub(super) fn parse_at(window: &[u8], position: u64, len: u64) -> Parsed {
 #[derive(Debug)]
 pub(super) struct WalkCursor {
     pub(super) position: u64,
-    /// The file's length in bytes.
     pub(super) len: u64,
     /// The number of bytes last requested. A shorter window means that the file has shrunk.
     wanted: usize,

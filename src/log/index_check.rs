@@ -8,7 +8,6 @@ use crate::terms::Offset;
 pub struct IndexFault {
     /// The entry's index, starting at 0.
     pub entry: usize,
-    /// A description of the problem.
     pub text: String,
 }
 

@@ -71,7 +71,6 @@ impl OffsetGap {
             .offset(self.from)
     }
 
-    /// Returns the finding's message.
     pub(crate) fn message(self) -> String {
         if self.after == self.from {
             return format!(

@@ -33,7 +33,6 @@ impl OffsetSearch {
 /// A target offset and the start position from the segment's offset index (`LogSegment.translateOffset`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Lookup {
-    /// The offset to find.
     pub offset: Offset,
     /// Where the search begins.
     pub position: Position,

@@ -17,13 +17,11 @@ pub enum ProducerEvent {
 /// Consecutive data batches of one producer. Kafka's snapshots keep only the values of the last one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DataRun {
-    /// The id of the producer.
     pub producer_id: ProducerId,
     /// The producer epoch, which all batches of the run share.
     pub producer_epoch: ProducerEpoch,
     /// The base offset of the first batch. If the run opens a transaction, it starts here.
     pub first_base_offset: Offset,
-    /// Whether the batches are transactional.
     pub transactional: bool,
     /// Sequence of the last record of the last batch.
     pub last_sequence: i32,
@@ -46,16 +44,13 @@ pub struct Marker {
     pub offset: Offset,
     /// `true` for an abort marker and `false` for a commit marker.
     pub aborts: bool,
-    /// The coordinator's epoch.
     pub coordinator_epoch: i32,
-    /// The marker record's timestamp.
     pub timestamp: Timestamp,
 }
 
 /// An epoch and the base offset of the first batch seen with it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EpochStart {
-    /// The leader epoch.
     pub epoch: LeaderEpoch,
     /// The first offset of the epoch.
     pub start_offset: Offset,
@@ -83,7 +78,6 @@ impl ProducerEvent {
         }
     }
 
-    /// Returns the producer that the event belongs to.
     pub(crate) fn producer_id(&self) -> ProducerId {
         match self {
             Self::Data(run) => run.producer_id,

@@ -7,7 +7,6 @@ use crate::terms::{Offset, Position, Timestamp};
 /// The reason why a scan stopped. The checks run in Kafka's order (`LogSegment.recover`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScanStop {
-    /// The scan reached the end of the file.
     EndOfFile,
     /// The tail is torn, which Kafka silently treats as the end: fewer than 18 bytes remain, or a batch extends past
     /// the end.
@@ -26,12 +25,10 @@ pub enum ScanStop {
     CrcMismatch {
         /// The checksum in the batch header.
         stored: u32,
-        /// The checksum computed from the batch's bytes.
         computed: u32,
     },
     /// A control record does not parse. The scan stops after its batch, which is kept.
     ControlInvalid {
-        /// The parse error.
         cause: String,
     },
     /// A batch's last offset is out of range for the segment: below its base offset, or at least 2^31 above it.
@@ -46,7 +43,6 @@ pub enum ScanStop {
     },
     /// Kafka's recovery does not handle this error, so the partition does not load.
     Fatal {
-        /// A description of the error.
         cause: String,
     },
 }
@@ -64,9 +60,7 @@ pub enum Searched {
 /// Describes the bytes after the point where a scan stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct TailReport {
-    /// The length of the tail in bytes.
     pub bytes: u64,
-    /// Whether the tail is all zeros.
     pub all_zero: bool,
     /// The position and base offset of the first valid batch after the damage.
     pub resync: Option<(Position, Offset)>,
@@ -76,7 +70,6 @@ pub struct TailReport {
     pub good_bytes: u64,
     /// The number of records in those batches.
     pub good_records: u64,
-    /// Whether the whole tail was searched.
     pub searched: Searched,
 }
 
@@ -98,13 +91,9 @@ pub enum RebuiltIndex {
     /// The trimmed index is in memory.
     Bytes(Vec<u8>),
     /// The index equals the first `len` bytes of the file on disk.
-    OnDisk {
-        /// The index's length in bytes.
-        len: u64,
-    },
+    OnDisk { len: u64 },
     /// The index was spilled to the state dir to save memory.
     Stored {
-        /// The index's length in bytes.
         len: u64,
         /// The index's SHA-256 in lower-case hex.
         sha256: String,
@@ -114,7 +103,6 @@ pub enum RebuiltIndex {
 /// The result of a full scan of a segment: what `LogSegment.recover` would keep and write.
 #[derive(Debug, Clone)]
 pub struct SegmentScan {
-    /// The segment's base offset.
     pub base_offset: Offset,
     /// Length of the file, in bytes.
     pub file_len: u64,

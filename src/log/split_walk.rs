@@ -36,7 +36,6 @@ pub struct Piece {
     pub base_offset: Offset,
     /// Where it begins in the file that is split.
     pub start: u64,
-    /// Its length in bytes.
     pub len: u64,
     /// Its offset index, trimmed.
     pub offset_index: Vec<u8>,

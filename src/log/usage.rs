@@ -119,7 +119,6 @@ impl UsageKind {
 /// The disk usage of a set of files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Usage {
-    /// The number of files.
     pub files: u64,
     /// The sum of their lengths, in bytes.
     pub len: u64,

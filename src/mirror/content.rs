@@ -20,9 +20,7 @@ use crate::terms::{LeaderEpoch, Offset, Timestamp};
 /// A record of an internal topic.
 #[derive(Debug, Clone, Copy)]
 pub struct InternalRecord<'a> {
-    /// The record's offset.
     pub offset: Offset,
-    /// The record's timestamp.
     pub timestamp: Timestamp,
     /// The key. Records without a key are ignored.
     pub key: &'a [u8],
@@ -45,7 +43,6 @@ pub enum InternalTopic {
     Configs,
     /// States of connectors and tasks.
     Statuses,
-    /// Groups and their commits.
     Groups,
 }
 
@@ -82,7 +79,6 @@ impl InternalTopic {
 pub struct Content {
     /// The values by key.
     pub folded: Folded,
-    /// The number of records read.
     pub records: u64,
     /// The number of records that could not be decoded.
     pub undecodable: u64,
@@ -136,7 +132,6 @@ pub struct CheckpointFact {
 pub struct HeartbeatFact {
     /// The source of the flow whose worker wrote it.
     pub source: String,
-    /// The target of that flow.
     pub target: String,
     /// The time at which the heartbeat was emitted.
     pub timestamp: Timestamp,
@@ -145,18 +140,15 @@ pub struct HeartbeatFact {
 /// A source connector's progress in one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PositionFact {
-    /// The connector's name.
     pub connector: String,
     /// The offset of the last record replicated.
     pub offset: Offset,
-    /// When it was written.
     pub timestamp: Timestamp,
 }
 
 /// The state of a connector or task.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusFact {
-    /// The connector's name.
     pub connector: String,
     /// The task; `None` for the connector itself.
     pub task: Option<i32>,
@@ -168,7 +160,6 @@ pub struct StatusFact {
     pub worker_id: String,
     /// The Kafka release, which 4.x workers report.
     pub version: Option<String>,
-    /// The timestamp of the status record.
     pub timestamp: Timestamp,
 }
 

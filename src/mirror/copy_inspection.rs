@@ -50,7 +50,6 @@ pub struct ExcessFact {
 /// The comparison of a remote partition's records with the source's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnlikeFact {
-    /// The number of records compared.
     pub compared: u64,
     /// The number without a source record of the same timestamp, key and value.
     pub unlike: u64,

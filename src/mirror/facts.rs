@@ -29,7 +29,6 @@ pub struct Facts {
 /// The facts about one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ClusterFacts {
-    /// The cluster id.
     pub cluster_id: Option<String>,
     /// The places that the facts were read from.
     pub sources: Vec<FactSource>,
@@ -97,7 +96,6 @@ pub enum Acls {
 pub struct AclFact {
     /// The topic, or its prefix; `*` for all.
     pub topic: String,
-    /// Whether the name is a prefix.
     pub prefixed: bool,
     /// The principal, such as `User:alice`.
     pub principal: String,
@@ -117,7 +115,6 @@ impl AclFact {
         }
     }
 
-    /// Returns whether the ACL covers writing.
     pub(super) fn covers_write(&self) -> bool {
         matches!(self.operation.as_str(), "WRITE" | "ALL")
     }
@@ -126,7 +123,6 @@ impl AclFact {
 /// A producer that a partition's leader has state for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProducerFact {
-    /// The producer id.
     pub producer_id: ProducerId,
     /// When its last batch was written.
     pub last_timestamp: Timestamp,
@@ -141,7 +137,6 @@ pub struct FactSource {
     pub places: Vec<String>,
     /// The broker's id, if its log dirs record it.
     pub node_id: Option<i32>,
-    /// When they were read.
     pub read_at: Timestamp,
     /// Whether the source is a running cluster.
     pub live: bool,
@@ -152,7 +147,6 @@ pub struct FactSource {
 pub struct FactFinding {
     /// The dir, file or topic concerned.
     pub place: String,
-    /// A description of the problem.
     pub text: String,
 }
 
@@ -189,13 +183,11 @@ pub struct TopicMetadata {
 /// One replica of a partition: its offsets, and its content if it belongs to an internal topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogFacts {
-    /// The host that has it.
     pub host: String,
     /// The partition dir; empty if the facts are from a running cluster.
     pub dir: String,
     /// The epoch of its last leader; `None` if it has none.
     pub leader_epoch: Option<LeaderEpoch>,
-    /// The log start offset.
     pub log_start_offset: Offset,
     /// The offset after the last record.
     pub log_end_offset: Offset,
@@ -226,7 +218,6 @@ impl Facts {
 }
 
 impl Facts {
-    /// Merges the facts of one cluster.
     pub(crate) fn merge_cluster(&mut self, alias: &str, facts: ClusterFacts) {
         self.clusters.entry(alias.to_owned()).or_default().merge(facts);
     }
@@ -268,7 +259,6 @@ impl ClusterFacts {
         }
     }
 
-    /// Returns the facts about a partition.
     pub fn log(&self, topic: &str, partition: i32) -> Option<&LogFacts> {
         self.logs.get(topic)?.get(&partition)
     }
@@ -301,7 +291,6 @@ impl ClusterFacts {
         Some(topic.is_some_and(|topic| topic.replicas.contains_key(&partition)))
     }
 
-    /// Returns the metadata of a topic.
     pub fn topic(&self, topic: &str) -> Option<&TopicMetadata> {
         self.metadata.as_ref()?.topics.get(topic)
     }
@@ -318,12 +307,10 @@ impl ClusterFacts {
         own.map(String::as_str)
     }
 
-    /// Returns the content of a topic's partition.
     pub(crate) fn content(&self, topic: &str, partition: i32) -> Option<&Content> {
         self.log(topic, partition)?.content.as_ref()
     }
 
-    /// Returns the contents of a topic's partitions.
     fn contents<'a>(&'a self, topic: &str) -> impl Iterator<Item = &'a Content> + use<'a> {
         self.logs.get(topic).into_iter().flat_map(BTreeMap::values).filter_map(|log| log.content.as_ref())
     }

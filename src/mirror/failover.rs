@@ -75,17 +75,14 @@ impl std::fmt::Display for PositionNote {
 /// The offset at which a group resumes in one partition of the target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailoverPosition {
-    /// The id of the consumer group.
     pub group: String,
     /// The topic by its name on the source.
     pub topic: String,
     /// The topic by its name on the target.
     pub remote_topic: String,
-    /// The partition number.
     pub partition: i32,
     /// The group's newest commit on the source that is known.
     pub upstream: Option<Offset>,
-    /// The time of that commit.
     pub committed_at: Option<Timestamp>,
     /// The group's commit on the target.
     pub target_commit: Option<Offset>,

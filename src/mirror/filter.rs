@@ -69,7 +69,6 @@ impl NamePattern {
         found.map(|(item, _)| item.as_str())
     }
 
-    /// Returns the items.
     pub fn items(&self) -> &[String] {
         &self.items
     }
@@ -144,7 +143,6 @@ impl FilterResult {
 /// An inclusion and an exclusion.
 #[derive(Debug, Clone)]
 pub struct NameFilter {
-    /// The names to include.
     pub include: Result<NamePattern, PatternError>,
     /// The names to exclude from those.
     pub exclude: Result<NamePattern, PatternError>,

@@ -24,7 +24,6 @@ pub struct FlowName {
 }
 
 impl FlowName {
-    /// Returns the name of a flow.
     pub fn new(source: impl Into<String>, target: impl Into<String>) -> Self {
         Self { source: source.into(), target: target.into() }
     }
@@ -118,7 +117,6 @@ pub struct Flow {
 /// Why a topic of the source is copied or not.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TopicVerdict {
-    /// It is copied.
     Copied,
     /// It is a heartbeats topic, which is copied regardless of the filter.
     Heartbeats,
@@ -207,12 +205,10 @@ impl Flow {
         }
     }
 
-    /// Returns whether the flow writes checkpoints.
     pub(super) fn emits_checkpoints(&self) -> bool {
         self.bool("emit.checkpoints.enabled", true) != Some(false)
     }
 
-    /// Returns whether the flow writes heartbeats.
     pub(super) fn emits_heartbeats(&self) -> bool {
         self.bool("emit.heartbeats.enabled", true) != Some(false)
     }
@@ -235,7 +231,6 @@ impl Flow {
         self.topics.takes(topic)
     }
 
-    /// Applies the group filter to a group.
     pub(crate) fn filter_group(&self, group: &str) -> FilterResult {
         if !self.is_default_filter("group.filter.class", "DefaultGroupFilter") {
             return FilterResult::Unknown;

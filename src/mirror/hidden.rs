@@ -17,7 +17,6 @@ use super::policy::{PolicyClass, ReplicationPolicy};
 pub(crate) struct HiddenMirror {
     /// The other cluster's alias.
     pub mirror: String,
-    /// The evidence for the mirror.
     pub why: MirrorEvidence,
     /// The flow from the other cluster to this one, if it is known.
     back: Option<Flow>,

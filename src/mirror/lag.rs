@@ -18,7 +18,6 @@ use crate::terms::{Offset, Timestamp};
 pub struct FlowStatus {
     /// The source's topics, each with why it is copied or not; those of Kafka and MirrorMaker 2 are left out.
     pub topics: Vec<(String, TopicVerdict)>,
-    /// The partitions that are copied.
     pub partitions: Vec<PartitionLag>,
     /// When the newest offset sync was written.
     pub last_sync: Option<Timestamp>,
@@ -41,7 +40,6 @@ pub struct FlowStatus {
 pub struct PartitionLag {
     /// The topic by its name on the source.
     pub topic: String,
-    /// The partition number.
     pub partition: i32,
     /// The topic by its name on the target.
     pub remote_topic: Option<String>,

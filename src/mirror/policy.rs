@@ -10,7 +10,6 @@ pub(crate) const HEARTBEATS: &str = "heartbeats";
 /// A policy and its separators.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicationPolicy {
-    /// The policy class.
     pub class: PolicyClass,
     /// The text between the alias and the topic.
     pub separator: String,
@@ -36,7 +35,6 @@ pub enum PolicyClass {
 }
 
 impl ReplicationPolicy {
-    /// Returns the default policy of a release.
     pub fn default_of(version: KafkaVersion) -> Self {
         Self { class: PolicyClass::Default, separator: ".".to_owned(), internal_separator: ".".to_owned(), version }
     }

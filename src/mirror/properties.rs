@@ -94,7 +94,6 @@ pub struct ConfigValue {
 /// A property, with the lines of any earlier assignments of its key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MirrorProperty {
-    /// The key.
     pub key: String,
     /// The effective value.
     pub value: String,

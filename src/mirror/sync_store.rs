@@ -101,7 +101,6 @@ pub struct SyncStore {
 }
 
 impl SyncStore {
-    /// Returns a store without syncs.
     pub fn new(thinning: Thinning) -> Self {
         Self { thinning, records: 0, slots: vec![] }
     }

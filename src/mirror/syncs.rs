@@ -51,7 +51,6 @@ pub struct PartitionSyncs {
 /// An anomaly between two consecutive syncs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SyncEvent {
-    /// The kind of anomaly.
     pub kind: SyncEventKind,
     /// The earlier of the two syncs.
     pub before: SyncPair,
@@ -59,7 +58,6 @@ pub struct SyncEvent {
     pub after: SyncPair,
     /// The offset of the `after` sync in the offset syncs topic.
     pub offset: Offset,
-    /// When it was written.
     pub timestamp: Timestamp,
 }
 

@@ -14,21 +14,17 @@ use crate::terms::{KafkaVersion, Offset, Timestamp};
 /// One commit and its translation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Translation {
-    /// The id of the consumer group.
     pub group: String,
     /// The topic by its name on the source.
     pub topic: String,
-    /// The partition number.
     pub partition: i32,
     /// The topic by its name on the target; `None` where the policy is not known.
     pub remote_topic: Option<String>,
     /// The committed offset on the source.
     pub upstream: Offset,
-    /// The time of the commit.
     pub committed_at: Option<Timestamp>,
     /// The translation by the retained syncs; `None` if the offset syncs topic was not read.
     pub translated: Option<Translated>,
-    /// The existing checkpoint.
     pub checkpoint: Option<CheckpointFact>,
     /// The offset that `RemoteClusterUtils` would return; `None` if there would be no checkpoint.
     pub downstream: Option<Offset>,
@@ -68,7 +64,6 @@ pub enum CannotTranslate {
     /// The source's groups are not known.
     #[error("the groups of cluster \"{0}\" are unknown: no partition of __consumer_offsets was read")]
     NoGroups(String),
-    /// A filter cannot be applied.
     #[error("{0}")]
     Filter(String),
 }

@@ -10,7 +10,6 @@ use super::unit::{UNIT_DIRS, list};
 /// A mount that `/etc/fstab` or a mount unit names.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct NamedMount {
-    /// The directory on which it is mounted.
     pub mount_point: PathBuf,
     /// The device (`UUID=…`, `/dev/sdb1`).
     pub source: String,

@@ -10,7 +10,6 @@ use crate::terms::KafkaVersion;
 pub struct JarVersion {
     /// Apache Kafka's release.
     pub version: KafkaVersion,
-    /// The jar's name.
     pub jar: String,
     /// The vendor's version, if it differs from Apache's.
     pub vendor: Option<String>,

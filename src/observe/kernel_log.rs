@@ -9,7 +9,6 @@ use super::kernel_records::each_line;
 /// The kernel's I/O errors for one device.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct DeviceErrors {
-    /// The number of error messages.
     pub count: u64,
     /// The last error message for the device.
     pub last: String,

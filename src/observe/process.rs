@@ -23,10 +23,7 @@ pub(crate) enum ProcessConfig {
     /// A file that can be opened here.
     Path(PathBuf),
     /// The path is relative to a working directory that only the broker's user or root can read.
-    UnknownDir {
-        /// The path as named.
-        named: PathBuf,
-    },
+    UnknownDir { named: PathBuf },
     /// The file is in the process's own mount namespace (a container).
     Elsewhere {
         /// The path inside that namespace.
@@ -39,7 +36,6 @@ pub(crate) enum ProcessConfig {
 /// A running broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BrokerProcess {
-    /// Its process id.
     pub pid: u32,
     /// The user it runs as.
     pub uid: u32,

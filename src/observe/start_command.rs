@@ -22,7 +22,6 @@ pub(super) fn best_guess(text: &str) -> String {
 /// The arguments and the environment of `kafka-server-start.sh` or `java kafka.Kafka`. All paths are absolute.
 #[derive(Clone, Default)]
 pub(crate) struct StartCommand {
-    /// The file that the command is in.
     pub(crate) file: PathBuf,
     /// The broker's configuration, if the command names one that can be known without running it.
     pub(crate) config: Option<PathBuf>,

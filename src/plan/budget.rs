@@ -28,7 +28,6 @@ const STEP_DIVISOR: u64 = 100;
 /// The budget of one volume. The default stands for a volume of which nothing is known.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct VolumeBudget {
-    /// The log dirs on the volume.
     pub(crate) dirs: Vec<PathBuf>,
     /// The size without the blocks that are reserved for root.
     pub(crate) total: u64,

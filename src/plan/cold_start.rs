@@ -21,11 +21,8 @@ type LogAge = (LeaderEpoch, Offset);
 /// The end of one log on one host, read from its files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ReplicaEnd {
-    /// The topic name.
     pub topic: String,
-    /// The partition's number.
     pub partition: i32,
-    /// The log dir that holds it.
     pub dir: String,
     /// The epoch of its last leader; −1 if it knows none.
     pub leader_epoch: LeaderEpoch,
@@ -55,7 +52,6 @@ impl ReplicaEnd {
 pub(crate) struct HostVote {
     /// The voter ids. Empty if they are unknown.
     pub voters: Vec<i32>,
-    /// The source of the voter list.
     pub voters_source: String,
     /// The epoch of the quorum that the host has voted in last; −1 if it has in none.
     pub quorum_epoch: LeaderEpoch,
@@ -74,7 +70,6 @@ impl HostVote {
 /// A host that is down.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DownHost {
-    /// The host name.
     pub host: String,
     /// Its broker's id.
     pub node_id: i32,
@@ -87,11 +82,9 @@ pub(crate) struct DownHost {
 /// A replica whose log is older than the newest one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub(crate) struct LaggingReplica {
-    /// The id of the broker that has the replica.
     pub broker: i32,
     /// The epoch of its last leader.
     pub leader_epoch: LeaderEpoch,
-    /// Its log end offset.
     pub log_end_offset: Offset,
     /// Offsets by which it ends before the newest; 0 where only its epoch is older.
     pub records: u64,
@@ -102,9 +95,7 @@ pub(crate) struct LaggingReplica {
 /// The newest log of a partition, and how its replicas compare with it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct NewestLog {
-    /// The topic name.
     pub topic: String,
-    /// The partition's number.
     pub partition: i32,
     /// The epoch of the newest log's last leader.
     pub leader_epoch: LeaderEpoch,
@@ -123,7 +114,6 @@ pub(crate) struct NewestLog {
 pub(crate) struct QuorumOutlook {
     /// The voters' ids.
     pub voters: Vec<i32>,
-    /// The source of the voter list.
     pub voters_source: String,
     /// The voters that have a host report, newest metadata first.
     pub present: Vec<i32>,
@@ -140,11 +130,8 @@ pub(crate) struct QuorumOutlook {
 /// One broker's entry in the startup order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct StartupSlot {
-    /// The broker id.
     pub broker: i32,
-    /// The host name.
     pub host: String,
-    /// Whether the broker is a voter of the quorum.
     pub is_voter: bool,
     /// The number of partitions for which it has the newest log.
     pub newest_of: u64,

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 /// The bytes that a step writes, identified by their hash. They are held in memory or in the plan's folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Content {
-    /// The length in bytes.
     pub len: u64,
     /// Their SHA-256 in lower-case hex.
     pub sha256: String,

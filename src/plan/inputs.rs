@@ -122,7 +122,6 @@ pub struct RecoveryInputs {
     pub log_start_offset: Option<Offset>,
     /// The high watermark of the dir's checkpoint, exclusive.
     pub high_watermark: Option<Offset>,
-    /// The log's settings.
     pub config: LogConfig,
     /// What to do if Kafka's recovery would delete valid records.
     pub on_loss: OnLoss,

@@ -7,7 +7,6 @@ use super::{Class, PlanKind, RecoveryPlan, Verdict};
 /// A policy rule with its origin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Rule<T> {
-    /// The rule's value.
     pub value: T,
     /// Where the rule is defined, such as `forbid_classes in /etc/krescue/policy.toml line 3`.
     pub place: String,
@@ -41,11 +40,9 @@ pub(crate) struct Policy {
 /// A request to apply a plan, to be checked against the policy.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct PolicyRequest<'a> {
-    /// The plan to apply.
     pub plan: &'a RecoveryPlan,
     /// Whether it was confirmed by `--yes-to-all`.
     pub yes_to_all: bool,
-    /// The state dir in use.
     pub state_dir: &'a Path,
 }
 

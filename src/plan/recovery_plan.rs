@@ -24,11 +24,8 @@ pub enum StopState {
 /// A fingerprint of a file, used to detect changes between planning and applying.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileStamp {
-    /// The file's name inside its dir.
     pub name: String,
-    /// The file's inode number.
     pub inode: u64,
-    /// Its length in bytes.
     pub len: u64,
     /// Its modification time in ns since 1970.
     pub mtime_ns: i64,
@@ -37,7 +34,6 @@ pub struct FileStamp {
 /// One segment as the plan saw it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SegmentSummary {
-    /// The base offset of the segment.
     pub base_offset: Offset,
     /// The offset after its last valid batch, if it was scanned.
     pub next_offset: Option<Offset>,
@@ -45,7 +41,6 @@ pub struct SegmentSummary {
     pub bytes: u64,
     /// The bytes up to the end of its last valid batch, if it was scanned.
     pub valid_bytes: Option<u64>,
-    /// The number of batches that were read.
     pub batches: u64,
     /// The number of records in those batches.
     pub records: u64,
@@ -128,10 +123,8 @@ impl PartitionPlan {
 /// One line of an offset checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CheckpointEntry {
-    /// The partition that the offset belongs to.
     #[serde(flatten)]
     pub topic_partition: TopicPartition,
-    /// The checkpointed offset.
     pub offset: Offset,
 }
 

@@ -11,13 +11,11 @@ use super::FileOwner;
 pub enum Repair {
     /// Creates or replaces a checkpoint or `meta.properties` atomically, by a rename.
     Write {
-        /// The file name.
         file: String,
         /// The new contents.
         text: String,
         /// The length of the replaced file in bytes, if one exists.
         replaces: Option<u64>,
-        /// A short reason for the operator.
         reason: String,
     },
     /// Changes the owner, mode and access attributes of a file or directory.
@@ -28,32 +26,23 @@ pub enum Repair {
         from: FileOwner,
         /// The new owner and mode.
         to: FileOwner,
-        /// A short reason for the operator.
         reason: String,
     },
     /// Removes an empty directory that is not a partition.
     RemoveDir {
-        /// The directory's name.
         name: String,
         /// The owner and mode, saved for an undo.
         owner: FileOwner,
-        /// A short reason for the operator.
         reason: String,
     },
     /// Recreates a directory that an apply removed.
-    CreateDir {
-        /// The directory's name.
-        name: String,
-        /// The original owner and mode.
-        owner: FileOwner,
-    },
+    CreateDir { name: String, owner: FileOwner },
     /// Renames a partition directory.
     RenameDir {
         /// The current name.
         name: String,
         /// The new name.
         to: String,
-        /// A short reason for the operator.
         reason: String,
     },
 }
@@ -67,7 +56,6 @@ impl Repair {
         }
     }
 
-    /// Returns the reason for the change.
     pub(crate) fn reason(&self) -> &str {
         match self {
             Self::Write { reason, .. }

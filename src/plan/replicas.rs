@@ -35,7 +35,6 @@ pub struct ReplicaEvidence {
     pub leader: Option<i32>,
     /// The time of the last metadata record, or of the cluster's response.
     pub as_of: Timestamp,
-    /// The source of this evidence.
     #[serde(default)]
     pub source: EvidenceSource,
     /// The log end offset that each responding broker reported, by broker id. This is a list of pairs because a tagged

@@ -60,6 +60,5 @@ pub struct Truncation {
     pub lost_bytes: u64,
     /// The number of records in those batches, if they were read.
     pub lost_records: Option<u64>,
-    /// The number of deleted segments.
     pub lost_segments: u64,
 }

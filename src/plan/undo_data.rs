@@ -9,9 +9,7 @@ use super::{Repair, Step};
 /// Owner, group, mode and the extended attributes that decide access.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileOwner {
-    /// The numeric user id of the file's owner.
     pub uid: u32,
-    /// The numeric id of the file's group.
     pub gid: u32,
     /// Permission bits.
     pub mode: u32,
@@ -34,7 +32,6 @@ pub struct SavedFile {
     pub sha256: Option<String>,
     /// The file's original modification time, in ns since 1970.
     pub mtime_ns: i64,
-    /// The file's original owner and mode.
     pub owner: FileOwner,
 }
 

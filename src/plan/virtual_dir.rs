@@ -15,7 +15,6 @@ const SNAPSHOT_SUFFIX: &str = ".snapshot";
 pub enum EntryKind {
     /// A regular file, or a link to one.
     File,
-    /// A directory.
     Dir,
     /// Any other type, such as a socket or a device.
     Other,
@@ -24,7 +23,6 @@ pub enum EntryKind {
 /// One entry of a partition dir's listing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirEntry {
-    /// The type of the entry.
     pub kind: EntryKind,
     /// The entry's name and fingerprint.
     pub stamp: FileStamp,
@@ -39,7 +37,6 @@ pub(super) enum VirtualFile {
         source: String,
         /// The start position in that file. It is nonzero only for a piece of a split segment.
         start: u64,
-        /// The number of bytes.
         len: u64,
     },
     /// New bytes.

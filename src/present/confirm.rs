@@ -18,19 +18,16 @@ pub struct PlanSummary {
     pub cut_logs: u64,
     /// The bytes removed from `.log` files.
     pub cut_bytes: u64,
-    /// The segments that are deleted.
     pub removed_segments: u64,
     /// The files that are written: indexes, snapshots, leader epochs.
     pub written_files: u64,
     /// The bytes that must be saved in the quarantine, by file length.
     pub quarantine_bytes: u64,
-    /// The bytes that become free on their volumes.
     pub freed_bytes: u64,
     /// The bytes that move to another log dir.
     pub moved_bytes: u64,
     /// The partitions that need no change.
     pub unchanged: u64,
-    /// The partitions that need a decision.
     pub asks: u64,
     /// The valid bytes that Kafka would delete from them.
     pub ask_bytes: u64,

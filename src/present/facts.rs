@@ -16,7 +16,6 @@ pub struct BrokerChoice {
     pub label: String,
     /// How the broker was found: `process 812`, `unit kafka.service`, `--config`.
     pub source: String,
-    /// The broker's log dirs.
     pub log_dirs: Vec<PathBuf>,
 }
 
@@ -25,10 +24,7 @@ pub struct BrokerChoice {
 #[serde(rename_all = "snake_case")]
 pub enum Presence {
     /// The state could not be determined.
-    Unknown {
-        /// The reason why it is unknown.
-        why: String,
-    },
+    Unknown { why: String },
     /// No process uses the log dirs.
     Down,
     /// A process uses the log dirs.
@@ -41,7 +37,6 @@ pub enum Presence {
 /// The supervisor that would start the broker, and how to keep it from doing so.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Supervisor {
-    /// The name of the systemd unit.
     pub name: String,
     /// The command that prevents the unit from starting.
     pub hold: String,
@@ -76,7 +71,6 @@ pub struct BrokerFacts {
     pub metadata: Vec<String>,
     /// Why a plan that depends on the Kafka version cannot be applied.
     pub act_refused: Option<String>,
-    /// When the broker was inspected.
     pub at: Timestamp,
 }
 
@@ -91,7 +85,6 @@ impl BrokerFacts {
 /// What names, sizes and checkpoints show about one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct PartitionFacts {
-    /// The name of the partition's directory.
     pub dir_name: String,
     /// The number of `.log` files.
     pub segments: u64,
@@ -114,7 +107,6 @@ pub struct LogDirFacts {
     pub why: String,
     /// The findings about the log dir itself.
     pub findings: Vec<Finding>,
-    /// The partitions in the log dir.
     pub partitions: Vec<PartitionFacts>,
 }
 
@@ -123,13 +115,9 @@ pub struct LogDirFacts {
 pub struct BackupFacts {
     /// The hash of the applied plan.
     pub plan: String,
-    /// When the plan was applied.
     pub at: Timestamp,
-    /// Who applied the plan.
     pub who: String,
-    /// The partitions that the plan changed.
     pub partitions: Vec<String>,
-    /// The size of the backup in bytes.
     pub bytes: u64,
     /// Why the plan cannot be undone, or `None` if it can.
     pub why_not: Option<String>,

@@ -66,7 +66,6 @@ pub(crate) struct Row {
     /// The partition or log dir, or the number of files.
     pub(crate) subject: String,
     pub(crate) text: String,
-    /// The finding's stable code.
     pub(crate) code: String,
     /// The location and the next step, a line each.
     pub(crate) details: Vec<String>,

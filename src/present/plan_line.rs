@@ -18,7 +18,6 @@ pub(crate) enum Tone {
 pub(crate) struct PlanLine {
     /// The label; empty if the line continues the one above.
     pub label: &'static str,
-    /// The text.
     pub text: String,
     /// The severity.
     pub tone: Tone,

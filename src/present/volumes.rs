@@ -21,7 +21,6 @@ pub struct VolumesFacts {
     pub report: VolumeReport,
     /// The number of partition dirs that are counted.
     pub dirs_done: u64,
-    /// The number of all partition dirs.
     pub dirs_total: u64,
     /// The time of the walk, by this host's clock.
     pub at: Timestamp,

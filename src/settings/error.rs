@@ -12,7 +12,6 @@ pub enum SettingsError {
     /// A file cannot be read.
     #[error("cannot read {}", path.display())]
     Read {
-        /// The path that was opened.
         path: PathBuf,
         /// The error from the operating system.
         #[source]
@@ -20,28 +19,20 @@ pub enum SettingsError {
     },
     /// Java would not load the properties file.
     #[error("{} is not a valid properties file: {cause}", path.display())]
-    Properties {
-        /// The path of the properties file.
-        path: PathBuf,
-        /// The parser's message.
-        cause: String,
-    },
+    Properties { path: PathBuf, cause: String },
     /// A setting has an invalid value.
     #[error("invalid value \"{value}\" for {key} ({origin}): {cause}")]
     Value {
-        /// The name of the setting.
         key: String,
         /// The value as written, or `[hidden]` if it may contain a secret.
         value: String,
         /// The option, variable or file line that sets the value.
         origin: Box<Source>,
-        /// The reason why the value is invalid.
         cause: String,
     },
     /// A krescue settings file has an unknown key.
     #[error("{} has an unknown key: {key}", path.display())]
     UnknownKey {
-        /// The path of the settings file.
         path: PathBuf,
         /// The key as written in the file.
         key: String,
@@ -63,7 +54,6 @@ pub enum SettingsError {
     /// A log dir is a symlink whose target does not exist.
     #[error("log dir {} ({origin}) is a link to {}, which does not exist", path.display(), target.display())]
     LogDirDangling {
-        /// The path of the symlink.
         path: PathBuf,
         /// The missing target of the symlink.
         target: PathBuf,
@@ -92,7 +82,6 @@ pub enum SettingsError {
     /// A partition dir where a log dir was expected.
     #[error("{} ({origin}) is a partition directory, not a log dir", path.display())]
     LogDirIsPartition {
-        /// The path of the partition directory.
         path: PathBuf,
         /// The option, file or process that the value comes from.
         origin: Source,
@@ -107,7 +96,6 @@ pub enum SettingsError {
     LogDirInSubfolder {
         /// The path as configured.
         path: PathBuf,
-        /// The log dirs inside it.
         inside: Vec<PathBuf>,
         /// The option, file or process that the value comes from.
         origin: Source,
@@ -137,7 +125,6 @@ pub enum SettingsError {
     StateInLogDir {
         /// The state dir or quarantine dir.
         state: PathBuf,
-        /// The log dir that contains it.
         log_dir: PathBuf,
         /// The option, file or process that the value comes from.
         origin: Source,
@@ -160,7 +147,6 @@ pub enum SettingsError {
         path: PathBuf,
         /// The line number, counted from 1.
         line: usize,
-        /// The reason why the line is invalid.
         cause: String,
     },
 }

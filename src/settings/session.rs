@@ -93,7 +93,6 @@ pub(crate) struct Settings {
     pub theme: Sourced<String>,
     /// Whether only ASCII is shown.
     pub ascii: Sourced<bool>,
-    /// Whether colours are shown.
     pub color: Sourced<bool>,
     /// Whether the session runs over SSH.
     pub remote: Sourced<bool>,

@@ -10,7 +10,6 @@ pub enum Source {
     Default,
     /// A key in a configuration file.
     File {
-        /// The path of the file.
         path: PathBuf,
         /// The key as written in the file.
         key: String,
@@ -27,7 +26,6 @@ pub enum Source {
         /// The option with its dashes, such as `--config`.
         name: &'static str,
     },
-    /// The host's policy.
     Policy {
         /// The key, file and line of the rule.
         place: String,

@@ -30,7 +30,6 @@ pub(crate) struct StartupCheck {
     pub(crate) hazards: Vec<Hazard>,
     /// Whether every log dir still has its clean shutdown marker.
     pub(crate) is_clean: bool,
-    /// The command that stops the broker's service.
     pub(crate) stop_command: Option<String>,
     pub(crate) pid: Option<u32>,
     pub(crate) lost_quorum: Option<Diagnosis>,

@@ -17,7 +17,6 @@ pub(crate) enum HostStep {
     CureDiagnosis {
         advice: String,
     },
-    /// Removes the cause of a refusal.
     RemoveRefusal {
         cause: String,
         hints: Vec<String>,

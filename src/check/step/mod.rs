@@ -34,7 +34,6 @@ pub(crate) enum StepKind {
         arguments: Vec<String>,
         /// The request, if it changes the running cluster.
         change: Option<Box<ChangeRequest>>,
-        /// Whether that change is meant to stay.
         is_lasting: bool,
     },
     /// Something that the operator does about this broker's files or configuration.
@@ -81,7 +80,6 @@ pub(crate) enum StepKind {
     Healthy {
         only_here: u64,
     },
-    /// There is nothing to do.
     Nothing,
 }
 

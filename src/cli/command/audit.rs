@@ -24,7 +24,6 @@ Examples:
   krescue audit --plan 7f3a91c2 --json
 ";
 
-/// Arguments of `audit`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct AuditArgs {
     /// Print JSON lines

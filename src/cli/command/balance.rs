@@ -44,7 +44,6 @@ Examples:
 {cluster}
 ";
 
-/// Arguments of `balance`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[non_exhaustive]
@@ -71,7 +70,6 @@ pub(crate) struct BalanceArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
 }

@@ -13,7 +13,6 @@ Examples:
   krescue completions fish > ~/.config/fish/completions/krescue.fish
 ";
 
-/// Arguments of `completions`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct CompletionsArgs {
     /// The shell to print the script for

@@ -21,7 +21,6 @@ Examples:
 {cluster}
 ";
 
-/// Arguments of `cordon`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
@@ -38,7 +37,6 @@ pub(crate) struct CordonArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
 }

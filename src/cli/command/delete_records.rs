@@ -29,7 +29,6 @@ Examples:
 {cluster}
 ";
 
-/// Arguments of `delete-records`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[command(group(clap::ArgGroup::new("below").required(true).args(["to_offset", "to_time", "free"])))]
@@ -52,7 +51,6 @@ pub(crate) struct DeleteRecordsArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
 }

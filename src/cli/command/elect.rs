@@ -32,7 +32,6 @@ Examples:
 {cluster}
 ";
 
-/// Arguments of `elect`.
 #[derive(Debug, ClapArgs)]
 pub(in crate::cli) struct ElectArgs {
     /// The topics or partitions, such as orders-7 [default: all that have no leader]
@@ -44,7 +43,6 @@ pub(in crate::cli) struct ElectArgs {
     /// Print JSON lines
     #[arg(long)]
     pub(in crate::cli) json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub(in crate::cli) answers: Answers,
 }

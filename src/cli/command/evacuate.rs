@@ -34,7 +34,6 @@ Afterwards, change log.dirs as the result says.
 
 ";
 
-/// Arguments of `evacuate`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(in crate::cli) struct EvacuateArgs {
@@ -53,7 +52,6 @@ pub(in crate::cli) struct EvacuateArgs {
     /// Print JSON lines
     #[arg(long)]
     pub(in crate::cli) json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub(in crate::cli) answers: Answers,
     /// Back up the copies that are salvaged here, or "none" [default: quarantine in the state dir]

@@ -22,7 +22,6 @@ Examples:
   krescue explain                # list all codes
 ";
 
-/// Arguments of `explain`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 pub(in crate::cli) struct ExplainArgs {

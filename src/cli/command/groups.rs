@@ -43,7 +43,6 @@ Examples:
 {cluster}
 ";
 
-/// Arguments of `groups`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 #[command(mut_arg("apply", |apply| apply.requires("reset")))]
@@ -60,7 +59,6 @@ pub(in crate::cli) struct GroupsArgs {
     /// Print JSON lines
     #[arg(long)]
     pub(in crate::cli) json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub(in crate::cli) answers: Answers,
 }

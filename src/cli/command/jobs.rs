@@ -32,7 +32,6 @@ Exit codes:
   3  A job's record cannot be read
 ";
 
-/// Arguments of `jobs`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct JobsArgs {
     /// Print JSON lines
@@ -169,6 +168,5 @@ pub(crate) struct JobLine {
     /// When the job started, in RFC 3339 format.
     pub(crate) started: String,
     pub(crate) who: String,
-    /// How the plan was confirmed.
     pub(crate) confirmed: crate::engine::Confirmed,
 }

@@ -34,7 +34,6 @@ Examples:
 {cluster}
 ";
 
-/// Arguments of `move`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[command(group(clap::ArgGroup::new("where").required(true).args(["to", "cancel"])))]
@@ -55,7 +54,6 @@ pub(crate) struct MoveArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
 }

@@ -59,7 +59,6 @@ Levels of --fail-on:
 {plan}
 ";
 
-/// Arguments of `preflight`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct PreflightArgs {

@@ -34,7 +34,6 @@ Exit codes:
   4  Refused: an unusable state dir, a read-only session or an old kernel
 ";
 
-/// Arguments of `prescan`.
 #[derive(Debug, ClapArgs)]
 pub(in crate::cli) struct PrescanArgs {
     /// The time from one pass to the next

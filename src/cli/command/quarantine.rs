@@ -68,7 +68,6 @@ pub(crate) enum QuarantineCommand {
     Save(SaveArgs),
 }
 
-/// Arguments of `quarantine save`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct SaveArgs {
     /// Save only this topic or partition
@@ -85,7 +84,6 @@ pub(crate) struct SaveArgs {
     pub(crate) json: bool,
 }
 
-/// Arguments of `quarantine ls`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct LsArgs {
     /// Print JSON lines
@@ -93,7 +91,6 @@ pub(crate) struct LsArgs {
     pub json: bool,
 }
 
-/// Arguments of `quarantine purge`.
 #[derive(Debug, ClapArgs)]
 #[command(group(clap::ArgGroup::new("which").required(true).multiple(true).args(["older_than", "plan"])))]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]

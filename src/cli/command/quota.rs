@@ -24,7 +24,6 @@ Examples:
 {cluster}
 ";
 
-/// Arguments of `quota`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[command(group(clap::ArgGroup::new("cap").required(true).args(["producer_rate", "none", "restore", "keep"])))]
@@ -45,7 +44,6 @@ pub(crate) struct QuotaArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
     /// Keep krescue's quota for good, and forget the old value

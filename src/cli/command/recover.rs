@@ -42,14 +42,12 @@ Repairs for --decide:
 {plan}
 ";
 
-/// Arguments of `recover`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct RecoverArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
     /// What to write after recovery: none, verify or clean (see below) [default: verify]

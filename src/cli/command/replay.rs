@@ -27,7 +27,6 @@ Examples:
   krescue replay startup.rec --speed 10
 ";
 
-/// Arguments of `replay`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct ReplayArgs {
     /// The recording, made with --record or the dashboard's :record

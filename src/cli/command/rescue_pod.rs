@@ -34,7 +34,6 @@ Exit codes:
   4  Deleting the broker's pod would delete its data
 ";
 
-/// Arguments of `rescue-pod`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct RescuePodArgs {
     /// The output of kubectl get pod NAME -o json [default: standard input]

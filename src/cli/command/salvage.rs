@@ -38,7 +38,6 @@ with 3 if records stay lost.
 {plan}
 ";
 
-/// Arguments of `salvage`.
 #[derive(Debug, ClapArgs)]
 #[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
@@ -67,7 +66,6 @@ pub(crate) struct SalvageArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
     /// Back up the damaged segments here for undo, or "none" [default: quarantine in the state dir]

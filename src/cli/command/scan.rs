@@ -42,7 +42,6 @@ Examples:
 {inspect}
 ";
 
-/// Arguments of `scan`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct ScanArgs {

@@ -25,7 +25,6 @@ Exit codes:
   2  Usage error
 ";
 
-/// Arguments of `stop`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct StopArgs {
     /// The job's id, as `krescue jobs` shows it

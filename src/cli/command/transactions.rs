@@ -37,7 +37,6 @@ Examples:
 {cluster}
 ";
 
-/// Arguments of `transactions`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[command(mut_arg("apply", |apply| apply.requires("abort")))]
@@ -55,7 +54,6 @@ pub(crate) struct TransactionsArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
 }

@@ -62,7 +62,6 @@ impl TargetArgs {
     }
 }
 
-/// Arguments of `truncate`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct TruncateArgs {
     /// The partition, such as orders-7
@@ -74,7 +73,6 @@ pub(crate) struct TruncateArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
     /// What to write afterwards: none, verify or clean (see below) [default: clean after a clean shutdown, else verify]

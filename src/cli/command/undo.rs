@@ -27,7 +27,6 @@ Examples:
 {plan}
 ";
 
-/// Arguments of `undo`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct UndoArgs {
     /// The applied plan (8 or more hex digits of its hash)
@@ -36,7 +35,6 @@ pub(crate) struct UndoArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
 }

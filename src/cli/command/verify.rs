@@ -50,7 +50,6 @@ Examples:
 {plan}
 ";
 
-/// Arguments of `verify`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct VerifyArgs {

@@ -38,7 +38,6 @@ struct Row {
 }
 
 impl Table {
-    /// Returns a table with these headings.
     pub(crate) fn new(columns: &[(&str, Align)]) -> Self {
         let names = columns.iter().map(|(name, _)| heading(name).to_string());
         let aligns: Vec<Align> = columns.iter().map(|(_, align)| *align).collect();

@@ -24,7 +24,6 @@ use crate::terms::Timestamp;
 /// The broker that a command inspects, and the settings that it uses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct RunLine {
-    /// The version of the JSON format.
     pub(crate) schema: u32,
     pub(crate) krescue_version: &'static str,
     pub(crate) command: &'static str,
@@ -37,7 +36,6 @@ pub(crate) struct RunLine {
     pub(crate) cluster_id: Option<String>,
     /// The broker's `server.properties`.
     pub(crate) config: Option<String>,
-    /// How the broker was found.
     pub(crate) found_by: String,
     pub(crate) log_dirs: Vec<String>,
     /// `running`, `down` or `unknown`.
@@ -71,7 +69,6 @@ pub(crate) struct PartitionLine<'a> {
     pub(crate) topic: Option<&'a str>,
     pub(crate) partition: Option<i32>,
     pub(crate) verdict: &'static str,
-    /// The reason why the partition stays unchanged.
     pub(crate) cause: Option<String>,
     /// The chosen repair; `null` if the decision is open or none is needed.
     pub(crate) decided: Option<OnLoss>,
@@ -99,7 +96,6 @@ pub(crate) struct PartitionLine<'a> {
     pub(crate) freed_bytes: u64,
     /// The destination of a move; `null` in any other plan.
     pub(crate) to_dir: Option<String>,
-    /// Bytes that a move copies.
     pub(crate) copied_bytes: u64,
     /// The consumer groups whose committed offsets are below the new log start offset, according to this host's
     /// `__consumer_offsets`; `null` if that is unknown or the plan deletes no segments.
@@ -155,7 +151,6 @@ pub(crate) struct FindingLine<'a> {
 pub(crate) struct ProblemLine<'a> {
     #[serde(flatten)]
     pub(crate) finding: FindingLine<'a>,
-    /// The rule that found it.
     pub(crate) rule: ProblemKind,
     /// What this Kafka version does about the problem at startup.
     pub(crate) at_boot: StartupEffect,
@@ -320,7 +315,6 @@ pub(crate) struct BootFindingLine<'a> {
     pub(crate) code: &'static str,
     pub(crate) severity: Severity,
     pub(crate) dir: Option<&'a str>,
-    /// The partition dir's name.
     pub(crate) partition: Option<&'a str>,
     /// The base offset of the truncated segment. It is absent if nothing was truncated.
     #[serde(skip_serializing_if = "Option::is_none")]

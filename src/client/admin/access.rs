@@ -41,7 +41,6 @@ fn acls_of(resource_type: i8) -> DescribeAclsRequest {
 pub(crate) struct TopicAcl {
     /// The topic name or prefix. `*` matches all topics.
     pub topic: String,
-    /// Whether the name is a prefix.
     pub prefixed: bool,
     /// The principal that the ACL applies to, such as `User:alice`.
     pub principal: String,
@@ -54,7 +53,6 @@ pub(crate) struct TopicAcl {
 /// An idempotent or transactional producer in a leader's producer state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ActiveProducer {
-    /// The id that the cluster assigned to the producer.
     pub producer_id: ProducerId,
     /// The timestamp of the producer's last batch.
     pub last_timestamp: Timestamp,

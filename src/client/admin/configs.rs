@@ -15,9 +15,7 @@ use crate::client::error::{ClientError, KafkaError};
 /// The topic or broker that a setting belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ConfigResource {
-    /// The topic with this name.
     Topic(String),
-    /// The broker with this id.
     Broker(i32),
     /// All brokers: the cluster-wide dynamic default.
     ClusterDefault,
@@ -70,7 +68,6 @@ impl std::fmt::Display for ConfigResource {
 /// The source of a setting's value, in order of precedence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ConfigOrigin {
-    /// Set on the topic.
     Topic,
     /// Set dynamically on this broker.
     Broker,
@@ -78,7 +75,6 @@ pub enum ConfigOrigin {
     ClusterDefault,
     /// Set in the broker's `server.properties`.
     File,
-    /// Kafka's default.
     Default,
     /// A source that krescue does not recognize.
     Other,
@@ -102,7 +98,6 @@ impl ConfigOrigin {
 pub struct ConfigEntry {
     /// The value, or `None` if it is sensitive or not set.
     pub value: Option<String>,
-    /// The source of the value.
     pub origin: ConfigOrigin,
     /// Whether changing the value requires a broker restart.
     pub read_only: bool,

@@ -50,7 +50,6 @@ pub(crate) struct GroupListing {
 /// A group's committed offset for one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Committed {
-    /// The partition that the offset belongs to.
     pub partition: TopicPartition,
     /// The next offset that the group reads.
     pub offset: Offset,

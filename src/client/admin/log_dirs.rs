@@ -16,7 +16,6 @@ use crate::terms::TopicPartition;
 pub struct LogDirReport {
     /// The path on the broker's host.
     pub path: PathBuf,
-    /// The error of an offline log dir.
     pub error: Option<KafkaError>,
     /// The size of the volume in bytes. `None` before Kafka 3.3 and for an offline dir.
     pub total: Option<u64>,
@@ -29,7 +28,6 @@ pub struct LogDirReport {
 /// A replica in a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirReplica {
-    /// The partition that this is a replica of.
     pub partition: TopicPartition,
     /// The size of the segments in bytes, without indexes.
     pub bytes: u64,

@@ -65,7 +65,6 @@ pub struct PartitionMetadata {
     pub eligible: Option<Vec<i32>>,
     /// The replicas whose broker or log dir is offline.
     pub offline: Vec<i32>,
-    /// The broker's error for this partition.
     pub error: Option<KafkaError>,
 }
 

@@ -19,7 +19,6 @@ pub struct Quorum {
     pub epoch: i32,
     /// The exclusive end of the committed metadata records.
     pub high_watermark: Offset,
-    /// The controllers that vote.
     pub voters: Vec<QuorumReplica>,
     /// The nodes that only replicate the log, usually the brokers.
     pub observers: Vec<QuorumReplica>,

@@ -44,9 +44,7 @@ const MAX_FALLBACKS: usize = 3;
 /// The location of a batch or a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BatchLocation {
-    /// The file's name.
     pub(crate) file: String,
-    /// The byte at which the batch begins.
     pub(crate) position: u64,
     /// The offset. A snapshot counts its own offsets from 0.
     pub(crate) offset: Offset,

@@ -54,7 +54,6 @@ pub(crate) struct ReadableRecords {
     pub(crate) image: MetadataImage,
     /// What the image does not hold.
     pub(crate) state: State,
-    /// The number of data records that were applied.
     pub(crate) applied: u64,
     pub(crate) created_twice: Vec<CreatedTwice>,
     /// The keys of each topic that were set after the last lost record.

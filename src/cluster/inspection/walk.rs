@@ -20,7 +20,6 @@ pub(crate) enum BadKind {
     Checksum,
     /// The length field is wrong.
     Length,
-    /// The magic is wrong.
     Magic(i8),
     /// The bytes do not look like a batch at all.
     Garbage,

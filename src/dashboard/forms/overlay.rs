@@ -26,25 +26,19 @@ pub(crate) enum Overlay {
         /// The index of the selected broker.
         cursor: usize,
     },
-    /// The help.
     Help {
-        /// The search text.
         input: Input,
         /// The first line shown.
         scroll: usize,
     },
-    /// The command line.
     Command(CommandLine),
-    /// The filter line.
     Filter {
-        /// The typed text.
         input: Input,
         /// The filter that Esc restores.
         before: Filter,
     },
     /// The menu of actions.
     Acts {
-        /// The actions.
         items: Vec<MenuItem>,
         /// The index of the selected action in `items`.
         cursor: usize,
@@ -81,7 +75,6 @@ pub(crate) enum Overlay {
     Quit,
     /// A text viewer.
     Lines {
-        /// The title.
         title: String,
         /// The paragraphs. One that starts with `#` is a heading.
         lines: Vec<String>,

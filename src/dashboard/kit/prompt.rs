@@ -22,7 +22,6 @@ pub(crate) struct Prompt {
 }
 
 impl Prompt {
-    /// Returns an empty prompt.
     pub(crate) fn new(phrase: Phrase, opened: Timestamp) -> Self {
         Self { phrase, input: Input::default(), opened, wrong: false }
     }

@@ -28,15 +28,12 @@ pub(crate) struct Opening {
 /// What the dashboard opens on.
 #[derive(Debug)]
 pub(crate) enum Show {
-    /// This host.
     Host,
     /// This host, with the mirror pane in front.
     Mirror,
     /// This host; what is seen goes to a new file too.
     AndRecord(PathBuf),
-    /// A recording.
     Recording {
-        /// The recording to replay.
         recording: Recording,
         /// How many times faster than it happened.
         speed: u32,

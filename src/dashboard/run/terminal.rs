@@ -60,7 +60,6 @@ impl Screen {
         execute!(io::stdout(), Print(if uses { MOUSE_ON } else { MOUSE_OFF }))
     }
 
-    /// Returns the terminal to draw on.
     pub fn terminal(&mut self) -> &mut Terminal<CrosstermBackend<Stdout>> {
         &mut self.terminal
     }

@@ -16,7 +16,6 @@ use crate::dashboard::state::notice::Level;
 use crate::terms::Timestamp;
 
 impl Root {
-    /// Returns the action of a key.
     pub fn on_key(&self, state: &State, key: KeyEvent) -> Action {
         let mut drawn = self.drawn.borrow_mut();
         let action = match state.view.top() {

@@ -24,13 +24,11 @@ pub(crate) enum KeyEffect {
 /// A key and its meaning.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Binding {
-    /// The keys that trigger the binding.
     pub keys: &'static [KeyCode],
     /// The keys as the help shows them.
     pub shown: &'static str,
     /// The description in the help.
     pub words: &'static str,
-    /// The effect of the keys.
     pub does: KeyEffect,
 }
 

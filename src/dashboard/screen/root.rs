@@ -56,7 +56,6 @@ pub struct Appearance {
 pub enum Charset {
     /// Lines, blocks and arrows.
     Unicode,
-    /// ASCII only.
     Ascii,
 }
 

@@ -31,7 +31,6 @@ pub struct Boot {
 pub struct OneTimeEvents {
     /// The partitions that are loaded.
     pub finished: Vec<(usize, String)>,
-    /// The problems that were reported.
     pub troubles: Vec<BootProblem>,
 }
 
@@ -40,7 +39,6 @@ pub struct OneTimeEvents {
 pub struct StartupProblem {
     /// The partition, if it is known.
     pub log: Option<LogId>,
-    /// How serious the startup problem is.
     pub severity: Severity,
     /// The text that describes the problem to the user.
     pub told: TroubleText,

@@ -29,9 +29,7 @@ use crate::terms::Timestamp;
 /// The settings with which a session starts.
 #[derive(Debug, Clone)]
 pub struct Setup {
-    /// The host's name.
     pub host: String,
-    /// The time zone that times are shown in.
     pub zone: TimeZone,
     /// The reason why write mode can never be enabled in this session.
     pub forbidden: Option<String>,
@@ -57,7 +55,6 @@ pub enum Subject {
 pub struct Frozen {
     /// The facts at the time of the freeze.
     pub world: World,
-    /// When it was frozen.
     pub since: Timestamp,
 }
 

@@ -21,8 +21,6 @@ pub(crate) const NOTICE_MS: i64 = 8_000;
 pub struct Notice {
     /// The severity.
     pub level: Level,
-    /// The message.
     pub text: String,
-    /// The time at which it appeared.
     pub at: Timestamp,
 }

@@ -26,7 +26,6 @@ pub enum Scope {
 /// The parameters of a scan or plan.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PlanRequest {
-    /// The partitions to plan for.
     pub scope: Scope,
     /// What to do with a partition from which Kafka would delete valid records.
     pub on_loss: OnLoss,

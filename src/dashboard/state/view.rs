@@ -40,10 +40,8 @@ impl HandOverChoice {
 /// What happens when the running work ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Pending {
-    /// Nothing is pending.
     #[default]
     Nothing,
-    /// The plan is shown.
     ShowPlan,
     /// The plans that can be undone are shown.
     ShowKept,
@@ -57,23 +55,17 @@ pub enum Pending {
 pub struct View {
     /// The pane in front.
     pub pane: PaneId,
-    /// The table of partitions.
     pub table: LogTable,
-    /// The table of replicas.
     pub replicas: ReplicaTable,
     /// The partition that is open in the Recovery pane.
     pub detail: Option<Detail>,
-    /// The view state of the Segments pane.
     pub segments: SegmentsView,
-    /// The view state of the Volumes pane.
     pub volumes: VolumesView,
     /// The whole cluster's log dirs, while that pane shows them.
     pub cluster_volumes: Option<ClusterVolumesView>,
     /// The open dialogs. The last one takes the keys.
     pub(crate) overlays: Vec<Overlay>,
-    /// The view state of the Mirror pane.
     pub mirror: MirrorView,
-    /// The current notice.
     pub notice: Option<Notice>,
     /// How the next plan leaves the log dirs after recovery.
     pub hand_over: HandOverChoice,
@@ -85,7 +77,6 @@ pub struct View {
     pub hint: Option<String>,
     /// The clock by which logged events are shown.
     pub event_clock: EventClock,
-    /// The state of the open dialogs.
     pub dialogs: DialogsView,
     /// The action that a pane or a form has handed on. It runs before the event ends.
     pub(crate) follow_up: Option<Action>,

@@ -21,7 +21,6 @@ pub enum WorkKind {
     Preflight,
     /// A separate process applies a plan.
     Apply {
-        /// The job's id.
         job: String,
         /// The hash of the plan that the job applies.
         plan: String,
@@ -41,15 +40,12 @@ struct Sample {
 /// A scan or a job.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Work {
-    /// Its kind.
     pub kind: WorkKind,
     /// When it began, or was first seen.
     pub started: Timestamp,
     /// Its newest counters.
     pub progress: Progress,
-    /// When these were read.
     pub at: Timestamp,
-    /// Whether it was asked to stop.
     pub stopping: bool,
     /// Its outcome; `None` while it runs.
     pub outcome: Option<JobOutcome>,

@@ -27,15 +27,11 @@ use crate::terms::Timestamp;
 /// A plan that was made and stored.
 #[derive(Debug, Clone)]
 pub struct ShownPlan {
-    /// The plan.
     pub plan: Arc<RecoveryPlan>,
     /// The totals of the plan.
     pub sum: PlanSummary,
-    /// The hash that identifies the plan.
     pub hash: String,
-    /// The request that the plan answers.
     pub request: PlanRequest,
-    /// When it was made.
     pub made: Timestamp,
     /// Why the plan is not stored, so that it cannot be applied.
     pub unstored: Option<String>,
@@ -78,9 +74,7 @@ impl ShownPlan {
 /// A job that has ended. It is kept until the session ends.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FinishedJob {
-    /// The id of the job.
     pub job: String,
-    /// How the job ended.
     pub outcome: JobOutcome,
     /// The totals of the job's plan; `None` for a job of another session.
     pub did: Option<PlanSummary>,
@@ -88,14 +82,12 @@ pub struct FinishedJob {
     pub hand_over: Option<HandOver>,
     /// The quarantine dir that holds the removed bytes.
     pub quarantine: Option<PathBuf>,
-    /// When the job ended.
     pub at: Timestamp,
 }
 
 /// A job whose process ended without reporting an outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KilledJob {
-    /// The id of the job.
     pub job: String,
     /// The kind of the job's plan; `None` if the plan is no longer stored.
     pub act: Option<PlanKind>,
@@ -110,7 +102,6 @@ pub struct KilledJob {
 /// The facts about the host and the cluster.
 #[derive(Debug, Clone, Default)]
 pub struct World {
-    /// The brokers that were found.
     pub choices: Vec<BrokerChoice>,
     /// The broker that the dashboard shows.
     pub broker: Option<BrokerFacts>,
@@ -136,7 +127,6 @@ pub struct World {
     pub boot: Option<Boot>,
     /// The startup history, as read when the broker was last found stopped.
     pub past_boots: Option<History>,
-    /// The running cluster.
     pub cluster: ClusterView,
     /// The request to the cluster that is in progress.
     pub live_work: Option<LiveWork>,

@@ -81,7 +81,6 @@ impl HostVerdict {
         }
     }
 
-    /// Returns the whole reason.
     pub(crate) fn reason(&self) -> String {
         self.sentences.join(" ")
     }

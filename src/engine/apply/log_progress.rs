@@ -28,7 +28,6 @@ pub(in crate::engine) enum Identity {
 /// The set of a partition's steps that are already applied.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(in crate::engine) struct AppliedSteps {
-    /// The length of the applied prefix.
     pub(in crate::engine) prefix_len: usize,
     /// The indexes of further applied steps. All are in the same stage as the first pending step.
     pub(in crate::engine) beyond: BTreeSet<usize>,

@@ -33,7 +33,6 @@ const MAX_FILES: u32 = 8;
 pub(crate) struct AuditEntry {
     /// The time of the action in RFC 3339 format.
     pub at: String,
-    /// The user who performed the action.
     #[serde(flatten)]
     pub who: AuditWho,
     /// How the plan was confirmed; `None` for an action without a plan to confirm.
@@ -42,10 +41,8 @@ pub(crate) struct AuditEntry {
     /// The hash of the plan, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<String>,
-    /// The hash of the plan that this plan undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undoes: Option<String>,
-    /// The action and its details.
     #[serde(flatten)]
     pub act: AuditAction,
 }
@@ -65,7 +62,6 @@ pub(crate) struct AuditRecord {
 /// The user and session of an audit entry.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct AuditWho {
-    /// The user that the process ran as.
     #[serde(rename = "who")]
     pub user: String,
     /// The terminal device, such as `/dev/pts/3`.
@@ -100,9 +96,7 @@ impl From<&Who> for AuditWho {
 pub(crate) enum AuditAction {
     /// Steps were applied to one partition.
     Log {
-        /// The log dir that contains the partition.
         dir: PathBuf,
-        /// The name of the partition directory.
         partition: String,
         /// The planned log start offset after all steps.
         log_start_offset: Option<i64>,
@@ -116,14 +110,12 @@ pub(crate) enum AuditAction {
     },
     /// A log dir's checkpoints and clean shutdown marker were finalized.
     HandOver {
-        /// The log dir that was finalized.
         dir: PathBuf,
         /// The state in which the log dir was left for Kafka.
         hand_over: HandOver,
     },
     /// An apply or an undo ended.
     End {
-        /// The result of the job.
         #[serde(flatten)]
         outcome: JobOutcome,
     },
@@ -136,7 +128,6 @@ pub(crate) enum AuditAction {
     },
     /// A running cluster was changed through the Kafka protocol, or its broker on this host was started or stopped.
     Live {
-        /// The cluster's id.
         cluster_id: Option<String>,
         /// A description of the change, including the old values.
         what: String,

@@ -29,21 +29,45 @@ pub(in crate::engine) enum JournalLine {
     /// An apply began.
     Begin(Begin),
     /// The backups of one partition, by step index.
-    Log { dir: PathBuf, partition: String, kept: Vec<(usize, SavedFile)> },
+    Log {
+        dir: PathBuf,
+        partition: String,
+        kept: Vec<(usize, SavedFile)>,
+    },
     /// The backups of a log dir's top-level files.
-    Dir { dir: PathBuf, kept: DirBackups },
+    Dir {
+        dir: PathBuf,
+        kept: DirBackups,
+    },
     /// A partition's file stamps after its last step.
-    LogLeft { dir: PathBuf, partition: String, stamps: Vec<FileStamp> },
+    LogLeft {
+        dir: PathBuf,
+        partition: String,
+        stamps: Vec<FileStamp>,
+    },
     /// The stamps of a log dir's top-level files at the end of the apply.
-    DirLeft { dir: PathBuf, stamps: Vec<FileStamp> },
-    /// The apply ended.
-    End { outcome: JobOutcome },
+    DirLeft {
+        dir: PathBuf,
+        stamps: Vec<FileStamp>,
+    },
+    End {
+        outcome: JobOutcome,
+    },
     /// The plan `by` started to undo this one.
-    Undoing { by: String, at: Timestamp },
+    Undoing {
+        by: String,
+        at: Timestamp,
+    },
     /// The plan `by` finished undoing this one.
-    Undone { by: String, at: Timestamp },
+    Undone {
+        by: String,
+        at: Timestamp,
+    },
     /// The backups were deleted.
-    Purged { at: Timestamp, who: Who },
+    Purged {
+        at: Timestamp,
+        who: Who,
+    },
 }
 
 /// The first line of each run of a plan.
@@ -77,7 +101,6 @@ pub(in crate::engine) struct CheckpointBackup {
     pub(in crate::engine) kept: Option<SavedFile>,
     /// The SHA-256 of the new content.
     pub(in crate::engine) sha256: String,
-    /// The length of the new content in bytes.
     pub(in crate::engine) len: u64,
 }
 
@@ -166,7 +189,6 @@ pub(in crate::engine) struct JournalContents {
     pub(in crate::engine) dirs: HashMap<PathBuf, JournalDir>,
     /// The outcome of the latest run; `None` if it recorded none.
     pub(in crate::engine) ended: Option<JobOutcome>,
-    /// Whether an undo has started.
     pub(in crate::engine) undoing: bool,
     /// The hash and time of the plan that completed the undo.
     pub(in crate::engine) undone: Option<(String, Timestamp)>,

@@ -18,15 +18,12 @@ use crate::terms::{Order, Timestamp};
 pub(crate) struct PlanBackup {
     /// The hash of the applied plan.
     pub plan: String,
-    /// When the plan was applied.
     pub at: Timestamp,
-    /// The user who applied the plan.
     pub who: Who,
     /// The plan's folder in the quarantine.
     pub dir: PathBuf,
     /// The total length of the folder's files, in bytes. Hard links count in full.
     pub bytes: u64,
-    /// The number of files in the folder.
     pub files: u64,
     /// The directory names of the partitions that the plan changes.
     pub partitions: Vec<String>,

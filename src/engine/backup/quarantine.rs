@@ -21,7 +21,6 @@ pub(in crate::engine) struct RemovedRange<'a> {
     pub(in crate::engine) path: &'a Path,
     /// The file's stamp before the step.
     pub(in crate::engine) stamp: &'a FileStamp,
-    /// The start of the range.
     pub(in crate::engine) from: u64,
     /// The end of the range (exclusive). It is before the end of the file for the second of two truncations.
     pub(in crate::engine) until: u64,
@@ -179,9 +178,7 @@ impl QuarantineDir<'_> {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum BackupMethod {
-    /// The backup is a hard link.
     Linked,
-    /// The backup is a copy.
     Copied,
     /// The range is all zeros and is stored as a sparse file.
     Hole,

@@ -24,7 +24,6 @@ pub(crate) struct KeyUsage {
     pub(crate) overwritten: RecordShare,
     /// The tombstones that are the newest record of their key.
     pub(crate) deleted: RecordShare,
-    /// The records of aborted transactions.
     pub(crate) aborted: RecordShare,
     /// The bytes of transaction markers and empty batches.
     pub(crate) marker_bytes: u64,

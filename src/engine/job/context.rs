@@ -29,7 +29,6 @@ pub(in crate::engine) struct JobContext {
 #[derive(Debug)]
 pub(in crate::engine) struct DirCounters {
     log_dir: PathBuf,
-    /// Bytes read so far.
     pub(in crate::engine) bytes_done: AtomicU64,
     /// Total bytes to read. A scan sets it before it starts, and only lowers it at its end.
     pub(in crate::engine) bytes_total: AtomicU64,

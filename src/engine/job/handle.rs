@@ -28,7 +28,6 @@ pub(crate) const JOB_SUBCOMMAND: &str = "__job";
 /// The state of a job as other processes see it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum JobState {
-    /// Its process is running.
     Running,
     /// It ended and recorded this outcome.
     Ended(JobOutcome),
@@ -39,11 +38,9 @@ pub enum JobState {
 /// One job in a state dir.
 #[derive(Debug, Clone, PartialEq)]
 pub struct JobSummary {
-    /// The job's id.
     pub id: JobId,
     /// The parameters that the job was started with.
     pub spec: JobSpec,
-    /// The job's current state.
     pub state: JobState,
     /// The latest counters; `None` if the job has not written any or they cannot be read.
     pub progress: Option<Progress>,
@@ -71,7 +68,6 @@ pub struct Tail<E = JobEvent> {
     pub events: Vec<E>,
     /// The current counters, if they can be read.
     pub progress: Option<Progress>,
-    /// The job's current state.
     pub state: JobState,
 }
 

@@ -34,7 +34,6 @@ pub(super) const LIVE_RATE: u64 = 50 << 20;
 /// The parameters for reading a cluster's facts.
 #[derive(Debug, Clone, Copy)]
 pub struct FactsRequest<'a> {
-    /// The log dirs to read.
     pub log_dirs: &'a [PathBuf],
     /// The name of this host, which is recorded in the facts.
     pub host: &'a str,

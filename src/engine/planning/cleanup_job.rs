@@ -42,7 +42,6 @@ pub struct CleanupSpec {
     pub log_dirs: Vec<PathBuf>,
     /// The log dirs in which files may be deleted: those on the volume to be freed.
     pub on: Vec<PathBuf>,
-    /// The goal of the cleanup.
     pub wish: CleanupGoal,
     /// Restricts the stale files to delete, by log dir, directory name and kind; `None` allows all.
     pub only: Option<BTreeSet<(PathBuf, String, UsageKind)>>,
@@ -390,7 +389,6 @@ impl CleanupDir {
         needs
     }
 
-    /// Returns the plan of the log dir.
     fn plan(&self, storage: &dyn Storage, spec: &CleanupSpec, choice: &Choice<'_>) -> LogDirPlan {
         let path = self.facts.path.clone();
         let new_start = |plan: &PartitionPlan| match &plan.verdict {

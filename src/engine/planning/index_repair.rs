@@ -35,9 +35,7 @@ const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::
 /// An index file to rebuild.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct WrongIndex {
-    /// The log dir that contains the index file.
     pub log_dir: PathBuf,
-    /// The name of the partition directory.
     pub dir_name: String,
     /// The name of the `.index`, `.timeindex` or `.txnindex`.
     pub file: String,

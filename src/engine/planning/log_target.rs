@@ -42,7 +42,6 @@ pub(super) fn remove_temp_step(temp: &FileStamp) -> Step {
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(in crate::engine) struct LogTarget {
-    /// The index of its log dir.
     pub(in crate::engine) dir_index: usize,
     pub(in crate::engine) log_dir: PathBuf,
     pub(in crate::engine) dir_name: String,

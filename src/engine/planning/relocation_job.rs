@@ -24,9 +24,7 @@ use crate::terms::{CommandLine, KafkaVersion, Order, Timestamp, TopicPartition};
 /// The parameters for moving a partition to another log dir.
 #[derive(Clone)]
 pub struct RelocationSpec {
-    /// All log dirs of the broker.
     pub log_dirs: Vec<PathBuf>,
-    /// The partition to move.
     pub partition: TopicPartition,
     /// The target log dir, which must be one of `log_dirs`.
     pub to: PathBuf,
@@ -35,7 +33,6 @@ pub struct RelocationSpec {
     /// The source of `kafka_version`, for display.
     pub version_source: String,
     pub is_version_guessed: bool,
-    /// The current time.
     pub now: Timestamp,
     /// Looks up a partition's other replicas.
     pub replicas: Replicas,

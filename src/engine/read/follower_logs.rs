@@ -22,7 +22,6 @@ use crate::terms::{Offset, TopicPartition, Uuid, limits};
 /// A replica's state on disk, before Kafka has loaded it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ReplicaOnDisk {
-    /// The log dir that contains the replica.
     pub log_dir: PathBuf,
     /// The topic id; `None` if `partition.metadata` is missing or unusable.
     pub topic_id: Option<Uuid>,

@@ -47,7 +47,6 @@ pub(crate) fn follow_metadata_dir<'a>(
 /// The result of inspecting one `__cluster_metadata-0`.
 #[derive(Debug, Clone)]
 pub(crate) struct InspectedDir {
-    /// The directory that was read.
     pub(crate) path: PathBuf,
     /// What was found, or why the directory could not be read.
     pub(crate) result: Result<Arc<LogInspection>, FileError>,

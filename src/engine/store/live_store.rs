@@ -25,7 +25,6 @@ const MIN_PREFIX: usize = 8;
 /// An active change to a running cluster, whose old values can be restored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ActiveChange {
-    /// The hash of the plan that made the change.
     pub hash: String,
     /// When the plan was applied, in milliseconds since the Unix epoch.
     pub since: i64,

@@ -17,9 +17,7 @@ use crate::terms::Order;
 /// The result of verifying one partition.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct VerifiedLog {
-    /// The partition's log dir.
     pub log_dir: PathBuf,
-    /// The name of the partition directory.
     pub dir_name: String,
     /// The [`verify_stamp`] of its files when they were read.
     pub stamp: String,
@@ -27,7 +25,6 @@ pub struct VerifiedLog {
     pub findings: Vec<Finding>,
     /// The total size of its segments in bytes.
     pub bytes: u64,
-    /// The number of segments.
     pub segments: u64,
 }
 

@@ -50,7 +50,6 @@ pub(crate) enum SurveyEvent {
     Log {
         /// The index of its log dir.
         dir: usize,
-        /// The usage of the subdirectory.
         usage: Box<LogUsage>,
     },
     /// A log dir cannot be listed.

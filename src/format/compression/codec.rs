@@ -74,7 +74,6 @@ pub enum DecompressError {
     /// The input is not a valid stream of the codec.
     #[error("{codec} stream is corrupt: {detail}")]
     Corrupt {
-        /// The codec that was tried.
         codec: Compression,
         /// The decoder's message.
         detail: String,
@@ -82,7 +81,6 @@ pub enum DecompressError {
     /// The output exceeds the caller's limit.
     #[error("{codec} data expands to more than the limit of {}", Limit(*cap))]
     TooLarge {
-        /// The codec of the stream.
         codec: Compression,
         /// The limit in bytes.
         cap: usize,

@@ -55,7 +55,6 @@ impl DirName {
         }
     }
 
-    /// Parses a dir's name.
     pub fn parse(name: &str) -> Self {
         if name == REMOTE_LOG_INDEX_CACHE {
             return Self::RemoteLogIndexCache;

@@ -118,7 +118,6 @@ impl PartitionFile {
         matches!(self, Self::Segment { kind: FileKind::Log, .. })
     }
 
-    /// Parses a file's name.
     pub fn parse(name: &str) -> Self {
         Self::parse_usual(name).unwrap_or_else(|| Self::parse_any(name))
     }

@@ -14,11 +14,9 @@ pub struct RegisterBroker {
     pub broker_epoch: i64,
     /// The broker's `broker.rack`, if set.
     pub rack: Option<String>,
-    /// Whether it is fenced.
     pub fenced: bool,
     /// The ids of the broker's online log dirs. Empty before version 3.
     pub log_dirs: Vec<Uuid>,
-    /// The advertised listeners.
     pub endpoints: Vec<EndPoint>,
     /// The highest `metadata.version` that the broker supports.
     pub highest_level: Option<i16>,
@@ -27,11 +25,9 @@ pub struct RegisterBroker {
 /// An advertised listener of a broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EndPoint {
-    /// The listener's name.
     pub name: String,
     /// The advertised host name or IP address.
     pub host: String,
-    /// The advertised TCP port.
     pub port: u16,
     /// Kafka's number of the security protocol.
     pub security_protocol: i16,
@@ -55,7 +51,6 @@ impl EndPoint {
 pub enum FencingChange {
     /// The broker may serve again.
     Unfence,
-    /// The fencing is unchanged.
     None,
     /// The broker may not serve.
     Fence,
@@ -66,7 +61,6 @@ pub enum FencingChange {
 pub struct BrokerRegistrationChange {
     /// The broker's `node.id`.
     pub broker_id: i32,
-    /// The epoch of the registration that is changed.
     pub broker_epoch: i64,
     /// Whether the change fences or unfences the broker.
     pub fenced: FencingChange,

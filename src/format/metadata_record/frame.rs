@@ -37,9 +37,7 @@ pub enum MetadataRecord {
     },
     /// A topic was created.
     Topic {
-        /// The name of the new topic.
         name: String,
-        /// The id of the new topic.
         topic_id: Uuid,
     },
     /// The full state of a partition, written at creation and in snapshots.
@@ -57,12 +55,10 @@ pub enum MetadataRecord {
     },
     /// A topic was deleted, and its configs with it.
     RemoveTopic {
-        /// The id of the deleted topic.
         topic_id: Uuid,
     },
     /// A feature's level changed; `metadata.version` is one.
     FeatureLevel {
-        /// The name of the feature.
         name: String,
         /// Its level; 0 removes it.
         level: i16,
@@ -74,7 +70,6 @@ pub enum MetadataRecord {
         /// The topic's name; empty for all topics.
         topic: String,
     },
-    /// A broker's registration changed.
     BrokerRegistrationChange(BrokerRegistrationChange),
     /// The following records take effect only at the next `EndTransaction`.
     BeginTransaction,
@@ -87,7 +82,6 @@ pub enum MetadataRecord {
 }
 
 impl MetadataRecord {
-    /// Decodes the value of a record.
     pub fn decode(value: &[u8]) -> Result<Self, FormatError> {
         let mut cursor = Cursor::new(value);
         let kind = decode_frame(&mut cursor)?;

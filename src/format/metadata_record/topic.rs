@@ -50,11 +50,9 @@ impl fmt::Display for ResourceType {
 /// One config of one resource (record type 4).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigRecord {
-    /// The type of the resource.
     pub resource_type: ResourceType,
     /// The topic name or broker id. An empty broker name means all brokers.
     pub resource_name: String,
-    /// The config's key.
     pub key: String,
     /// Its value; `None` removes it.
     pub value: Option<String>,
@@ -63,9 +61,7 @@ pub struct ConfigRecord {
 /// The full state of a partition (record type 3).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionRecord {
-    /// The id of the topic.
     pub topic_id: Uuid,
-    /// The partition's number.
     pub partition: i32,
     /// The assigned replicas, with the preferred leader first.
     pub replicas: BrokerIds,
@@ -73,7 +69,6 @@ pub struct PartitionRecord {
     pub isr: BrokerIds,
     /// The leader's broker id, or −1 if there is none.
     pub leader: i32,
-    /// The leader's epoch.
     pub leader_epoch: LeaderEpoch,
     /// The partition epoch, which grows with every change.
     pub partition_epoch: i32,
@@ -88,9 +83,7 @@ pub struct PartitionRecord {
 /// A change to a partition (record type 5). Unchanged fields are `None`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionChangeRecord {
-    /// The id of the topic.
     pub topic_id: Uuid,
-    /// The partition's number.
     pub partition: i32,
     /// The broker ids of the in-sync replicas.
     pub isr: Option<BrokerIds>,

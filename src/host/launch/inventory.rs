@@ -90,7 +90,6 @@ pub(super) fn volumes_of(engine: ContainerEngine, root: &Path, notes: &mut Vec<S
 }
 
 impl DockerContainer {
-    /// Returns every container.
     pub(super) fn all(root: &Path, notes: &mut Vec<String>) -> Vec<Self> {
         all_within(root, MAX_AGE, notes)
     }

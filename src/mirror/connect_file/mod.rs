@@ -51,7 +51,6 @@ pub struct ConnectFile {
 pub struct ConnectFileError {
     /// The line, from 1.
     pub line: usize,
-    /// What is wrong there.
     pub cause: String,
 }
 

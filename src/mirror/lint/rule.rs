@@ -24,13 +24,11 @@ pub(crate) enum LintSeverity {
 pub struct Lint {
     /// The rule: `E-`, `W-` or `I-` and a name.
     pub code: &'static str,
-    /// The flow that it concerns.
     pub flow: Option<FlowName>,
     /// The file and line, topic or group concerned.
     pub place: Option<String>,
     /// The problem and its consequence.
     pub text: String,
-    /// The recommended action.
     pub next: String,
 }
 
@@ -48,9 +46,7 @@ impl Lint {
 /// A rule that was skipped because a fact is missing.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SkippedLint {
-    /// The code of the skipped rule.
     pub code: &'static str,
-    /// The fact that it needs.
     pub missing: String,
 }
 

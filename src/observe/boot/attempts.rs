@@ -19,7 +19,6 @@ pub struct Attempt {
     pub lasted_ms: Option<i64>,
     /// The number of partitions loaded, and the total.
     pub logs: (u64, u64),
-    /// How the startup ended.
     pub end: BootEnd,
 }
 

@@ -53,7 +53,6 @@ pub struct TimeEstimate {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Sample {
     pub(super) at_ms: i64,
-    /// The segment bytes read.
     pub(super) bytes: u64,
     /// Their cost: bytes plus the per-batch overhead.
     pub(super) cost: f64,
@@ -72,7 +71,6 @@ pub(super) struct Sample {
 pub(super) struct RemainingWork {
     pub(super) bytes: u64,
     pub(super) cost: f64,
-    /// The remaining cost of all log dirs.
     pub(super) all_cost: f64,
     pub(super) logs: u64,
     /// The cost of the largest partition, which a single thread must recover.

@@ -102,7 +102,6 @@ impl EventSource {
         }
     }
 
-    /// Returns whether the source is a log file.
     pub(super) fn is_file(&self) -> bool {
         matches!(self, Self::Log(log) if log.is_file())
     }

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// files and the topic settings.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct FirstPass {
-    /// The number of segments.
     pub segments: u64,
     /// Their size on the volume in bytes, including indexes.
     pub bytes: u64,

@@ -27,7 +27,6 @@ pub(crate) struct LoadedDir {
     pub path: String,
     /// The path by which krescue can open it.
     pub here: PathBuf,
-    /// Whether it was shut down cleanly.
     pub is_clean: bool,
     /// Its partitions.
     pub logs: Vec<LogBytes>,

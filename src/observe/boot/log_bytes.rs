@@ -12,9 +12,7 @@ const BATCH_OVERHEAD: f64 = 61.0;
 /// A segment that Kafka reads in full at startup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SegmentBytes {
-    /// The segment's base offset.
     pub base_offset: Offset,
-    /// The file size in bytes.
     pub bytes: u64,
     /// The number of times it is read: 2 if its index is missing, because Kafka rebuilds the index when it opens the
     /// partition.
@@ -26,7 +24,6 @@ pub(crate) struct SegmentBytes {
 pub(crate) struct LogBytes {
     /// The log dir, as the broker names it.
     pub dir: String,
-    /// The partition dir's name.
     pub name: String,
     /// The segments that are read in full, by ascending base offset.
     pub segments: Vec<SegmentBytes>,

@@ -27,9 +27,7 @@ pub(crate) struct Reads {
 pub(super) struct PartitionProgress {
     /// The bytes read so far. They never decrease.
     pub(super) bytes_done: u64,
-    /// The total bytes to read.
     pub(super) bytes_total: u64,
-    /// The number of segments to read.
     pub(super) segments: u64,
 }
 

@@ -16,11 +16,9 @@ use super::first_pass::FirstPass;
 pub struct BootProgress {
     /// The bytes read so far. They never decrease.
     pub bytes_done: u64,
-    /// The total bytes that this startup reads.
     pub bytes_total: u64,
     /// The recent rate in bytes per second; `None` until it is known.
     pub bytes_per_s: Option<u64>,
-    /// The estimated remaining time.
     pub left: Option<TimeEstimate>,
     /// Whether the recovery threads were CPU-bound rather than disk-bound.
     #[serde(default)]
@@ -34,9 +32,7 @@ pub struct DirReport {
     pub path: String,
     /// Whether the dir needs recovery; `None` until Kafka logs it.
     pub unclean: Option<bool>,
-    /// Whether the broker took the dir offline.
     pub offline: bool,
-    /// The number of finished partitions.
     pub logs_done: u64,
     /// The number of partitions; `None` until it is known.
     pub logs_total: Option<u64>,
@@ -56,11 +52,9 @@ pub struct WorkReport {
     pub dir: usize,
     /// The thread's number within the log dir, from 0.
     pub thread: usize,
-    /// The partition's name.
     pub name: String,
     /// The base offset of the segment that is being read.
     pub base_offset: Offset,
-    /// The number of its finished segments.
     pub segments_done: u64,
     /// The number of segments to read; `None` if it is unknown.
     pub segments: Option<u64>,
@@ -85,7 +79,6 @@ pub enum BootSource {
 }
 
 impl BootSource {
-    /// Returns the display name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Threads => "threads",
@@ -99,7 +92,6 @@ impl BootSource {
 /// The health of one source of progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceReport {
-    /// The source that this report describes.
     pub source: BootSource,
     /// The time of its last new data; `None` if there was none.
     pub at: Option<Timestamp>,
@@ -113,11 +105,8 @@ pub struct SourceReport {
 /// The result of one poll. Finished partitions and problems appear only in the first report after they happen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BootReport {
-    /// The time of the poll.
     pub at: Timestamp,
-    /// The phase that the startup is in.
     pub phase: BootPhase,
-    /// The log dirs.
     pub dirs: Vec<DirReport>,
     /// The partitions that are being recovered.
     pub works: Vec<WorkReport>,

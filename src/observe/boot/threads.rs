@@ -14,7 +14,6 @@ const RECOVERY_THREAD: &str = "log-recovery-";
 /// Identifies a process by id and start time, because ids are reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct ProcessIdentity {
-    /// The process id.
     pub pid: u32,
     /// The start time in clock ticks since the host booted.
     started: u64,
@@ -63,7 +62,6 @@ impl ProcessIdentity {
             .any(|thread| fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(&waiting)))
     }
 
-    /// Returns whether the process is still running.
     pub(crate) fn is_running(&self, proc: &Path) -> bool {
         Self::of(proc, self.pid) == Some(*self)
     }

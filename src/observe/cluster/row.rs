@@ -10,13 +10,10 @@ use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "unrelated facts")]
 pub struct ReplicaRow {
-    /// The partition.
     pub partition: TopicPartition,
-    /// The broker that holds it.
     pub broker: i32,
     /// The partition's leader; `None` if it has none.
     pub leader: Option<i32>,
-    /// The leader's epoch.
     pub leader_epoch: Option<LeaderEpoch>,
     /// All replicas, the preferred leader first.
     pub replicas: Vec<i32>,
@@ -28,7 +25,6 @@ pub struct ReplicaRow {
     pub min_isr: Option<usize>,
     /// Whether its broker is down or its log dir is offline.
     pub offline: bool,
-    /// Its own log end offset.
     pub log_end: Option<Offset>,
     /// The time at which it reported `log_end`.
     pub log_end_at: Option<Timestamp>,
@@ -36,7 +32,6 @@ pub struct ReplicaRow {
     pub log_start: Option<Offset>,
     /// Bytes of its segments.
     pub bytes: Option<u64>,
-    /// The log dir that contains the replica.
     pub dir: Option<PathBuf>,
     /// The dir that it is being moved to, and the offsets that are left to copy.
     pub moving: Option<(PathBuf, i64)>,
@@ -64,7 +59,6 @@ pub struct ReplicaRow {
     pub bytes_per_s: Option<f64>,
     /// The records that its leader appends per second.
     pub leader_records_per_s: Option<f64>,
-    /// The time until it is in sync.
     pub in_sync_in: InSyncIn,
     /// The causes of its lag, most important first.
     pub causes: Vec<Cause>,
@@ -74,7 +68,6 @@ pub struct ReplicaRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum InSyncIn {
-    /// The replica is in sync.
     Now,
     /// The replica needs this many seconds at the recent rates.
     Seconds(u64),
@@ -122,7 +115,6 @@ pub enum Cause {
         /// Why the request to the broker failed.
         failure: String,
     },
-    /// Its log dir is offline.
     DirOffline {
         /// The dir, if the broker names just one.
         dir: Option<PathBuf>,
@@ -133,7 +125,6 @@ pub enum Cause {
     NoLeader,
     /// It may be elected although it lacks records, if the only in-sync replica fails.
     UncleanElection,
-    /// A throttle is set for it.
     Throttled {
         /// The limit in bytes per second.
         rate: u64,
@@ -152,7 +143,6 @@ pub enum Cause {
     },
     /// It cannot fetch past a corrupt batch in the leader's log.
     LeaderCorrupt {
-        /// The id of the leader.
         leader: i32,
         /// The offset at which the valid batches end.
         offset: Offset,
@@ -168,10 +158,7 @@ pub enum Cause {
         seconds: u64,
     },
     /// The broker answers with a Kafka error code.
-    Refused {
-        /// The error code in the broker's response.
-        error: crate::client::KafkaError,
-    },
+    Refused { error: crate::client::KafkaError },
 }
 
 impl ReplicaRow {
@@ -193,7 +180,6 @@ impl ReplicaRow {
         self.causes.iter().any(stalls)
     }
 
-    /// Returns whether it leads.
     pub(crate) fn is_leader(&self) -> bool {
         self.leader == Some(self.broker)
     }
@@ -208,7 +194,6 @@ impl ReplicaRow {
         !self.is_in_sync() && self.lag_records.is_some_and(|lag| lag > 0)
     }
 
-    /// Returns whether it is an eligible leader replica.
     pub(crate) fn is_eligible(&self) -> bool {
         self.eligible.as_ref().is_some_and(|list| list.contains(&self.broker))
     }
@@ -223,7 +208,6 @@ impl ReplicaRow {
         self.isr == [self.broker] && self.replicas.len() > 1
     }
 
-    /// Returns whether it needs an operator's attention.
     pub(crate) fn needs_attention(&self) -> bool {
         !self.is_in_sync() || self.offline || self.leader.is_none() || self.is_under_min_isr() == Some(true)
     }

@@ -9,11 +9,8 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 /// One sample of the cluster's state.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterSample {
-    /// The time at which the sample began.
     pub at: Timestamp,
-    /// The duration of the sample in milliseconds.
     pub took_ms: u64,
-    /// The number of requests sent.
     pub requests: u64,
     /// Brokers, leaders, in-sync replicas.
     pub metadata: ClusterMetadata,
@@ -64,7 +61,6 @@ pub struct ReplicaSample {
     pub log_start: Option<Offset>,
     /// Bytes of its segments.
     pub bytes: Option<u64>,
-    /// The log dir that contains the replica.
     pub dir: Option<PathBuf>,
     /// The dir that it is being moved to, and the offsets that are left to copy.
     pub moving: Option<(PathBuf, i64)>,

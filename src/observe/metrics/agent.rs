@@ -15,7 +15,6 @@ use crate::terms::Order;
 pub enum AgentKind {
     /// The JMX exporter of Prometheus (`jmx_prometheus_javaagent`).
     JmxExporter,
-    /// Jolokia.
     Jolokia,
 }
 
@@ -26,7 +25,6 @@ pub struct MetricsAgent {
     pub kind: AgentKind,
     /// The host. An agent that listens on all interfaces is queried on the loopback address.
     pub host: String,
-    /// The TCP port.
     pub port: u16,
     /// The exporter's metrics path, or Jolokia's base path.
     pub path: String,

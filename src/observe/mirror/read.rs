@@ -25,7 +25,6 @@ const TOPICS_PER_REQUEST: usize = 200;
 pub(crate) struct LiveRequest<'a> {
     /// The bootstrap address, as the user gave it.
     pub address: &'a str,
-    /// The current time.
     pub now: Timestamp,
     /// The rule for thinning out offset syncs.
     pub thinning: Thinning,

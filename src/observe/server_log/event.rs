@@ -39,21 +39,15 @@ pub enum BootEvent {
     DirClean {
         /// The log dir whose partitions are loaded without recovery.
         dir: String,
-        /// The number of its partitions.
         logs: u64,
     },
     /// A log dir has no partitions.
-    DirEmpty {
-        /// The path of the empty log dir.
-        dir: String,
-    },
+    DirEmpty { dir: String },
     /// A segment is about to be read.
     SegmentBegun {
         /// The name of the partition that this happened in.
         log: String,
-        /// The log dir that contains the partition.
         dir: String,
-        /// The segment's base offset.
         base_offset: Offset,
         /// The partition's finished segments and their total; `None` from Kafka 4.0 on, which logs no total.
         of: Option<(u64, u64)>,
@@ -62,63 +56,49 @@ pub enum BootEvent {
     SnapshotWritten {
         /// The name of the partition that this happened in.
         log: String,
-        /// The snapshot's offset.
         offset: Offset,
     },
-    /// A partition was loaded.
     LogLoaded {
-        /// The partition.
         log: LoadedLog,
-        /// The log dir that contains the partition.
         dir: String,
         /// The dir's finished partitions, including this one.
         done: u64,
-        /// The number of partitions in the dir.
         total: u64,
     },
     /// A partition has finished. This is inferred from its files, not logged.
     LogDone {
-        /// The log dir that contains the partition.
         dir: String,
-        /// The partition dir's name.
         name: String,
         /// The dir's finished partitions, including this one.
         done: u64,
-        /// The number of partitions in the dir.
         total: u64,
     },
     /// A partition failed to load.
     LogFailed {
         /// The partition dir.
         path: String,
-        /// The log dir that contains the partition.
         dir: String,
         /// The dir's finished partitions, including this one.
         done: u64,
-        /// The number of partitions in the dir.
         total: u64,
     },
     /// All partitions are loaded.
     LogsLoaded {
         /// The number of partitions, including failed ones.
         logs: u64,
-        /// The total load time in ms.
         took_ms: u64,
     },
     /// A segment was truncated. Trimming a torn tail gives the same event.
     Cut {
         /// The name of the partition that this happened in.
         log: String,
-        /// The log dir that contains the partition.
         dir: String,
-        /// The segment's base offset.
         base_offset: Offset,
         /// Its new end, exclusive.
         offset: Offset,
     },
     /// A segment's bytes are invalid from a position on.
     InvalidMessages {
-        /// The segment file with the invalid bytes.
         file: String,
         /// The first byte that is not valid.
         position: Position,
@@ -128,25 +108,19 @@ pub enum BootEvent {
     EmptyTried {
         /// The name of the partition that this happened in.
         log: String,
-        /// The log dir that contains the partition.
         dir: String,
-        /// The segment's base offset.
         base_offset: Offset,
     },
-    /// A segment was emptied.
     Emptied {
         /// The name of the partition that this happened in.
         log: String,
-        /// The log dir that contains the partition.
         dir: String,
-        /// The segment's base offset.
         base_offset: Offset,
     },
     /// The segments after a truncation point were deleted.
     SegmentsDeleted {
         /// The name of the partition that this happened in.
         log: String,
-        /// The log dir that contains the partition.
         dir: String,
         /// The segments that Kafka deleted.
         segments: Vec<RemovedSegment>,
@@ -155,11 +129,8 @@ pub enum BootEvent {
     AllDeleted {
         /// The name of the partition that this happened in.
         log: String,
-        /// The log dir that contains the partition.
         dir: String,
-        /// The log end offset.
         log_end_offset: Offset,
-        /// The log start offset.
         log_start_offset: Offset,
     },
     /// A partition is not assigned to this broker, and its dir was renamed.
@@ -170,15 +141,9 @@ pub enum BootEvent {
         to: String,
     },
     /// A log dir is no longer served.
-    DirOffline {
-        /// The log dir that went offline.
-        dir: String,
-    },
+    DirOffline { dir: String },
     /// Kafka 3.9 or 4.0 recreated a partition from a lost log dir as an empty leader.
-    RecreatedEmpty {
-        /// The partition's name.
-        log: String,
-    },
+    RecreatedEmpty { log: String },
     /// A cleaner thread has died. The broker keeps running.
     CleanerDead,
     /// Metadata was not applied. The broker keeps running, but may not serve some partitions.
@@ -189,10 +154,7 @@ pub enum BootEvent {
     /// The broker starts to register with this incarnation id, which also appears in the metadata log.
     Registering(String),
     /// The controller rejected the registration for now.
-    RegistrationRefused {
-        /// The controller's error.
-        error: String,
-    },
+    RegistrationRefused { error: String },
     /// The controller has unfenced the broker, or the broker has registered in ZooKeeper.
     Unfenced,
     /// The Kafka version, which is logged only at the end of the startup.

@@ -95,7 +95,6 @@ impl fmt::Display for LineTime {
 pub struct LogLine<'a> {
     /// The time, as text.
     pub time: &'a str,
-    /// The level.
     pub level: Level,
     /// The message, without the logger's name.
     pub message: &'a str,

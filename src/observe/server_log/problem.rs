@@ -8,9 +8,7 @@ use super::line::LineTime;
 /// An event that the operator must know about, with its exception.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BootProblem {
-    /// The time of the log line.
     pub time: LineTime,
-    /// The event that describes the problem.
     pub event: BootEvent,
     /// The exception that Kafka logged with it.
     pub cause: Option<String>,

@@ -23,7 +23,6 @@ const QUOTED_CHARS: usize = 160;
 pub struct TimedEvent {
     /// The time of the line. An exception gets the time of the line before it.
     pub time: LineTime,
-    /// The parsed event.
     pub event: BootEvent,
 }
 

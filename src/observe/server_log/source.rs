@@ -49,7 +49,6 @@ enum Reach {
     Whole,
     /// The file has grown since the reader first reached its end.
     Grown,
-    /// The log has ended.
     Ended,
 }
 

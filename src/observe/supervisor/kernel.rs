@@ -10,7 +10,6 @@ use crate::observe::kernel_records::each_line;
 /// An out-of-memory kill.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KernelKill {
-    /// The id of the killed process.
     pub pid: u32,
     /// The time of the kill in seconds since the host booted.
     pub at_s: u64,

@@ -21,7 +21,6 @@ pub(crate) use systemd::UnitLimits;
 pub struct Supervision {
     /// The systemd unit that started it.
     pub unit: Option<UnitLimits>,
-    /// Its cgroup.
     pub cgroup: Option<Cgroup>,
     /// Whether it runs in a Kubernetes pod, whose probes may kill it.
     pub in_pod: bool,

@@ -15,7 +15,6 @@ const PROPERTIES: &str =
 /// The time and restart limits of a unit.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct UnitLimits {
-    /// The unit's name.
     pub name: String,
     /// The service type (`simple`, `notify`, `forking` …); `None` if it is unknown.
     pub kind: Option<String>,

@@ -51,7 +51,6 @@ pub(crate) struct ApplyResult {
     pub lines: Vec<ResultLine>,
     /// What could not be finished, one phrase each.
     pub left: Vec<String>,
-    /// The time at which the apply ended.
     pub at: Timestamp,
     /// The sizes of the affected replicas just before the change. It is empty unless the plan changes a topic's config
     /// or deletes records.

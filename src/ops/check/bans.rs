@@ -43,7 +43,6 @@ pub(crate) struct Bans {
 struct Ban {
     name: String,
     dir: PathBuf,
-    /// The file that the problem is about.
     file: Option<String>,
     reason: String,
     stamp: Option<u32>,

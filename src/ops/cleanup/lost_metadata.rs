@@ -24,7 +24,6 @@ pub(super) struct SegmentQuery<'a> {
     pub(super) choices: &'a Choices,
     /// The log dirs on the volume to be freed.
     pub(super) on: &'a [PathBuf],
-    /// Whether batches may be read.
     pub(super) may_read: bool,
     pub(super) ends: EndNeed,
 }

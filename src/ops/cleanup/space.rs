@@ -18,7 +18,6 @@ pub(super) struct Follower {
     pub(super) leader: LeaderCopy,
     /// The bytes that it writes until it has caught up.
     pub(super) catch_up: u64,
-    /// The size of its segments.
     pub(super) bytes: u64,
 }
 

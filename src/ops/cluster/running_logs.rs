@@ -22,7 +22,6 @@ const TOPICS_PER_REQUEST: usize = 500;
 /// What the running brokers reported about this host's partitions. It is newer than the checkpoint files.
 #[derive(Debug, Clone)]
 pub(crate) struct ReportedLogs {
-    /// The time of the query.
     pub(crate) at: Timestamp,
     /// The leaders' high watermarks of the partitions that this host's broker holds.
     pub(crate) high_watermarks: BTreeMap<TopicPartition, Offset>,

@@ -53,7 +53,6 @@ impl EvacuationRequest {
         Self { source, targets, from: None, no_other_copy: false }
     }
 
-    /// Returns the subcommand with its directories.
     pub(super) fn subcommand(&self) -> Builder<Evacuate> {
         evacuation_command(&self.source, self.targets.iter().map(PathBuf::as_path))
     }

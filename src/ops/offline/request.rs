@@ -157,7 +157,6 @@ impl MetadataAction {
 }
 
 impl Request {
-    /// Returns the name of the command.
     pub(crate) fn command(&self) -> &'static str {
         self.kind_of_command().name()
     }

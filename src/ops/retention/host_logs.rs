@@ -82,7 +82,6 @@ pub(crate) struct HostLogs {
     pub findings: Vec<(Option<PathBuf>, Finding)>,
     /// When a broker last wrote in these dirs.
     pub newest_write: Option<Timestamp>,
-    /// A description of the source of the topic settings.
     pub settings_source: String,
     /// The topics whose retention settings are not fully known.
     pub unsure: BTreeMap<String, Unsure>,

@@ -18,7 +18,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Whether the broker is starting.
 #[derive(Debug)]
 pub(crate) enum StartupProbe {
-    /// The broker is starting.
     Starting(Box<BootReport>),
     /// The broker is stopped, or up.
     NotStarting,

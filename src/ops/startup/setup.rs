@@ -47,7 +47,6 @@ pub(super) struct WatchSetup {
     pub(super) dirs: Option<Vec<LoadedDir>>,
     /// The ports that the broker opens for clients once it is up.
     pub(super) ports: Vec<u16>,
-    /// The metrics agents to poll.
     pub(super) agents: Vec<MetricsAgent>,
 }
 

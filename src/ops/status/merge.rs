@@ -94,7 +94,6 @@ impl Fleet {
         })
     }
 
-    /// Returns the exit code.
     pub(crate) fn exit(&self) -> Exit {
         if !self.gaps.is_empty()
             || self.hosts.iter().any(Host::needs_attention)

@@ -50,7 +50,6 @@ pub(crate) struct VerifyResult {
     pub(crate) logs: Vec<VerifiedLog>,
     /// The log dirs that cannot be read, each with the reason.
     pub(crate) unread_dirs: Vec<(PathBuf, Finding)>,
-    /// How many partitions were selected.
     selected: u64,
     /// How many results come from an earlier run.
     reused: u64,
@@ -192,7 +191,6 @@ impl VerifyResult {
         logs.filter(|log| has_problems(&log.findings)).count() as u64
     }
 
-    /// Returns the exit code.
     pub(crate) fn exit(&self) -> Exit {
         let problems = self.with_problems() + self.unread_dirs.len() as u64;
         match (self.is_stopped, problems) {

@@ -65,7 +65,6 @@ impl ChangeRequest {
         }
     }
 
-    /// Returns the command that plans the change.
     pub(crate) fn command_line(&self) -> CommandLine {
         match self {
             Self::Live(request) => request.command_line(),
@@ -176,7 +175,6 @@ impl AdminPlan {
         }
     }
 
-    /// Returns the id of the cluster that the plan was made for.
     pub(crate) fn cluster_id(&self) -> Option<&str> {
         match &self.change {
             AdminChange::Live(plan) => plan.cluster_id.as_deref(),

@@ -17,11 +17,8 @@ pub(crate) const FALLBACK_TIMEOUT_MS: u64 = 15 * 60_000;
 /// The size of one replica at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaSize {
-    /// The broker that holds it.
     pub broker: i32,
-    /// The partition number.
     pub partition: i32,
-    /// The total size of its segments.
     pub bytes: u64,
     /// The first offset in its files, or `None` if the broker did not report it.
     pub log_start: Option<Offset>,
@@ -30,7 +27,6 @@ pub struct ReplicaSize {
 /// The space that one broker has freed in a topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BrokerFreed {
-    /// The id of the broker that freed the space.
     pub broker: i32,
     /// Bytes of its segments before the change.
     pub before: u64,
@@ -52,7 +48,6 @@ impl BrokerFreed {
 pub struct FreeingProgress {
     /// The time at which the change was applied.
     pub since: Timestamp,
-    /// The time of this sample.
     pub at: Timestamp,
     /// The interval within which every broker runs a retention pass, in ms. `None` if a broker did not report it.
     pub every_ms: Option<u64>,

@@ -19,7 +19,6 @@ pub struct GroupPositions {
 /// The offset at which one group resumes in one partition.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct GroupPosition {
-    /// The id of the consumer group.
     pub group: String,
     /// The partition on the target cluster.
     pub partition: TopicPartition,

@@ -25,7 +25,6 @@ impl LiveMirrors {
 pub struct MirrorBelow {
     /// The alias of the target cluster, taken from the name of its offset-syncs topic.
     pub mirror: String,
-    /// The source partition.
     pub partition: TopicPartition,
     /// The last offset that is known to be copied, if any.
     pub copied: Option<Offset>,

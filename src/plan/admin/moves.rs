@@ -21,9 +21,7 @@ pub(crate) struct Pace {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ReplicaMoves {
-    /// The id of the broker that holds the replicas.
     pub broker: i32,
-    /// One entry for each replica that moves.
     pub moves: Vec<ReplicaMove>,
     /// How many partitions move at the same time, if the operator chose that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -37,11 +35,9 @@ pub struct ReplicaMoves {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ReplicaMove {
-    /// The partition whose replica moves.
     pub partition: TopicPartition,
     /// The current log dir.
     pub from: String,
-    /// The destination log dir.
     pub to: String,
     /// The size of the replica at planning time.
     pub bytes: u64,

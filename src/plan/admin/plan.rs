@@ -22,9 +22,7 @@ const MIN_RETENTION_BYTES: i64 = 1 << 20;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct LivePlan {
-    /// The version of the stored format.
     pub schema: u32,
-    /// The id of the cluster that the plan was made for.
     pub cluster_id: Option<String>,
     /// The id of the affected topic at planning time. `None` if the brokers do not report it or no topic is affected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -32,7 +30,6 @@ pub struct LivePlan {
     /// For an undo: whether the topic was deleted and recreated since the original plan.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub made_anew: bool,
-    /// The action to apply.
     pub act: LiveAction,
     /// The hash of the plan that this one undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -44,7 +41,6 @@ pub struct LivePlan {
     /// Messages about the groups whose offsets could not be fetched.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups_unasked: Vec<String>,
-    /// Further notes for the operator.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
     /// The mirrors that may not have copied the deleted records.
@@ -79,12 +75,10 @@ pub enum LiveAction {
     TopicConfigs {
         /// The topic whose overrides change.
         topic: String,
-        /// One entry for each key.
         changes: Vec<KeyChange>,
     },
     /// Deletes the records below an offset.
     DeleteRecords {
-        /// The partition to delete from.
         partition: TopicPartition,
         /// The first offset that is kept.
         before: Offset,
@@ -96,9 +90,7 @@ pub enum LiveAction {
     },
     /// Moves a replica to another log dir of its broker.
     MoveReplica {
-        /// The partition whose replica moves.
         partition: TopicPartition,
-        /// The id of the broker that holds the replica.
         broker: i32,
         /// The current log dir.
         from: String,
@@ -141,7 +133,6 @@ pub(crate) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
 /// A change to one topic config key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyChange {
-    /// The name of the key.
     pub key: String,
     /// The new value. `None` removes the topic's override.
     pub value: Option<String>,
@@ -170,11 +161,8 @@ pub struct LiveLoss {
 /// A consumer group that has not read all records that will be deleted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct GroupBelow {
-    /// The id of the consumer group.
     pub group: String,
-    /// The partition that the group reads.
     pub partition: TopicPartition,
-    /// The group's committed offset.
     pub committed: Offset,
 }
 

@@ -22,22 +22,16 @@ pub enum AdminRequest {
         reset: Vec<String>,
     },
     /// Restore the topic settings from before krescue changed them.
-    Restore {
-        /// The topic whose settings are restored.
-        topic: String,
-    },
+    Restore { topic: String },
     /// Delete records from the start of a partition.
     DeleteRecords {
-        /// The partition to delete from.
         partition: TopicPartition,
         /// The point up to which records are deleted.
         to: RecordsTo,
     },
     /// Move a replica to another log dir of its broker.
     Move {
-        /// The partition whose replica moves.
         partition: TopicPartition,
-        /// The id of the broker that holds the replica.
         broker: i32,
         /// The destination log dir, as the broker reports it. `None` cancels a running move.
         to: Option<String>,
@@ -46,7 +40,6 @@ pub enum AdminRequest {
     Quota {
         /// A client id; `None` for all clients that have no quota of their own.
         client_id: Option<String>,
-        /// The requested limit.
         cap: QuotaLimit,
     },
     /// Cordon a log dir so that it gets no new replicas, or uncordon it.
@@ -60,14 +53,12 @@ pub enum AdminRequest {
     },
     /// Abort a hanging transaction.
     AbortTransaction {
-        /// The partition in which it is open.
         partition: TopicPartition,
         /// Its first offset.
         start_offset: Offset,
     },
     /// Even out the log dirs of a broker.
     Balance {
-        /// The id of the broker.
         broker: i32,
         /// The percentage by which a log dir may differ from its share.
         tolerance: u8,
@@ -91,7 +82,6 @@ pub enum RecordsTo {
 pub enum QuotaLimit {
     /// A limit in bytes per second on each broker.
     Rate(u64),
-    /// No limit.
     None,
     /// The value from before krescue changed it.
     Restore,

@@ -9,11 +9,9 @@ use crate::terms::{CommandLine, Offset, ProducerEpoch, ProducerId, TopicPartitio
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TransactionAbort {
-    /// The partition in which the transaction is open.
     pub partition: TopicPartition,
     /// The first offset of the transaction.
     pub start_offset: Offset,
-    /// The producer that opened it.
     pub producer_id: ProducerId,
     /// The producer's epoch in this partition.
     pub producer_epoch: ProducerEpoch,

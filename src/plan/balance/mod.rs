@@ -32,7 +32,6 @@ pub(crate) struct DirLoad {
     pub(crate) free: Option<u64>,
     /// The bytes that moves may add to the volume, if its size is known.
     pub(crate) room: Option<u64>,
-    /// The bytes of all its partitions.
     pub(crate) bytes: u64,
     /// The partitions that may be moved, with their bytes.
     pub(crate) movable: Vec<(TopicPartition, u64)>,
@@ -138,7 +137,6 @@ impl Balance {
         dirs.all(|it| it.bytes_after.abs_diff(it.share) <= slack(it.share, self.tolerance))
     }
 
-    /// Returns the bytes of all moves.
     pub(crate) fn moved_bytes(&self) -> u64 {
         self.moves.iter().map(|it| it.bytes).sum()
     }

@@ -15,11 +15,8 @@ const HOUR_MS: i64 = 60 * MINUTE_MS;
 /// An alternative way to free space.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alternative {
-    /// The risk class of the action.
     pub class: Class,
-    /// Bytes that become free.
     pub freed: u64,
-    /// The suggested action.
     pub act: AlternativeAction,
 }
 
@@ -34,12 +31,7 @@ pub enum AlternativeAction {
         limits: WhatIf,
     },
     /// Move a partition to another log dir.
-    Move {
-        /// The partition to move.
-        partition: TopicPartition,
-        /// The destination log dir.
-        to: PathBuf,
-    },
+    Move { partition: TopicPartition, to: PathBuf },
 }
 
 /// Returns the topics whose retention could be shortened, those that free the most first.
@@ -113,7 +105,6 @@ fn shorten(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Alterna
 /// A partition and its disk usage.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionBytes {
-    /// The partition that could be moved.
     pub partition: TopicPartition,
     /// The disk space that all of its files occupy, in bytes.
     pub allocated: u64,
@@ -122,7 +113,6 @@ pub struct PartitionBytes {
 /// A log dir on another volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MoveDestination {
-    /// The path of the log dir.
     pub dir: PathBuf,
     /// The number of bytes that may be moved to it.
     pub bytes: u64,

@@ -21,7 +21,6 @@ pub enum CleanupChoice {
         count: usize,
         /// The risk of deleting these segments.
         cost: DeletionCost,
-        /// Bytes that this choice frees.
         freed: u64,
     },
 }
@@ -31,7 +30,6 @@ pub enum CleanupChoice {
 pub struct CleanupPlan {
     /// The items in the order of selection.
     pub choices: Vec<CleanupChoice>,
-    /// Bytes that become free.
     pub freed: u64,
     /// The requested bytes that cannot be freed.
     pub missing: u64,

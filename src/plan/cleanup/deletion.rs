@@ -32,7 +32,6 @@ impl DeletionCost {
         }
     }
 
-    /// Returns a short label.
     pub(crate) fn label(self) -> String {
         match self {
             Self::Leftover(kind) => format!("leftover {}", kind.label()),
@@ -49,17 +48,14 @@ impl DeletionCost {
 pub struct Deletion {
     /// The highest cost among the deletions.
     pub cost: DeletionCost,
-    /// Bytes that become free on the volume.
     pub freed: u64,
     /// The bytes of valid batches that are deleted before they are past retention.
     pub lost_bytes: u64,
     /// The number of deleted offsets, an upper bound on the records. `None` for a whole log that was not read.
     pub lost_offsets: Option<u64>,
-    /// The number of deleted segments.
     pub deleted_segments: u64,
     /// The previous log start offset, if segments are deleted.
     pub log_start_before: Option<Offset>,
-    /// Whether the whole directory is deleted.
     pub removes_dir: bool,
     /// The groups whose committed offset is below the new log start offset. `None` if no commits are known.
     #[serde(default)]

@@ -33,15 +33,11 @@ pub enum StaleProof {
 /// Stale files that Kafka would remove at startup or on a timer, or a stray directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StaleFiles {
-    /// The log dir that holds the files.
     pub log_dir: PathBuf,
-    /// The partition dir's name.
     pub dir_name: String,
     /// The file names. If the whole directory is deleted, all of its files are listed.
     pub files: Vec<String>,
-    /// The kind of stale file.
     pub kind: UsageKind,
-    /// Whether the whole directory is deleted.
     pub removes_dir: bool,
     /// Bytes on the volume.
     pub allocated: u64,
@@ -54,7 +50,6 @@ pub struct StaleFiles {
 /// A segment that a cleanup may delete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FreeableSegment {
-    /// The base offset of the segment.
     pub base_offset: Offset,
     /// The offset after its last batch.
     pub next_offset: Offset,
@@ -71,11 +66,8 @@ pub struct FreeableSegment {
 /// A log whose oldest segments a cleanup may delete.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FreeableLog {
-    /// The log dir that contains the partition.
     pub log_dir: PathBuf,
-    /// The partition dir's name.
     pub dir_name: String,
-    /// The partition that the log stores.
     pub topic_partition: TopicPartition,
     /// The current log start offset.
     pub log_start_offset: Offset,
@@ -83,7 +75,6 @@ pub struct FreeableLog {
     pub log_end_offset: Option<Offset>,
     /// The deletable segments, oldest first. If the active one is among them, an empty segment takes its place.
     pub segments: Vec<FreeableSegment>,
-    /// The mirrors that copy it.
     pub mirrors: Vec<MirrorCopy>,
     /// One message for each reason why the state of other mirrors is unknown.
     pub unknown_mirrors: Vec<String>,

@@ -15,7 +15,6 @@ pub(crate) struct LeaderCopy {
     /// The first offset on the leader's own disk, from which an empty follower fetches.
     pub(crate) local_start: Offset,
     pub(crate) log_end: Offset,
-    /// The size of its segments.
     pub(crate) bytes: u64,
     /// Whether `bytes` includes segments below the start, so that the catch-up is only an upper bound. The number of
     /// records gives no better estimate, because the remaining ones can be far larger than the deleted ones.

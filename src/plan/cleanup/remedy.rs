@@ -202,7 +202,6 @@ impl Remedy {
         if let RemedyAction::Compact { lacks, .. } = self.action { lacks } else { 0 }
     }
 
-    /// Checks whether it is a move.
     pub(crate) fn is_move(&self) -> bool {
         matches!(self.action, RemedyAction::Move { .. } | RemedyAction::Balance(_))
     }

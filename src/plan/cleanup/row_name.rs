@@ -16,7 +16,6 @@ pub(crate) enum RowName {
     Stale(String),
     /// The backup of the plan whose hash starts with these digits.
     Backup(String),
-    /// The file with this path.
     File(String),
     /// The rotated logs in this directory.
     Logs(String),

@@ -45,7 +45,6 @@ pub(crate) struct LossAccount {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a JSON field")]
 pub(crate) struct LossEntry {
-    /// The name of the partition's directory.
     pub(crate) partition: String,
     /// `None` if the offsets are unknown.
     pub(crate) first_offset: Option<Offset>,
@@ -64,7 +63,6 @@ pub(crate) struct LossEntry {
     pub(crate) groups: Vec<AffectedGroup>,
     /// Whether the commits of all consumer groups are known, so that `groups` names every affected one.
     pub(crate) groups_complete: bool,
-    /// Whether an operator has accepted this loss.
     pub(crate) accepted: bool,
     /// Whether every replica deletes the records, as after a change to the running cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -18,7 +18,6 @@ pub(crate) struct Assignment {
     pub(crate) topics: BTreeMap<Uuid, String>,
     /// The replicas of each partition, by topic id and number.
     pub(crate) replicas: BTreeMap<(Uuid, i32), Vec<i32>>,
-    /// The topics that are known to be deleted.
     pub(crate) deleted: BTreeSet<Uuid>,
 }
 

@@ -95,7 +95,6 @@ pub(crate) struct ReplicaFacts {
     /// The `directory.id` of its log dir.
     pub(crate) directory_id: Option<Uuid>,
     pub(crate) is_stray: bool,
-    /// The size of its segments.
     pub(crate) bytes: u64,
     #[serde(flatten)]
     pub(crate) end: ReplicaEnd,

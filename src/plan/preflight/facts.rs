@@ -18,11 +18,8 @@ use crate::terms::{FileError, KafkaVersion, Offset, Order, Timestamp, Uuid};
 pub(crate) struct StartupFacts {
     /// The Kafka release that will start.
     pub version: KafkaVersion,
-    /// The current time.
     pub now: Timestamp,
-    /// The broker's configuration.
     pub config: ConfigFacts,
-    /// The user that the broker runs as.
     pub user: Option<StartupUser>,
     /// The entries of `log.dirs` in order, followed by the metadata log dir if it is separate.
     pub dirs: Vec<LogDirFacts>,
@@ -47,7 +44,6 @@ pub(crate) enum MetadataStore {
 /// The relevant settings from `server.properties`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ConfigFacts {
-    /// The path of the configuration file.
     pub file: Option<PathBuf>,
     /// `node.id` or `broker.id`.
     pub node_id: Option<i32>,
@@ -75,7 +71,6 @@ pub(crate) struct ControllerFacts {
     pub address: String,
     /// The config key that lists the controller.
     pub key: &'static str,
-    /// Whether it is this node.
     pub is_self: bool,
     /// The connection error. `None` if the controller is reachable or is this node.
     pub refused: Option<String>,
@@ -136,7 +131,6 @@ pub(crate) enum SmallFile {
     /// The file does not exist.
     #[default]
     Missing,
-    /// The file's contents.
     Bytes(Vec<u8>),
     /// The file cannot be read, for this reason.
     Unreadable(FileError),
@@ -161,15 +155,12 @@ impl SmallFile {
 pub(crate) struct EntryFacts {
     /// The file name, without its directory.
     pub name: String,
-    /// The type of the entry.
     pub kind: EntryKind,
     /// Owner and mode.
     pub access: Access,
-    /// Length in bytes.
     pub len: u64,
     /// Modification time in ns since 1970.
     pub mtime_ns: i64,
-    /// The inode number.
     pub inode: u64,
     /// The number of entries in a directory that is not a partition. `None` if they were not counted.
     pub children: Option<u64>,
@@ -178,7 +169,6 @@ pub(crate) struct EntryFacts {
 /// The result of listing a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum DirState {
-    /// The directory was listed.
     Listed,
     /// It does not exist.
     Missing,
@@ -221,11 +211,8 @@ pub(crate) enum VolumeBacking {
 /// The volume under a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct VolumeFacts {
-    /// The device's number.
     pub device: u64,
-    /// Where it is mounted.
     pub mount_point: PathBuf,
-    /// The file system's type.
     pub fs_type: String,
     /// Mount options of the mount and of the file system.
     pub options: String,
@@ -252,7 +239,6 @@ pub(crate) struct LogDirFacts {
     pub has_logs: bool,
     /// Whether it can be listed.
     pub state: DirState,
-    /// Its own owner and mode.
     pub access: Access,
     /// The volume that holds the dir, if known.
     pub volume: Option<VolumeFacts>,
@@ -273,7 +259,6 @@ pub(crate) struct LogDirFacts {
 /// A checkpoint of a log dir.
 #[derive(Debug, Clone)]
 pub(crate) struct CheckpointFacts {
-    /// The file name.
     pub name: &'static str,
     /// The contents of the checkpoint.
     pub file: SmallFile,
@@ -284,11 +269,8 @@ pub(crate) struct CheckpointFacts {
 /// The state of one partition directory.
 #[derive(Debug, Clone)]
 pub(crate) struct PartitionFacts {
-    /// The directory's name.
     pub dir_name: String,
-    /// The parsed form of the name.
     pub parsed: DirName,
-    /// Owner and mode of the dir.
     pub access: Access,
     /// The error, if the directory cannot be listed.
     pub unreadable: Option<FileError>,
@@ -309,7 +291,6 @@ pub(crate) struct PartitionFacts {
 /// A segment, as far as its directory entries describe it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SegmentFacts {
-    /// The base offset of the segment.
     pub base_offset: Offset,
     /// Bytes of its `.log`.
     pub bytes: u64,
@@ -398,7 +379,6 @@ impl LogDirFacts {
         self.entry(crate::format::file_name::CLEAN_SHUTDOWN_MARKER).is_some()
     }
 
-    /// Returns the entry with this name.
     pub(crate) fn entry(&self, name: &str) -> Option<&EntryFacts> {
         let found = self.entries.binary_search_by(|entry| entry.name.as_str().cmp(name));
         self.entries.get(found.ok()?)
@@ -423,13 +403,11 @@ pub(crate) struct Limit {
 /// A mount that the host is configured to have.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ExpectedMount {
-    /// The path of the mount point.
     pub mount_point: PathBuf,
     /// The device or other source to mount.
     pub source: String,
     /// Where the mount is configured, such as `/etc/fstab line 7` or `data.mount`.
     pub told_by: String,
-    /// Whether something is mounted there.
     pub is_mounted: bool,
     /// The mount error, if the system reports one.
     pub error: Option<String>,

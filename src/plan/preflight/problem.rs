@@ -16,7 +16,6 @@ use crate::terms::FileError;
 pub(crate) enum StartupEffect {
     /// Startup is not affected.
     Nothing,
-    /// Startup takes longer.
     TakesLonger,
     /// The broker starts and fails later.
     FailsLater,
@@ -30,12 +29,10 @@ pub(crate) enum StartupEffect {
     DirOffline,
     /// The process exits before or while it loads the logs.
     Exits,
-    /// Kafka empties segments.
     EmptiesSegments,
 }
 
 impl StartupEffect {
-    /// Returns the default severity of this effect.
     pub(crate) fn severity(self) -> Severity {
         match self {
             Self::Nothing => Severity::Routine,
@@ -70,7 +67,6 @@ pub(crate) struct Problem {
     pub finding: Finding,
     /// The 1-based line number in the file.
     pub line: Option<usize>,
-    /// The effect on startup.
     pub at_boot: StartupEffect,
     /// The changes that repair it. Empty if no automatic repair is safe.
     pub fixes: Vec<Fix>,
@@ -95,21 +91,18 @@ impl Problem {
         Self { finding: self.finding.caused_by(error), ..self }
     }
 
-    /// Sets the log dir.
     #[must_use]
     pub(crate) fn dir(mut self, dir: &Path) -> Self {
         self.dir = Some(dir.to_owned());
         self
     }
 
-    /// Sets the partition directory.
     #[must_use]
     pub(crate) fn partition(mut self, name: &str) -> Self {
         self.partition = Some(name.to_owned());
         self
     }
 
-    /// Sets the file name.
     #[must_use]
     pub(crate) fn file(mut self, name: impl Into<String>) -> Self {
         self.finding = self.finding.file(name);

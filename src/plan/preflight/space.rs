@@ -225,7 +225,6 @@ pub(crate) fn log_need(block: u64, scanned: &[u64]) -> u64 {
 /// The free space that one volume has and needs. Every command shows this figure.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct SpaceNeed {
-    /// The log dirs on the volume.
     pub(crate) dirs: Vec<PathBuf>,
     pub(crate) mount_point: PathBuf,
     /// The bytes that the broker's user can write.

@@ -11,7 +11,6 @@ use super::facts::{LogDirFacts, StartupFacts};
 /// The data that Kafka scans in one log dir at startup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DirReads {
-    /// The path of the log dir.
     pub dir: PathBuf,
     /// The name and the scanned bytes of each log, sorted by name.
     pub logs: Vec<(String, u64)>,

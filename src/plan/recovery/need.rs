@@ -6,18 +6,15 @@ use crate::terms::{Offset, Position};
 /// The location of a segment's bytes: a whole `.log`, or the range that a split turns into a segment.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct LogPart {
-    /// The file's name on disk.
     pub file: String,
     /// The start position in the file, in bytes.
     pub start: u64,
-    /// Its length in bytes.
     pub len: u64,
 }
 
 /// A request to read and validate a whole segment (`SegmentScanner`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ScanRequest {
-    /// The segment's base offset.
     pub base_offset: Offset,
     /// The bytes to scan.
     pub log: LogPart,
@@ -38,7 +35,6 @@ pub struct ReplayRequest {
     pub from: Lookup,
     /// The end offset (exclusive). The batch that contains it is not replayed.
     pub to: Option<Lookup>,
-    /// The search method for both offsets.
     pub search: OffsetSearch,
 }
 
@@ -49,7 +45,6 @@ pub struct WalkRequest {
     pub log: LogPart,
     /// The offset to look for first.
     pub lookup: Lookup,
-    /// The search method for the offset.
     pub search: OffsetSearch,
     /// The condition that ends the walk.
     pub until: WalkUntil,
@@ -66,7 +61,6 @@ pub struct CutRequest {
     pub timestamps_from: Position,
     /// The offset to truncate to.
     pub target: Offset,
-    /// The search method for the offset.
     pub search: OffsetSearch,
 }
 
@@ -77,9 +71,7 @@ pub struct LookupRequest {
     pub file: String,
     /// The number of bytes of the index to use.
     pub len: u64,
-    /// The segment's base offset.
     pub base_offset: Offset,
-    /// The offset to look up.
     pub offset: Offset,
 }
 

@@ -97,7 +97,6 @@ pub(super) struct State {
     pub(super) split_bases: BTreeSet<Offset>,
     /// Bases of the segments that splits made.
     pub(super) pieces: BTreeSet<Offset>,
-    /// The segments whose scans are outdated.
     pub(super) stale_scans: Vec<Offset>,
     /// The last file that was compared with the disk.
     pub(super) compared: Option<String>,

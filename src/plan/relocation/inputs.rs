@@ -10,7 +10,6 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 pub(crate) struct SourceFile {
     /// The file name, without its directory.
     pub name: String,
-    /// The length in bytes.
     pub len: u64,
     /// Bytes that it takes on its volume.
     pub allocated: u64,
@@ -45,7 +44,6 @@ pub(crate) struct RelocationInputs {
     pub topic_partition: TopicPartition,
     /// The source log dir.
     pub from: PathBuf,
-    /// The destination log dir.
     pub to: PathBuf,
     /// The files of its dir, sorted by name.
     pub files: Vec<SourceFile>,
@@ -73,6 +71,5 @@ pub(crate) struct RelocationInputs {
     pub replicas: Option<ReplicaEvidence>,
     /// 32 hex digits that no other dir of these log dirs has in its name.
     pub id: String,
-    /// The current time.
     pub now: Timestamp,
 }

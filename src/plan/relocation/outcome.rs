@@ -11,7 +11,6 @@ use crate::terms::Offset;
 /// The summary of a planned move.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Relocation {
-    /// The destination log dir.
     pub to: PathBuf,
     /// The temporary `-delete` name: first of the incomplete copy, then of the source once the copy is in place.
     pub aside: String,

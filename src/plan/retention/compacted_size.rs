@@ -81,7 +81,6 @@ pub(crate) enum SizeCause {
     NewKeys,
     /// The bytes are compacted already, and nothing shows that the keys keep growing.
     Cleaned,
-    /// The records are in the active segment.
     ActiveSegment,
     /// The dirty share is at most `min.cleanable.dirty.ratio`, so the cleaner leaves the partition alone.
     BelowDirtyRatio,

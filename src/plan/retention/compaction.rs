@@ -43,7 +43,6 @@ pub(crate) struct CompactionFacts<'a> {
     pub log: &'a LogFacts,
     /// The log's retention and compaction settings.
     pub limits: &'a RetentionLimits,
-    /// The current time.
     pub now: Timestamp,
 }
 

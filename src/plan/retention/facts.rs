@@ -19,7 +19,6 @@ pub enum TimeSource {
 /// The size and age of one segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SegmentFacts {
-    /// The base offset of the segment.
     pub base_offset: Offset,
     /// Bytes of its `.log`, as retention counts them.
     pub bytes: u64,
@@ -29,7 +28,6 @@ pub struct SegmentFacts {
     pub freed: u64,
     /// The timestamp that time-based retention uses.
     pub largest_timestamp: Timestamp,
-    /// The source of that timestamp.
     pub time_source: TimeSource,
 }
 
@@ -77,7 +75,6 @@ pub enum LogRole {
 /// A transaction that has no marker yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OpenTransaction {
-    /// The producer that opened it.
     pub producer_id: ProducerId,
     /// Its first offset. Later records are not compacted and not visible to `read_committed` consumers.
     pub first_offset: Offset,
@@ -101,9 +98,7 @@ pub enum StaleSegmentKind {
 pub struct StaleSegment {
     /// Its base offset, if its name has one.
     pub base_offset: Option<Offset>,
-    /// The kind of stale file.
     pub kind: StaleSegmentKind,
-    /// Its length in bytes.
     pub bytes: u64,
     /// Bytes that it takes on the volume.
     pub allocated: u64,
@@ -114,11 +109,8 @@ pub struct StaleSegment {
 /// The on-disk state of one log.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LogFacts {
-    /// The log dir that holds it.
     pub log_dir: PathBuf,
-    /// The name of its partition dir.
     pub dir_name: String,
-    /// The partition that it stores.
     pub topic_partition: TopicPartition,
     /// Whether it is the current or a future log.
     pub role: LogRole,
@@ -136,7 +128,6 @@ pub struct LogFacts {
     pub cleaner_offset: Option<Offset>,
     /// When the cleaner last wrote the dir's checkpoint, for any log. `None` if there is no checkpoint.
     pub cleaner_written_at: Option<Timestamp>,
-    /// The earliest open transaction.
     pub open_transaction: Option<OpenTransaction>,
     /// The offset from which Kafka rescans the log at startup, if the shutdown was unclean.
     pub recovered_from: Option<Offset>,

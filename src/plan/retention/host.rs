@@ -117,11 +117,9 @@ pub struct HostRetention {
 /// A topic's logs on this host.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TopicRetention {
-    /// The topic name.
     pub topic: String,
     /// The indexes of its logs in [`HostRetention::logs`].
     pub logs: Vec<usize>,
-    /// The totals over those logs.
     pub totals: RetentionTotals,
     /// The part to be deleted from logs that this broker follows. Their leaders apply retention independently.
     pub followed: Amount,

@@ -41,7 +41,6 @@ pub struct RetentionLimits {
     pub policy: CleanupPolicy,
     /// Whether segments must be uploaded to remote storage before local deletion. The limits are then the local ones.
     pub tiered: bool,
-    /// Whether a cleaner runs.
     pub cleaner_enabled: bool,
     /// Whether the cleaner has marked this log as uncleanable, which lasts until the broker restarts.
     pub cleaner_gave_up: bool,

@@ -7,7 +7,6 @@ use super::verdict::RetentionVerdict;
 /// A number of segments and their disk usage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Amount {
-    /// The number of segments.
     pub segments: u64,
     /// Bytes on the volume of all their files.
     pub bytes: u64,

@@ -10,7 +10,6 @@ use crate::terms::{Offset, Timestamp};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RetentionVerdict {
-    /// The segment is deleted.
     Delete,
     /// The segment is kept, because no rule selects it yet.
     Keep,

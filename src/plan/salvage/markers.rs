@@ -23,7 +23,6 @@ use crate::terms::{Offset, Order, ProducerEpoch, ProducerId};
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct TxnIndex {
     pub(crate) entries: Vec<AbortedTxn>,
-    /// The offsets of the segment.
     offsets: Range<Offset>,
     is_intact: bool,
     is_flushed: bool,

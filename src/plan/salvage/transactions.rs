@@ -157,7 +157,6 @@ impl Transactions {
         self.snapshots.last_key_value().is_some_and(|(offset, _)| *offset > gap.last)
     }
 
-    /// Checks whether the log has transactions.
     pub(crate) fn exist(&self) -> bool {
         !self.producers.is_empty()
     }

@@ -23,13 +23,10 @@ pub struct Written {
 /// The disk usage of one subdirectory of a log dir.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogUsage {
-    /// The directory's name.
     pub name: String,
-    /// The usage category of the directory.
     pub kind: UsageKind,
     /// The usage of its files, by category.
     pub usage: UsageByKind,
-    /// The number of segments.
     pub segments: u64,
     /// Its `.log` files: logical and allocated bytes.
     pub data: Usage,
@@ -72,7 +69,6 @@ impl LogUsage {
 pub struct FileUsage {
     /// The file name, without its directory.
     pub name: String,
-    /// The usage category of the file.
     pub kind: UsageKind,
     /// The base offset, if the file belongs to a segment.
     pub base_offset: Option<i64>,
@@ -181,15 +177,9 @@ impl SpaceFacts {
 #[serde(rename_all = "snake_case")]
 pub enum DirProblem {
     /// The dir cannot be accessed.
-    Missing {
-        /// Why the dir cannot be accessed.
-        cause: FileError,
-    },
+    Missing { cause: FileError },
     /// A mount point in `/etc/fstab` is not mounted.
-    NotMounted {
-        /// The path of the mount point.
-        mount_point: PathBuf,
-    },
+    NotMounted { mount_point: PathBuf },
     /// The broker has taken the dir offline.
     Offline {
         /// The time from the broker's server log. `None` if only the released lock shows it.
@@ -213,15 +203,12 @@ pub enum DirProblem {
 /// The deleted files that one process still has open.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenDeletedFiles {
-    /// The process id.
     pub pid: u32,
     /// The process name.
     pub command: String,
-    /// The number of deleted files.
     pub files: u64,
     /// Bytes on the volume.
     pub allocated: u64,
-    /// The path of the largest file.
     pub largest: PathBuf,
 }
 
@@ -253,21 +240,16 @@ pub struct VolumeFacts {
     pub dir: PathBuf,
     /// An identifier of the volume. `None` if the dir cannot be accessed.
     pub volume: Option<String>,
-    /// Where the volume is mounted.
     pub mount_point: Option<PathBuf>,
-    /// The file system's type.
     pub fs_type: Option<String>,
     /// The device or export.
     pub source: Option<String>,
-    /// The mount options.
     pub options: String,
     /// The size and free space of the file system.
     pub space: Option<SpaceFacts>,
-    /// The size of the underlying device in bytes.
     pub device_bytes: Option<u64>,
     /// The conditions that affect the dir.
     pub problems: Vec<DirProblem>,
-    /// The usage of the dir's contents.
     pub usage: DirUsage,
     /// The deleted files on the volume that are still open.
     pub held: Vec<OpenDeletedFiles>,

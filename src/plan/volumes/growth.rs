@@ -13,20 +13,16 @@ pub(crate) const WINDOWS_MS: [i64; 2] = [600_000, 86_400_000];
 /// How much of a volume was in use at a moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UsedSample {
-    /// The time of the sample.
     pub at: Timestamp,
     /// The identifier of the volume.
     pub volume: String,
-    /// Bytes in use.
     pub used: u64,
 }
 
 /// A segment's `.log`, as far as growth depends on it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SegmentTimes {
-    /// The base offset of the segment.
     pub base_offset: i64,
-    /// Its length in bytes.
     pub bytes: u64,
     /// When it was last written to.
     pub written_at: Timestamp,

@@ -98,7 +98,6 @@ impl Share {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Pressure {
-    /// The log dirs on the volume.
     pub(crate) dirs: Vec<PathBuf>,
     pub(crate) space: SpaceFacts,
     pub(crate) at: Timestamp,

@@ -20,7 +20,6 @@ const MIN_REPORTED_BYTES: u64 = 1 << 20;
 /// A log dir and its volume.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeRow {
-    /// The underlying measurements.
     pub facts: VolumeFacts,
     /// The most severe condition of the dir.
     pub state: DirState,
@@ -95,7 +94,6 @@ impl VolumeRow {
 pub struct VolumeReport {
     /// One row per log dir, in configuration order.
     pub rows: Vec<VolumeRow>,
-    /// The time of the measurement.
     pub at: Timestamp,
     /// The usage percentage at which a volume counts as full.
     pub full_at: u64,

@@ -28,7 +28,6 @@ pub enum DirState {
 }
 
 impl DirState {
-    /// Returns the state's label.
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Online => "online",

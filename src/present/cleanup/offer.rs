@@ -19,9 +19,7 @@ const MAX_UNMARKED: usize = 500;
 /// The smallest part of a line that can be marked: a group of stale files, or a segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FreePiece {
-    /// The bytes that deleting it frees.
     pub freed: u64,
-    /// The bytes of its batches.
     pub bytes: u64,
     /// The log start offset after it is deleted; `None` for stale files.
     pub next_offset: Option<Offset>,
@@ -30,9 +28,7 @@ pub struct FreePiece {
 /// Stale files or segments of one partition dir that can be deleted at the same risk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FreeLine {
-    /// The log dir that contains the partition dir.
     pub log_dir: PathBuf,
-    /// The name of the partition dir.
     pub dir_name: String,
     /// What deleting it loses.
     pub cost: DeletionCost,
@@ -100,11 +96,9 @@ impl FreeLine {
 /// Stale files that are not offered for deletion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptLeftover {
-    /// The name of their partition dir.
     pub dir_name: String,
     /// Their allocated bytes.
     pub allocated: u64,
-    /// Why they are kept.
     pub why: String,
 }
 
@@ -115,7 +109,6 @@ pub struct FreeOffer {
     pub dir: PathBuf,
     /// The bytes to free.
     pub target: u64,
-    /// The size and free space of the volume.
     pub space: Option<SpaceFacts>,
     /// Ways to gain space without deleting Kafka data, each with its command.
     pub costless: Vec<Finding>,
@@ -135,7 +128,6 @@ pub struct FreeOffer {
     pub copies_here: bool,
     /// Warnings about the offer.
     pub notes: Vec<String>,
-    /// When the files were read.
     pub at: Timestamp,
 }
 
@@ -228,13 +220,11 @@ impl FreeOffer {
 pub struct CleanupCandidates {
     /// A log dir on the volume.
     pub dir: PathBuf,
-    /// The stale files.
     pub leftovers: Vec<StaleFiles>,
     /// The partitions whose oldest segments can be deleted.
     pub logs: Vec<FreeableLog>,
     /// Those of them whose segments are in tiered storage.
     pub uploaded: BTreeSet<TopicPartition>,
-    /// The committed offsets of the consumer groups.
     pub groups: GroupCommits,
     /// A description of the other replicas of each partition.
     pub elsewhere: BTreeMap<TopicPartition, String>,

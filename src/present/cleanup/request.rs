@@ -51,9 +51,7 @@ pub struct Shorten {
 /// An item that was marked for deletion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FreeChoice {
-    /// The log dir that holds the item.
     pub log_dir: PathBuf,
-    /// The name of the partition dir.
     pub dir_name: String,
     /// The part of the dir to delete.
     pub what: FreeWhat,

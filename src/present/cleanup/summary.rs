@@ -18,9 +18,7 @@ pub(crate) struct DeletionGroup<'a> {
     pub(crate) cost: DeletionCost,
     /// The number of stale files or of segments.
     count: u64,
-    /// The bytes that become free.
     pub(crate) freed: u64,
-    /// The names of the partition dirs.
     pub(crate) dirs: Vec<&'a str>,
 }
 

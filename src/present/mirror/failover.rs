@@ -7,12 +7,10 @@ use crate::mirror::FlowName;
 pub struct FailoverRequest {
     /// The flow on whose target the offsets change.
     pub flow: FlowName,
-    /// The requested change to the offsets.
     pub act: FailoverAction,
 }
 
 impl FailoverRequest {
-    /// Returns the label for the menu.
     pub(crate) fn label(&self) -> String {
         let target = &self.flow.target;
         match &self.act {

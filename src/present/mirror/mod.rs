@@ -23,7 +23,6 @@ const STALLED_MS: i64 = 300_000;
 /// The state of MirrorMaker 2.
 #[derive(Debug, Clone, Default)]
 pub struct MirrorState {
-    /// The flows.
     pub flows: Vec<MirrorFlow>,
     /// The findings of the lint rules, worst first.
     pub lints: Vec<Lint>,
@@ -113,7 +112,6 @@ impl MirrorState {
         (count(LintSeverity::Error), count(LintSeverity::Warning))
     }
 
-    /// Returns a flow by its name.
     pub(crate) fn flow(&self, name: &FlowName) -> Option<&MirrorFlow> {
         self.flows.iter().find(|flow| flow.name == *name)
     }

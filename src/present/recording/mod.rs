@@ -43,7 +43,6 @@ pub struct Header {
     pub krescue: String,
     /// The host that was recorded.
     pub host: String,
-    /// The time at which the recording started.
     pub at: Timestamp,
 }
 
@@ -78,7 +77,6 @@ pub enum Fact {
     Broker(#[serde(deserialize_with = "BrokerFacts::read_recorded")] Box<BrokerFacts>),
     /// The log dirs, as listed from file names, sizes and checkpoints.
     Listed(Vec<LogDirFacts>),
-    /// A report on the startup.
     Boot(Box<BootReport>),
     /// The earlier startups of a broker that is down.
     PastBoots(Box<History>),
@@ -86,11 +84,9 @@ pub enum Fact {
     Volumes(Box<VolumesFacts>),
     /// A finding of a scan or a verify.
     Found {
-        /// The log dir that the finding is in.
         log_dir: PathBuf,
         /// The partition directory, if the finding is about one.
         dir_name: Option<String>,
-        /// The problem that was found.
         finding: Box<Finding>,
     },
     /// The result of a verify.
@@ -123,7 +119,6 @@ pub(crate) const KINDS: [&str; 10] = [
 /// A line of a recording after the header.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Recorded {
-    /// The time of the observation.
     pub at: Timestamp,
     /// The observation, stored under the key of its kind.
     #[serde(flatten)]

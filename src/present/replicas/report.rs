@@ -20,7 +20,6 @@ pub(crate) struct ReplicaReport {
     pub(crate) sample: ClusterSample,
     /// The replicas, ordered by partition and then by assignment.
     pub(crate) rows: Vec<ReplicaRow>,
-    /// The id of this host's broker.
     pub(crate) node_id: Option<i32>,
     /// Whether partitions were left out because they do not concern that broker.
     pub(crate) is_partial: bool,

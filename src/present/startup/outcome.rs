@@ -14,12 +14,15 @@ pub(crate) enum AfterStart {
     /// Nothing went wrong, or the broker did not start.
     Nothing,
     /// The broker logged a fatal error.
-    Died { cause: String },
+    Died {
+        cause: String,
+    },
     /// This signal began its shutdown.
-    Stopped { signal: String },
+    Stopped {
+        signal: String,
+    },
     /// The log has ended, so the broker may be up or not.
     LogEnded,
-    /// The process exited.
     Exited,
     /// The metadata log does not show whether the partitions are in sync.
     SyncUnknown,

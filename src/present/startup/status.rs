@@ -21,7 +21,6 @@ pub struct TroubleText {
     pub dir: Option<String>,
     /// The partition dir's name, if it is known.
     pub partition: Option<String>,
-    /// The description of the event.
     pub text: String,
     /// What to do next; empty if nothing needs to be done.
     pub next: &'static str,

@@ -49,12 +49,10 @@ pub(crate) struct Status {
     pub(crate) crash_cost_bytes: Option<u64>,
     /// How many partitions need a decision, according to the stored plans.
     pub(crate) undecided_asks: Option<u64>,
-    /// Whether the broker is starting.
     pub(crate) booting: Option<bool>,
     /// What the broker's container does before Kafka runs in it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) container_state: Option<crate::observe::container_engine::StartPhase>,
-    /// The progress of the startup.
     pub(crate) boot: Option<StatusBoot>,
     /// What could not be checked, and why.
     pub(crate) not_seen: Vec<String>,
@@ -169,7 +167,6 @@ pub(crate) struct StatusLogDir {
     pub(crate) segments: Option<u64>,
     pub(crate) bytes: Option<u64>,
     pub(crate) scan_bytes: Option<u64>,
-    /// Why the log dir cannot be read.
     pub(crate) cause: Option<String>,
 }
 

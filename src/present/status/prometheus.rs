@@ -136,7 +136,6 @@ fn add_startup(gauges: &mut Gauges, status: &Status) {
 }
 
 struct Gauges {
-    /// The labels that every sample has.
     labels: String,
     text: String,
 }

@@ -45,7 +45,6 @@ pub(crate) struct CleanupWhat {
     pub strays: bool,
 }
 
-/// Arguments of `cleanup`.
 #[derive(Debug, ClapArgs)]
 #[command(
     group = ArgGroup::new("goal")
@@ -70,7 +69,6 @@ pub(crate) struct CleanupArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
     /// Keep what is deleted in this dir on another volume, or "none" [default: quarantine in the state dir]
@@ -140,7 +138,6 @@ impl CleanupArgs {
         }
     }
 
-    /// Returns the request that these arguments make.
     pub(crate) fn request(&self) -> CleanupRequest {
         let copies = match self.quarantine {
             Some(Quarantine::None) => Copies::None,

@@ -39,7 +39,6 @@ pub(in crate::cli) enum Scenario {
     Cluster,
 }
 
-/// Arguments of `demo`.
 #[derive(Debug, ClapArgs)]
 pub(in crate::cli) struct DemoArgs {
     /// The scenario to show

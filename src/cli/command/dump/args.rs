@@ -20,7 +20,6 @@ Exit codes:
   3  Problems were found
 ";
 
-/// Arguments of `dump`.
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 #[derive(Debug, ClapArgs)]
 pub(crate) struct DumpArgs {

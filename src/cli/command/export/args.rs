@@ -28,7 +28,6 @@ Exit codes:
   5  The reader of the output closed it early
 ";
 
-/// Arguments of `export`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct ExportArgs {

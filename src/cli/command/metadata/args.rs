@@ -75,14 +75,12 @@ Examples:
   krescue metadata backup --verify metadata.backup
 ";
 
-/// Arguments of `metadata`.
 #[derive(Debug, ClapArgs)]
 #[non_exhaustive]
 pub(crate) struct MetadataArgs {
     /// Print JSON lines
     #[arg(long, global = true)]
     pub json: bool,
-    /// The subcommand.
     #[command(subcommand)]
     pub command: MetadataCommand,
 }
@@ -153,7 +151,6 @@ pub(crate) struct MetadataPlanArgs {
     /// Count controllers that do not answer as stopped
     #[arg(long, conflicts_with = "yes")]
     pub(crate) assume_stopped: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
     /// Keep the old directory here [default: quarantine in the state dir]

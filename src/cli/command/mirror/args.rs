@@ -73,7 +73,6 @@ Examples:
 {mirror}
 ";
 
-/// Arguments of `mirror`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct MirrorArgs {
     /// Where to read the state of the clusters.
@@ -104,7 +103,6 @@ pub(crate) enum MirrorCommand {
     Facts,
 }
 
-/// Arguments of `mirror flows`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct MirrorFlowsArgs {
     /// Also show each topic and partition
@@ -112,7 +110,6 @@ pub(crate) struct MirrorFlowsArgs {
     pub partitions: bool,
 }
 
-/// Arguments of `mirror translate`.
 #[derive(Debug, ClapArgs)]
 #[command(group(clap::ArgGroup::new("which").required(true).args(["group", "all"])))]
 pub(crate) struct TranslateArgs {
@@ -127,7 +124,6 @@ pub(crate) struct TranslateArgs {
     pub flow: Option<FlowName>,
 }
 
-/// Arguments of `mirror failover`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
@@ -147,12 +143,10 @@ pub(crate) struct FailoverArgs {
     /// Restore the offsets from before krescue set them
     #[arg(long, conflicts_with_all = ["set", "group"])]
     pub restore: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
 }
 
-/// Arguments of `mirror promote`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct PromoteArgs {
     /// The flow, such as "primary->secondary"

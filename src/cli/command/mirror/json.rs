@@ -330,7 +330,6 @@ impl PositionLine {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct SkippedCheckLine {
     pub(crate) code: &'static str,
-    /// The data that the check needs.
     pub(crate) missing: String,
 }
 

@@ -33,7 +33,6 @@ Exit codes:
   4  This host's log dirs belong to another cluster
 ";
 
-/// Arguments of `replicas`.
 #[derive(Debug, ClapArgs)]
 #[command(mut_arg("apply", |apply| apply.requires("cancel_reassignment")))]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]

@@ -16,7 +16,6 @@ use crate::terms::Timestamp;
 /// The first line of a command that queries the running cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct LiveRunLine {
-    /// The version of the JSON format.
     pub(crate) schema: u32,
     pub(crate) krescue_version: &'static str,
     pub(crate) command: &'static str,
@@ -25,7 +24,6 @@ pub(crate) struct LiveRunLine {
     /// The time of the sample, in RFC 3339.
     pub(crate) now: String,
     pub(crate) host: String,
-    /// The id of this host's broker.
     pub(crate) node_id: Option<i32>,
     pub(crate) cluster_id: Option<String>,
     pub(crate) bootstrap: String,
@@ -66,7 +64,6 @@ pub(crate) struct ReplicaLine<'a> {
     pub(crate) dir: Option<String>,
     /// The log dir that the replica is being moved to.
     pub(crate) moving_to: Option<String>,
-    /// Offsets that the move has left to copy.
     pub(crate) moving_left: Option<i64>,
     /// The seconds until the move ends; `null` before the second sample.
     pub(crate) moved_in_s: Option<u64>,
@@ -88,7 +85,6 @@ pub(crate) struct ReplicaLine<'a> {
     pub(crate) falls_behind: bool,
     /// Age of `log_end_offset`.
     pub(crate) age_ms: Option<i64>,
-    /// Why the replica is lagging.
     pub(crate) causes: Vec<String>,
     /// The offset of the corrupt batch in the leader's log at which the replica is stuck.
     pub(crate) leader_corrupt_offset: Option<i64>,

@@ -45,7 +45,6 @@ To change the default for all topics, use Kafka's tool:
     --entity-default --add-config log.retention.ms=MS
 ";
 
-/// Arguments of `retention`.
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
@@ -69,7 +68,6 @@ pub(crate) struct RetentionArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
-    /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
     /// Further topics, which change in the same plan

@@ -19,7 +19,6 @@ Examples:
 {inspect}
 ";
 
-/// Arguments of `segments`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct SegmentsArgs {

@@ -18,7 +18,6 @@ Examples:
 {inspect}
 ";
 
-/// Arguments of `status`.
 #[derive(Debug, Default, ClapArgs)]
 pub(crate) struct StatusArgs {
     /// Print one line of JSON

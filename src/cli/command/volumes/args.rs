@@ -20,7 +20,6 @@ Examples:
 {inspect}
 ";
 
-/// Arguments of `volumes`.
 #[derive(Debug, ClapArgs)]
 pub(crate) struct VolumesArgs {
     /// Print JSON lines

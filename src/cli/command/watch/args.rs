@@ -20,7 +20,6 @@ Exit codes:
   3  The broker is up but lost data
 ";
 
-/// Arguments of `watch`.
 #[derive(Debug, ClapArgs)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
 pub(crate) struct WatchArgs {

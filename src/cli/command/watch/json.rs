@@ -286,7 +286,6 @@ pub(crate) struct BootDirLine<'a> {
 pub(crate) struct BootThreadLine<'a> {
     pub(crate) dir: &'a str,
     pub(crate) thread: usize,
-    /// The partition dir's name.
     pub(crate) partition: &'a str,
     pub(crate) base_offset: i64,
     pub(crate) segments_done: u64,

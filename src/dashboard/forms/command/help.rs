@@ -5,7 +5,6 @@
 pub(crate) struct CommandHelp {
     /// The name that is typed on the `:` command line.
     pub name: &'static str,
-    /// The syntax of the arguments.
     pub arguments: &'static str,
     /// What the command does.
     pub does: &'static str,

@@ -5,12 +5,10 @@ use tui_input::Input;
 /// The `:` command line.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CommandLine {
-    /// The typed text.
     pub input: Input,
     /// The completions, as whole lines.
     pub candidates: Vec<String>,
     /// The completion that Tab inserted last.
     pub picked: Option<usize>,
-    /// The error in the typed command.
     pub error: Option<String>,
 }

@@ -7,9 +7,7 @@ use crate::terms::Timestamp;
 #[derive(Debug)]
 pub(crate) struct CheckedPlan {
     pub(crate) plan: AdminPlan,
-    /// The shell command that does the same.
     pub(crate) command: String,
-    /// Why the gate refuses the plan.
     pub(crate) refusal: Option<String>,
 }
 
@@ -29,7 +27,6 @@ pub(crate) struct ActiveChanges {
 pub struct LiveWork {
     /// The description of the request.
     pub what: String,
-    /// The time when it started.
     pub since: Timestamp,
 }
 
@@ -38,7 +35,6 @@ pub struct LiveWork {
 pub(crate) struct TemporaryChange {
     /// The plan that made it.
     pub plan: LivePlan,
-    /// The time when it was applied.
     pub since: Timestamp,
 }
 

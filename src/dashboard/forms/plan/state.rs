@@ -14,7 +14,6 @@ use crate::present::review::{BriefReview, PlanReview, ReviewContext};
 pub(crate) struct Review {
     pub(crate) text: BriefReview,
     pub(crate) details: Arc<[PlanLine]>,
-    /// The shell command that does the same.
     pub(crate) command: String,
     pub(crate) confirmation: Confirmation,
     /// Whether the plan is a recovery, whose effect on the next startup can be chosen.

@@ -43,7 +43,6 @@ pub struct Theme {
     pub good: Style,
     /// Something that is in progress.
     pub busy: Style,
-    /// A warning.
     pub warn: Style,
     /// A failure or a loss of data.
     pub danger: Style,
@@ -90,7 +89,6 @@ impl Theme {
         Self::parse(text).unwrap_or_else(|_| Self::plain())
     }
 
-    /// Returns the embedded theme of a name.
     pub fn named(name: &str) -> Option<Self> {
         match name {
             "default" => Self::parse(DEFAULT).ok(),
@@ -155,7 +153,6 @@ impl Theme {
         style.add_modifier(Modifier::REVERSED | Modifier::BOLD)
     }
 
-    /// Returns the style of a situation.
     pub(crate) fn urgency(&self, urgency: Urgency) -> Style {
         match urgency {
             Urgency::Fine => self.good,
@@ -165,7 +162,6 @@ impl Theme {
         }
     }
 
-    /// Returns the style of a finding.
     pub(crate) fn severity(&self, severity: Severity) -> Style {
         match severity {
             Severity::Routine => self.dim,
@@ -174,7 +170,6 @@ impl Theme {
         }
     }
 
-    /// Returns the style of a notice.
     pub(crate) fn level(&self, level: Level) -> Style {
         match level {
             Level::Note => self.busy,

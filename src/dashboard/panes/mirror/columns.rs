@@ -17,7 +17,6 @@ pub(crate) fn title(lint: &Lint) -> String {
 /// A column of one of the tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub enum MirrorColumn {
-    /// The name of the flow.
     #[default]
     Flow,
     /// Whether the flow runs.
@@ -44,7 +43,6 @@ pub enum MirrorColumn {
     Headroom,
     /// The age of the newest copied record.
     NewestCopied,
-    /// The consumer group.
     Group,
     /// The partition on the target.
     OnTarget,
@@ -80,7 +78,6 @@ impl MirrorColumn {
     pub(crate) const GROUPS_WITH_LOSS: [Self; 7] =
         [Self::Group, Self::OnTarget, Self::Commit, Self::Position, Self::Again, Self::Behind, Self::Note];
 
-    /// Returns the title of the column.
     pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Flow => "FLOW",

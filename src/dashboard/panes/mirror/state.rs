@@ -12,7 +12,6 @@ use crate::terms::Order;
 /// The identity of a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MirrorRow {
-    /// A flow.
     Flow(FlowName),
     /// A finding: its rule, its flow and its place.
     Lint(&'static str, Option<FlowName>, Option<String>),
@@ -179,11 +178,9 @@ impl MirrorPage {
 #[derive(Debug, Clone, PartialEq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub struct MirrorView {
-    /// The page.
     pub page: MirrorPage,
     /// The filter on the names in a row.
     pub filter: Filter,
-    /// Whether the facts are being read.
     pub reading: bool,
     /// The flow whose offset files were written last.
     pub(crate) exported: Option<FlowName>,

@@ -11,7 +11,6 @@ impl Focus {
     /// The panes of the overview, in the order in which Tab visits them.
     pub(crate) const PANES: [PaneId; 4] = [PaneId::Recovery, PaneId::Segments, PaneId::Volumes, PaneId::Replicas];
 
-    /// Returns the focused pane.
     pub(crate) fn pane(self) -> PaneId {
         Self::PANES.get(self.0).copied().unwrap_or(PaneId::Recovery)
     }

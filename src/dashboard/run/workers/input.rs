@@ -17,11 +17,9 @@ const KEY_WAIT: Duration = Duration::from_secs(2);
 /// An event from the terminal.
 #[derive(Debug)]
 pub(crate) enum Input {
-    /// A key was pressed.
     Key(KeyEvent),
     /// A button or the wheel of the mouse was used.
     Mouse(MouseEvent),
-    /// The terminal was resized.
     Resized,
     /// The terminal was disconnected.
     Gone,

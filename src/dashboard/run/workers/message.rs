@@ -27,7 +27,6 @@ pub(crate) enum Message {
     InspectionEnded,
     /// The name in the broker's login if that login applies, or why it cannot be used.
     BrokerLogin(Result<Option<String>, String>),
-    /// The broker was inspected.
     Inspected(Arc<Host>),
     /// The inspection began with this configuration and these files.
     Began(Box<Candidate>, Modified),

@@ -63,7 +63,6 @@ pub(crate) struct Worker {
     pub(crate) asked: Asked,
     /// The options of the session, or those of the next step that the request follows.
     pub(crate) context: Context,
-    /// The request of that step.
     pub(crate) step: Option<Request>,
     pub(crate) opened: Opened,
     /// The scan of the automatic check.

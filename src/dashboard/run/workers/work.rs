@@ -149,7 +149,6 @@ impl WatchedJob {
         Ok((Self::new(handle), [facts, event]))
     }
 
-    /// Returns the job's id.
     pub(crate) fn id(&self) -> &JobId {
         self.handle.id()
     }

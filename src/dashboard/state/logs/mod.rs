@@ -66,7 +66,6 @@ impl Logs {
         self.rows.iter().filter(|row| row.place == Place::Listed)
     }
 
-    /// Returns the partition with this id.
     pub fn row(&self, id: LogId) -> Option<&LogRow> {
         self.rows.get(usize::try_from(id.0).ok()?)
     }
@@ -76,7 +75,6 @@ impl Logs {
         self.rows.get_mut(usize::try_from(id.0).ok()?)
     }
 
-    /// Returns the log dir of a partition.
     pub(crate) fn dir_of(&self, row: &LogRow) -> Option<&DirRow> {
         self.dirs.get(row.dir)
     }

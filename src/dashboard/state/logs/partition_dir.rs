@@ -9,9 +9,7 @@ use crate::present::offline::options::PartitionRepairs;
 /// A partition dir in a log dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PartitionDir {
-    /// The log dir that contains the partition dir.
     pub log_dir: PathBuf,
-    /// The name of the partition dir.
     pub name: String,
 }
 

@@ -93,7 +93,6 @@ pub enum Place {
 /// The state of one log dir in the dashboard.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DirRow {
-    /// The path of the log dir.
     pub path: PathBuf,
     /// The shortest part of its path that tells it apart from the other log dirs.
     pub label: String,
@@ -132,7 +131,6 @@ pub struct LogRow {
     pub bytes_read: u64,
     /// The verdict of its newest plan.
     pub verdict: Option<Verdict>,
-    /// Its findings.
     pub findings: Vec<Finding>,
     /// Its indexes in the newest plan: log dir, then partition.
     pub plan: Option<(usize, usize)>,

@@ -39,7 +39,6 @@ pub(crate) const SETTLE: Duration = Duration::from_secs(3);
 pub(crate) struct BootSources {
     /// The broker's process, if it runs on this host.
     pub process: Option<ProcessIdentity>,
-    /// The source of events.
     pub told_by: EventSource,
     /// The segments that the startup reads, if the log dirs are visible.
     pub logs: Option<Vec<LogBytes>>,

@@ -36,7 +36,6 @@ pub enum BootPhase {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BootEnd {
-    /// The broker is up.
     Up,
     /// The process exited by itself.
     Died {
@@ -59,13 +58,11 @@ pub struct BootDir {
     pub path: String,
     /// Whether the dir needs recovery; `None` until Kafka logs it.
     pub unclean: Option<bool>,
-    /// The number of partitions.
     pub logs: u64,
     /// The number of finished partitions, including failed ones.
     pub done: u64,
     /// The number of partitions that failed to load.
     pub failed: u64,
-    /// Whether the broker took the dir offline.
     pub offline: bool,
 }
 
@@ -80,11 +77,9 @@ impl BootDir {
 /// A partition that is being recovered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BootLog {
-    /// The log dir that contains the partition.
     pub dir: String,
     /// The base offset of the segment that is being read.
     pub base_offset: Offset,
-    /// The number of its finished segments.
     pub segments_done: u64,
     /// The number of segments to read; `None` from Kafka 4.0 on, which does not log it.
     pub segments: Option<u64>,
@@ -98,7 +93,6 @@ pub struct BootLog {
 /// A partition that was loaded or failed to load.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DoneLog {
-    /// The log dir that contains the partition.
     pub dir: String,
     /// Its partition dir's name.
     pub name: String,
@@ -134,7 +128,6 @@ pub struct Boot {
     pub began: Option<LineTime>,
     /// The time of its last event.
     pub last: Option<LineTime>,
-    /// The phase that the startup is in.
     pub phase: BootPhase,
     /// The log dirs, in the order in which Kafka logged them.
     pub dirs: Vec<BootDir>,

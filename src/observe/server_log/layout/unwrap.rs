@@ -34,7 +34,6 @@ pub(super) struct Unwrapper {
 struct Wrapping {
     /// The start of a split line, for standard output and standard error.
     partial: [String; 2],
-    /// Whether the wrapper keeps line ends.
     has_line_ends: bool,
     /// Whether a message was a whole log line. The level beside each message is then the collector's.
     wraps_lines: bool,

@@ -126,7 +126,6 @@ pub(super) enum Outcome {
     MayLoseMetadata,
     /// The node starts without some of its metadata.
     LosesMetadata,
-    /// The node exits.
     Exits,
     /// The node exits or loads wrong metadata. The files do not show which.
     Misbehaves,
@@ -135,7 +134,9 @@ pub(super) enum Outcome {
     /// The node exits if it runs the assumed release.
     DependsOnRelease,
     /// krescue could not check. `is_expected` is set if the rest of the report explains that.
-    NotChecked { is_expected: bool },
+    NotChecked {
+        is_expected: bool,
+    },
 }
 
 /// The manual repair that applies.

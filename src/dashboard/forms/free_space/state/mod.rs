@@ -73,7 +73,6 @@ pub(crate) struct FreeDialog {
     pub stage: FreeStage,
     /// The lines with their marks.
     pub lines: Vec<FreeLine>,
-    /// The line under the cursor.
     pub cursor: usize,
     /// Whether the marks differ from the automatic selection.
     pub is_changed: bool,
@@ -104,7 +103,6 @@ pub(crate) struct FreeDialog {
     pub(crate) left_out: Option<String>,
     pub(crate) real_dirs: BTreeMap<PathBuf, PathBuf>,
     pub(crate) backup_space: Option<u64>,
-    /// The backup that the operator has chosen.
     pub(crate) backup: Option<Copies>,
     /// What to do when the offer arrives.
     pub(crate) next: AfterRead,

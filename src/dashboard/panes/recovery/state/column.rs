@@ -7,7 +7,6 @@ use crate::dashboard::kit::column_named;
 pub enum LogColumn {
     /// The name of the partition dir.
     Partition,
-    /// The log dir.
     Dir,
     /// The status of the partition.
     State,

@@ -9,7 +9,6 @@ use crate::terms::Position;
 /// The bytes of a file around a position, and the fields that they decode to.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct BytesView {
-    /// The path of the file.
     pub file: PathBuf,
     /// The requested byte position in the file.
     pub position: Position,
@@ -50,7 +49,6 @@ pub enum DetailItem {
 pub struct Detail {
     /// The id of the open partition.
     pub log: LogId,
-    /// The line under the cursor.
     pub cursor: usize,
     /// The bytes of the line under the cursor, once they were read.
     pub bytes: Option<BytesView>,

@@ -90,7 +90,6 @@ pub(crate) struct Digest {
     pub(crate) healthy: Tally,
     /// The partitions of [`Entry::Minor`].
     pub(crate) unread_minor: Tally,
-    /// The partitions that need a decision.
     pub(crate) undecided: Vec<LogId>,
     /// The findings about log dirs and the host that block startup or lose data.
     pub(crate) host_problems: u64,

@@ -23,9 +23,7 @@ pub struct LogTable {
     pub sort: LogColumn,
     /// The direction of the order.
     pub direction: Direction,
-    /// The filter.
     pub filter: Filter,
-    /// The marked partitions.
     pub marks: BTreeSet<LogId>,
     /// The page of text that replaces the table, if one is open.
     pub(crate) page: Option<Page>,

@@ -9,17 +9,12 @@ use crate::observe::cluster::ReplicaRow;
 /// A column of the list of replicas, from left to right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ReplicaColumn {
-    /// The name of the partition.
     Partition,
-    /// The leader of the partition.
     Leader,
-    /// The ISR of the partition.
     Isr,
     /// The broker that holds the replica.
     Replica,
-    /// The lag in records.
     LagRecords,
-    /// The lag in bytes.
     LagBytes,
     /// The bytes that the replica writes per second.
     Rate,
@@ -43,7 +38,6 @@ impl ReplicaColumn {
         Self::Note,
     ];
 
-    /// Returns the title of the column.
     pub(crate) fn title(self) -> &'static str {
         match self {
             Self::Partition => "PARTITION",

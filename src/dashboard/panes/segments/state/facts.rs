@@ -14,7 +14,6 @@ use crate::terms::{Offset, Timestamp};
 pub struct RetentionFacts {
     /// The partitions with their settings.
     pub host: HostRetention,
-    /// The source of the topic settings.
     pub settings_source: String,
     /// Every setting of every topic.
     pub settings: Arc<SettingsTable>,
@@ -22,7 +21,6 @@ pub struct RetentionFacts {
     pub sources: FactSources,
     /// The findings of the read, one sentence each.
     pub notes: Vec<String>,
-    /// The time of the read.
     pub at: Timestamp,
 }
 
@@ -53,7 +51,6 @@ pub enum HostRow {
 pub enum HostKey {
     /// A topic, by its name.
     Topic(String),
-    /// A partition.
     Log(LogKey),
 }
 

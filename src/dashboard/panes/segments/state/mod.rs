@@ -53,11 +53,9 @@ pub struct SegmentsView {
     pub host_selected: Option<HostKey>,
     /// The selected row of the open partition.
     pub selected: Option<SegmentKey>,
-    /// The scale of the map.
     pub scale: MapScale,
     /// The limits that are tried.
     pub what_if: WhatIfEdit,
-    /// Whether the facts are being read.
     pub is_reading: bool,
     /// The reason why the last read failed.
     pub error: Option<String>,
@@ -70,7 +68,6 @@ pub struct SegmentsView {
     pub(crate) keys: KeyReads,
     /// Where the backup of a cleanup goes, once that is known.
     pub(crate) backup_place: Option<BackupPlace>,
-    /// The facts that the outlooks were computed from.
     facts: Option<Arc<RetentionFacts>>,
     marks: SegmentMarks,
     /// Whether the marks include the loss of a start, and the hash of the plan that they include.

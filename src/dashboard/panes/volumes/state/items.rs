@@ -13,9 +13,7 @@ use crate::terms::Timestamp;
 /// One step on the path from a log dir to a segment.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum UsageKey {
-    /// A kind of files.
     Kind(UsageKind),
-    /// A topic.
     Topic(String),
     /// A partition dir.
     Log(String),
@@ -87,9 +85,7 @@ pub struct UsageItem {
 /// The files of a partition dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FilesOfLog {
-    /// The log dir that contains the partition dir.
     pub dir: PathBuf,
-    /// The name of the partition dir.
     pub name: String,
     /// The files, or why they could not be listed.
     pub files: Result<Arc<[FileUsage]>, String>,

@@ -13,7 +13,6 @@ pub enum VolumeColumn {
     Name,
     /// The state of a log dir.
     State,
-    /// The size of the volume.
     Size,
     /// The free bytes of the volume.
     Free,
@@ -31,7 +30,6 @@ pub enum VolumeColumn {
     Bytes,
     /// The length of the `.log` files.
     Length,
-    /// The number of files.
     Files,
     /// The time of the last write.
     Written,
