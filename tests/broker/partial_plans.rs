@@ -296,6 +296,7 @@ fn listed(steps: &[Step]) -> String {
         StepAction::CopyOut { .. } => "copy ",
         StepAction::MoveDir { .. } => "move ",
         StepAction::Restore { .. } | StepAction::Append { .. } => "put back ",
+        other => panic!("unknown step: {other:?}"),
     };
     let words: Vec<_> =
         steps.iter().map(|step| format!("{}{}", verb(step), step.file.trim_start_matches('0'))).collect();

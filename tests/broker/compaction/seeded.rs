@@ -167,6 +167,7 @@ pub(super) fn checkpoints(node: &Path, file: &str) -> BTreeMap<String, i64> {
 }
 
 /// Returns the time in Unix milliseconds.
+#[expect(clippy::disallowed_methods, reason = "a real broker uses the wall clock")]
 pub(super) fn now() -> i64 {
     i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap()
 }

@@ -22,6 +22,7 @@ const VOTERS_FIRST: &str = "Start the other voters first";
 const WAITS: &str = "The run waits for you.";
 
 /// A dashboard whose route was confirmed.
+#[expect(clippy::struct_excessive_bools, reason = "each is seen on screen by itself")]
 struct FollowedRoute {
     id: u32,
     terminal: Terminal,
