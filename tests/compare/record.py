@@ -34,10 +34,8 @@ DETAILED_COMMANDS = [
 ]  # fmt: skip
 
 # These commands need no host. The help of every command is added to them.
-HELP_COMMANDS = [
-    "--version", "help", "help options", "help json", "man", "explain", "explain --json", "explain crc_mismatch",
-    *(f"completions {shell}" for shell in ["bash", "elvish", "fish", "powershell", "zsh"]),
-]  # fmt: skip
+# `man` and `completions` are left out. They list the same options as the help, in an order that means nothing.
+HELP_COMMANDS = ["--version", "help", "help options", "help json", "explain", "explain --json", "explain crc_mismatch"]
 USAGE_ERRORS = [
     "recovr", "help nothing", "explain no_such_code", "completions", "metadata", "quarantine", "status --no-such-option",
     "--threads many status", "--now yesterday status", "truncate", "truncate orders-1", "truncate orders-1 --to-offset x",
@@ -54,8 +52,8 @@ CLOCK_TEXT = re.compile(r"\b[\d.]+ (ms|s|min|h|d|days?)( \d+ (s|min|h))?\b|[\d.]
 # A command prints this line only if it takes long.
 HEARTBEAT = re.compile(r"^Working for .*\n", re.MULTILINE)
 
-# The version of krescue in JSON, in `--version` and in the manual page.
-OWN_VERSION = re.compile(r'("krescue_version": ?"|\bkrescue |^v)\d+\.\d+\.\d+', re.MULTILINE)
+# The version of krescue in JSON and in `--version`.
+OWN_VERSION = re.compile(r'("krescue_version": ?"|\bkrescue )\d+\.\d+\.\d+')
 
 
 def steady(value: object) -> object:
