@@ -1,7 +1,7 @@
 //! The internal items that this repository's tests, benchmarks and fuzz targets use. It promises nothing.
 //!
-//! The items are grouped by layer. `cargo lint-api` compiles the library without this module,
-//! and so reports the items that only tests use.
+//! The items are grouped by layer. `cargo lint-api` compiles the library without this module, and so reports
+//! the items that only tests use.
 
 pub mod cli {
     pub use crate::cli::args::parse::normalized;

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// One sample of the cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ClusterFacts {
     pub at: Timestamp,
     pub took_ms: u64,

@@ -26,7 +26,8 @@ use crate::settings::Flags;
 use crate::terms::CommandLine;
 use crate::terms::printable::{is_unprintable, printable};
 
-/// Parses `words` (the program's name first), runs the command and prints any error. Returns the exit code.
+/// Parses `words` (the program's name first), runs the command and prints any error. The result converts
+/// into an [`ExitCode`](std::process::ExitCode).
 pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     let words: Vec<OsString> = words.into_iter().collect();
     if let Some(pod) = crate::host::pod::Pod::of_session() {

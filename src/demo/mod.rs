@@ -32,19 +32,16 @@ pub(crate) use broker::{write_no_leader, write_only_copy, write_undamaged};
 pub(crate) use dying_disk::write_dying_disk;
 #[cfg(feature = "tui")]
 pub(crate) use evacuation::{evacuation_target, keep_only};
+pub(crate) use full_disk::{FullVolume, fill_disk};
+pub(crate) use large::{LargeSpec, write_large};
 #[cfg(feature = "tui")]
 pub(crate) use large_metadata::register_partitions;
 pub(crate) use marker::{MARKER, Marker, VERSION_KEY};
 #[cfg(feature = "tui")]
 pub(crate) use metadata::write_lost_metadata;
+pub(crate) use mirror::write_mirror;
+pub(crate) use recordings::{boot_recording, cluster_recording};
 #[cfg(feature = "tui")]
 pub(crate) use retention::{hurry_retention, write_size_limited};
 
 pub use tree::{DemoError, DemoTree, write_crashed};
-
-pub(crate) use self::{
-    full_disk::{FullVolume, fill_disk},
-    large::{LargeSpec, write_large},
-    mirror::write_mirror,
-    recordings::{boot_recording, cluster_recording},
-};

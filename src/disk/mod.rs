@@ -48,11 +48,9 @@ mod watchdog;
 mod workers;
 
 pub(crate) use allocator::release_free_memory;
-
 pub(crate) use container_data::ContainerData;
 pub(crate) use deleted::{DeletedSegment, HeldSegment, HeldSegments};
 pub(crate) use direct::PAGE_BYTES;
-pub use error::{DiskAction, DiskError};
 pub(crate) use foreign_files::ForeignFiles;
 pub(crate) use hang::{
     first_contact, has_stuck_call, is_answering_dir, report_hangs_to, spawn_without_signals, unless_hung,
@@ -62,44 +60,42 @@ pub(crate) use held::{HolderSearch, SpaceHolder};
 pub(crate) use io_priority::become_idle_reader;
 pub(crate) use links::{check_container_links, refuse_links_below};
 pub(crate) use lock::{LOCK_FILE, LockError};
-pub use lock::{LockState, LogDirLock, lock_state};
 pub(crate) use log_dir::{LogDirListing, SubDir};
 pub(crate) use log_dir_proof::{CHECK_LOG_DIRS, NamedBy, is_log_dir, not_a_log_dir_text};
-pub(crate) use mounts::{dirs_mounted_by_containers, mounts_seen_from_here};
-pub(crate) use mounts::{mount_of, read_mounts};
+pub(crate) use mounts::{dirs_mounted_by_containers, mount_of, mounts_seen_from_here, read_mounts};
 pub(crate) use new_owner::{BrokerUser, NewOwner, may_give_to_group};
 pub(crate) use open_files::{DeletedOpenFile, deleted_open_files};
-pub use open_files::{users_in, writers_in};
 pub(crate) use ownership::Inheritance;
-pub use ownership::Ownership;
 pub(crate) use pool::pool_of;
 pub(crate) use private_dir::PrivateDir;
-#[cfg(feature = "tui")]
-pub(crate) use private_mount::{enter_user_namespace, remount_read_only};
 pub(crate) use private_mount::{mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
-pub use rate_limit::ReadRateLimiter;
 pub(crate) use rate_limit::sleep_unless_stopped;
 pub(crate) use read_tally::ReadTally;
 pub(crate) use reclaimable::{MIN_RECLAIMABLE_BYTES, OtherFile, deletable_files, other_files};
 pub(crate) use segment_bytes::WINDOW;
-pub use segment_bytes::{ReadOptions, SegmentBytes, WindowBuffer};
-pub(crate) use session::{changes_forbidden, forbid_changes};
-pub(crate) use session::{confine_changes, confined_to};
+pub(crate) use session::{changes_forbidden, confine_changes, confined_to, forbid_changes};
 pub(crate) use simulated::simulate_volumes;
 pub(crate) use snapshot::Snapshot;
-pub(crate) use storage::EntryKind;
-pub(crate) use storage::append_to_file;
-pub use storage::{FileStat, Listed, Piece, ReadAt, RealStorage, Storage};
+pub(crate) use storage::{EntryKind, append_to_file};
 pub(crate) use superblock::ext_bytes;
 pub(crate) use tree_usage::{TreeUsage, tree_usage};
 pub(crate) use unchanged::{FileVersion, IdentifiedFile, cache_identity, mount_identity};
 pub(crate) use unpack::{UnpackError, unpack};
 pub(crate) use user::User;
 pub(crate) use view::DiskView;
-pub use volume::Volume;
-pub(crate) use volume::VolumeSpace;
-pub(crate) use volume::is_on_parents_mount;
+pub(crate) use volume::{VolumeSpace, is_on_parents_mount};
 pub(crate) use volume_sync::VolumeSync;
 pub(crate) use workers::{MAX_WAITING, cores, map_while_waiting, run_workers};
+
+pub use error::{DiskAction, DiskError};
+pub use lock::{LockState, LogDirLock, lock_state};
+pub use open_files::{users_in, writers_in};
+pub use ownership::Ownership;
+#[cfg(feature = "tui")]
+pub(crate) use private_mount::{enter_user_namespace, remount_read_only};
+pub use rate_limit::ReadRateLimiter;
+pub use segment_bytes::{ReadOptions, SegmentBytes, WindowBuffer};
+pub use storage::{FileStat, Listed, Piece, ReadAt, RealStorage, Storage};
+pub use volume::Volume;
 #[cfg(feature = "testing")]
 pub(crate) use {mounts::parse_mount, superblock::ext_bytes_in};

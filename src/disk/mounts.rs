@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 /// One entry of the mount table.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_field_names, reason = "a mount point is the usual term")]
 pub(crate) struct Mount {
     /// The device's numbers, `major:minor`.
     pub device: String,

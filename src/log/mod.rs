@@ -35,10 +35,25 @@ mod usage;
 pub(crate) mod walk;
 mod whole_batches;
 
-pub(crate) use damage::{DamageCause, DamagedPlace, Surroundings};
+pub(crate) use cut_search::{CutFound, CutSearch};
+pub(crate) use damage::{DamageCause, DamageSigns, DamagedPlace, Surroundings};
+pub(crate) use header_walk::{NextOffsetWalk, WalkUntil, Walked};
 pub(crate) use index_builder::IndexBuilder;
+pub(crate) use index_search::{OffsetIndexSearch, TimeIndexSearch, txn_index_cut};
+pub(crate) use leader_epochs::LeaderEpochs;
+pub(crate) use offset_gap::{GapSearch, OffsetGap, gap_suspects};
+pub(crate) use offset_search::{Lookup, OffsetSearch};
+pub(crate) use parser::{Feed, SegmentLimits, SegmentParser};
+pub(crate) use producer_event::{EpochStart, ProducerEvent};
+pub(crate) use producer_replay::{ProducerReplay, Replayed};
+pub(crate) use producer_state::ProducerState;
 pub(crate) use scan_state::SavedMark;
+pub(crate) use segment_scan::{RebuiltIndex, ScanStop, Searched, SegmentScan, TailReport};
+pub(crate) use segment_scanner::SegmentScanner;
+pub(crate) use split_walk::{Piece, Split, SplitIndexing, SplitWalk};
+pub(crate) use time_walk::{HeaderTimes, TimeWalk};
 pub(crate) use transaction_walk::OpenTransactions;
+pub(crate) use usage::{Usage, UsageByKind, UsageKind};
 pub(crate) use walk::{
     BatchWalk, Corrected, Correction, DamagedRange, Defect, Doubt, Found, SegmentContext, SegmentSource, Witnesses,
     correct, header_at, may_correct, shows_compaction, valid_at,
@@ -46,25 +61,6 @@ pub(crate) use walk::{
 
 pub use damage::Damage;
 pub use finding::{Finding, FindingCode, Severity};
-
-pub(crate) use self::{
-    cut_search::{CutFound, CutSearch},
-    damage::DamageSigns,
-    header_walk::{NextOffsetWalk, WalkUntil, Walked},
-    index_search::{OffsetIndexSearch, TimeIndexSearch, txn_index_cut},
-    leader_epochs::LeaderEpochs,
-    offset_gap::{GapSearch, OffsetGap, gap_suspects},
-    offset_search::{Lookup, OffsetSearch},
-    parser::{Feed, SegmentLimits, SegmentParser},
-    producer_event::{EpochStart, ProducerEvent},
-    producer_replay::{ProducerReplay, Replayed},
-    producer_state::ProducerState,
-    segment_scan::{RebuiltIndex, ScanStop, Searched, SegmentScan, TailReport},
-    segment_scanner::SegmentScanner,
-    split_walk::{Piece, Split, SplitIndexing, SplitWalk},
-    time_walk::{HeaderTimes, TimeWalk},
-    usage::{Usage, UsageByKind, UsageKind},
-};
 
 /// Checks whether a partition dir has the name that Kafka gives to a stray partition.
 pub(crate) fn is_stray_dir(name: &str) -> bool {

@@ -58,11 +58,9 @@ impl GapSearch {
 }
 
 impl OffsetGap {
-    /// Returns the next step for the operator.
-    pub fn next(self) -> &'static str {
-        "Other replicas may have these records. Compare their offsets before this broker becomes \
-         leader."
-    }
+    /// The next step for the operator.
+    pub(crate) const NEXT: &str =
+        "Other replicas may have these records. Compare their offsets before this broker becomes leader.";
 
     /// Returns the gap as a finding. It is only a warning, because startup causes no further loss.
     pub fn finding(self) -> Finding {

@@ -18,6 +18,7 @@ pub(crate) struct CopiedTo {
 impl CopiedTo {
     /// Returns the last offset of `partition` that is certainly copied. The result is `Some(None)` if only other
     /// partitions of the topic have syncs, and `None` if the topic has none.
+    #[expect(clippy::option_option, reason = "the topic or only the partition can lack syncs")]
     pub(crate) fn copied(&self, partition: &TopicPartition) -> Option<Option<Offset>> {
         let topic = self.partitions.get(&partition.topic)?;
         Some(topic.get(&partition.partition).copied())

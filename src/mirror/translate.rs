@@ -184,6 +184,7 @@ fn next_checkpoint(
 }
 
 /// Returns the syncs of a partition of the flow's source; `None` where the topic of syncs is not known.
+#[expect(clippy::option_option, reason = "the topic or only the partition can lack syncs")]
 pub(crate) fn partition_syncs<'a>(
     facts: &'a Facts,
     flow: &Flow,

@@ -28,11 +28,10 @@ mod unit;
 mod unit_hold;
 mod unit_setting;
 
-pub(crate) use boot::server_log_of;
 pub(crate) use boot::{
     Attempt, BootProgress, BootReport, BootSource, BootSources, BootWatch, CatchUp, DirReport, EventSource, FirstPass,
     History, InferenceSources, InferredBoot, LoadedDir, LogBytes, Origin, PollInterval, ProcessIdentity, SETTLE,
-    SegmentBytes, TimeEstimate, WorkReport, is_listening, listening_here, log_file_of, reads_per_byte,
+    SegmentBytes, TimeEstimate, WorkReport, is_listening, listening_here, log_file_of, reads_per_byte, server_log_of,
 };
 pub(crate) use heap::{Heap, heap_of};
 pub(crate) use host::{NamedMount, max_map_count, mount_error, named_mounts, open_files_of};
@@ -42,18 +41,15 @@ pub(crate) use kernel_log::DeviceErrors;
 pub use kernel_log::read_kernel_io_errors;
 pub use metrics::MetricsAgent;
 pub(crate) use metrics::{MetricsPoll, agents_of_process};
-pub(crate) use process::log_dirs_in_use;
-pub(crate) use process::{BrokerProcess, ProcessConfig, find_brokers, is_broker, open_under};
+pub(crate) use process::{BrokerProcess, ProcessConfig, find_brokers, is_broker, log_dirs_in_use, open_under};
 pub(crate) use protected::{is_protected, protected_program};
 pub(crate) use script::Script;
 pub(crate) use script::supervisord::SupervisedProgram;
 pub(crate) use start_command::{StartCommand, jar_dirs_in};
-pub(crate) use supervisor::KernelKill;
-pub(crate) use supervisor::spare_memory;
 pub(crate) use supervisor::unit_history::{TimedPhase, UnitHistory, UnitTimeout};
 pub(crate) use supervisor::unit_state::{DependencyFault, UnitState, is_start_limit_hit};
+pub(crate) use supervisor::{KernelKill, spare_memory};
 pub use time_span::seconds_of;
-pub(crate) use unit::{ContainerName, ContainerUnit, read_text, unit_starts};
-pub(crate) use unit::{USUAL_CONFIGS, find_units};
+pub(crate) use unit::{ContainerName, ContainerUnit, USUAL_CONFIGS, find_units, read_text, unit_starts};
 pub(crate) use unit_hold::UnitCommands;
 pub(crate) use unit_setting::unit_setting;

@@ -36,6 +36,5 @@ pub(crate) mod status;
 pub(crate) mod verify;
 pub(crate) mod volumes;
 
-pub(crate) use crate::context::clock;
-pub(crate) use crate::context::{Context, DataOrigin, OpError};
+pub(crate) use crate::context::{Context, DataOrigin, OpError, clock};
 pub use crate::context::{ErrorCode, Exit};

@@ -45,44 +45,39 @@ pub(crate) mod virtual_dir;
 pub(crate) mod volumes;
 
 pub(crate) use crate::format::argument::{parse_duration_ms, parse_partition, parse_time};
-pub(crate) use crate::format::quantity::duration_text;
+pub(crate) use crate::format::quantity::{duration_text, parse_rate, parse_size, size_text};
 pub(crate) use admin::{
-    AdminChange, AdminPlan, BrokerResult, BytesByAge, ChangeRequest, ClusterAction, ClusterPlan, ClusterRequest,
-    Combination, CombinedPlan, DeletionTimes, Election, MOVE_THROTTLE, NothingFreed, Pace, PendingLimit, PlanFormat,
-    ProducerQuotas, QUOTA_PLUGIN, QuotaChange, QuotaEnforcer, QuotaLevel, Reassignment, ReplicaOrder, Retained,
-    TimeKept, TopicLimits, abort_command, kafka_abort_command, share_of,
+    AdminChange, AdminPlan, AdminRequest, BrokerResult, BytesByAge, CORDONED_LOG_DIRS, ChangeRequest, ClusterAction,
+    ClusterPlan, ClusterRequest, Combination, CombinedPlan, DeletionTimes, Election, FALLBACK_TIMEOUT_MS,
+    FreeingProgress, GroupBelow, GroupPosition, GroupPositions, KeyChange, LiveAction, LiveLoss, LiveMirrors, LivePlan,
+    MOVE_THROTTLE, MirrorBelow, NothingFreed, Pace, PendingLimit, PlanFormat, ProducerQuotas, QUOTA_PLUGIN,
+    QuotaChange, QuotaEnforcer, QuotaLevel, QuotaLimit, Reassignment, RecordsTo, ReplicaMove, ReplicaMoves,
+    ReplicaOrder, ReplicaSize, Retained, SavedCommit, TimeKept, TopicLimits, TransactionAbort, abort_command,
+    freed_by_broker, kafka_abort_command, parse_topic_setting, share_of,
 };
 pub(crate) use backup::{BackupFit, Headroom, SpaceLimit, WayBack};
-pub(crate) use content::{hex, sha256};
+pub(crate) use cold_start::{
+    ColdStartPlan, DownHost, HostVote, NewestLog, QuorumOutlook, ReplicaEnd, StartupSlot, plan_cold_start,
+};
+pub(crate) use content::{Content, hex, sha256};
+pub(crate) use follower::{
+    FollowerLog, LeaderAnswer, LeaderLog, TruncationCause, TruncationForecast, TruncationSearch,
+};
+pub(crate) use inputs::{LogConfig, RecoveryInputs};
+pub(crate) use policy::{Policy, PolicyRequest, Rule};
+pub(crate) use recovery_plan::{
+    CheckpointEntry, FileStamp, LoweredCheckpoints, MovedCheckpoints, PlanKind, SegmentSummary, StopState,
+};
+pub(crate) use repair::Repair;
+pub(crate) use replicas::{EvidenceSource, ReplicaEvidence};
 pub(crate) use run_record::{RunRecord, TakenStep};
+pub(crate) use truncation::{Truncation, TruncationTarget};
+pub(crate) use undo_data::{DirUndo, FileOwner, SavedFile};
+pub(crate) use verdict::LossReason;
+pub(crate) use verify::verify_segments;
+pub(crate) use virtual_dir::{DirEntry, EntryKind};
 
 pub use inputs::{HandOver, OnLoss};
 pub use recovery_plan::{LogDirPlan, PartitionPlan, RecoveryPlan};
 pub use step::{Quarantine, Step, StepAction};
 pub use verdict::{Class, LossDecision, Verdict};
-
-pub(crate) use self::{
-    admin::{
-        AdminRequest, CORDONED_LOG_DIRS, FALLBACK_TIMEOUT_MS, FreeingProgress, GroupBelow, GroupPosition,
-        GroupPositions, KeyChange, LiveAction, LiveLoss, LiveMirrors, LivePlan, MirrorBelow, QuotaLimit, RecordsTo,
-        ReplicaMove, ReplicaMoves, ReplicaSize, SavedCommit, TransactionAbort, freed_by_broker, parse_topic_setting,
-    },
-    cold_start::{
-        ColdStartPlan, DownHost, HostVote, NewestLog, QuorumOutlook, ReplicaEnd, StartupSlot, plan_cold_start,
-    },
-    content::Content,
-    follower::{FollowerLog, LeaderAnswer, LeaderLog, TruncationCause, TruncationForecast, TruncationSearch},
-    inputs::{LogConfig, RecoveryInputs},
-    policy::{Policy, PolicyRequest, Rule},
-    recovery_plan::{
-        CheckpointEntry, FileStamp, LoweredCheckpoints, MovedCheckpoints, PlanKind, SegmentSummary, StopState,
-    },
-    repair::Repair,
-    replicas::{EvidenceSource, ReplicaEvidence},
-    truncation::{Truncation, TruncationTarget},
-    undo_data::{DirUndo, FileOwner, SavedFile},
-    verdict::LossReason,
-    verify::verify_segments,
-    virtual_dir::{DirEntry, EntryKind},
-};
-pub(crate) use crate::format::quantity::{parse_rate, parse_size, size_text};

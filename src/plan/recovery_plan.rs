@@ -251,6 +251,7 @@ impl LogDirPlan {
 /// A plan for log dirs.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct RecoveryPlan {
     /// The version of the stored format, currently 1.
     pub schema: u32,

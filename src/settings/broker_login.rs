@@ -1,6 +1,6 @@
 //! The login with which a broker connects to its peers, and the operator's choice to use it.
 //!
-//! The choice holds for the whole process, because the public settings have no field for it.
+//! The choice holds for the whole process, because the dashboard's key changes it for every worker at once.
 
 use std::collections::BTreeMap;
 use std::fs::File;

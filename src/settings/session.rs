@@ -93,6 +93,8 @@ pub(crate) struct Settings {
     pub theme: Sourced<String>,
     /// Whether only ASCII is shown.
     pub ascii: Sourced<bool>,
+    /// Whether the dashboard takes the mouse from the terminal.
+    pub mouse: bool,
     pub color: Sourced<bool>,
     /// Whether the session runs over SSH.
     pub remote: Sourced<bool>,
@@ -155,7 +157,7 @@ impl Settings {
             Some(configured) => configured,
             None => linux_console(&env).unwrap_or_else(|| ascii_locale(&env)),
         };
-        layers.required("mouse", parse_bool)?;
+        let mouse = layers.required("mouse", parse_bool)?.value;
         layers.required("broker.login", parse_bool)?;
         let path = |key: &str| layers.text(key).map(|text| text.map(PathBuf::from));
         let version = |text: &str| text.parse().map_err(|_| "expected a Kafka version such as 4.1.2".to_owned());
@@ -193,6 +195,7 @@ impl Settings {
             allow_write: switched("--allow-write", layers.required("allow.write", parse_bool)?),
             theme: layers.text("theme").unwrap_or_else(|| default_theme(&env)),
             ascii: switched("--ascii", ascii),
+            mouse,
             color: if_set(first_set(&env, &["NO_COLOR"]), false),
             remote: if_set(first_set(&env, &["SSH_CONNECTION", "SSH_TTY"]), true),
             sudo_user: first_set(&env, &["SUDO_USER"]).map(|user| user.value),
@@ -224,12 +227,7 @@ fn if_set(variable: Option<Sourced<String>>, set: bool) -> Sourced<bool> {
     }
 }
 
-/// Returns the `mouse` setting.
-pub(crate) fn wants_mouse() -> bool {
-    is_on("mouse")
-}
-
-/// Returns a switch for which the public [`Settings`] have no field. [`Settings::read`] reports its errors.
+/// Returns a switch that holds for the whole process. [`Settings::read`] reports its errors.
 pub(super) fn is_on(key: &str) -> bool {
     let read = || {
         let mut layers = Layers::defaults()?;

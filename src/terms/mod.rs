@@ -38,14 +38,11 @@ pub(crate) use command_line::{CommandLine, GlobalOptions, Placeholder};
 pub(crate) use io_failure::{DISK_HANGS, FileError, IoFailure, lead_in};
 pub(crate) use isr_exits::IsrExits;
 pub(crate) use order::Order;
+pub(crate) use partition::Uuid;
+pub(crate) use producer::{ProducerEpoch, ProducerId};
 pub(crate) use recurrence::Recurrence;
 
 pub use kafka_version::KafkaVersion;
 pub use offset::{LeaderEpoch, Offset, Position};
 pub use partition::TopicPartition;
 pub use timestamp::Timestamp;
-
-pub(crate) use self::{
-    partition::Uuid,
-    producer::{ProducerEpoch, ProducerId},
-};

@@ -35,6 +35,7 @@ Examples:
 #[derive(Debug, Clone, ClapArgs)]
 #[group(required = true, multiple = false)]
 #[expect(clippy::struct_excessive_bools, reason = "each bool is a command-line flag")]
+#[expect(clippy::struct_field_names, reason = "the names are those of the options")]
 pub(crate) struct TargetArgs {
     /// Delete this offset and all later ones. A batch that contains it is deleted whole
     #[arg(long = "delete-from", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset")]

@@ -15,5 +15,4 @@ pub(crate) use field::Field;
 pub(crate) use filter::Filter;
 pub(crate) use fold::{FOLD_KEY, Fold, MIN_FOLDED, fold_line, is_internal, is_minor, minor_label};
 pub(crate) use prompt::Prompt;
-pub(crate) use sort::Direction;
-pub(crate) use sort::{column_named, natural, sort_beside};
+pub(crate) use sort::{Direction, column_named, natural, sort_beside};

@@ -95,7 +95,7 @@ pub(crate) fn run(opening: Opening, start: Start) -> io::Result<Option<String>> 
         dashboard.start(opening.show);
         dashboard.state.view.hint = start.hint;
         dashboard.state.view.hint_after_job = start.hint_after_job;
-        dashboard.state.view.is_mouse_off = !crate::settings::wants_mouse();
+        dashboard.state.view.is_mouse_off = !dashboard.context.settings.mouse;
         if let Some(pane) = start.pane {
             let (action, at) = (Action::ShowPane(pane), dashboard.now());
             dashboard.update(Event::Action { action, at });

@@ -189,7 +189,7 @@ fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
         PaneId::Volumes => volumes::update::move_by(state, rows),
         PaneId::Replicas => replicas::update::move_by(state, rows),
         PaneId::Overview | PaneId::Recovery | PaneId::Log | PaneId::KafkaLog => {
-            recovery::update::move_by(state, rows, effects)
+            recovery::update::move_by(state, rows, effects);
         }
     }
 }

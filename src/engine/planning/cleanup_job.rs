@@ -37,6 +37,7 @@ pub(crate) type GroupsLookup = Arc<dyn Fn() -> GroupCommits + Send + Sync>;
 
 /// The parameters of a cleanup.
 #[derive(Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct CleanupSpec {
     /// The log dirs of the plan: all of `log.dirs`, except those that a running broker uses.
     pub log_dirs: Vec<PathBuf>,

@@ -1,6 +1,6 @@
 //! Checks that the scan behind a stored plan still holds. A plan's stamps miss a write that keeps the modification time.
 //!
-//! The change times of the scanned segments are kept beside the plan, because its hash and its format are released.
+//! The change times of the scanned segments are kept beside the plan, because a stored plan must keep its hash.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};

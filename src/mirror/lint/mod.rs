@@ -15,5 +15,4 @@ mod tasks;
 
 pub(crate) use connectors::POLICY_SPLIT;
 pub use rule::Lint;
-pub(crate) use rule::lint_with_version;
-pub(crate) use rule::{LintSeverity, lint};
+pub(crate) use rule::{LintSeverity, lint, lint_with_version};

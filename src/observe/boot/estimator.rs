@@ -40,6 +40,7 @@ const MAX_SAMPLES: usize = 1024;
 
 /// An estimate of the remaining time, in ms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_field_names, reason = "recordings store these names")]
 pub struct TimeEstimate {
     /// The optimistic bound, from the best recent rate.
     pub least_ms: i64,

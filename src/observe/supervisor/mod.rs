@@ -10,9 +10,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use cgroup::Cgroup;
 pub(super) use cgroup::cpu_quota_of;
-pub(crate) use cgroup::spare_memory;
+pub(crate) use cgroup::{Cgroup, spare_memory};
 pub(crate) use kernel::KernelKill;
 pub(crate) use systemd::UnitLimits;
 

@@ -109,8 +109,10 @@ pub(crate) struct AdminPlan {
 }
 
 impl From<LivePlan> for AdminPlan {
+    /// Returns the plan with the losses that it shows by itself.
     fn from(plan: LivePlan) -> Self {
-        Self::without_account(plan.hash(), Arc::new(plan))
+        let loss = LossAccount::of_admin_plan(&plan);
+        Self::new(AdminChange::Live(Arc::new(plan)), loss)
     }
 }
 
@@ -122,17 +124,6 @@ impl AdminPlan {
             AdminChange::Combined(plan) => plan.hash(),
         };
         Self { hash, change, loss, retained: Vec::new(), operator_commands: Vec::new() }
-    }
-
-    /// Returns a plan with the losses that it shows by itself.
-    pub(crate) fn without_account(hash: String, plan: Arc<LivePlan>) -> Self {
-        Self {
-            hash,
-            loss: LossAccount::of_admin_plan(&plan),
-            change: AdminChange::Live(plan),
-            retained: Vec::new(),
-            operator_commands: Vec::new(),
-        }
     }
 
     pub(crate) fn format(&self) -> PlanFormat {

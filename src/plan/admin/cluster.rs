@@ -1,6 +1,6 @@
 //! The requests and plans for leaders, reassignments and consumer groups.
 //!
-//! They succeed [`AdminRequest`](super::AdminRequest) and [`LivePlan`], which are public and cannot grow.
+//! Their stored format differs from that of a [`LivePlan`].
 
 use serde::{Deserialize, Serialize};
 

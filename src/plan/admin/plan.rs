@@ -21,6 +21,7 @@ const MIN_RETENTION_BYTES: i64 = 1 << 20;
 /// An action on a running cluster, with its expected effects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct LivePlan {
     pub schema: u32,
     pub cluster_id: Option<String>,

@@ -37,9 +37,9 @@ mod volume_list;
 
 pub(crate) use active::with_active_segment;
 pub(crate) use alternatives::{
-    Alternative, AlternativeAction, MoveDestination, PartitionBytes, move_alternatives, retention_alternatives,
+    Alternative, AlternativeAction, MAX_SUGGESTIONS, MoveDestination, PartitionBytes, can_shorten, move_alternatives,
+    retention_alternatives,
 };
-pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub(crate) use backup::{BackupObstacle, BackupPlace, BackupRoom, CleanupBackup};
 pub(crate) use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
 pub(crate) use cleaner::{

@@ -47,10 +47,8 @@ pub(crate) use facts::{
     LockFacts, LogDirFacts, MetadataStore, PartitionFacts, PortFacts, SegmentFacts, SmallFile, StartupFacts,
     StartupUser, VolumeBacking, VolumeFacts,
 };
-pub(crate) use failed_disk::check_failed;
-pub(crate) use failed_disk::failed_verdict;
-pub(crate) use fixes::{FixInputs, plan_fixes};
-pub(crate) use fixes::{dir_plan, stamp};
+pub(crate) use failed_disk::{check_failed, failed_verdict};
+pub(crate) use fixes::{FixInputs, dir_plan, plan_fixes, stamp};
 pub(crate) use history::History;
 pub(crate) use identity::agreed;
 pub(crate) use kind::ProblemKind;
@@ -67,7 +65,6 @@ pub(crate) use rules::{check_startup, metadata_log_problems};
 pub(crate) use sources::{CheckSource, CheckSources, SourceState, not_checked, out_of_reach_text};
 pub(crate) use space::{SpaceNeed, freed_threshold, is_exhausted, log_need, missing_inodes, most_needed};
 pub(crate) use startup_time::{ASSUMED_RATES, DirReads, StartupRates, dir_reads, estimate_startup_time};
-pub(crate) use stop::{Grace, StopFacts, crash_cost};
-pub(crate) use stop::{min_isr_of, stop_risks, unknown_isr, without_metadata};
+pub(crate) use stop::{Grace, StopFacts, crash_cost, min_isr_of, stop_risks, unknown_isr, without_metadata};
 pub(crate) use stop_verdict::{StopEvidence, StopObjection, StopReport, StopVerdict, judge_stop};
 pub(crate) use stray::MISSING_ID_IS_STRAY;

@@ -31,10 +31,9 @@ mod trace;
 pub(crate) use brokers::{BrokerSpace, ReportedDir};
 pub(crate) use cleaner::{CleanerProgress, CleanerSettings};
 pub(crate) use curve::Curve;
-pub(crate) use facts::MIN_PREALLOCATED;
 pub use facts::VolumeFacts;
 pub(crate) use facts::{
-    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts, Written,
+    DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, MIN_PREALLOCATED, OpenDeletedFiles, SpaceFacts, Written,
 };
 pub(crate) use fit::{Fit, FitTopic, GOAL_PERCENT, OrdinaryGrowth, Protection, TopicChoices, size_for};
 pub(crate) use forecast::{Forecast, Outlook};
@@ -42,17 +41,16 @@ pub(crate) use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_
 pub(crate) use heading::{Heading, SegmentSaving};
 pub(crate) use layout::{Layout, ReplicaMove, WEEK_SECONDS, move_limit};
 pub(crate) use past::Past;
-pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, Share};
+pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, SOON_SECONDS, Share};
 pub(crate) use projection::{Change, Projection};
 pub(crate) use rate::is_proved_by;
 pub(crate) use replica_load::{MIN_WRITING_MS, Quota, RecordTimes, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
 pub use report::VolumeReport;
 pub(crate) use report::VolumeRow;
-pub(crate) use samples::{FolderSample, VolumeSamples};
+pub(crate) use samples::{FolderSample, Sizes, VolumeSamples};
 pub(crate) use size_limit::{SizeLimit, rounded_bytes};
 pub(crate) use state::DirState;
 pub(crate) use trace::{Trace, float, whole};
-pub(crate) use {pressure::SOON_SECONDS, samples::Sizes};
 
 #[cfg(test)]
 #[path = "../../../tests/projection/mod.rs"]

@@ -8,8 +8,7 @@ pub(crate) mod quotas;
 pub(crate) mod report;
 pub(crate) mod review;
 
-pub(crate) use next_check::next_check_text;
-pub(crate) use next_check::wait_text;
+pub(crate) use next_check::{next_check_text, wait_text};
 
 use jiff::tz::TimeZone;
 

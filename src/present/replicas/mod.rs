@@ -3,8 +3,9 @@
 pub(crate) mod cluster;
 pub(crate) mod report;
 
-pub(crate) use cluster::{HIDDEN_TOPICS_REMEDY, hidden_text, state_with_hidden};
-pub(crate) use cluster::{quorum, state_text, truncation_summary};
+pub(crate) use cluster::{
+    HIDDEN_TOPICS_REMEDY, hidden_text, quorum, state_text, state_with_hidden, truncation_summary,
+};
 
 pub use crate::check::cluster_facts as facts;
 use crate::observe::cluster::{Cause, InSyncIn, ReplicaRow};

@@ -9,9 +9,10 @@ mod settings;
 pub(crate) mod summary;
 
 pub(crate) use explain::{explain_segment, explain_stale_file};
-
-pub(crate) use settings::{budget, limits, policy, setting, source, sources};
-pub(crate) use settings::{high_watermark_text, limit_rows, marked_limits_label, setting_origin};
+pub(crate) use settings::{
+    budget, high_watermark_text, limit_rows, limits, marked_limits_label, policy, setting, setting_origin, source,
+    sources,
+};
 
 use std::fmt::Write as _;
 

@@ -196,7 +196,7 @@ fn evidence(now: &CauseNow, zone: &TimeZone) -> Option<String> {
     })
 }
 
-/// Returns the nearest released code.
+/// Returns the finding code that is nearest to the cause.
 fn code(run: &LastRun) -> FindingCode {
     let Some(cause) = run.error() else {
         return FindingCode::HostAdvice;

@@ -81,7 +81,7 @@ fn deleted() -> LivePlan {
 fn planned(session: &mut Session, plan: LivePlan) -> String {
     let hash = plan.hash();
     let command = plan.kafka_command("--bootstrap-server kafka-07:9092");
-    let plan = AdminPlan::without_account(hash.clone(), Arc::new(plan));
+    let plan = AdminPlan { hash: hash.clone(), ..AdminPlan::from(plan) };
     session.event(Event::ChangePlanned(Arc::new(CheckedPlan { plan, command, refusal: None })));
     session.take();
     hash

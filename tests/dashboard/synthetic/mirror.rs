@@ -115,7 +115,7 @@ fn rows_are_sorted_and_filtered_and_the_cursor_stays_on_its_row() {
     session.type_keys(":failover\n");
     session.type_keys("jjj");
     let here = selected(&mut session);
-    session.type_keys(":sort again\n");
+    session.type_keys(":sort replayed\n");
     assert_eq!(selected(&mut session), here);
     let again = |session: &mut Session| -> Vec<u64> {
         session.state.refresh();

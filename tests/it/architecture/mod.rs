@@ -153,7 +153,7 @@ fn a_forbidden_use_is_found_in_groups_and_through_reexports() {
 #[test]
 fn pure_layers_use_only_the_events_of_the_engine() {
     let engine = read("engine/mod.rs");
-    let groups = ["pub use event::", "    event::"].map(|start| engine.split_once(start).unwrap().1);
+    let groups = ["pub use event::", "pub(crate) use event::"].map(|start| engine.split_once(start).unwrap().1);
     let events: Vec<String> =
         groups.into_iter().flat_map(|mut group| expand(&[], &mut group)).map(|it| it.name).collect();
     // An audit entry is a stored event.

@@ -50,9 +50,9 @@ impl SourceFile {
         self.path.starts_with("dashboard/screen") || module.contains(&"view".to_owned()) && module[1] != "state"
     }
 
-    /// Checks whether the file is a test module, or the exports for tests.
+    /// Checks whether the file is a test module.
     pub(super) fn is_tests(&self) -> bool {
-        self.path.ends_with("tests.rs") || self.path == Path::new("testing.rs")
+        self.path.ends_with("tests.rs")
     }
 
     /// Returns every path that starts with `crate` or `super`, with `use` groups expanded.
@@ -155,6 +155,8 @@ pub(super) fn all_files() -> Vec<SourceFile> {
             }
         }
     }
+    // This module belongs to no layer, and only exports items for the tests.
+    files.retain(|file| file.path != Path::new("testing.rs"));
     files.sort_by(|a, b| a.path.cmp(&b.path));
     files
 }

@@ -20,8 +20,7 @@ pub(crate) use dialog::{
     input_spans, row_mark,
 };
 pub(crate) use frame::PaneFrame;
-pub(crate) use keys::KeyHint;
-pub(crate) use keys::{NEXT_STEP, clickable_keys, key_lines, with_keys};
+pub(crate) use keys::{KeyHint, NEXT_STEP, clickable_keys, key_lines, with_keys};
 pub(crate) use line::thin_line;
 pub(crate) use order::SortOrder;
 pub(crate) use prose::Prose;

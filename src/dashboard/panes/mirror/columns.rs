@@ -102,19 +102,6 @@ impl MirrorColumn {
         }
     }
 
-    /// Returns a second name that `:sort` accepts.
-    fn alias(self) -> Option<&'static str> {
-        Some(match self {
-            Self::Behind => "behind",
-            Self::SourceEnd => "source-ends",
-            Self::Headroom => "headroom",
-            Self::NewestCopied => "newest-copied",
-            Self::Position => "position",
-            Self::Again => "again",
-            _ => return None,
-        })
-    }
-
     /// Returns whether the column sorts in descending order by default, so that problems come first.
     pub(crate) fn descends(self) -> bool {
         matches!(self, Self::Topics | Self::Behind | Self::Again | Self::Note)
@@ -124,8 +111,7 @@ impl MirrorColumn {
     pub fn parse(page: &MirrorPage, name: &str) -> Option<Self> {
         let groups = Self::GROUPS.iter().filter(|_| *page == MirrorPage::Flows);
         let columns = page.columns().iter().chain(groups).copied();
-        let alias = |column: Self| column.alias().map_or_else(|| column.command_name(), str::to_owned);
-        column_named(columns.clone(), name, alias).or_else(|| column_named(columns, name, Self::command_name))
+        column_named(columns, name, Self::command_name)
     }
 
     /// Returns the name of the column as it is typed.

@@ -27,6 +27,7 @@ use crate::plan::{
 use crate::terms::{CommandLine, KafkaVersion, Order, Timestamp, TopicPartition};
 
 /// The parameters of an evacuation.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct EvacuationSpec {
     pub(crate) source: PathBuf,
     /// Log dirs of the broker, or empty or missing directories that become log dirs.

@@ -142,5 +142,5 @@ fn lost_segment_finding(found: &AssessedRange) -> Finding {
         gap.from,
         gap.to.plus(-1)
     );
-    Finding { text, ..gap.finding() }.next(gap.next())
+    Finding { text, ..gap.finding() }.next(OffsetGap::NEXT)
 }

@@ -28,7 +28,7 @@ use crate::engine::read::evidence::{is_deleting_before, missing_start};
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::engine::read::patched::PatchedStorage;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
-use crate::log::{Finding, FindingCode};
+use crate::log::{Finding, FindingCode, OffsetGap};
 use crate::plan::salvage::{Part, Refusal, Salvage, append_recovery, steps};
 use crate::plan::{DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict};
 use crate::terms::{CommandLine, Offset, Order};
@@ -135,7 +135,7 @@ pub(in crate::engine) fn missing_start_finding(storage: &dyn Storage, target: &L
         gap.from,
         gap.to.plus(-1)
     );
-    Some(Finding { text, ..gap.finding() }.next(gap.next()))
+    Some(Finding { text, ..gap.finding() }.next(OffsetGap::NEXT))
 }
 
 /// Returns a salvage in place of `plan`, if that plan would cut only damaged records below the high watermark and the

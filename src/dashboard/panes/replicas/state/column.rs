@@ -52,18 +52,6 @@ impl ReplicaColumn {
         }
     }
 
-    /// Returns a second name that `:sort` accepts.
-    fn alias(self) -> &'static str {
-        match self {
-            Self::Replica => "replica",
-            Self::LagRecords => "lag msgs",
-            Self::LagBytes => "lag bytes",
-            Self::InSyncIn => "in isr in",
-            Self::Note => "note",
-            Self::Partition | Self::Leader | Self::Isr | Self::Rate => self.title(),
-        }
-    }
-
     /// Returns whether the column sorts in descending order by default.
     pub(crate) fn descends(self) -> bool {
         matches!(self, Self::LagRecords | Self::LagBytes | Self::Rate | Self::InSyncIn | Self::Note)
@@ -71,10 +59,7 @@ impl ReplicaColumn {
 
     /// Returns the column whose name starts with `name`, ignoring case.
     pub fn parse(name: &str) -> Option<Self> {
-        let exact = Self::ALL.into_iter().find(|column| column.title().eq_ignore_ascii_case(name));
-        exact
-            .or_else(|| column_named(Self::ALL, name, Self::alias))
-            .or_else(|| column_named(Self::ALL, name, Self::title))
+        column_named(Self::ALL, name, Self::title)
     }
 
     /// Compares two replicas in the column's default direction. The caller orders ties by name.
@@ -143,13 +128,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_column_is_found_by_its_title_and_by_its_alias() {
+    fn a_column_is_found_by_the_start_of_its_title() {
         for column in ReplicaColumn::ALL {
             assert_eq!(ReplicaColumn::parse(column.title()), Some(column));
         }
-        assert_eq!(ReplicaColumn::parse("re"), Some(ReplicaColumn::Replica));
-        assert_eq!(ReplicaColumn::parse("in"), Some(ReplicaColumn::InSyncIn));
-        assert_eq!(ReplicaColumn::parse("note"), Some(ReplicaColumn::Note));
+        assert_eq!(ReplicaColumn::parse("re"), Some(ReplicaColumn::LagRecords));
+        assert_eq!(ReplicaColumn::parse("eta"), Some(ReplicaColumn::InSyncIn));
+        assert_eq!(ReplicaColumn::parse("stat"), Some(ReplicaColumn::Note));
         assert_eq!(ReplicaColumn::parse(""), None);
     }
 }
