@@ -58,7 +58,7 @@ pub enum FrameEnd {
 /// Returns the extent of the batch at the start of `bytes`. `remaining` is the number of bytes up to the file's logical
 /// end.
 ///
-/// If `bytes` is shorter than [`HEADER_UP_TO_MAGIC`], the result is the end of the log.
+/// If `bytes` is shorter than `HEADER_UP_TO_MAGIC`, the result is the end of the log.
 #[inline]
 pub fn frame(bytes: &[u8], remaining: u64) -> Result<Frame, FrameEnd> {
     if remaining <= HEADER_UP_TO_MAGIC as u64 {

@@ -112,7 +112,7 @@ impl JobHandle {
         self.tail_of(|line| serde_json::from_slice(line))
     }
 
-    /// Like [`Self::tail`], but parses only the fields of [`BriefEvent`], and only the tag of a step event.
+    /// Like [`Self::tail`], but parses only the fields that a progress display needs, and only the tag of a step event.
     pub fn brief_tail(&mut self) -> Result<Tail<BriefEvent>, EngineError> {
         self.tail_of(|line| {
             // Step events are the most frequent and the longest lines.

@@ -125,7 +125,7 @@ fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartitio
     Some(entries.map(|(partition, _)| partition).collect())
 }
 
-/// Runs [`survey`] and returns the usage of each log dir, or the reason why it cannot be listed.
+/// Runs `survey` and returns the usage of each log dir, or the reason why it cannot be listed.
 #[cfg(feature = "testing")]
 pub fn survey_all(storage: &dyn Storage, dirs: &[PathBuf], now: Timestamp) -> Vec<Result<DirUsage, String>> {
     let mut found: Vec<Result<DirUsage, String>> = dirs.iter().map(|_| Ok(DirUsage::default())).collect();

@@ -133,7 +133,7 @@ impl AdminRequest {
         self.command_line().arguments()
     }
 
-    /// Returns the quoted arguments of [`Self::command_line`].
+    /// Returns the quoted arguments of the command that plans the change.
     #[cfg(feature = "testing")]
     pub fn command_text(&self) -> String {
         self.command_line().arguments_text()
