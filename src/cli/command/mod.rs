@@ -1,6 +1,6 @@
 //! One module for each command, with its arguments, help, action, text and JSON.
 //!
-//! Doc comments on the arguments are their help text. Scripts depend on the names: add an alias instead of renaming one.
+//! Doc comments on the arguments are their help text. Every name that the help shows is promised to scripts.
 
 pub(super) mod accept_loss;
 pub(super) mod audit;
