@@ -84,7 +84,7 @@ pub(in crate::cli) enum Command {
     Cleanup(CleanupArgs),
     /// Show, change or restore a topic's retention
     Retention(RetentionArgs),
-    /// Delete a partition's records before an offset or a time
+    /// Delete the oldest records of partitions or topics
     DeleteRecords(DeleteRecordsArgs),
     /// Limit how fast producers can write
     Quota(QuotaArgs),

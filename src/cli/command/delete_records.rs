@@ -1,4 +1,4 @@
-//! `delete-records`: deletes a partition's records before an offset or a time, on the running cluster.
+//! `delete-records`: deletes the oldest records of partitions or topics, on the running cluster.
 
 use std::io::Write;
 use std::time::Duration;
@@ -8,34 +8,38 @@ use clap::Args as ClapArgs;
 use crate::cli::admin_run::{RequestOutcome, run_request};
 use crate::cli::args::Answers;
 use crate::cli::freed_report::FreedReport;
-use crate::cli::value::{parse_duration, parse_partition, parse_time};
+use crate::cli::value::{parse_duration, parse_time};
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::{AdminRequest, RecordsTo};
+use crate::plan::{AdminRequest, ChangeRequest, RecordsTo, parse_cuts};
 use crate::settings::parse_size;
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::terms::{CommandLine, Offset, Timestamp};
 
 pub(super) const HELP: &str = "\
 == delete-records
-Asks the partition's leader to delete the records. This cannot be undone. The
-plan shows which groups have not read them.
+Asks the leaders to delete the records. This cannot be undone. The plan shows
+which groups have not read them. A whole topic takes --consumed or a time.
+Write a topic whose name ends like a partition with a colon: events-2026:
 
 Examples:
   krescue delete-records orders-7 --delete-before 1500
-  krescue delete-records orders-7 --delete-before-time 2026-11-30T00:00:00Z
   krescue delete-records orders-7 --free 20GiB --apply
+  krescue delete-records orders --delete-before-time 2026-11-30T00:00:00Z
+  krescue delete-records orders clicks --consumed
+  krescue delete-records orders:0=1500,7=1200 clicks:0=90
 
 {cluster}
 ";
 
 #[derive(Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 #[group(skip)]
-#[command(group(clap::ArgGroup::new("below").required(true).args(["to_offset", "to_time", "free"])))]
+#[command(group(clap::ArgGroup::new("below").args(["to_offset", "to_time", "free", "consumed"])))]
 pub(crate) struct DeleteRecordsArgs {
-    /// The partition, such as orders-7
-    #[arg(value_name = "PARTITION", value_parser = parse_partition)]
-    pub partition: TopicPartition,
+    /// A partition (orders-7), a topic (orders), or the first offsets to keep (orders:0=1500,7=1200)
+    #[arg(value_name = "NAME", required = true)]
+    pub names: Vec<String>,
     /// Delete the records before this offset
     #[arg(long = "delete-before", value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..), visible_alias = "to-offset")]
     pub to_offset: Option<i64>,
@@ -45,7 +49,10 @@ pub(crate) struct DeleteRecordsArgs {
     /// Free about this much on each replica, estimated from the average record size. Only whole segments are freed
     #[arg(long, value_name = "SIZE", value_parser = parse_size)]
     pub free: Option<u64>,
-    /// After applying, wait up to this long (such as 10m) for the brokers to free the space, then explain what is left
+    /// Delete only the records that every consumer group of the topic has read
+    #[arg(long)]
+    pub consumed: bool,
+    /// After applying, wait up to this long (such as 10m) for the brokers to free the space of one partition, then explain what is left
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub wait_freed: Option<u64>,
     /// Print JSON lines
@@ -55,17 +62,38 @@ pub(crate) struct DeleteRecordsArgs {
     pub answers: Answers,
 }
 
+fn request(args: &DeleteRecordsArgs) -> Result<ChangeRequest, OpError> {
+    let limits = [
+        args.to_offset.map(|offset| RecordsTo::Offset(Offset(offset))),
+        args.to_time.map(RecordsTo::Time),
+        args.free.map(RecordsTo::Free),
+        args.consumed.then_some(RecordsTo::Consumed),
+    ];
+    let Some(to) = limits.into_iter().flatten().next() else {
+        let cuts = args.names.iter().map(|name| {
+            parse_cuts(name).ok_or_else(|| {
+                OpError::usage(format!("it is not given which records of {name} to delete")).hint(
+                    "Add --delete-before OFFSET, --delete-before-time TIME, --free SIZE or --consumed, or list the \
+                     offsets, such as orders:0=1500,7=1200.",
+                )
+            })
+        });
+        return Ok(ChangeRequest::delete_records(cuts.collect::<Result<Vec<_>, _>>()?.concat()));
+    };
+    let requests = args.names.iter().map(|name| AdminRequest::deletion(name, to).map_err(OpError::usage));
+    Ok(ChangeRequest::all(requests.collect::<Result<_, _>>()?))
+}
+
 pub(in crate::cli) fn delete_records(
     context: &Context,
     args: &DeleteRecordsArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let to = match (args.to_offset, args.to_time, args.free) {
-        (Some(offset), _, _) => RecordsTo::Offset(Offset(offset)),
-        (None, Some(time), _) => RecordsTo::Time(time),
-        (None, None, bytes) => RecordsTo::Free(bytes.unwrap_or(0)),
-    };
-    let request = AdminRequest::DeleteRecords { partition: args.partition.clone(), to };
+    let request = request(args)?;
+    if args.wait_freed.is_some() && !matches!(request, ChangeRequest::Live(AdminRequest::DeleteRecords { .. })) {
+        return Err(OpError::usage("--wait-freed measures a single partition")
+            .hint(format!("Leave it out. To see the free space afterwards, run {}", CommandLine::volumes())));
+    }
     let live = BlockingClient::new(context)?;
     let RequestOutcome { exit, applied } = run_request(context, &live, request, &args.answers, args.json, out)?;
     let (Some(seconds), Some(change), Exit::Ok) = (args.wait_freed, applied, exit) else {
@@ -78,4 +106,44 @@ pub(in crate::cli) fn delete_records(
     let report = FreedReport { context, live: &live, watch: &watch, json: args.json };
     report.write(Some(Duration::from_secs(seconds)), out)?;
     Ok(exit)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::terms::TopicPartition;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        args: DeleteRecordsArgs,
+    }
+
+    fn parsed(line: &str) -> Result<ChangeRequest, OpError> {
+        request(&Line::parse_from(line.split(' ')).args)
+    }
+
+    #[test]
+    fn the_command_of_a_request_is_parsed_back_to_it() {
+        let cuts = [("b-1", 10, 7), ("a", 2, 30), ("a", 0, 0), ("b-1", 9, 5), ("a", 2, 40)];
+        let cuts = cuts.map(|(topic, number, offset)| (TopicPartition::new(topic, number), Offset(offset)));
+        let listed = ChangeRequest::delete_records(cuts.to_vec());
+        assert_eq!(listed.arguments().join(" "), "delete-records a:0=0,2=30 b-1:9=5,10=7");
+        assert_eq!(parsed(&listed.arguments().join(" ")).unwrap(), listed);
+        for rest in ["a-0 --delete-before 5", "a --consumed", "a b-1: c-2 --consumed", "a-0 a-1 --free 1024"] {
+            let line = format!("delete-records {rest}");
+            assert_eq!(parsed(&line).unwrap().arguments().join(" "), line);
+        }
+    }
+
+    #[test]
+    fn a_deletion_without_a_clear_limit_is_a_usage_error() {
+        let lines =
+            ["a", "a-0", "a:0=5 b-0", "a:0=5 --consumed", "a:0=-1", "a:0=5,", ":0=5", "a --free 1", "a --to-offset 5"];
+        for rest in lines {
+            assert_eq!(parsed(&format!("delete-records {rest}")).unwrap_err().exit, Exit::Usage, "{rest}");
+        }
+    }
 }

@@ -31,7 +31,8 @@ pub enum OffsetSpec {
     LogStart,
     /// The leader's high watermark.
     HighWatermark,
-    /// The leader's first offset with a timestamp at or after this one (epoch milliseconds), if there is such a record.
+    /// The leader's first offset with a timestamp at or after this one (epoch milliseconds). The leader may find none
+    /// although there is one, so only `Client::first_since` may draw a conclusion from an empty answer.
     Since(i64),
     /// The leader's record with the largest timestamp, from Kafka 3.0. See [`Client::newest`].
     Newest,
@@ -62,10 +63,120 @@ impl OffsetSpec {
 const READ_UNCOMMITTED: i8 = 0;
 const READ_COMMITTED: i8 = 1;
 
-/// An offset or the broker's error. `Ok(None)` means that no record matches.
+/// An offset or the broker's error. `Ok(None)` means that the broker has found no record.
 pub(crate) type OffsetResult = Result<Option<Offset>, KafkaError>;
 
+/// What a search by time has proved about the first record at or after that time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FirstSince {
+    At(Offset),
+    /// The log has no such record.
+    AllOlder,
+    /// The record has this offset or a lower one.
+    NoLaterThan(Offset),
+    Unknown,
+}
+
+impl FirstSince {
+    /// Returns the offset from which no record is older, at the latest. `end` is the end of the log.
+    pub(crate) fn latest(self, end: Offset) -> Option<Offset> {
+        match self {
+            Self::At(offset) | Self::NoLaterThan(offset) => Some(offset),
+            Self::AllOlder => Some(end),
+            Self::Unknown => None,
+        }
+    }
+}
+
+/// The most requests that narrow down a search. They find a time in a week to within 40 ms.
+const MAX_BISECTIONS: usize = 24;
+
+/// The times between which the earliest successful search of one log lies.
+struct Bisection {
+    failed: i64,
+    latest: i64,
+    log_start: Offset,
+}
+
+impl Bisection {
+    fn middle(&self) -> i64 {
+        self.latest - (self.latest - self.failed) / 2
+    }
+}
+
 impl Client {
+    /// Asks the leader `id` for the first record at or after `time` in each of `partitions`. A partition whose search
+    /// fails with an error is omitted.
+    ///
+    /// Kafka searches only the first segment whose largest timestamp is new enough. It finds nothing if that segment is
+    /// below the log start offset, or if compaction has removed its newer records. So an empty answer counts only if the
+    /// log is empty or its largest timestamp is older. Otherwise, searches for later times bound the offset.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker does not respond.
+    pub(crate) async fn first_since(
+        &self,
+        id: i32,
+        time: Timestamp,
+        partitions: &[TopicPartition],
+    ) -> Result<BTreeMap<TopicPartition, FirstSince>, ClientError> {
+        let time = Timestamp(time.0.max(0));
+        let answers = self.offsets(id, OffsetSpec::Since(time.0), partitions).await?.into_iter();
+        let mut found: BTreeMap<_, _> = answers
+            .filter_map(|(partition, it)| Some((partition, it.ok()?.map_or(FirstSince::Unknown, FirstSince::At))))
+            .collect();
+        let newest = self.newest(id, &unknown(&found)).await.unwrap_or_default();
+        found.extend(newest.iter().filter(|it| *it.1 < time).map(|it| (it.0.clone(), FirstSince::AllOlder)));
+        let open = unknown(&found);
+        let starts = self.offsets(id, OffsetSpec::LogStart, &open).await?;
+        let ends = self.offsets(id, OffsetSpec::HighWatermark, &open).await?;
+        let mut searches = BTreeMap::new();
+        for partition in open {
+            let Some(&Ok(Some(log_start))) = starts.get(&partition) else { continue };
+            if ends.get(&partition) == Some(&Ok(Some(log_start))) {
+                found.insert(partition, FirstSince::AllOlder);
+            } else if let Some(newest) = newest.get(&partition) {
+                searches.insert(partition, Bisection { failed: time.0, latest: newest.0, log_start });
+            }
+        }
+        found.extend(self.bisect(id, searches).await?);
+        Ok(found)
+    }
+
+    /// Returns the lowest offset that a search finds in each log.
+    async fn bisect(
+        &self,
+        id: i32,
+        mut searches: BTreeMap<TopicPartition, Bisection>,
+    ) -> Result<BTreeMap<TopicPartition, FirstSince>, ClientError> {
+        let mut found = BTreeMap::new();
+        for _ in 0..MAX_BISECTIONS {
+            searches.retain(|_, search| search.failed < search.latest);
+            if searches.is_empty() {
+                break;
+            }
+            let partitions: Vec<_> = searches.keys().cloned().collect();
+            let middle = |it: &TopicPartition| OffsetSpec::Since(searches.get(it).map_or(0, Bisection::middle));
+            let answers = convert(self.list_each(id, CONSUMER, READ_UNCOMMITTED, &partitions, middle).await?);
+            for (partition, answer) in answers {
+                let Some(search) = searches.get_mut(&partition) else { continue };
+                match answer {
+                    Ok(Some(offset)) if offset <= search.log_start => {
+                        searches.remove(&partition);
+                        found.insert(partition, FirstSince::At(offset));
+                    }
+                    Ok(Some(offset)) => {
+                        search.latest = search.middle() - 1;
+                        found.insert(partition, FirstSince::NoLaterThan(offset));
+                    }
+                    Ok(None) | Err(_) => search.failed = search.middle(),
+                }
+            }
+        }
+        Ok(found)
+    }
+
     /// Asks broker `id` for one offset of each of `partitions`.
     ///
     /// # Errors
@@ -147,26 +258,41 @@ impl Client {
                 ours: format!("{NEWEST_SINCE} and later"),
             });
         }
+        self.list_each(id, special.replica(), isolation_level, partitions, |_| special).await
+    }
+
+    async fn list_each(
+        &self,
+        id: i32,
+        replica: i32,
+        isolation_level: i8,
+        partitions: &[TopicPartition],
+        special: impl Fn(&TopicPartition) -> OffsetSpec,
+    ) -> Result<ListOffsetsResponse, ClientError> {
         let build = |version| {
             let topics = by_topic(partitions).into_iter().map(|(name, partitions)| {
                 let partition = |number: &i32| {
                     ListOffsetsPartition::default()
                         .with_partition_index(*number)
                         .with_current_leader_epoch(-1)
-                        .with_timestamp(special.timestamp(version))
+                        .with_timestamp(special(&TopicPartition::new(name, *number)).timestamp(version))
                 };
                 ListOffsetsTopic::default()
                     .with_name(TopicName(StrBytes::from_string(name.to_owned())))
                     .with_partitions(partitions.iter().map(partition).collect())
             });
             ListOffsetsRequest::default()
-                .with_replica_id(BrokerId(special.replica()))
+                .with_replica_id(BrokerId(replica))
                 .with_isolation_level(isolation_level)
                 .with_topics(topics.collect())
         };
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
         Ok(response)
     }
+}
+
+fn unknown(found: &BTreeMap<TopicPartition, FirstSince>) -> Vec<TopicPartition> {
+    found.iter().filter(|it| *it.1 == FirstSince::Unknown).map(|it| it.0.clone()).collect()
 }
 
 fn convert(response: ListOffsetsResponse) -> BTreeMap<TopicPartition, OffsetResult> {

@@ -1,10 +1,13 @@
 //! Deleting records below an offset (`DeleteRecords`).
 
+use std::collections::BTreeMap;
+
 use kafka_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use kafka_protocol::messages::{DeleteRecordsRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
+use tokio::sync::Mutex;
 
-use super::OffsetSpec;
+use super::{OffsetSpec, by_topic, topic_names};
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
 use crate::terms::{Offset, TopicPartition};
@@ -21,65 +24,133 @@ pub(crate) enum Deleted {
     OnLeader(Offset),
 }
 
-impl Client {
-    /// Deletes all records of a partition below `before`, through its current leader.
-    ///
-    /// # Errors
-    ///
-    /// Fails if no leader responds, the offset is above the high watermark, or the topic's policy is only `compact`.
-    pub(crate) async fn delete_records(
-        &self,
-        partition: &TopicPartition,
-        before: Offset,
-    ) -> Result<Deleted, ClientError> {
-        let limit = self.config().request_timeout.saturating_mul(RETRY_TIMEOUTS);
-        match self.retry(limit, || self.delete_once(partition, before)).await {
-            Ok(start) => Ok(Deleted::Everywhere(start)),
-            Err(error) if error.is_definite() => Err(error),
-            // The leader deletes first and then waits for its followers, so the records may be gone despite a timeout.
-            Err(error) => {
-                let start = self.log_start(partition).await.filter(|start| *start >= before);
-                start.map(Deleted::OnLeader).ok_or(error)
-            }
-        }
+/// The first offset to keep in each partition.
+type Cuts = BTreeMap<TopicPartition, Offset>;
+
+/// The result of a deletion in several partitions.
+#[derive(Debug, Default)]
+pub(crate) struct Deletions {
+    pub(crate) done: BTreeMap<TopicPartition, Deleted>,
+    /// Why the other partitions are not done. It is definite only if none of them has changed.
+    pub(crate) error: Option<ClientError>,
+}
+
+impl Deletions {
+    fn pending(&self, cuts: &Cuts) -> Vec<TopicPartition> {
+        cuts.keys().filter(|it| !self.done.contains_key(it)).cloned().collect()
     }
 
-    async fn delete_once(&self, partition: &TopicPartition, before: Offset) -> Result<Offset, ClientError> {
+    /// An error that leaves the outcome open replaces a definite one, so that its partitions are tried again.
+    fn note_error(&mut self, error: ClientError) {
+        if self.error.as_ref().is_none_or(ClientError::is_definite) {
+            self.error = Some(error);
+        }
+    }
+}
+
+impl Client {
+    /// Deletes the records below each of `cuts`, with one request for each leader.
+    ///
+    /// A partition fails if no leader responds, the offset is above the high watermark, or the topic's policy is only
+    /// `compact`.
+    pub(crate) async fn delete_records(&self, cuts: &Cuts) -> Deletions {
+        let limit = self.config().request_timeout.saturating_mul(RETRY_TIMEOUTS);
+        let progress = Mutex::new(Deletions::default());
+        let attempt = || async { self.delete_pending(cuts, &mut *progress.lock().await).await };
+        let error = self.retry(limit, attempt).await.err();
+        let mut result = progress.into_inner();
+        // The leader deletes first and then waits for its followers, so the records may be gone despite a timeout.
+        if error.as_ref().is_some_and(|error| !error.is_definite()) {
+            for (partition, start) in self.log_starts(&result.pending(cuts)).await {
+                if cuts.get(&partition).is_some_and(|before| start >= *before) {
+                    result.done.insert(partition, Deleted::OnLeader(start));
+                }
+            }
+        }
+        if result.done.len() < cuts.len() {
+            result.error = error;
+        }
+        result
+    }
+
+    async fn delete_pending(&self, cuts: &Cuts, progress: &mut Deletions) -> Result<(), ClientError> {
+        let pending = progress.pending(cuts);
+        let metadata = self.metadata(Some(&topic_names(&pending))).await?;
+        let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
+        for partition in pending {
+            let code = match metadata.partitions.get(&partition).map(|known| known.leader) {
+                Some(Some(leader)) => {
+                    by_leader.entry(leader).or_default().push(partition);
+                    continue;
+                }
+                Some(None) => KafkaError::LEADER_NOT_AVAILABLE,
+                None => KafkaError::UNKNOWN_TOPIC_OR_PARTITION,
+            };
+            let what = format!("finding the leader of {partition}");
+            progress.note_error(ClientError::Refused { what, code, message: None });
+        }
+        for (leader, partitions) in by_leader {
+            if let Err(error) = self.delete_on(leader, &partitions, cuts, progress).await {
+                progress.note_error(error);
+            }
+        }
+        progress.error.take().map_or(Ok(()), Err)
+    }
+
+    async fn delete_on(
+        &self,
+        leader: i32,
+        partitions: &[TopicPartition],
+        cuts: &Cuts,
+        progress: &mut Deletions,
+    ) -> Result<(), ClientError> {
         // The leader's wait for its followers must expire before the client's request timeout.
         let followers_ms = self.config().request_timeout.as_millis() / 2;
         let followers_ms = i32::try_from(followers_ms).unwrap_or(i32::MAX);
         let build = |_| {
-            let of_partition =
-                DeleteRecordsPartition::default().with_partition_index(partition.partition).with_offset(before.0);
-            let topic = DeleteRecordsTopic::default()
-                .with_name(TopicName(StrBytes::from_string(partition.topic.clone())))
-                .with_partitions(vec![of_partition]);
-            DeleteRecordsRequest::default().with_topics(vec![topic]).with_timeout_ms(followers_ms)
+            let topics = by_topic(partitions).into_iter().map(|(name, numbers)| {
+                let partitions = numbers.into_iter().filter_map(|number| {
+                    let before = cuts.get(&TopicPartition::new(name, number))?;
+                    Some(DeleteRecordsPartition::default().with_partition_index(number).with_offset(before.0))
+                });
+                DeleteRecordsTopic::default()
+                    .with_name(TopicName(StrBytes::from_string(name.to_owned())))
+                    .with_partitions(partitions.collect())
+            });
+            DeleteRecordsRequest::default().with_topics(topics.collect()).with_timeout_ms(followers_ms)
         };
-        let leader = self.leader_of(partition).await?;
         let (response, _) = self.ask(Recipient::Broker(leader), build).await?;
-        let mut start = before;
-        for answer in response.topics.iter().flat_map(|topic| &topic.partitions) {
-            check_error_code(answer.error_code, None, || format!("deleting records of {partition}"))?;
-            start = Offset(answer.low_watermark);
+        let mut answers = BTreeMap::new();
+        for topic in &response.topics {
+            for answer in &topic.partitions {
+                answers.insert(TopicPartition::new(topic.name.to_string(), answer.partition_index), answer);
+            }
         }
-        Ok(start)
+        for partition in partitions {
+            let what = format!("deleting records of {partition}");
+            let Some(answer) = answers.get(partition) else {
+                return Err(ClientError::Refused { what, code: KafkaError::UNKNOWN_SERVER_ERROR, message: None });
+            };
+            if let Err(error) = check_error_code(answer.error_code, None, || what) {
+                progress.note_error(error);
+            } else {
+                progress.done.insert(partition.clone(), Deleted::Everywhere(Offset(answer.low_watermark)));
+            }
+        }
+        Ok(())
     }
 
-    async fn log_start(&self, partition: &TopicPartition) -> Option<Offset> {
-        let leader = self.leader_of(partition).await.ok()?;
-        let one = std::slice::from_ref(partition);
-        let mut starts = self.offsets(leader, OffsetSpec::LogStart, one).await.ok()?;
-        starts.remove(partition)?.ok()?
-    }
-
-    async fn leader_of(&self, partition: &TopicPartition) -> Result<i32, ClientError> {
-        let topic = std::slice::from_ref(&partition.topic);
-        let metadata = self.metadata(Some(topic)).await?;
-        let refused =
-            |code| ClientError::Refused { what: format!("finding the leader of {partition}"), code, message: None };
-        let known = metadata.partitions.get(partition);
-        let known = known.ok_or_else(|| refused(KafkaError::UNKNOWN_TOPIC_OR_PARTITION))?;
-        known.leader.ok_or_else(|| refused(KafkaError::LEADER_NOT_AVAILABLE))
+    /// Leaves out the partitions whose leaders do not answer.
+    async fn log_starts(&self, partitions: &[TopicPartition]) -> BTreeMap<TopicPartition, Offset> {
+        let mut starts = BTreeMap::new();
+        let Ok(metadata) = self.metadata(Some(&topic_names(partitions))).await else {
+            return starts;
+        };
+        for (leader, mut led) in metadata.by_leader() {
+            led.retain(|it| partitions.contains(it));
+            let answers = self.offsets(leader, OffsetSpec::LogStart, &led).await.unwrap_or_default();
+            starts.extend(answers.into_iter().filter_map(|(partition, it)| Some((partition, it.ok()??))));
+        }
+        starts
     }
 }

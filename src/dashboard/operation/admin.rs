@@ -130,7 +130,11 @@ fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, Strin
 }
 
 fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
-    let (partition, words) = named(words, &["delete-before", "delete-before-time", "free"], subject)?;
+    const VERBS: [&str; 4] = ["delete-before", "delete-before-time", "free", "consumed"];
+    let (name, words) = match words {
+        [name, rest @ ..] if !VERBS.contains(name) => ((*name).to_owned(), rest),
+        _ => (named(words, &VERBS, subject)?.0.to_string(), words),
+    };
     let to = match words {
         ["delete-before", offset] => {
             let offset = offset.replace(',', "").parse().ok().filter(|offset| *offset >= 0);
@@ -138,11 +142,12 @@ fn delete_records(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, 
         }
         ["delete-before-time", time] => RecordsTo::Time(parse_time(time)?),
         ["free", size] => RecordsTo::Free(parse_size(size)?),
+        ["consumed"] => RecordsTo::Consumed,
         _ => {
-            return Err("Expected delete-before N, delete-before-time TIME or free SIZE.".to_owned());
+            return Err("Expected delete-before N, delete-before-time TIME, free SIZE or consumed.".to_owned());
         }
     };
-    Ok(AdminRequest::DeleteRecords { partition, to })
+    AdminRequest::deletion(&name, to).map_err(|why| crate::present::text::sentence(&why))
 }
 
 /// Returns the partition of a `move` command that names no log dir, if the broker of its replica is known.
@@ -428,6 +433,7 @@ mod tests {
         assert_eq!(delete(&["free", "1GiB"]), Ok(line));
         let line = "delete-records a-b-1 --delete-before 12000".to_owned();
         assert_eq!(delete(&["a-b-1", "delete-before", "12,000"]), Ok(line));
+        assert_eq!(delete(&["clicks", "consumed"]), Ok("delete-records clicks --consumed".to_owned()));
         assert!(delete(&["delete-before", "-1"]).is_err());
         let move_it = |words: &[&str]| move_replica(words, subject(), &[]).map(|request| request.command_text());
         assert_eq!(move_it(&["to", "/d2"]), Ok("move orders-7 --to /d2 --broker 3".to_owned()));

@@ -1,7 +1,7 @@
 //! Applies a plan to the running cluster: checks it, saves the old values, makes the change, reads it back and audits
 //! it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,9 @@ use super::freed::AppliedChange;
 use super::gate::Gate;
 use super::route::Route;
 use super::throttle::Balancing;
-use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, Deleted, Recipient};
+use crate::client::{
+    Alter, Client, ClientError, ConfigChange, ConfigOrigin, ConfigResource, Deleted, Deletions, Recipient,
+};
 use crate::engine::{ActiveChange, AuditAction, ClusterStore, Confirmed, EngineError, LiveStore, Who, audit_change};
 use crate::ops::leaders::next_step::reports_after;
 use crate::ops::leaders::{elect, keep, reassignments, reset};
@@ -26,7 +28,8 @@ use crate::plan::{
 use crate::present::admin;
 use crate::present::admin::ResultLine;
 use crate::present::leaders::{self, ClientReport};
-use crate::terms::Timestamp;
+use crate::present::text::topic_list;
+use crate::terms::{Timestamp, TopicPartition};
 
 /// How long a config change may take to reach every broker.
 const READ_BACK_TIMEOUT: Duration = Duration::from_secs(15);
@@ -100,6 +103,7 @@ pub(crate) async fn run(
     let mut applied = match &plan.change {
         AdminChange::Live(live) => apply.change_live(live, end).await?,
         AdminChange::Cluster(cluster) => apply.change_cluster(cluster).await?,
+        AdminChange::Combined(combined) if combined.deletes_records() => apply.delete_records(combined).await?,
         AdminChange::Combined(combined) => apply.change_combined(combined).await?,
     };
     if let Err(error) = super::pending::forget_replaced(context, plan) {
@@ -199,6 +203,29 @@ impl Apply<'_> {
         };
         let change = Some(AppliedChange::of(plan, &result));
         Ok(AppliedPlan { result, loss: loss.clone(), change, reports: Vec::new() })
+    }
+
+    async fn delete_records(&self, plan: &CombinedPlan) -> Result<AppliedPlan, OpError> {
+        let (cuts, mut loss) = (plan.cuts(), self.gate.plan.loss.clone());
+        // krescue may be killed, and the account is the only record of what each partition has lost.
+        self.audit("begun".to_owned(), Some(&loss))?;
+        let Deletions { done, error } = self.gate.client.delete_records(&cuts).await;
+        let mut result = deletion_result(&done);
+        if let Some(error) = error {
+            let failed: Vec<_> = cuts.keys().filter(|it| !done.contains_key(it)).map(ToString::to_string).collect();
+            if error.is_definite() {
+                loss.entries.retain(|entry| !failed.contains(&entry.partition));
+            }
+            if done.is_empty() {
+                self.audit_failure(&error.in_one_line(), Some(&loss));
+                let doubt = (!error.is_definite()).then_some("The brokers may have applied the change anyway.");
+                return Err(doubt.into_iter().fold(OpError::from(error), OpError::hint));
+            }
+            let names = topic_list(failed.iter().map(String::as_str));
+            result.left.push(format!("the deletion in {names} was not confirmed: {}", error.in_one_line()));
+        }
+        result.left.extend(admin::combined::skipped_text(plan));
+        Ok(AppliedPlan { result, loss, change: None, reports: Vec::new() })
     }
 
     /// Changes one part after the other. After a failure, exactly those that may have changed have saved values.
@@ -325,16 +352,10 @@ async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Res
         return Ok(result);
     }
     let text = match act {
-        LiveAction::DeleteRecords { partition, before, .. } => match client.delete_records(partition, *before).await? {
-            Deleted::Everywhere(low) => {
-                format!("{partition} now starts at offset {low} on every live replica")
-            }
-            Deleted::OnLeader(low) => {
-                let done = format!("{partition} now starts at offset {low} on its leader");
-                let left = "some followers have not confirmed yet; they will on their next fetch";
-                return Ok(ApplyResult::new(vec![done], vec![left.to_owned()]));
-            }
-        },
+        LiveAction::DeleteRecords { partition, before, .. } => {
+            let Deletions { done, error } = client.delete_records(&[(partition.clone(), *before)].into()).await;
+            return error.map_or_else(|| Ok(deletion_result(&done)), Err);
+        }
         LiveAction::MoveReplica { partition, broker, from, to } => {
             client.move_replica(*broker, partition, Path::new(to)).await?;
             match end {
@@ -359,6 +380,22 @@ async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Res
         LiveAction::TopicConfigs { .. } | LiveAction::Cordon { .. } | LiveAction::Balance(_) => String::new(),
     };
     Ok(ApplyResult::all(vec![text]))
+}
+
+fn deletion_result(done: &BTreeMap<TopicPartition, Deleted>) -> ApplyResult {
+    let mut left = Vec::new();
+    let mut replicas = "on every live replica";
+    if done.values().any(|it| matches!(it, Deleted::OnLeader(_))) {
+        left.push("some followers have not confirmed yet; they will on their next fetch".to_owned());
+        replicas = if done.len() == 1 { "on its leader" } else { "on their leaders" };
+    }
+    let text = match Vec::from_iter(done).as_slice() {
+        [(partition, Deleted::Everywhere(low) | Deleted::OnLeader(low))] => {
+            format!("{partition} now starts at offset {low} {replicas}")
+        }
+        all => format!("{} partitions now start at the planned offsets {replicas}", all.len()),
+    };
+    ApplyResult::new(vec![text], left)
 }
 
 /// Returns the resource and the config changes of an action, or `None` if it changes no config.

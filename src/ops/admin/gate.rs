@@ -7,16 +7,19 @@ use super::apply::FROM_DASHBOARD;
 use super::cleaner_room::check_cleaner_room;
 use super::facts::{own_value, producer_quotas, topic_values};
 use super::groups::first_difference;
+use super::groups_below::Readers;
 use super::plan::{is_recreated, topic_id};
 use super::route::Route;
 use super::workflow::krescue_command;
-use crate::client::Client;
+use crate::client::{Client, topic_names};
 use crate::engine::{Confirmed, audit_refusal};
 use crate::ops::cluster::connection::confirm_cluster;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{
     AdminChange, AdminPlan, CORDONED_LOG_DIRS, ClusterAction, ClusterPlan, ClusterRequest, LiveAction, LivePlan,
+    RecordsTo,
 };
+use crate::terms::Offset;
 
 /// A plan and the cluster that it would change.
 pub(crate) struct Gate<'a> {
@@ -34,6 +37,7 @@ impl Gate<'_> {
             return Err(OpError::refused(why).code(ErrorCode::ReadOnly));
         }
         self.check_unchanged().await?;
+        self.check_still_consumed().await?;
         for part in self.plan.parts() {
             check_cleaner_room(self.context, self.client, part).await?;
         }
@@ -77,6 +81,14 @@ impl Gate<'_> {
         confirm_cluster(client, self.plan.cluster_id(), metadata.cluster_id.as_deref())?;
         match &self.plan.change {
             AdminChange::Live(plan) => self.check_live_values(plan).await,
+            AdminChange::Combined(plan) if plan.deletes_records() => {
+                // The partitions of a topic share its id, which is all that a deletion depends on.
+                let topics = plan.parts.chunk_by(|a, b| a.topic() == b.topic());
+                for part in topics.filter_map(<[_]>::first) {
+                    self.check_live_values(part).await?;
+                }
+                Ok(())
+            }
             AdminChange::Cluster(plan) => self.check_cluster_state(plan).await,
             AdminChange::Combined(plan) => {
                 for part in &plan.parts {
@@ -90,6 +102,29 @@ impl Gate<'_> {
                 Ok(())
             }
         }
+    }
+
+    /// Refuses to delete the consumed records if a group has since gone back to them, or has begun to read the topic.
+    async fn check_still_consumed(&self) -> Result<(), OpError> {
+        let losing = self.plan.parts().iter().filter(|part| !part.changes_nothing());
+        let cuts = losing.filter_map(|part| match &part.act {
+            LiveAction::DeleteRecords { partition, before, found_by: Some(RecordsTo::Consumed), .. } => {
+                Some((partition, *before))
+            }
+            _ => None,
+        });
+        let cuts: Vec<_> = cuts.collect();
+        if cuts.is_empty() {
+            return Ok(());
+        }
+        let metadata = self.client.metadata(Some(&topic_names(cuts.iter().map(|it| it.0)))).await?;
+        let readers = Readers::ask(self.client, &metadata).await?;
+        for (partition, before) in cuts {
+            if !readers.consumed(partition, Offset(i64::MAX)).is_ok_and(|consumed| consumed >= before) {
+                return Err(self.stale(&format!("what the groups have read in {partition}")));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the refusal of a plan that was made before `what` changed.

@@ -1,10 +1,12 @@
 //! Finds the consumer groups that have not read the records that a plan deletes.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::loss::DeletedRanges;
-use crate::client::{Client, ClientError, Committed, ListedGroup};
+use crate::client::{Client, ClientError, ClusterMetadata, Committed, ListedGroup};
 use crate::plan::GroupBelow;
 use crate::plan::cleanup::GroupCommits;
-use crate::terms::TopicPartition;
+use crate::terms::{Offset, TopicPartition};
 
 /// The most groups that are checked on one broker.
 const MAX_GROUPS: usize = 1000;
@@ -83,6 +85,44 @@ pub(crate) async fn group_commits(client: &Client, partitions: &[TopicPartition]
     }
     found.unread = listed.unread;
     Ok(found)
+}
+
+/// The consumer groups that read some topics, and how far.
+pub(super) struct Readers {
+    pub(super) commits: GroupCommits,
+    /// The groups that read each topic.
+    of_topic: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Readers {
+    /// Asks about all partitions in `metadata`, because a commit in any of them makes a group a reader of the topic.
+    pub(super) async fn ask(client: &Client, metadata: &ClusterMetadata) -> Result<Self, ClientError> {
+        let commits = group_commits(client, &Vec::from_iter(metadata.partitions.keys().cloned())).await?;
+        let mut of_topic: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for (partition, groups) in &commits.committed {
+            of_topic.entry(partition.topic.clone()).or_default().extend(groups.keys().cloned());
+        }
+        Ok(Self { commits, of_topic })
+    }
+
+    /// Returns the offset before which every group has read `partition`, or a phrase that says why it is unknown.
+    pub(super) fn consumed(&self, partition: &TopicPartition, high_watermark: Offset) -> Result<Offset, String> {
+        if let Some(why) = self.commits.unread.first() {
+            return Err(format!("not all consumer groups are known: {why}"));
+        }
+        let mut offsets = Vec::new();
+        for group in self.of_topic.get(&partition.topic).into_iter().flatten() {
+            match self.commits.committed.get(partition).and_then(|groups| groups.get(group)) {
+                None => return Err(format!("group {group} reads the topic but has no commit in this partition")),
+                // The commit is of records that were truncated, so it says nothing about those that are there now.
+                Some(offset) if *offset > high_watermark => {
+                    return Err(format!("the commit of group {group} is after the end of the log"));
+                }
+                Some(offset) => offsets.push(*offset),
+            }
+        }
+        offsets.into_iter().min().ok_or_else(|| "no consumer group has committed an offset in the topic".to_owned())
+    }
 }
 
 /// The groups of all brokers.

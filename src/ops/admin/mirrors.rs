@@ -23,43 +23,62 @@ pub(crate) async fn mirrors_below(
     if cuts.is_some_and(|cuts| cuts.values().all(|(start, cut)| cut <= start)) {
         return Ok(LiveMirrors::default());
     }
-    let facts = read_copied(client, clock::now()).await?;
-    let mirrors: Vec<CopiedTo> =
-        copied_to(&facts).into_iter().filter(|mirror| mirror.partitions.contains_key(topic)).collect();
-    let mut unread = unread(&facts, topic);
-    if may_be_mirrored(topic) && client.topics_may_be_hidden().await? {
-        let text = "ACLs may hide MirrorMaker 2's topics: this client may not describe every topic";
-        unread.push(text.to_owned());
+    Ok(Mirrors::read(client, may_be_mirrored(topic)).await?.below(topic, cuts))
+}
+
+/// What the cluster shows about its mirrors.
+pub(super) struct Mirrors {
+    facts: ClusterFacts,
+    copied: Vec<CopiedTo>,
+    may_be_hidden: bool,
+}
+
+impl Mirrors {
+    /// Checks the ACLs only if `may_be_mirrored` holds for a topic in question.
+    pub(super) async fn read(client: &Client, may_be_mirrored: bool) -> Result<Self, ClientError> {
+        let facts = read_copied(client, clock::now()).await?;
+        let may_be_hidden = may_be_mirrored && client.topics_may_be_hidden().await?;
+        Ok(Self { copied: copied_to(&facts), facts, may_be_hidden })
     }
-    let Some(cuts) = cuts else {
-        unread.extend(mirrors.iter().map(|mirror| {
-            let mirror = &mirror.mirror;
-            format!(
-                "the mirror to {mirror} copies {topic}, but it is unknown which records will be deleted and \
-                 whether they were copied"
-            )
-        }));
-        return Ok(LiveMirrors { below: Vec::new(), unread });
-    };
-    let mut below = Vec::new();
-    for mirror in &mirrors {
-        for (partition, (start, cut)) in cuts {
-            let copied = mirror.copied(partition).flatten();
-            let first = copied.map_or(*start, |copied| copied.plus(1).max(*start));
-            let uncopied = u64::try_from(cut.0 - first.0).unwrap_or(0);
-            if uncopied > 0 {
-                below.push(MirrorBelow {
-                    mirror: mirror.mirror.clone(),
-                    partition: partition.clone(),
-                    copied,
-                    uncopied,
-                    last_sync: mirror.last_sync,
-                });
+
+    /// Works like [`mirrors_below`].
+    pub(super) fn below(&self, topic: &str, cuts: Option<&DeletedRanges>) -> LiveMirrors {
+        let mirrors = self.copied.iter().filter(|mirror| mirror.partitions.contains_key(topic));
+        let mut unread = unread(&self.facts, topic);
+        if may_be_mirrored(topic) && self.may_be_hidden {
+            let text = "ACLs may hide MirrorMaker 2's topics: this client may not describe every topic";
+            unread.push(text.to_owned());
+        }
+        let Some(cuts) = cuts else {
+            unread.extend(mirrors.map(|mirror| {
+                let mirror = &mirror.mirror;
+                format!(
+                    "the mirror to {mirror} copies {topic}, but it is unknown which records will be deleted and \
+                     whether they were copied"
+                )
+            }));
+            return LiveMirrors { below: Vec::new(), unread };
+        };
+        let mut below = Vec::new();
+        for mirror in mirrors {
+            for (partition, (start, cut)) in cuts {
+                let copied = mirror.copied(partition).flatten();
+                let first = copied.map_or(*start, |copied| copied.plus(1).max(*start));
+                let uncopied = u64::try_from(cut.0 - first.0).unwrap_or(0);
+                if uncopied > 0 {
+                    below.push(MirrorBelow {
+                        mirror: mirror.mirror.clone(),
+                        partition: partition.clone(),
+                        copied,
+                        uncopied,
+                        last_sync: mirror.last_sync,
+                    });
+                }
             }
         }
+        below.sort();
+        LiveMirrors { below, unread }
     }
-    below.sort();
-    Ok(LiveMirrors { below, unread })
 }
 
 /// Describes the mirrors that may copy `topic` but whose offset syncs are unreadable or on another cluster.

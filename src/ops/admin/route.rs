@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::account::LiveDraft;
 use super::apply::{self, AppliedPlan, MoveEnd};
 use super::gate::Gate;
-use super::plan::{plan_quota, plan_request, plan_topics};
+use super::plan::{plan_deletions, plan_quota, plan_request, plan_topics};
 use super::retained::retained;
 use super::topic_operator;
 use super::workflow::{client_options, krescue_command};
@@ -66,6 +66,12 @@ impl<'a> Route<'a> {
     /// Returns the plan without the figures that only its review needs.
     pub(super) async fn draft(self, request: &ChangeRequest) -> Result<AdminPlan, OpError> {
         Ok(match &in_broker_paths(request) {
+            ChangeRequest::Live(request) if request.deletion_parts().is_some() => {
+                plan_deletions(self.client, std::slice::from_ref(request)).await?
+            }
+            ChangeRequest::Topics(requests) if requests.first().is_some_and(|it| it.deletion_parts().is_some()) => {
+                plan_deletions(self.client, requests).await?
+            }
             ChangeRequest::Topics(requests) => plan_topics(self.context, self.client, requests).await?,
             ChangeRequest::Live(AdminRequest::Quota { client_id, cap }) => {
                 plan_quota(self.context, self.client, client_id.as_deref(), *cap).await?

@@ -5,10 +5,10 @@
 use std::sync::Arc;
 
 use super::combined::topics_command;
-use super::{AdminRequest, ClusterPlan, ClusterRequest, CombinedPlan, LivePlan, Retained};
+use super::{AdminRequest, ClusterPlan, ClusterRequest, CombinedPlan, LivePlan, RecordsTo, Retained};
 use crate::plan::Class;
 use crate::plan::loss::LossAccount;
-use crate::terms::CommandLine;
+use crate::terms::{CommandLine, Offset, TopicPartition};
 
 /// The format in which a plan is stored. Each has its own folder in the state dir.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,6 +23,7 @@ pub(crate) enum ChangeRequest {
     Live(AdminRequest),
     Cluster(ClusterRequest),
     /// A config change for each of several topics, or a restore for each. All changes reset the same keys.
+    /// Or deletions of records in several places: each before an offset, or all up to the same point.
     Topics(Vec<AdminRequest>),
 }
 
@@ -44,6 +45,14 @@ impl ChangeRequest {
         Self::all(
             changes.into_iter().map(|(topic, set)| AdminRequest::Configs { topic, set, reset: Vec::new() }).collect(),
         )
+    }
+
+    /// Returns the request that deletes the records before each offset. Of two offsets for a partition, the lower counts.
+    pub(crate) fn delete_records(mut cuts: Vec<(TopicPartition, Offset)>) -> Self {
+        cuts.sort_unstable();
+        cuts.dedup_by(|later, first| later.0 == first.0);
+        let request = |(partition, before)| AdminRequest::DeleteRecords { partition, to: RecordsTo::Offset(before) };
+        Self::all(cuts.into_iter().map(request).collect())
     }
 
     /// Returns one request for `requests`. Several must be as [`Self::Topics`] describes.
@@ -80,9 +89,11 @@ impl ChangeRequest {
 
     /// Checks whether a stored plan does what was requested.
     pub(crate) fn is_met_by(&self, plan: &AdminPlan) -> bool {
+        let combines = |all: &[AdminRequest]| matches!(&plan.change, AdminChange::Combined(it) if it.meets(all));
         match self {
+            Self::Live(request @ AdminRequest::DeleteTopicRecords { .. }) => combines(std::slice::from_ref(request)),
             Self::Live(request) => matches!(plan.parts(), [only] if request.is_met_by(only)),
-            Self::Topics(requests) => matches!(&plan.change, AdminChange::Combined(it) if it.meets(requests)),
+            Self::Topics(requests) => combines(requests),
             Self::Cluster(request) => plan.request() == Some(request),
         }
     }

@@ -1,20 +1,24 @@
-//! A plan that makes several changes with one confirmation and one undo: of several topics, or of several quota levels.
+//! A plan that makes several changes with one confirmation and one undo: of several topics, partitions or quota levels.
+
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{AdminRequest, LivePlan, QuotaChange};
+use super::plan::kafka_delete_command;
+use super::{AdminRequest, LiveAction, LivePlan, QuotaChange, RecordsTo};
 use crate::plan::{Class, sha256};
 use crate::terms::command_line::Builder;
 use crate::terms::command_line::grammar::Retention;
-use crate::terms::{CommandLine, shell};
+use crate::terms::{CommandLine, Offset, TopicPartition, shell};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CombinedPlan {
     /// The change of each topic, or the one change of a client id's quota. Each is saved like a plan of its own.
+    /// Or the deletion of records in each partition.
     pub(crate) parts: Vec<LivePlan>,
     /// The changes of the levels that would override that quota.
     pub(crate) quotas: Vec<QuotaChange>,
-    /// The topics of a restore that have nothing to restore.
+    /// The topics of a restore that have nothing to restore, or the partitions of a deletion that have no leader.
     pub(crate) skipped: Vec<String>,
 }
 
@@ -46,7 +50,31 @@ impl CombinedPlan {
         self.parts.first().filter(|it| it.topic().is_none())
     }
 
+    /// Checks whether the parts delete records from partitions.
+    pub(crate) fn deletes_records(&self) -> bool {
+        self.parts.first().is_some_and(|it| matches!(it.act, LiveAction::DeleteRecords { .. }))
+    }
+
+    /// Returns the first offset that is kept in each partition that loses records.
+    pub(crate) fn cuts(&self) -> BTreeMap<TopicPartition, Offset> {
+        let cuts = self.parts.iter().filter_map(|part| match &part.act {
+            LiveAction::DeleteRecords { partition, before, .. } if !part.changes_nothing() => {
+                Some((partition.clone(), *before))
+            }
+            _ => None,
+        });
+        cuts.collect()
+    }
+
     pub(super) fn meets(&self, requests: &[AdminRequest]) -> bool {
+        if self.deletes_records() {
+            let is_planned = |request: &AdminRequest| {
+                let is_skipped = request.deletion_parts().is_some_and(|(name, _)| self.skipped.contains(&name));
+                is_skipped || self.parts.iter().any(|part| request.is_met_by(part))
+            };
+            let is_requested = |part| requests.iter().any(|request| request.is_met_by(part));
+            return requests.iter().all(is_planned) && self.parts.iter().all(is_requested);
+        }
         let is_met = |request: &AdminRequest| {
             matches!(request, AdminRequest::Restore { topic } if self.skipped.contains(topic))
                 || self.parts.iter().any(|part| request.is_met_by(part))
@@ -56,6 +84,9 @@ impl CombinedPlan {
 
     /// Returns the equivalent commands for Kafka's own tools. `options` are the connection options.
     pub(crate) fn kafka_command(&self, options: &str) -> String {
+        if self.deletes_records() {
+            return kafka_delete_command(options, &self.cuts());
+        }
         let quotas = self.quotas.iter().map(|it| {
             let change = it.bytes_per_s.map_or_else(
                 || "--delete-config producer_byte_rate".to_owned(),
@@ -69,6 +100,9 @@ impl CombinedPlan {
 
 /// Returns the command for the requests of several topics. A value that not all topics get has its topic in front.
 pub(super) fn topics_command(requests: &[AdminRequest]) -> CommandLine {
+    if let Some((_, to)) = requests.first().and_then(AdminRequest::deletion_parts) {
+        return deletions_command(requests, to);
+    }
     let (mut line, mut configs) = (CommandLine::retention(), Vec::new());
     for request in requests {
         if let AdminRequest::Configs { topic, .. } | AdminRequest::Restore { topic } = request {
@@ -89,6 +123,33 @@ pub(super) fn topics_command(requests: &[AdminRequest]) -> CommandLine {
         }
     }
     line.each(reset, Builder::<Retention>::reset).build()
+}
+
+/// Returns the command for several deletions. Offsets are listed as `TOPIC:PARTITION=OFFSET,PARTITION=OFFSET`.
+fn deletions_command(requests: &[AdminRequest], to: RecordsTo) -> CommandLine {
+    let line = CommandLine::delete_records();
+    if !matches!(to, RecordsTo::Offset(_)) {
+        let names = requests.iter().filter_map(AdminRequest::deletion_parts);
+        return to.added_to(line.each(names, |line, (name, _)| line.partition(name)));
+    }
+    let mut topics: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for request in requests {
+        if let AdminRequest::DeleteRecords { partition, to: RecordsTo::Offset(before) } = request {
+            topics.entry(&partition.topic).or_default().push(format!("{}={}", partition.partition, before.0));
+        }
+    }
+    line.each(topics, |line, (topic, cuts)| line.partition([topic, &cuts.join(",")].join(":"))).build()
+}
+
+/// Parses the offsets of one topic, as [`deletions_command`] lists them.
+pub(crate) fn parse_cuts(text: &str) -> Option<Vec<(TopicPartition, Offset)>> {
+    let (topic, cuts) = text.split_once(':')?;
+    let cuts = cuts.split(',').map(|cut| {
+        let (number, offset) = cut.split_once('=')?;
+        let (number, offset): (i32, i64) = (number.parse().ok()?, offset.parse().ok()?);
+        (!topic.is_empty() && number >= 0 && offset >= 0).then(|| (TopicPartition::new(topic, number), Offset(offset)))
+    });
+    cuts.collect()
 }
 
 /// Returns `KEY=VALUE` in the largest unit that keeps the value exact.

@@ -18,7 +18,7 @@ mod transaction;
 
 pub(crate) use change::{AdminChange, AdminPlan, ChangeRequest, PlanFormat};
 pub(crate) use cluster::{ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment, ReplicaOrder};
-pub(crate) use combined::{Combination, CombinedPlan};
+pub(crate) use combined::{Combination, CombinedPlan, parse_cuts};
 pub(crate) use freed::{FALLBACK_TIMEOUT_MS, FreeingProgress, ReplicaSize, freed_by_broker};
 pub(crate) use groups::{GroupPosition, GroupPositions, SavedCommit};
 pub(crate) use mirrors::{LiveMirrors, MirrorBelow};

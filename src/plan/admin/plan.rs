@@ -85,7 +85,7 @@ pub enum LiveAction {
         before: Offset,
         /// The log start offset at planning time.
         log_start: Offset,
-        /// The time or size from which `before` was computed. `None` if the operator gave the offset.
+        /// The request from which `before` was computed. `None` if the operator gave the offset.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         found_by: Option<RecordsTo>,
     },
@@ -219,7 +219,7 @@ impl LivePlan {
     }
 
     /// Checks whether the cluster already is as the plan would leave it. A restore always drops its saved values.
-    pub(super) fn changes_nothing(&self) -> bool {
+    pub(crate) fn changes_nothing(&self) -> bool {
         match &self.act {
             _ if self.restores.is_some() => false,
             LiveAction::TopicConfigs { changes, .. } => changes.iter().all(|it| it.value == it.before),
@@ -347,17 +347,7 @@ impl LivePlan {
                 );
                 format!("kafka-configs.sh {options} {entity}{}", config_flags(changes))
             }
-            LiveAction::DeleteRecords { partition, before, .. } => {
-                let topic = serde_json::Value::from(partition.topic.as_str());
-                let json = format!(
-                    "{{\"version\":1,\"partitions\":[{{\"topic\":{topic},\"partition\":{},\"offset\":{before}}}]}}",
-                    partition.partition
-                );
-                format!(
-                    "echo {} > cut.json; kafka-delete-records.sh {options} --offset-json-file cut.json",
-                    shell::quote(json)
-                )
-            }
+            LiveAction::DeleteRecords { partition, before, .. } => kafka_delete_command(options, [(partition, before)]),
             LiveAction::MoveReplica { partition, broker, to, .. } => format!(
                 "{} (with \"topic\":\"{}\", \"partition\":{}, and for broker {broker} in \"log_dirs\" \"{to}\", \
                  for the others \"any\")",
@@ -392,6 +382,19 @@ impl LivePlan {
             ),
         }
     }
+}
+
+/// Returns the command with which Kafka's own tools delete the records before each offset.
+pub(super) fn kafka_delete_command<'a>(
+    options: &str,
+    cuts: impl IntoIterator<Item = (&'a TopicPartition, &'a Offset)>,
+) -> String {
+    let cuts = cuts.into_iter().map(|(partition, before)| {
+        let topic = serde_json::Value::from(partition.topic.as_str());
+        format!("{{\"topic\":{topic},\"partition\":{},\"offset\":{before}}}", partition.partition)
+    });
+    let json = format!("{{\"version\":1,\"partitions\":[{}]}}", cuts.collect::<Vec<_>>().join(","));
+    format!("echo {} > cut.json; kafka-delete-records.sh {options} --offset-json-file cut.json", shell::quote(json))
 }
 
 fn inverted(change: &KeyChange) -> KeyChange {

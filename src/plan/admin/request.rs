@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::plan::{LiveAction, LivePlan};
+use crate::plan::parse_partition;
 use crate::terms::command_line::Builder;
-use crate::terms::command_line::grammar::{Cordon, Quota, Retention};
+use crate::terms::command_line::grammar::{Cordon, DeleteRecords, Quota, Retention};
 use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition, shell};
 
 /// A requested change. Planning it requires querying the cluster.
@@ -27,6 +28,12 @@ pub enum AdminRequest {
     DeleteRecords {
         partition: TopicPartition,
         /// The point up to which records are deleted.
+        to: RecordsTo,
+    },
+    /// Delete records from the start of every partition of a topic.
+    DeleteTopicRecords {
+        topic: String,
+        /// A time, or [`RecordsTo::Consumed`].
         to: RecordsTo,
     },
     /// Move a replica to another log dir of its broker.
@@ -75,6 +82,8 @@ pub enum RecordsTo {
     Time(Timestamp),
     /// Delete about this many bytes from each replica, estimated from the average record size.
     Free(u64),
+    /// Delete the records that every consumer group of the topic has read.
+    Consumed,
 }
 
 /// A requested producer quota.
@@ -87,7 +96,49 @@ pub enum QuotaLimit {
     Restore,
 }
 
+impl RecordsTo {
+    pub(super) fn added_to(self, line: Builder<DeleteRecords>) -> CommandLine {
+        match self {
+            Self::Offset(offset) => line.delete_before(offset).build(),
+            Self::Time(time) => line.delete_before_time(time.0).build(),
+            Self::Free(bytes) => line.free(bytes).build(),
+            Self::Consumed => line.consumed().build(),
+        }
+    }
+}
+
 impl AdminRequest {
+    /// Returns the deletion in the partition or the topic `name`. A topic that looks like a partition ends with a colon.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message fragment if `name` is a topic and `to` makes sense only for a partition.
+    pub(crate) fn deletion(name: &str, to: RecordsTo) -> Result<Self, String> {
+        let error = match parse_partition(name) {
+            Ok(partition) => return Ok(Self::DeleteRecords { partition, to }),
+            Err(error) => error,
+        };
+        let topic = name.strip_suffix(':').unwrap_or(name);
+        if topic.is_empty() || topic.contains([':', '/', '=']) {
+            return Err(format!("invalid name {name}: {error}"));
+        }
+        match to {
+            RecordsTo::Time(_) | RecordsTo::Consumed => Ok(Self::DeleteTopicRecords { topic: topic.to_owned(), to }),
+            RecordsTo::Offset(_) | RecordsTo::Free(_) => {
+                Err(format!("an offset or a size needs a partition, such as {topic}-0"))
+            }
+        }
+    }
+
+    /// Returns the argument that [`Self::deletion`] takes, and its limit, if the request deletes records.
+    pub(crate) fn deletion_parts(&self) -> Option<(String, RecordsTo)> {
+        match self {
+            Self::DeleteRecords { partition, to } => Some((partition.to_string(), *to)),
+            Self::DeleteTopicRecords { topic, to } => Some((topic_argument(topic), *to)),
+            _ => None,
+        }
+    }
+
     /// Returns whether `plan` fulfills this request. A `Configs` request without keys matches any config change of its
     /// topic.
     pub(crate) fn is_met_by(&self, plan: &LivePlan) -> bool {
@@ -104,6 +155,9 @@ impl AdminRequest {
                 Self::DeleteRecords { partition, to },
                 LiveAction::DeleteRecords { partition: of, before, found_by, .. },
             ) => partition == of && (*to == RecordsTo::Offset(*before) || Some(*to) == *found_by),
+            (Self::DeleteTopicRecords { topic, to }, LiveAction::DeleteRecords { partition, found_by, .. }) => {
+                *topic == partition.topic && Some(*to) == *found_by
+            }
             (
                 Self::Move { partition, broker, to },
                 LiveAction::MoveReplica { partition: of, broker: on, from, to: dir },
@@ -148,13 +202,9 @@ impl AdminRequest {
                 .each(reset, Builder::<Retention>::reset)
                 .build(),
             Self::Restore { topic } => retention(topic).restore().build(),
-            Self::DeleteRecords { partition, to } => {
-                let line = CommandLine::delete_records().partition(partition);
-                match to {
-                    RecordsTo::Offset(offset) => line.delete_before(*offset).build(),
-                    RecordsTo::Time(time) => line.delete_before_time(time.0).build(),
-                    RecordsTo::Free(bytes) => line.free(*bytes).build(),
-                }
+            Self::DeleteRecords { partition, to } => to.added_to(CommandLine::delete_records().partition(partition)),
+            Self::DeleteTopicRecords { topic, to } => {
+                to.added_to(CommandLine::delete_records().partition(topic_argument(topic)))
             }
             Self::Move { partition, broker, to } => {
                 let line = CommandLine::move_replica().partition(partition);
@@ -183,6 +233,11 @@ impl AdminRequest {
             }
         }
     }
+}
+
+/// Returns the name of a topic where a partition may stand too.
+fn topic_argument(topic: &str) -> String {
+    if parse_partition(topic).is_ok() { format!("{topic}:") } else { shell::name_argument(topic) }
 }
 
 impl LivePlan {

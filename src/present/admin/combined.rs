@@ -9,7 +9,7 @@ use crate::plan::{AdminPlan, Class, CombinedPlan, LiveAction, LivePlan, Retained
 use crate::present::account::brief;
 use crate::present::confirm::{Confirmation, Phrase};
 use crate::present::plan_line::{PlanLine, Tone, first_few, line};
-use crate::present::text::{bytes, count, plural, topic_list, with_period};
+use crate::present::text::{bytes, count, plural, sentence, topic_list, with_period};
 
 /// The brief review lists this many topics, so that it fits 24 lines with its prompt.
 const MAX_TOPICS: usize = 6;
@@ -21,6 +21,7 @@ fn object(plan: &CombinedPlan) -> String {
 pub(super) fn action_text(plan: &CombinedPlan) -> String {
     match plan.quota() {
         Some(_) => audit_text(plan),
+        None if plan.deletes_records() => super::deletions::action_text(plan),
         None if plan.parts.iter().any(LivePlan::can_be_restored) => format!("change the config of {}", object(plan)),
         None => format!("restore the previous config of {}", object(plan)),
     }
@@ -28,7 +29,8 @@ pub(super) fn action_text(plan: &CombinedPlan) -> String {
 
 /// Returns a plan with all of its old and new values in one line.
 pub(crate) fn audit_text(plan: &CombinedPlan) -> String {
-    let parts = plan.parts.iter().map(LivePlan::description);
+    let parts = plan.parts.iter().filter(|it| !plan.deletes_records() || !it.changes_nothing());
+    let parts = parts.map(LivePlan::description);
     parts.chain(plan.quotas.iter().map(quotas::change_text)).collect::<Vec<_>>().join("; ")
 }
 
@@ -138,9 +140,18 @@ pub(super) fn changes(plan: &CombinedPlan) -> Vec<PlanLine> {
     merged(plan, |it| vec![("Changes", change_text(it))])
 }
 
-fn skipped_line(plan: &CombinedPlan) -> Option<PlanLine> {
+/// Says what the plan leaves out, if anything.
+pub(crate) fn skipped_text(plan: &CombinedPlan) -> Option<String> {
+    plan.skipped.first()?;
     let names = topic_list(plan.skipped.iter().map(String::as_str));
-    (!plan.skipped.is_empty()).then(|| line("Note", Tone::Warn, format!("There is nothing to restore for {names}.")))
+    if plan.deletes_records() {
+        return Some(format!("without a leader, no record is deleted in {names}"));
+    }
+    Some(format!("there is nothing to restore for {names}"))
+}
+
+fn skipped_line(plan: &CombinedPlan) -> Option<PlanLine> {
+    skipped_text(plan).map(|text| line("Note", Tone::Warn, sentence(&text)))
 }
 
 pub(super) fn effects(plan: &CombinedPlan) -> Vec<PlanLine> {

@@ -1,6 +1,7 @@
 //! The text about changes to the running cluster, for the command line and the dashboard.
 
 pub(crate) mod combined;
+mod deletions;
 pub(crate) mod freed;
 pub(crate) mod freeing;
 mod next_check;

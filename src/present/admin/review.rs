@@ -1,7 +1,7 @@
 //! The parts of the review of a plan that changes the running cluster.
 
-use super::combined;
 use super::report::{change_text, changed_values, plan_effects, plan_title};
+use super::{combined, deletions};
 use crate::plan::loss::{LossAccount, LossEvidence};
 use crate::plan::{AdminChange, AdminPlan, Class, ClusterPlan, CombinedPlan, LiveAction, LivePlan};
 use crate::present::account::{brief, claim};
@@ -21,6 +21,7 @@ enum Layout<'a> {
     Live(&'a LivePlan),
     Cluster(&'a ClusterPlan),
     Topics(&'a CombinedPlan),
+    Deletions(&'a CombinedPlan),
 }
 
 impl<'a> Layout<'a> {
@@ -28,6 +29,7 @@ impl<'a> Layout<'a> {
         match &plan.change {
             AdminChange::Live(live) => Self::Live(live),
             AdminChange::Cluster(cluster) => Self::Cluster(cluster),
+            AdminChange::Combined(all) if all.deletes_records() => Self::Deletions(all),
             AdminChange::Combined(all) => all.quota().map_or(Self::Topics(all), Self::Live),
         }
     }
@@ -47,7 +49,7 @@ pub(crate) fn headline(plan: &AdminPlan) -> String {
     match Layout::of(plan) {
         Layout::Live(live) => plan_title(live),
         Layout::Cluster(cluster) => sentence(&leaders::action_text(cluster)),
-        Layout::Topics(all) => sentence(&combined::action_text(all)),
+        Layout::Topics(all) | Layout::Deletions(all) => sentence(&combined::action_text(all)),
     }
 }
 
@@ -65,7 +67,9 @@ pub(in crate::present) fn risk(plan: &AdminPlan) -> Risk {
         _ if plan.loss.only_compacts_sooner() => None,
         Layout::Live(live) => admin::risk_label(live),
         Layout::Cluster(cluster) => leaders::risk_label(cluster),
-        Layout::Topics(all) => all.parts.iter().max_by_key(|it| it.class()).and_then(admin::risk_label),
+        Layout::Topics(all) | Layout::Deletions(all) => {
+            all.parts.iter().max_by_key(|it| it.class()).and_then(admin::risk_label)
+        }
     };
     let tone = match plan.class() {
         Class::A => Tone::Good,
@@ -81,6 +85,7 @@ pub(in crate::present) fn confirmation(plan: &AdminPlan, host: &str) -> Confirma
         Layout::Live(live) => Confirmation::of_live(live, &plan.loss, host),
         Layout::Cluster(cluster) => Confirmation::new(None, leaders::phrase(cluster)),
         Layout::Topics(all) => combined::confirmation(all, &plan.loss),
+        Layout::Deletions(all) => deletions::confirmation(all),
     }
 }
 
@@ -96,6 +101,7 @@ pub(in crate::present) fn rows(plan: &AdminPlan, risk: PlanLine, loss: Vec<PlanL
             )
         }
         Layout::Cluster(cluster) => (leaders::change_lines(cluster), note_lines(cluster)),
+        Layout::Deletions(all) => (deletions::changes(all), deletions::effects(all)),
         Layout::Topics(all) => {
             let undo = line("Undo", Tone::Plain, "krescue saves the previous values, and --restore sets all again.");
             let mut effects = combined::effects(all);
@@ -127,6 +133,13 @@ pub(in crate::present) fn brief(plan: &AdminPlan, risk: Risk, context: &ReviewCo
             notes: [combined::warnings(all), operator_lines(plan, "")].concat(),
             fold: format!("Details of plan {}", short_hash(&plan.hash)),
         },
+        Layout::Deletions(all) => BriefReview {
+            title: capitalized(&combined::action_text(all)),
+            risk,
+            effect: [deletions::brief_effect(all, &plan.loss), way_back(plan, context.is_lasting)].concat(),
+            notes: deletions::notes(all, ""),
+            fold: format!("Details of plan {}", short_hash(&plan.hash)),
+        },
         Layout::Cluster(cluster) => BriefReview {
             title: capitalized(&leaders::action_text(cluster)),
             risk,
@@ -141,6 +154,9 @@ pub(in crate::present) fn details(plan: &AdminPlan) -> Vec<PlanLine> {
     match Layout::of(plan) {
         Layout::Live(live) => live_details(live, &plan.loss, &plan.hash),
         Layout::Cluster(cluster) => [leaders::change_lines(cluster), account::detail_lines(&plan.loss)].concat(),
+        Layout::Deletions(all) => {
+            [deletions::changes(all), deletions::effects(all), account::detail_lines(&plan.loss)].concat()
+        }
         Layout::Topics(all) => {
             [combined::table(plan), combined::changes(all), combined::effects(all), account::detail_lines(&plan.loss)]
                 .concat()

@@ -201,6 +201,7 @@ grammar! {
         delete_before "--delete-before" ["100"],
         delete_before_time "--delete-before-time" ["1700000000000"],
         free "--free" ["1024"],
+        consumed "--consumed",
     }
     Demo(Demo demo "demo") { scenario ["large"], size "--size" ["8GiB"] }
     Dump(Dump dump "dump") { file ["00000000000000000000.log"] }

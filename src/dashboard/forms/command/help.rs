@@ -63,7 +63,7 @@ pub(crate) const COMMANDS: &[CommandHelp] = &[
     ),
     help(
         "delete-records",
-        "[PARTITION] delete-before N|delete-before-time TIME|free SIZE",
+        "[NAME] delete-before N|delete-before-time TIME|free SIZE|consumed",
         "Delete the oldest records on the running cluster",
     ),
     help("move", "[PARTITION] [to DIR|cancel]", "Move a replica to another log dir"),

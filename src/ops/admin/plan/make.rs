@@ -1,6 +1,6 @@
 //! The entry point for making a plan, and the checks that all plans share.
 
-use super::{configs, cordon, moves, quotas, records, saved_topic_changes};
+use super::{configs, cordon, moves, quotas, saved_topic_changes};
 use crate::client::{Alter, Client, ClientError};
 use crate::ops::admin::account::LiveDraft;
 use crate::ops::admin::apply::config_changes_of;
@@ -21,7 +21,9 @@ pub(crate) async fn plan_request(
     let LiveDraft { mut plan, loss } = match request {
         AdminRequest::Configs { topic, set, reset } => configs::set(client, topic, set, reset).await?,
         AdminRequest::Restore { topic } => configs::restore(context, client, topic).await?,
-        AdminRequest::DeleteRecords { partition, to } => records::plan(client, partition, *to).await?,
+        AdminRequest::DeleteRecords { .. } | AdminRequest::DeleteTopicRecords { .. } => {
+            return Err(OpError::usage("a deletion of records cannot share a plan with another change"));
+        }
         AdminRequest::Move { partition, broker, to } => {
             moves::plan(client, partition, *broker, to.as_deref()).await?.into()
         }

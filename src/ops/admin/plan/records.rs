@@ -1,118 +1,231 @@
-//! Plans to delete records from the start of a partition.
+//! Plans to delete records from the start of partitions. Each leader is asked about all of its partitions at once.
 
-use crate::client::{Client, OffsetSpec};
-use crate::ops::admin::account::{LiveDraft, name_offline_replicas};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::lossless_plan;
+use crate::client::{Client, ClusterMetadata, FirstSince, OffsetResult, OffsetSpec};
+use crate::mirror::may_be_mirrored;
+use crate::ops::admin::account::name_offline_replicas;
 use crate::ops::admin::facts::{sizes, unknown_partition};
-use crate::ops::admin::groups_below::groups_below;
+use crate::ops::admin::groups_below::{Readers, groups_below};
 use crate::ops::admin::loss::DeletedRanges;
-use crate::ops::admin::mirrors::mirrors_below;
+use crate::ops::admin::mirrors::Mirrors;
 use crate::ops::admin::split_transactions::name_split_transactions;
-use crate::ops::{OpError, clock};
-use crate::plan::loss::Unchecked;
+use crate::ops::{ErrorCode, OpError, clock};
+use crate::plan::loss::{LossAccount, Unchecked};
 use crate::plan::retention::surprise::USUAL_SKEW_MS;
-use crate::plan::{LiveAction, LiveLoss, LivePlan, RecordsTo};
-use crate::terms::{Offset, TopicPartition};
+use crate::plan::{
+    AdminChange, AdminPlan, AdminRequest, CombinedPlan, LiveAction, LiveLoss, LivePlan, RecordsTo, share_of,
+};
+use crate::terms::{CommandLine, Offset, Timestamp, TopicPartition, broker_login};
 
-/// Plans to delete the records before an offset or a time, or enough of them to free about a given size.
-pub(super) async fn plan(client: &Client, partition: &TopicPartition, to: RecordsTo) -> Result<LiveDraft, OpError> {
-    let metadata = client.metadata(Some(std::slice::from_ref(&partition.topic))).await?;
-    let known = metadata.partitions.get(partition).ok_or_else(|| unknown_partition(partition))?;
-    let leader = known.leader.ok_or_else(|| {
-        OpError::refused(format!("cannot delete records: {partition} has no leader"))
-            .hint("Start a broker that has a replica of it, then run this command again.")
-    })?;
-    let high_watermark = known_offset(client, leader, OffsetSpec::HighWatermark, partition).await?;
-    let log_start = known_offset(client, leader, OffsetSpec::LocalLogStart, partition).await?;
-    let size = sizes(client, leader).await.ok();
-    let size = size.and_then(|sizes| sizes.get(partition).copied());
-    let all = u64::try_from(high_watermark.0 - log_start.0).unwrap_or(0);
-    let before = match to {
-        RecordsTo::Offset(offset) => offset,
-        // Without a record that is new enough, all committed records are deleted.
-        RecordsTo::Time(time) => {
-            offset(client, leader, OffsetSpec::Since(time.0), partition).await?.unwrap_or(high_watermark)
-        }
-        RecordsTo::Free(bytes) => {
-            let size = size.filter(|size| *size > 0).ok_or_else(|| {
-                OpError::refused(format!("broker {leader} did not report the size of {partition}"))
-                    .hint("Give an offset or a time: --delete-before N, --delete-before-time TIME.")
-            })?;
-            let records = u128::from(bytes) * u128::from(all);
-            let records = records.div_ceil(u128::from(size)).min(u128::from(all));
-            Offset(log_start.0.saturating_add(i64::try_from(records).unwrap_or(i64::MAX)))
-        }
-    };
-    if before > high_watermark {
-        return Err(OpError::refused(format!(
-            "offset {before} is after the high watermark of {partition} ({high_watermark})"
-        ))
-        .hint(format!("Kafka deletes only committed records. Use --delete-before {high_watermark} or less.")));
-    }
-    let on_disk = u64::try_from(before.0 - log_start.0).unwrap_or(0);
-    // A tiered topic also loses the records that are only in remote storage.
-    let log_start = known_offset(client, leader, OffsetSpec::LogStart, partition).await?;
-    let deleted = u64::try_from(before.0 - log_start.0).unwrap_or(0);
-    let share = |size: u64| {
-        let part = u128::from(size) * u128::from(on_disk) / u128::from(all.max(1));
-        u64::try_from(part).unwrap_or(u64::MAX)
-    };
-    let cuts = DeletedRanges::from([(partition.clone(), (log_start, before))]);
-    let groups = groups_below(client, Some(&cuts), None).await?;
-    let future = OffsetSpec::Since(clock::now().0.saturating_add(USUAL_SKEW_MS));
-    // A search by time fails on a corrupt batch, which may be what this plan is meant to delete.
-    let future = offset(client, leader, future, partition).await.ok().flatten();
-    let unblocks = future.filter(|it| *it < before && before < high_watermark);
-    let mut made = LiveDraft::from(LivePlan {
-        schema: 1,
-        topic_id: None,
-        made_anew: false,
-        cluster_id: metadata.cluster_id.clone(),
-        act: LiveAction::DeleteRecords {
-            partition: partition.clone(),
-            before,
-            log_start,
-            found_by: (to != RecordsTo::Offset(before)).then_some(to),
-        },
-        restores: None,
-        loss: LiveLoss { bytes: size.map(share), records: Some(deleted) },
-        groups: groups.below,
-        groups_unasked: groups.unchecked,
-        notes: Vec::new(),
-        deletes_later: false,
-        mirrors: mirrors_below(client, &partition.topic, Some(&cuts)).await?,
+/// The point up to which each partition loses its records.
+type Wanted = BTreeMap<TopicPartition, RecordsTo>;
+
+/// Plans the deletions of `requests` as one. A partition without a leader is skipped, unless none has one.
+pub(crate) async fn plan_deletions(client: &Client, requests: &[AdminRequest]) -> Result<AdminPlan, OpError> {
+    let topics = requests.iter().filter_map(|request| match request {
+        AdminRequest::DeleteRecords { partition, .. } => Some(partition.topic.clone()),
+        AdminRequest::DeleteTopicRecords { topic, .. } => Some(topic.clone()),
+        _ => None,
     });
-    if let Some(offset) = unblocks {
-        made.plan.notes.push(format!(
-            "The record at offset {offset} has a future timestamp, which blocks retention. Without it, Kafka also \
-             deletes the expired segments from offset {before} on, and this plan does not count those."
-        ));
-        made.loss.unchecked.insert(Unchecked::Retention);
+    let topics = Vec::from_iter(topics.collect::<BTreeSet<_>>());
+    let metadata = client.metadata(Some(&topics)).await?;
+    let wanted = wanted(&metadata, requests)?;
+    // The commits are read before the offsets, so that only a stale commit is after the high watermark.
+    let mut readers = None;
+    if wanted.values().any(|to| *to == RecordsTo::Consumed) {
+        readers = Some(Readers::ask(client, &metadata).await?);
     }
-    name_split_transactions(client, &metadata, &mut made.loss).await;
-    name_offline_replicas(client, &metadata, &mut made.loss).await;
-    Ok(made)
+    let mut cuts = BTreeMap::new();
+    for (leader, mut partitions) in metadata.by_leader() {
+        partitions.retain(|it| wanted.contains_key(it));
+        if !partitions.is_empty() {
+            cuts.extend(cuts_on(client, leader, &partitions, &wanted, readers.as_ref()).await?);
+        }
+    }
+    let skipped: Vec<_> = wanted.keys().filter(|it| !cuts.contains_key(it)).map(ToString::to_string).collect();
+    if let (Some(partition), true) = (skipped.first(), cuts.is_empty()) {
+        return Err(OpError::refused(format!("cannot delete records: {partition} has no leader"))
+            .hint("Start a broker that has a replica of it, then run this command again."));
+    }
+    let mut loss = LossAccount::default();
+    if cuts.values().any(|cut| cut.unblocks.is_some()) {
+        loss.unchecked.insert(Unchecked::Retention);
+    }
+    let parts = parts(client, &metadata, cuts, readers).await?;
+    loss.merge(parts.iter().flat_map(|part| LossAccount::of_admin_plan(part).entries));
+    name_split_transactions(client, &metadata, &mut loss).await;
+    name_offline_replicas(client, &metadata, &mut loss).await;
+    let change = match (requests, parts.as_slice()) {
+        ([AdminRequest::DeleteRecords { .. }], [only]) => AdminChange::Live(Arc::new(only.clone())),
+        _ => AdminChange::Combined(Arc::new(CombinedPlan { parts, quotas: Vec::new(), skipped })),
+    };
+    Ok(AdminPlan::new(change, loss))
 }
 
-/// Returns `None` only if the leader says that no record matches.
-async fn offset(
-    client: &Client,
-    leader: i32,
-    special: OffsetSpec,
-    partition: &TopicPartition,
-) -> Result<Option<Offset>, OpError> {
-    let one = std::slice::from_ref(partition);
-    let mut answers = client.offsets(leader, special, one).await?;
-    answers.remove(partition).and_then(Result::ok).ok_or_else(|| no_offsets(leader, partition))
+fn wanted(metadata: &ClusterMetadata, requests: &[AdminRequest]) -> Result<Wanted, OpError> {
+    let mut wanted = Wanted::new();
+    for request in requests {
+        match request {
+            AdminRequest::DeleteRecords { partition, to } => {
+                metadata.partitions.get(partition).ok_or_else(|| unknown_partition(partition))?;
+                wanted.insert(partition.clone(), *to);
+            }
+            AdminRequest::DeleteTopicRecords { topic, to } => {
+                let mut partitions = metadata.partitions.keys().filter(|it| it.topic == *topic).peekable();
+                partitions.peek().ok_or_else(|| unknown_topic(topic))?;
+                wanted.extend(partitions.map(|partition| (partition.clone(), *to)));
+            }
+            _ => {}
+        }
+    }
+    Ok(wanted)
 }
 
-async fn known_offset(
+fn unknown_topic(topic: &str) -> OpError {
+    OpError::failed(format!("the cluster has no topic {topic}"))
+        .code(ErrorCode::PartitionNotFound)
+        .hint(format!("Check the name. To list the partitions, run {}", CommandLine::replicas().all()))
+        .hint(broker_login::step_for_hidden_topic())
+}
+
+/// Returns the plan of each cut, with the groups and the mirrors that have not read its records.
+async fn parts(
+    client: &Client,
+    metadata: &ClusterMetadata,
+    cuts: BTreeMap<TopicPartition, Cut>,
+    readers: Option<Readers>,
+) -> Result<Vec<LivePlan>, OpError> {
+    let losing = cuts.iter().filter(|(_, cut)| cut.before > cut.log_start);
+    let ranges: DeletedRanges = losing.map(|(of, cut)| (of.clone(), (cut.log_start, cut.before))).collect();
+    let groups = groups_below(client, Some(&ranges), readers.map(|it| it.commits)).await?;
+    let mut mirrors = None;
+    if !ranges.is_empty() {
+        mirrors = Some(Mirrors::read(client, ranges.keys().any(|it| may_be_mirrored(&it.topic))).await?);
+    }
+    let parts = cuts.into_iter().map(|(partition, cut)| {
+        let mut plan = cut.into_plan(&partition, metadata);
+        if let (Some(range), Some(mirrors)) = (ranges.get(&partition), &mirrors) {
+            plan.groups = groups.below.iter().filter(|it| it.partition == partition).cloned().collect();
+            plan.groups_unasked.clone_from(&groups.unchecked);
+            plan.mirrors = mirrors.below(&partition.topic, Some(&DeletedRanges::from([(partition.clone(), *range)])));
+        }
+        plan
+    });
+    Ok(parts.collect())
+}
+
+/// What one partition loses.
+struct Cut {
+    to: RecordsTo,
+    log_start: Offset,
+    /// The first offset that is kept.
+    before: Offset,
+    bytes: Option<u64>,
+    /// Why the partition loses nothing, if the point up to which it should is unknown.
+    doubt: Option<String>,
+    /// A deleted record whose future timestamp has blocked retention.
+    unblocks: Option<Offset>,
+}
+
+impl Cut {
+    fn into_plan(self, partition: &TopicPartition, metadata: &ClusterMetadata) -> LivePlan {
+        let Self { to, log_start, before, bytes, .. } = self;
+        let found_by = (to != RecordsTo::Offset(before)).then_some(to);
+        let act = LiveAction::DeleteRecords { partition: partition.clone(), before, log_start, found_by };
+        let unblocks = self.unblocks.map(|offset| {
+            format!(
+                "The record at offset {offset} has a future timestamp, which blocks retention. Without it, Kafka also \
+                 deletes the expired segments from offset {before} on, and this plan does not count those."
+            )
+        });
+        LivePlan {
+            topic_id: metadata.topic_ids.get(&partition.topic).map(ToString::to_string),
+            loss: LiveLoss { bytes, records: Some(records_between(log_start, before)) },
+            notes: self
+                .doubt
+                .map(|why| format!("No record is deleted, because {why}."))
+                .into_iter()
+                .chain(unblocks)
+                .collect(),
+            ..lossless_plan(metadata.cluster_id.clone(), act, None)
+        }
+    }
+}
+
+fn records_between(first: Offset, end: Offset) -> u64 {
+    u64::try_from(end.0 - first.0).unwrap_or(0)
+}
+
+/// Finds the cuts of the `partitions` that `leader` leads.
+async fn cuts_on(
     client: &Client,
     leader: i32,
-    special: OffsetSpec,
-    partition: &TopicPartition,
-) -> Result<Offset, OpError> {
-    let answer = offset(client, leader, special, partition).await?;
-    answer.ok_or_else(|| no_offsets(leader, partition))
+    partitions: &[TopicPartition],
+    wanted: &Wanted,
+    readers: Option<&Readers>,
+) -> Result<Vec<(TopicPartition, Cut)>, OpError> {
+    // The high watermarks come first: a search that finds only older records says nothing about later ones.
+    let ends = client.offsets(leader, OffsetSpec::HighWatermark, partitions).await?;
+    let local_starts = client.offsets(leader, OffsetSpec::LocalLogStart, partitions).await?;
+    let sizes = sizes(client, leader).await.unwrap_or_default();
+    let mut by_time: BTreeMap<Timestamp, Vec<TopicPartition>> = BTreeMap::new();
+    for partition in partitions {
+        if let Some(RecordsTo::Time(time)) = wanted.get(partition) {
+            by_time.entry(*time).or_default().push(partition.clone());
+        }
+    }
+    let mut searches = BTreeMap::new();
+    for (time, partitions) in by_time {
+        searches.extend(client.first_since(leader, time, &partitions).await?);
+    }
+    // A tiered topic also loses the records that are only in remote storage.
+    let starts = client.offsets(leader, OffsetSpec::LogStart, partitions).await?;
+    // A search by time fails on a corrupt batch, which may be what this plan is meant to delete.
+    let future = Timestamp(clock::now().0.saturating_add(USUAL_SKEW_MS));
+    let future = client.first_since(leader, future, partitions).await.unwrap_or_default();
+    let mut cuts = Vec::new();
+    for (partition, to) in partitions.iter().filter_map(|it| Some((it, *wanted.get(it)?))) {
+        let missing = || no_offsets(leader, partition);
+        let known = |all: &BTreeMap<_, OffsetResult>| all.get(partition).and_then(|it| it.ok()?).ok_or_else(missing);
+        let (end, local_start, log_start) = (known(&ends)?, known(&local_starts)?, known(&starts)?);
+        let (size, on_disk) = (sizes.get(partition).copied(), records_between(local_start, end));
+        let found = match to {
+            RecordsTo::Offset(offset) if offset > end => return Err(after_end(partition, offset, end)),
+            RecordsTo::Offset(offset) => Ok(offset),
+            RecordsTo::Time(_) => match searches.get(partition).ok_or_else(missing)? {
+                FirstSince::At(offset) => Ok(end.min(*offset)),
+                FirstSince::AllOlder => Ok(end),
+                FirstSince::NoLaterThan(_) | FirstSince::Unknown => {
+                    Err("Kafka's search by time does not show which records are that old".to_owned())
+                }
+            },
+            RecordsTo::Free(bytes) => {
+                let size = size.filter(|size| *size > 0).ok_or_else(|| no_size(leader, partition))?;
+                let records = (u128::from(bytes) * u128::from(on_disk)).div_ceil(u128::from(size));
+                Ok(end.min(Offset(local_start.0.saturating_add(i64::try_from(records).unwrap_or(i64::MAX)))))
+            }
+            RecordsTo::Consumed => readers.ok_or_else(missing)?.consumed(partition, end),
+        };
+        let before = *found.as_ref().unwrap_or(&log_start);
+        let unblocks = future.get(partition).and_then(|it| it.latest(end)).filter(|it| *it < before && before < end);
+        let bytes = size.map(|size| share_of(size, records_between(local_start, before), on_disk));
+        let doubt = found.err().filter(|_| log_start < end);
+        cuts.push((partition.clone(), Cut { to, log_start, before, bytes, doubt, unblocks }));
+    }
+    Ok(cuts)
+}
+
+fn after_end(partition: &TopicPartition, before: Offset, high_watermark: Offset) -> OpError {
+    OpError::refused(format!("offset {before} is after the high watermark of {partition} ({high_watermark})"))
+        .hint(format!("Kafka deletes only committed records. Use --delete-before {high_watermark} or less."))
+}
+
+fn no_size(leader: i32, partition: &TopicPartition) -> OpError {
+    OpError::refused(format!("broker {leader} did not report the size of {partition}"))
+        .hint("Give an offset or a time: --delete-before N, --delete-before-time TIME.")
 }
 
 fn no_offsets(leader: i32, partition: &TopicPartition) -> OpError {

@@ -183,11 +183,12 @@ fn no_producers(request: &DescribeProducersRequest) -> DescribeProducersResponse
 }
 
 pub(super) fn delete_records(cluster: &mut Cluster, request: &DeleteRecordsRequest) -> DeleteRecordsResponse {
-    let mut results = Vec::new();
+    let mut topics = Vec::new();
     for topic in &request.topics {
+        let mut results = Vec::new();
         for wanted in &topic.partitions {
-            let (partition, result) =
-                (key(&topic.name, wanted.partition_index), DeleteRecordsPartitionResult::default());
+            let partition = key(&topic.name, wanted.partition_index);
+            let result = DeleteRecordsPartitionResult::default().with_partition_index(wanted.partition_index);
             results.push(match cluster.copies.get_mut(&partition).or_else(|| cluster.local.get_mut(&partition)) {
                 Some(leader) if wanted.offset > leader.end.0 => {
                     result.with_error_code(ResponseError::OffsetOutOfRange.code())
@@ -199,8 +200,9 @@ pub(super) fn delete_records(cluster: &mut Cluster, request: &DeleteRecordsReque
                 None => result.with_error_code(UNKNOWN),
             });
         }
+        topics.push(DeleteRecordsTopicResult::default().with_name(topic.name.clone()).with_partitions(results));
     }
-    DeleteRecordsResponse::default().with_topics(vec![DeleteRecordsTopicResult::default().with_partitions(results)])
+    DeleteRecordsResponse::default().with_topics(topics)
 }
 
 pub(super) fn move_replicas(
