@@ -5,20 +5,22 @@
 use std::path::{Path, PathBuf};
 
 use crate::plan::preflight::{SpaceNeed, freed_threshold};
-use crate::plan::volumes::{Curve, OrdinaryGrowth, Pressure, SpaceFacts, move_limit, rounded_bytes};
+use crate::plan::volumes::{Curve, OrdinaryGrowth, Pressure, SpaceFacts, move_limit};
 use crate::terms::TopicPartition;
 
-/// A cleanup makes room for this many seconds of growth, and a move leaves its destination that room.
+/// A cleanup that loses nothing makes room for this many seconds of growth, and a move leaves its destination that room.
 const GOAL_SECONDS: u64 = 3600;
 /// The moves of a stopped broker make room for this many seconds. Each byte more keeps it down for longer.
 const MOVE_GOAL_SECONDS: u64 = 2 * GOAL_SECONDS;
 /// A reserve for root below this many bytes may be the file system's own.
 pub(crate) const MIN_ROOT_RESERVE: u64 = 32 << 20;
 /// Room for fewer seconds than this leaves no time to remove the cause.
-const SHORT_SECONDS: u64 = 900;
+pub(crate) const SHORT_SECONDS: u64 = 900;
+/// An operator, or a run, takes a step within this many seconds.
+const STEP_SECONDS: u64 = 30;
 /// A stopped broker is expected to run this many seconds after its cleanup was planned.
 const REPAIR_SECONDS: u64 = 300;
-/// A cleanup for a flood frees at most one part in this many of the volume, if the producers must slow down anyway.
+/// A move leaves its destination at most one part in this many of the volume for new records.
 const RESERVE_DIVISOR: u64 = 4;
 /// As far as it loses nothing, a cleanup frees one part in this many of the volume beyond what the broker needs.
 const HEADROOM_DIVISOR: u64 = 20;
@@ -70,7 +72,7 @@ pub(crate) struct DoubtfulCatchUp {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Flood {
     pub(crate) topic: String,
-    pub(crate) bytes_per_second: u64,
+    pub(crate) has_ended: bool,
 }
 
 impl VolumeBudget {
@@ -93,7 +95,10 @@ impl VolumeBudget {
             bytes_per_second: topics.map(|share| share.bytes_per_s).sum(),
             curve: pressure.forecast.sustained.clone(),
             growers: pressure.growers(),
-            flood: flood.map(|(topic, share)| Flood { topic: topic.to_owned(), bytes_per_second: share.bytes_per_s }),
+            flood: flood.map(|(topic, _)| Flood {
+                topic: topic.to_owned(),
+                has_ended: !pressure.projection.is_flooded_by(topic),
+            }),
             pressure: Some(pressure.clone()),
             ..Self::of_space(pressure.space)
         }
@@ -125,11 +130,32 @@ impl VolumeBudget {
             return 0;
         }
         // The cleanup deletes what retention would, and the leaders keep growing. Room for both avoids a second one.
-        let rate = self.pressure.as_ref().map_or(self.bytes_per_second, |it| it.projection.peak_bytes_per_s());
+        let rate = self.peak_bytes_per_second();
         let writes = rate.saturating_mul(SHORT_SECONDS).max(self.curve.need(SHORT_SECONDS));
         let backlog = rate.saturating_mul(REPAIR_SECONDS);
         // A repair frees what it has replaced, so the two needs do not add up.
         lack(writes.min(self.headroom()) + backlog.min(self.headroom())).max(self.repairs)
+    }
+
+    /// Returns the bytes that are missing until a limit has acted, if it is set once the broker runs.
+    pub(crate) fn missing_until_limit(&self) -> u64 {
+        let seconds = self.limit_seconds() + REPAIR_SECONDS;
+        self.startup.saturating_add(self.peak_bytes_per_second().saturating_mul(seconds)).saturating_sub(self.free)
+    }
+
+    fn peak_bytes_per_second(&self) -> u64 {
+        self.pressure.as_ref().map_or(self.bytes_per_second, |it| it.projection.topic_rates().values().sum())
+    }
+
+    /// Returns the seconds from the advice to set a limit until that has freed space.
+    pub(crate) fn limit_seconds(&self) -> u64 {
+        self.retention_delay_s() + STEP_SECONDS
+    }
+
+    /// Returns the seconds until the newest limit has freed space, unless it has had that time.
+    pub(crate) fn limit_due_in(&self) -> Option<u64> {
+        let age = self.pressure.as_ref()?.limit_age?;
+        (age < self.retention_delay_s()).then(|| self.retention_delay_s() - age)
     }
 
     /// Checks whether a broker without producers could run.
@@ -182,13 +208,6 @@ impl VolumeBudget {
         self.used().saturating_add(bytes).div_ceil((self.total / 100).max(1))
     }
 
-    /// Returns how much to free if `most` is possible. If even that is short, the hour is one of slowed producers.
-    pub(crate) fn wanted_of(&self, most: u64) -> u64 {
-        let reserve = (self.total / RESERVE_DIVISOR).saturating_add(self.startup);
-        let limit = if self.is_short(most) { reserve.saturating_sub(self.free) } else { most };
-        self.wanted().min(most).min(limit)
-    }
-
     /// Returns the seconds until the volume is full once it has gained `freed` bytes, or `None` if it does not fill.
     /// They count as the oldest records, which is the worst case: the topic then grows back to its limits.
     pub(crate) fn lasts(&self, freed: u64) -> Option<u64> {
@@ -201,9 +220,9 @@ impl VolumeBudget {
         Self { free: self.free.saturating_add(bytes), ..self.clone() }
     }
 
-    /// Checks whether the producers must slow down, because `freed` bytes are soon used up.
+    /// Checks whether the producers must slow down, because `freed` bytes are used up before a new limit acts.
     pub(crate) fn is_short(&self, freed: u64) -> bool {
-        self.lasts(freed).is_some_and(|it| it < SHORT_SECONDS)
+        self.lasts(freed).is_some_and(|it| it < self.limit_seconds())
     }
 
     /// Checks whether the free space lasts less than the hour that a cleanup aims for.
@@ -216,23 +235,9 @@ impl VolumeBudget {
         self.flood.as_ref().map(|it| it.topic.as_str())
     }
 
-    /// Returns that topic if it was still being written to.
+    /// Returns that topic unless the flood has ended.
     pub(crate) fn growing_topic(&self) -> Option<&str> {
-        self.topic().filter(|_| self.flood.iter().any(|it| it.bytes_per_second > 0))
-    }
-
-    /// Returns the quota at which one client needs an hour for a quarter of the volume, or for the free space if that
-    /// is more. If `grace_s` is given, the free space also lasts that many seconds.
-    pub(crate) fn quota_rate(&self, grace_s: Option<u64>) -> u64 {
-        let for_an_hour = (self.total / RESERVE_DIVISOR).max(self.free) / GOAL_SECONDS;
-        let for_grace = grace_s.and_then(|seconds| self.free.checked_div(seconds)).unwrap_or(u64::MAX);
-        // A quota above the current rate would slow no producer.
-        rounded_bytes(for_an_hour.min(for_grace).min(self.bytes_per_second / 4))
-    }
-
-    /// Checks whether `quota` is low enough. That does not depend on the growth, which the quota itself lowers.
-    pub(crate) fn is_slowed_by(&self, quota: u64) -> bool {
-        quota <= rounded_bytes(0).max(self.total / GOAL_SECONDS)
+        self.flood.as_ref().filter(|flood| !flood.has_ended).map(|flood| flood.topic.as_str())
     }
 }
 
@@ -249,7 +254,7 @@ mod tests {
             free: 50 * GIB,
             bytes_per_second: 128 * MIB,
             curve: Curve::steady(128 * MIB),
-            flood: Some(Flood { topic: "bulk".to_owned(), bytes_per_second: 128 * MIB }),
+            flood: Some(Flood { topic: "bulk".to_owned(), has_ended: false }),
             ..VolumeBudget::default()
         }
     }
@@ -259,17 +264,9 @@ mod tests {
         let budget = VolumeBudget { startup: 60 * GIB, ..flooded() };
         assert_eq!(budget.wanted(), 460 * GIB);
         assert_eq!(budget.lasts(460 * GIB), Some(3600));
-        assert!(budget.is_short(100 * GIB) && !budget.is_short(200 * GIB));
+        assert!(budget.is_short(13 * GIB) && !budget.is_short(14 * GIB));
         let idle = VolumeBudget::default();
         assert_eq!((idle.wanted(), idle.is_short(0)), (0, false));
-    }
-
-    #[test]
-    fn a_quota_slows_the_flood_and_is_not_lowered_by_its_own_effect() {
-        assert_eq!(flooded().quota_rate(None), 32 * MIB);
-        assert_eq!(VolumeBudget { free: 12 * GIB, ..flooded() }.quota_rate(Some(1024)), 12 * MIB);
-        let slowed = VolumeBudget { bytes_per_second: MIB, ..flooded() };
-        assert!(slowed.is_slowed_by(32 * MIB) && !slowed.is_slowed_by(GIB));
     }
 
     #[test]

@@ -3,10 +3,11 @@
 //! As far as it loses nothing, a cleanup makes room for an hour of new records. Moves keep the broker
 //! down, so they make room only for its first hours. While topics flood the volume, only they
 //! lose records. If they are compacted or internal, no topic does. If the active segments of one topic are most of the
-//! volume, or nothing else is enough, only that topic loses records. Otherwise the cleanup deletes at most the headroom
-//! beyond what is needed. After ordinary growth, the large topics with a time limit lose the same share of their time.
+//! volume, or nothing else is enough, only that topic loses records. Records are deleted only for the time until
+//! a new limit acts. The route adds what its 12 hours require.
 
-use crate::plan::cleanup::{Also, Candidates, Choices, FreeableLog, Marks, Remedy, Selection};
+use crate::plan::cleanup::{Also, Candidates, Choices, Marks, Remedy, Selection};
+use crate::plan::volumes::MIN_KEPT_DIVISOR;
 
 /// How much more than the needed bytes a cleanup frees.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,6 +44,12 @@ pub(super) fn choose_in_place(list: &Candidates<'_>, bytes: u64) -> Amount {
     let allowed = &Choices { also: [Also::Compaction].into(), ..Choices::default() };
     let (selection, choices) = Chooser { list, needed: bytes, allowed, culprit: None }.lossless(bytes);
     Amount { target: selection.gain.min(bytes), choices, files: Vec::new() }
+}
+
+/// Returns `choices` with the permission to delete the records of the topics that pay for the space.
+pub(super) fn with_records(list: &Candidates<'_>, choices: &Choices) -> Choices {
+    let topic = choices.topic.as_deref().or_else(|| paying_topic(list, 0, choices));
+    Choices { is_lossless: false, topic: topic.map(str::to_owned), ..choices.clone() }
 }
 
 /// A compaction cannot be undone, so one that frees less than the headroom is taken only to spare records.
@@ -91,7 +98,7 @@ impl Chooser<'_> {
         if self.is_a_step(&selection) {
             return Amount { target: self.needed, choices, files: Vec::new() };
         }
-        self.files_or_records(selection.plan.missing, choices, self.needed, |_| self.needed)
+        self.files_or_records(selection.plan.missing, choices, self.needed, self.needed)
     }
 
     fn with_headroom(&self) -> Amount {
@@ -116,9 +123,8 @@ impl Chooser<'_> {
             }
         }
         let gain = self.select(wanted, &choices).gain.min(wanted);
-        // A quota cannot stretch so little space until the flooding topic has a limit.
-        if self.needed > 0 && self.culprit.is_some() && gain < roomy && budget.is_short(gain) {
-            (selection, choices) = self.lossless(roomy);
+        if self.needed > 0 && gain < self.until_limit() && budget.is_short(gain) {
+            (selection, choices) = self.lossless(self.until_limit());
         }
         let target = gain.max(self.needed).max(selection.gain.min(roomy));
         if selection.plan.missing > 0
@@ -130,13 +136,14 @@ impl Chooser<'_> {
         if self.is_a_step(&selection) {
             return Amount { target, choices, files: Vec::new() };
         }
-        self.files_or_records(selection.plan.missing, choices, target, |choices| match self.culprit {
-            Some(topic) => {
-                let most = self.select(u64::MAX, choices).gain.saturating_sub(newest_bytes(self.list, topic));
-                budget.wanted_of(most).max(roomy)
-            }
-            None => hour.min(roomy),
-        })
+        self.files_or_records(selection.plan.missing, choices, target, self.until_limit())
+    }
+
+    /// Returns the bytes that must last until a limit of the culprit acts. It deletes no more than that limit may.
+    fn until_limit(&self) -> u64 {
+        let logs = self.list.logs.iter().filter(|log| Some(log.topic_partition.topic.as_str()) == self.culprit);
+        let bytes: u64 = logs.flat_map(|log| &log.segments).map(|segment| segment.freed).sum();
+        self.list.others.budget.missing_until_limit().min(bytes - bytes / MIN_KEPT_DIVISOR).max(self.needed)
     }
 
     /// Kafka's cleaner needs room for its own copy, so a volume that lacks space is compacted for the `wanted` bytes too.
@@ -161,14 +168,8 @@ impl Chooser<'_> {
 
     /// Returns the question about files that could spare the `missing` bytes, or else the deletion of records.
     ///
-    /// `target` is the amount of the question, and `wanted` gives that of the deletion.
-    fn files_or_records(
-        &self,
-        missing: u64,
-        choices: Choices,
-        target: u64,
-        wanted: impl Fn(&Choices) -> u64,
-    ) -> Amount {
+    /// `target` is the amount of the question, and `wanted` that of the deletion.
+    fn files_or_records(&self, missing: u64, choices: Choices, target: u64, wanted: u64) -> Amount {
         let files = files_for(self.list, missing);
         if !files.is_empty() {
             return Amount { target, choices, files };
@@ -179,7 +180,6 @@ impl Chooser<'_> {
         if self.select(self.needed, &without_compaction).plan.missing == 0 {
             choices = without_compaction;
         }
-        let wanted = wanted(&choices);
         Amount { target: self.select(wanted, &choices).gain.min(wanted).max(self.needed), choices, files }
     }
 
@@ -207,7 +207,8 @@ fn culprit<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<
         return Some(flood);
     }
     // A topic without a deletable segment is still the cause, so that no bystander pays for it.
-    let deletable = budget.growers.iter().find(|topic| newest_bytes(list, topic) > 0);
+    let deletable =
+        budget.growers.iter().find(|topic| list.logs.iter().any(|log| log.topic_partition.topic == **topic));
     if let Some(grower) = deletable.or(budget.growers.first()) {
         return Some(grower);
     }
@@ -218,22 +219,6 @@ fn culprit<'a>(list: &Candidates<'a>, needed: u64, allowed: &Choices) -> Option<
     };
     let is_most_of_volume = budget.total > 0 && active_bytes > budget.used() / 2;
     (is_most_of_volume || !is_enough(None) && is_enough(Some(topic))).then_some(topic)
-}
-
-/// Checks whether certain topics have filled the volume, and not files that are not Kafka's.
-pub(super) fn is_filled_by_producers(list: &Candidates<'_>) -> bool {
-    let budget = &list.others.budget;
-    let files: u64 = other_files(list).map(Remedy::gain).sum();
-    let has_cause = budget.topic().is_some() || !budget.growers.is_empty();
-    has_cause && files <= budget.used() / 2
-}
-
-/// Returns the size of the newest deletable segments of a topic. They stay, as their times show its rate.
-fn newest_bytes(list: &Candidates<'_>, topic: &str) -> u64 {
-    let newest = |log: &FreeableLog| -> u64 {
-        list.closed(log).last().into_iter().chain(list.active(log)).map(|segment| segment.freed).sum()
-    };
-    list.logs.iter().filter(|log| log.topic_partition.topic == topic).map(newest).sum()
 }
 
 fn other_files<'a>(list: &Candidates<'a>) -> impl Iterator<Item = &'a Remedy> + use<'a> {

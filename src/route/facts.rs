@@ -8,7 +8,7 @@ use crate::check::report::HostReport;
 use crate::check::step::{CleanupObstacle, NextStep};
 use crate::plan::PendingLimit;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{Candidates, RemedyList, VolumeGoal, VolumePart};
+use crate::plan::cleanup::{Candidates, GroupCommits, RemedyList, VolumeGoal, VolumePart};
 use crate::plan::volumes::{BrokerSpace, SizeLimits, TopicChoices};
 
 /// Everything that is known about a broker.
@@ -119,6 +119,10 @@ pub(crate) struct ClusterState {
     pub(crate) limits: BTreeMap<String, SizeLimits>,
     /// The brokers that report their volumes. It is empty unless another one than this does.
     pub(crate) brokers: Vec<BrokerSpace>,
+    /// What the groups have read of the records that can be deleted. It is read only before a deletion.
+    pub(crate) commits: Option<GroupCommits>,
+    /// The most bytes per second that any broker gets for other topics than the flood. It is read only before a quota.
+    pub(crate) other_writes: Option<u64>,
 }
 
 /// A fact that is read only when a route needs it.
@@ -130,6 +134,9 @@ pub(crate) enum Unread {
     /// The remedies of the served volumes with these log dirs.
     Lists(Vec<PathBuf>),
     Cluster,
+    Commits,
+    /// The writes beside those to this topic.
+    OtherWrites(String),
 }
 
 /// Something that the driver has tried to plan or to read.
@@ -146,6 +153,7 @@ pub(crate) enum Attempt {
     LiftQuota,
     SizeLimit,
     Fit,
+    DeleteRecords,
     SendLimits,
     /// Any other remedy for a served volume. Only a deletion of files fails this way: the refusal of a move is a step.
     Remedy,

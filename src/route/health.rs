@@ -65,12 +65,8 @@ fn is_first(health: &Health, planned: Planned) -> bool {
     if planned != Planned::Precaution {
         return false;
     }
-    // A quota is lifted only once the volumes fit, and a catch-up needs nothing but time.
-    let can_wait = matches!(
-        health.cause,
-        HealthCause::EmergencySetting { .. } | HealthCause::CatchingUp { .. } | HealthCause::CatchingUpOnDisk(_)
-    );
-    health.cause.is_problem() && !can_wait
+    // A temporary change is settled only once the volumes fit.
+    health.cause.is_problem() && !matches!(health.cause, HealthCause::EmergencySetting { .. })
 }
 
 fn cause_step(cause: &HealthCause) -> NextStep {

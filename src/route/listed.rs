@@ -1,12 +1,12 @@
 //! The choice among remedies that the operator has asked to see.
 
-use super::lasting::{LastingFix, QUESTION_DIVISOR};
+use super::relief::{QUESTION_DIVISOR, Relief};
 use super::{Attempts, Broker, ClusterChange, ClusterState, RouteChoices, Space, Step};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::balance::is_uneven;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyList};
-use crate::plan::volumes::{BrokerSpace, VolumeReport};
+use crate::plan::volumes::{BrokerSpace, Horizon, VolumeReport};
 
 /// Returns the first remedy of the lasting fix for the volume of `list`, among the `budgets` of its broker. A
 /// limit also fits the other `brokers`.
@@ -21,7 +21,7 @@ pub(crate) fn best_for_volume(
     let (broker, attempts, choices) = (&Broker::default(), &Attempts::new(), &RouteChoices::default());
     let cluster = ClusterState { brokers, ..ClusterState::default() };
     let space = Space { broker, budgets, cleanups: None, lists: None, cluster: Some(&cluster), attempts, choices };
-    let steps = LastingFix::while_served(space, std::slice::from_ref(list)).into_steps();
+    let steps = Relief::while_served(space, std::slice::from_ref(list), Horizon::Lasting);
     match steps.into_iter().next()? {
         Step::Relieve(change) => Some(change.remedy),
         _ => None,
@@ -64,7 +64,7 @@ pub(crate) fn best_for_amount(list: &RemedyList, choices: &Choices) -> Option<us
 pub(crate) fn after_list(list: &RemedyList) -> Step {
     let dir = list.dir.clone();
     if let Some(remedy) = list.best_way() {
-        return Step::Relieve(ClusterChange { dir, remedy: remedy.clone(), can_wait: false });
+        return Step::Relieve(ClusterChange { dir, remedy: remedy.clone() });
     }
     if list.pending > 0 {
         return SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }.into();

@@ -1,4 +1,4 @@
-//! Chooses the way back: the steps from a broker's present state to one that serves, on volumes that do not fill again.
+//! Chooses the way back: the steps from a broker's present state to one that serves, on volumes that last 12 hours.
 //!
 //! [`choose`] is a pure function. It goes through a fixed table of stages, and each stage adds the steps that it needs:
 //!
@@ -6,16 +6,19 @@
 //! |---|---|---|
 //! | 1. Stop the damage | End a crash loop. | `stopped` |
 //! | 2. Make the files usable | Fix owners and small files, or evacuate a failing disk. | `stopped` |
-//! | 3. Make room | Limit the cause on the cluster, if that answers. Then free space, lossless ways first. Records are deleted only if the broker cannot run without that, and then with headroom. | `producers`, `room`, `amount` |
+//! | 3. Make room | Free space, lossless ways first. Records are deleted only as far as the 12 hours require, or the time until a flood's limit acts. | `room`, `amount` |
 //! | 4. Repair | The metadata, then the partitions. | `repairs` |
-//! | 5. Start | Limit the producers if they would soon fill a volume, and start. | `producers`, `stopped` |
-//! | 6. Make it last | Files, limits and moves with which each volume fits. Lift the quota, unless it is still needed. | `lasting` |
+//! | 5. Start | Limit a flood if the cluster answers, and start. | `relief`, `stopped` |
+//! | 6. Keep it running | Files, moves and a flood's limit. A quota bridges the time until they act. | `relief`, `producers` |
 //!
-//! A running broker (`running`) needs a quota at most, and the last stage, unless it has taken a log dir offline. The
-//! step of a worse problem (`health`) goes before that.
+//! A running broker (`running`) needs only the last stage, unless it has taken a log dir offline. The step of a worse
+//! problem (`health`) goes before that.
+//!
+//! What makes the volumes fit for good is *capacity advice*. It is the next step of a running broker whose route is
+//! empty, and never a part of a route.
 //!
 //! The stages ask each volume's `VolumeBudget` three things. `missing` is what the repairs, the startup, the catch-up
-//! and 15 minutes of writes lack. `is_short` says that the free space lasts less than those 15 minutes. `move_room` is
+//! and 15 minutes of writes lack. `is_short` says that the free space is gone before a new limit acts. `move_room` is
 //! what moves may add. A volume is *tight* if it is 90% full or will be full within a day, which raises the alarm.
 //!
 //! The driver in `ops::next_step` makes the real plan of the first step. If the plan does nothing or is refused, that
@@ -25,17 +28,17 @@
 //! A confirmed outline is a [`consent`]. A [`run`] checks the broker again after each step, and takes the first step of
 //! the new route as long as that is within the consent.
 //!
-//! `tests/projection` tests single routes in `steps.rs`, and follows the advice through 1,000 incidents in `routes.rs`.
+//! `tests/projection` tests single routes in `steps.rs`, and follows the advice through simulated incidents in `routes.rs`.
 
 pub(crate) mod amount;
 pub(crate) mod consent;
 mod cure;
 mod facts;
 mod health;
-mod lasting;
 mod listed;
 mod problems;
 mod producers;
+mod relief;
 mod repairs;
 mod room;
 pub(crate) mod run;
@@ -47,9 +50,9 @@ pub(crate) use self::facts::{
     Attempt, Attempts, Broker, Cleanups, ClusterState, Facts, Outcome, RouteChoices, ShortVolume, Space, Unread,
 };
 pub(crate) use self::health::{Planned, health_first, health_step};
-pub(crate) use self::lasting::ahead::{headings, hints};
-pub(crate) use self::lasting::{is_at_risk, may_lift_quota};
 pub(crate) use self::listed::{after_list, best_for_amount, best_for_volume, tidy_up};
+pub(crate) use self::relief::ahead::{headings, hints};
+pub(crate) use self::relief::is_at_risk;
 pub(crate) use self::repairs::Repair;
 pub(crate) use self::room::VolumeCleanup;
 pub(crate) use self::step::{ClusterChange, Route, Step, compaction_seconds, copy_seconds};

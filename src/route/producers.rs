@@ -1,164 +1,188 @@
-//! Limits what fills a volume, on the running cluster.
+//! Slows the producers while a volume would fill before its remedy acts.
 //!
-//! A size limit or a shorter retention lasts, so it is preferred. A quota slows every producer of the cluster. It is set
-//! only if a limit would act too late, or if the space is short and there is no other remedy.
+//! Kafka has no quota for a topic. A quota holds back every client id by itself, so it is the last resort, and only the
+//! writes after it show whether it is low enough. It never goes below what the other topics need. If that is still too
+//! much, the operator must stop the producers.
 
 use std::ops::ControlFlow;
 
-use super::lasting::LastingFix;
+use super::relief::{self, full_at};
 use super::step::{Stage, copy_seconds, need};
-use super::{Attempt, ClusterState, Facts, Space, Step, Unread, VolumeCleanup};
+use super::{Attempt, Space, Step, Unread};
 use crate::check::step::{NextStep, SpaceStep};
-use crate::plan::budget::VolumeBudget;
-use crate::plan::preflight::ProblemKind;
+use crate::plan::budget::{SHORT_SECONDS, VolumeBudget};
+use crate::plan::volumes::{Horizon, Pressure, QUOTA_EFFECT_SECONDS, RESCUE_SECONDS, float, rounded_bytes};
 
-/// On a served volume, a remedy must act within one part in this many of the time left. The operator needs time too.
-const SAFETY_FACTOR: u64 = 2;
+/// Below this many bytes per second, a request of Kafka's default size may be delayed until it times out.
+const MIN_QUOTA: u64 = 64 << 10;
+/// A quota leaves the producers of the other topics this many times their rate.
+const BYSTANDER_FACTOR: u64 = 2;
+/// A quota is sized for this many times the flood that is known: a flood may have several client ids and leaders.
+const FLOOD_FACTOR: u64 = 4;
 
-/// What the cluster can do about the producers of a volume.
-enum Restraint {
-    Step(Box<Step>),
-    /// A quota or a size limit already keeps them from filling it soon.
-    InEffect,
-    Unavailable,
+/// A volume that is full before its remedy has freed space.
+struct Shortfall<'a> {
+    budget: &'a VolumeBudget,
+    /// The topic that fills it.
+    topic: &'a str,
+    /// The bytes per second at which the free space lasts until then.
+    allowed: u64,
 }
 
-/// Adds the change that should be in effect before a cleanup, which must gain `needed` bytes.
-///
-/// The leaders then keep less for this broker to fetch. `has_culprit` says whether certain topics filled the volume.
-pub(super) fn before_cleanup(
-    space: Space<'_>,
-    cleanup: &VolumeCleanup,
-    needed: u64,
-    has_culprit: bool,
-    steps: &mut Vec<Step>,
-) -> Stage {
-    let (budget, gain) = (&cleanup.budget, cleanup.selection.gain);
-    let is_enough = gain >= needed;
-    if !cleanup.loses_records() {
-        // The check after a move of the flood decides whether any volume still needs a limit or a quota.
-        let lasts = is_enough && (cleanup.moves_growth() || !budget.is_short(gain));
-        if lasts || !has_culprit {
-            return ControlFlow::Continue(());
+impl Shortfall<'_> {
+    /// Returns a quota that slows the topic more than the `current` one, unless the other topics need more than that.
+    fn quota(&self, space: Space<'_>, current: Option<u64>) -> Option<Step> {
+        if !is_flood(self.budget, self.topic) || space.attempts.contains_key(&Attempt::Quota) {
+            return None;
         }
+        let projections = space.budgets.iter().filter_map(|budget| budget.pressure.as_ref()).map(|it| &it.projection);
+        let rates = projections.flat_map(|projection| projection.topic_rates());
+        let here: u64 = rates.filter(|(topic, _)| !is_flood(self.budget, topic)).map(|(_, rate)| rate).sum();
+        let elsewhere = space.cluster.and_then(|cluster| cluster.other_writes).unwrap_or(0);
+        let lowest = here.max(elsewhere).saturating_mul(BYSTANDER_FACTOR).max(MIN_QUOTA).next_multiple_of(1024);
+
+        let written = self.budget.bytes_per_second.max(1);
+        // Under a quota, the writes show how many times Kafka grants it.
+        let granted = current.map_or(1, |quota| written.div_ceil(quota.max(1)));
+        let bytes_per_s = rounded_bytes(self.allowed / granted / FLOOD_FACTOR).max(lowest);
+        let is_slower = bytes_per_s < written.min(current.map_or(u64::MAX, |quota| quota - quota / 4));
+        is_slower.then_some(Step::SlowProducers { bytes_per_s, lowest })
     }
-    let cluster = need(space.cluster, || Unread::Cluster)?;
-    if !cluster.answers || steps.iter().any(|step| matches!(step, Step::Relieve(_) | Step::SlowProducers { .. })) {
+
+    /// Works like [`Self::quota`] once the cluster has said what is written to its other brokers.
+    fn measured_quota(&self, space: Space<'_>) -> Stage<Option<Step>> {
+        let cluster = need(space.cluster, || Unread::Cluster)?;
+        if !cluster.answers || self.quota(space, cluster.quota).is_none() {
+            return ControlFlow::Continue(None);
+        }
+        need(cluster.other_writes, || Unread::OtherWrites(self.topic.to_owned()))?;
+        ControlFlow::Continue(self.quota(space, cluster.quota))
+    }
+}
+
+/// Checks whether `topic` floods the volume, alone or together with others.
+fn is_flood(budget: &VolumeBudget, topic: &str) -> bool {
+    budget.topic() == Some(topic) || budget.growers.iter().any(|grower| grower == topic)
+}
+
+/// Returns the shortfall of a flooded volume that gains `gain` bytes before the start.
+fn at_start(budget: &VolumeBudget, gain: u64) -> Option<Shortfall<'_>> {
+    let topic = budget.growing_topic().filter(|_| budget.is_short(gain))?;
+    let free = budget.free.saturating_add(gain).saturating_sub(budget.startup);
+    Some(Shortfall { budget, topic, allowed: free / budget.limit_seconds() })
+}
+
+/// Returns the quota that the running cluster should get before this broker starts, if one is needed and possible.
+pub(super) fn before_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -> Stage<Option<Step>> {
+    match at_start(budget, gain) {
+        // The writes under an earlier quota are judged once the broker runs.
+        Some(late) if space.cluster.is_none_or(|cluster| cluster.quota.is_none()) => late.measured_quota(space),
+        _ => ControlFlow::Continue(None),
+    }
+}
+
+/// Returns the quota that a flooded volume may need after the start. Clients that have waited then write faster.
+pub(super) fn after_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -> Option<Step> {
+    at_start(budget, gain / 2)?.quota(space, None)
+}
+
+/// Returns the `last` step of a stopped broker, after a stop of the producers if they would fill a volume at once.
+pub(super) fn stop_before(space: Space<'_>, last: NextStep) -> NextStep {
+    let is_slowed = space.cluster.is_some_and(|cluster| cluster.quota.is_some());
+    match space.budgets.iter().find(|budget| budget.is_short(0)) {
+        Some(budget) if !is_slowed => {
+            SpaceStep::StopProducers { topic: budget.growing_topic().map(str::to_owned), then: last }.into()
+        }
+        _ => last,
+    }
+}
+
+/// Adds to the `steps` of a running broker what keeps its volumes from filling until the `remedies` have acted.
+pub(super) fn bridge(space: Space<'_>, remedies: &[Step], steps: &mut Vec<Step>) -> Stage {
+    let Some(late) = space.budgets.iter().find_map(|budget| while_served(space, budget, remedies)) else {
         return ControlFlow::Continue(());
-    }
-    let fix = LastingFix::before_start(space);
-    if has_culprit {
-        // No quota helps a volume that cannot hold the catch-up. A limit makes that smaller.
-        if !is_enough && let Some(limit) = fix.size_limit(budget) {
-            steps.push(limit);
-        } else if let Restraint::Step(step) = restraint(space, cluster, &fix, budget, if is_enough { gain } else { 0 })
-        {
-            steps.push(*step);
-        }
-    } else if budget.ordinary.is_some() {
-        steps.extend(fix.shorter_retention());
+    };
+    let dir = late.budget.dirs.first().cloned().unwrap_or_default();
+    let first_wait = steps.iter().position(Step::is_wait).unwrap_or(steps.len());
+    let quota_age = late.budget.pressure.as_ref().and_then(|pressure| pressure.quota_age);
+    let unmeasured_s = quota_age.map_or(0, |age| QUOTA_EFFECT_SECONDS.saturating_sub(age));
+    if unmeasured_s > 0 && late.budget.free > late.budget.bytes_per_second.saturating_mul(unmeasured_s) {
+        steps.insert(first_wait, SpaceStep::AwaitQuota { dir, seconds: unmeasured_s }.into());
+    } else if let Some(quota) = late.measured_quota(space)? {
+        steps.insert(0, quota);
+    } else {
+        steps.truncate(first_wait);
+        steps.push(SpaceStep::PauseProducers { topic: late.topic.to_owned(), dir }.into());
     }
     ControlFlow::Continue(())
 }
 
-/// Returns the `last` step of a stopped broker. If the producers would soon fill a volume, they are limited first.
-pub(super) fn before_start(facts: Facts<'_>, last: NextStep, steps: &mut Vec<Step>) -> Stage<NextStep> {
-    let Facts { report, space, .. } = facts;
-    let refilling = report.of_kind(ProblemKind::Refills).and_then(|problem| space.budget_of(problem.dir.as_ref()?));
-    let Some(budget) = refilling else {
-        return ControlFlow::Continue(last);
-    };
-    // The budget does not have the effect of those steps. The check after them decides.
-    let is_changed = steps.iter().any(|step| step.makes_room() || !step.limits().is_empty());
-    if is_changed || report.has_unread_batches() || !budget.is_short(0) {
-        return ControlFlow::Continue(last);
-    }
-    let is_limited = space.choices.pending.iter().any(|limit| Some(limit.topic.as_str()) == budget.growing_topic());
-    if is_limited && budget.lasts(0) >= Some(budget.retention_delay_s()) {
-        return ControlFlow::Continue(last);
-    }
-    let cluster = need(space.cluster, || Unread::Cluster)?;
-    if cluster.answers {
-        // No producer is slowed for space that something else has taken.
-        if budget.topic().is_none() && budget.growers.is_empty() {
-            return ControlFlow::Continue(last);
-        }
-        match restraint(space, cluster, &LastingFix::before_start(space), budget, 0) {
-            Restraint::Step(step) => {
-                steps.push(*step);
-                return ControlFlow::Continue(last);
-            }
-            Restraint::InEffect => return ControlFlow::Continue(last),
-            Restraint::Unavailable => {}
-        }
-    }
-    let topic = budget.growing_topic().map(str::to_owned);
-    ControlFlow::Continue(SpaceStep::StopProducers { topic, then: last }.into())
-}
-
-/// Chooses one change for a volume that gains `gain` bytes before the start.
-fn restraint(
-    space: Space<'_>,
-    cluster: &ClusterState,
-    fix: &LastingFix,
-    budget: &VolumeBudget,
-    gain: u64,
-) -> Restraint {
-    if is_slowed(cluster, budget) {
-        return Restraint::InEffect;
-    }
-    let limits = budget.growing_topic().and_then(|topic| cluster.limits.get(topic));
-    let delay_s = limits.map_or_else(|| budget.retention_delay_s(), |limits| limits.delay_ms / 1000);
-    let is_late = budget.lasts(gain).is_some_and(|seconds| seconds < delay_s);
-    if is_late && let Some(quota) = quota(space, budget, None) {
-        return Restraint::Step(Box::new(quota));
-    }
-    if budget.growing_topic().is_some()
-        && let Some(limit) = fix.size_limit(budget)
-    {
-        return Restraint::Step(Box::new(limit));
-    }
-    if !is_late && limits.is_some_and(|limits| !limits.is_compacted && limits.bytes.is_some()) {
-        return Restraint::InEffect;
-    }
-    match quota(space, budget, None) {
-        Some(quota) if budget.is_short(gain) => Restraint::Step(Box::new(quota)),
-        _ => Restraint::Unavailable,
-    }
-}
-
-/// Returns the quota for a served volume that would be full before the `remedy` acts, or soon if there is none.
-pub(super) fn while_served(space: Space<'_>, budget: &VolumeBudget, remedy: Option<&Step>) -> Option<Step> {
-    let pressure = budget.pressure.as_ref()?;
-    let topic = pressure.fastest()?.cause.topic()?;
+fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step]) -> Option<Shortfall<'a>> {
+    let pressure = budget.pressure.as_ref().filter(|pressure| pressure.is_served)?;
+    let topic = pressure.fastest().map_or(budget.growing_topic(), |share| share.cause.topic())?;
     // A flood that pauses may have ended, and a quota would then slow only the others.
-    if pressure.projection.is_pausing(topic) && !budget.is_short(0) {
+    if budget.topic() == Some(topic) && pressure.projection.is_pausing(topic) {
         return None;
     }
-    if space.cluster.is_none_or(|cluster| !cluster.answers || is_slowed(cluster, budget)) {
+    let mut lasts_s = pressure.full_in();
+    let moving_s = copy_seconds(space.budgets.iter().map(|other| other.incoming).max().unwrap_or(0));
+    let changes = remedies.iter().filter(|step| matches!(step, Step::Relieve(_) | Step::SendLimits(_)));
+    let remedy_s = if let Some(seconds) = changes.map(Step::seconds).max() {
+        seconds.max(budget.limit_seconds())
+    } else if let Some(seconds) = budget.limit_due_in() {
+        // The forecast takes a limit to have been in effect at the last retention check.
+        lasts_s = budget.free.checked_div(budget.bytes_per_second);
+        seconds
+    } else if remedies.iter().any(Step::is_wait) || has_newer_limit(space, pressure, topic) {
+        budget.retention_delay_s()
+    } else {
+        SHORT_SECONDS
+    };
+    let remedy_s = remedy_s.max(moving_s).max(1);
+    // The busy minutes of an ordinary topic are no reason to stop anyone.
+    let is_certain = is_flood(budget, topic) || pressure.projection.fills_at_lasting_rates(float(remedy_s));
+    if lasts_s? > remedy_s || !is_certain {
         return None;
     }
-    let moving = copy_seconds(space.budgets.iter().map(|other| other.incoming).max().unwrap_or(0));
-    let delay_s = remedy.map_or(0, Step::seconds).max(budget.retention_delay_s()).max(moving);
-    let grace_s = delay_s.saturating_mul(SAFETY_FACTOR);
-    let is_late = pressure.full_in()? <= grace_s;
-    // A new limit reaches this host's metadata log, and so the forecast, a moment after the cluster reports it.
+    Some(Shortfall { budget, topic, allowed: budget.free / remedy_s })
+}
+
+/// A new limit reaches this host's metadata log, and so the forecast, a moment after the cluster reports it.
+fn has_newer_limit(space: Space<'_>, pressure: &Pressure, topic: &str) -> bool {
     let reported = space.cluster.and_then(|cluster| cluster.limits.get(topic));
-    let is_outdated = reported.is_some_and(|limits| pressure.projection.lacks_size_limit(topic, limits.bytes));
-    let has_no_remedy = remedy.is_none() && !is_outdated && pressure.is_soon_full() && budget.is_short(0);
-    if !is_late && !has_no_remedy {
-        return None;
-    }
-    quota(space, budget, Some(grace_s))
+    reported.is_some_and(|limits| pressure.projection.lacks_size_limit(topic, limits.bytes))
 }
 
-fn is_slowed(cluster: &ClusterState, budget: &VolumeBudget) -> bool {
-    cluster.quota.is_some_and(|quota| budget.is_slowed_by(quota))
-}
-
-fn quota(space: Space<'_>, budget: &VolumeBudget, grace_s: Option<u64>) -> Option<Step> {
-    if space.attempts.contains_key(&Attempt::Quota) {
+/// Returns the step about this host's temporary quota: to lift it, or the reason why it must stay.
+pub(super) fn settle_quota(space: Space<'_>) -> Option<Step> {
+    let known = space.budgets.iter().filter_map(|budget| Some((budget, budget.pressure.as_ref()?)));
+    let volumes: Vec<_> = known.collect();
+    let age = volumes.iter().find_map(|(_, pressure)| pressure.quota_age)?;
+    if space.attempts.contains_key(&Attempt::LiftQuota) {
         return None;
     }
-    Some(Step::SlowProducers { dir: budget.dirs.first()?.clone(), bytes_per_s: budget.quota_rate(grace_s) })
+    let layout = relief::layout(space, Horizon::Rescue(RESCUE_SECONDS));
+    let peaks = layout.peaks();
+    for (index, (budget, pressure)) in volumes.into_iter().enumerate() {
+        let dir = budget.dirs.first()?.clone();
+        let mut topics = pressure.projection.held_back_topics();
+        topics.extend(budget.growing_topic().map(str::to_owned));
+        let step = if topics.is_empty() {
+            continue;
+        } else if age < QUOTA_EFFECT_SECONDS {
+            SpaceStep::AwaitQuota { dir, seconds: QUOTA_EFFECT_SECONDS - age }
+        } else if space.budgets.iter().any(|other| other.incoming > 0) {
+            SpaceStep::AwaitMove { dir }
+        } else if peaks.get(index) > Some(&full_at(budget)) {
+            SpaceStep::KeepQuota { topics, dir }
+        } else if let Some(seconds) = budget.limit_due_in()
+            && 2 * layout.written_until_check(index) >= budget.free
+        {
+            SpaceStep::AwaitFreeing { dir, bytes: pressure.projection.deleted_at_check(), within_ms: seconds * 1000 }
+        } else {
+            continue;
+        };
+        return Some(step.into());
+    }
+    Some(Step::LiftQuota)
 }

@@ -4,15 +4,15 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use super::amount::{self, Amount, Size};
-use super::lasting::lossless_moves;
+use super::relief::ahead;
 use super::repairs::find_repair;
 use super::step::{End, Stage, end_with, need};
-use super::{Attempt, Cleanups, Outcome, ShortVolume, Space, Step, Unread, producers};
+use super::{Attempt, Cleanups, Outcome, ShortVolume, Space, Step, Unread};
 use crate::check::step::{RestartCause, SpaceStep};
 use crate::log::FindingCode;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{
-    Also, Candidates, Choices, CleanerNeed, CleanupChoice, DeletionCost, Marks, Remedy, RowName, Selection, VolumeGoal,
+    Also, Candidates, Choices, CleanerNeed, CleanupChoice, DeletionCost, Marks, Remedy, Selection, VolumeGoal,
     VolumeList,
 };
 use crate::terms::{Order, Timestamp};
@@ -51,22 +51,7 @@ impl VolumeCleanup {
         let selection = list.select(target, &choices, &list.marks(&choices.rows).unwrap_or_default());
         let emptied = list.emptied(&selection).into_iter();
         let emptied = emptied.filter(|log| log.segments.iter().any(|segment| !segment.past_retention)).count();
-        let deleted = selection.plan.segments().into_iter().filter_map(|(log, (count, cost))| {
-            let log = list.logs.get(log)?;
-            let segments = log.segments.get(..count)?;
-            let times = segments.iter().map(|segment| segment.largest_timestamp);
-            Some(DeletedSegments {
-                dir: log.log_dir.join(&log.dir_name),
-                count,
-                bytes: segments.iter().map(|segment| segment.freed).sum(),
-                newest: if cost == DeletionCost::Records { times.max() } else { None },
-            })
-        });
-        let stale = selection.plan.choices.iter().filter_map(|choice| match choice {
-            CleanupChoice::Leftover(at) => list.stale.get(*at),
-            CleanupChoice::Segments { .. } => None,
-        });
-        let (deleted, stale_bytes) = (deleted.collect(), stale.map(|files| files.allocated).sum());
+        let (deleted, stale_bytes) = (deleted_segments(list, &selection), stale_bytes(list, &selection));
         let budget = list.others.budget.clone();
         let blocked = list.others.ways.iter().filter(|way| way.lacks() > 0);
         let blocked_compaction = blocked.min_by_key(|way| way.lacks()).cloned();
@@ -91,11 +76,33 @@ impl VolumeCleanup {
         self.selection.plan.missing > 0
     }
 
-    /// Checks whether a partition of a topic that fills the volume is moved away, so that the forecast no longer holds.
     pub(super) fn moves_growth(&self) -> bool {
         let mut moved = self.selection.marked().filter(|way| way.is_move()).filter_map(Remedy::topic);
         moved.any(|topic| self.budget.topic() == Some(topic) || self.budget.growers.iter().any(|it| it == topic))
     }
+}
+
+pub(super) fn deleted_segments(list: &Candidates<'_>, selection: &Selection) -> Vec<DeletedSegments> {
+    let deleted = selection.plan.segments().into_iter().filter_map(|(log, (count, cost))| {
+        let log = list.logs.get(log)?;
+        let segments = log.segments.get(..count)?;
+        let times = segments.iter().map(|segment| segment.largest_timestamp);
+        Some(DeletedSegments {
+            dir: log.log_dir.join(&log.dir_name),
+            count,
+            bytes: segments.iter().map(|segment| segment.freed).sum(),
+            newest: if cost == DeletionCost::Records { times.max() } else { None },
+        })
+    });
+    deleted.collect()
+}
+
+pub(super) fn stale_bytes(list: &Candidates<'_>, selection: &Selection) -> u64 {
+    let stale = selection.plan.choices.iter().filter_map(|choice| match choice {
+        CleanupChoice::Leftover(at) => list.stale.get(*at),
+        CleanupChoice::Segments { .. } => None,
+    });
+    stale.map(|files| files.allocated).sum()
 }
 
 /// Adds the steps that free the bytes of each goal. The broker cannot start, or a plan cannot run, without them.
@@ -123,8 +130,12 @@ pub(super) fn add_steps(space: Space<'_>, goals: &[VolumeGoal], size: Size, step
         volumes.push(cleanup);
     }
     // A limit deletes records on all volumes, so it waits until none has a question or a wait that may spare them.
+    if size == Size::WithHeadroom && volumes.iter().any(VolumeCleanup::loses_records) {
+        let with_cleanup = [steps.as_slice(), &[Step::Cleanup(volumes.clone())]].concat();
+        steps.extend(ahead::steps_before_start(space, &with_cleanup)?);
+    }
     for (planner, cleanup) in planners.iter().zip(&volumes) {
-        planner.add_steps_before(cleanup, steps)?;
+        planner.ask_before(cleanup, steps)?;
     }
     let volumes = one_plan(volumes, space);
     let Some(first) = volumes.first() else {
@@ -174,12 +185,11 @@ pub(super) fn add_step_for_cleaner(space: Space<'_>, cleaner: &CleanerNeed, step
     ControlFlow::Continue(())
 }
 
-/// Returns the bytes that `steps` free on the volume of `dir`.
-pub(super) fn gain_of(space: Space<'_>, steps: &[Step], dir: &Path) -> u64 {
-    let is_there = |other: &Path| space.budgets.iter().any(|budget| budget.holds(dir) && budget.holds(other));
+/// Returns the bytes that `steps` free on the volume of `budget`.
+pub(super) fn gain_of(budget: &VolumeBudget, steps: &[Step]) -> u64 {
     let gain = |step: &Step| match step {
-        Step::Cleanup(volumes) => volumes.iter().filter(|it| is_there(&it.dir)).map(|it| it.selection.gain).sum(),
-        Step::AskAboutFiles { dir, files, .. } if is_there(dir) => files.gain(),
+        Step::Cleanup(volumes) => volumes.iter().filter(|it| budget.holds(&it.dir)).map(|it| it.selection.gain).sum(),
+        Step::AskAboutFiles { dir, files, .. } if budget.holds(dir) => files.gain(),
         _ => 0,
     };
     steps.iter().map(gain).sum()
@@ -243,8 +253,8 @@ impl VolumePlanner<'_> {
         let dir = self.volume.part.goal.dir.clone();
         let needed = self.needed;
         let amount = self.amount(steps)?;
-        let cleanup =
-            self.with_lasting_moves(VolumeCleanup::new(&dir, &self.list.list(), amount.target, amount.choices));
+        let cleanup = VolumeCleanup::new(&dir, &self.list.list(), amount.target, amount.choices);
+        let cleanup = self.for_rescue(cleanup, steps)?;
         let is_enough = cleanup.selection.gain >= needed;
         // A file that is still written would take the little that a lossless cleanup frees.
         if let Some(file) = &self.volume.part.others.file_in_use
@@ -265,19 +275,10 @@ impl VolumePlanner<'_> {
         ControlFlow::Continue(cleanup)
     }
 
-    /// Adds the limit, the quota or the decision that must come before `cleanup`.
-    fn add_steps_before(&self, cleanup: &VolumeCleanup, steps: &mut Vec<Step>) -> Stage {
+    /// Ends the route with the decision that must come before `cleanup`, if there is one.
+    fn ask_before(&self, cleanup: &VolumeCleanup, steps: &mut Vec<Step>) -> Stage {
         let dir = cleanup.dir.clone();
         let needed = self.needed;
-        if self.size == Size::WithHeadroom {
-            producers::before_cleanup(
-                self.space,
-                cleanup,
-                needed,
-                amount::is_filled_by_producers(&self.list.list()),
-                steps,
-            )?;
-        }
         if !cleanup.loses_records() {
             return ControlFlow::Continue(());
         }
@@ -292,29 +293,24 @@ impl VolumePlanner<'_> {
         ControlFlow::Continue(())
     }
 
-    /// Returns `cleanup`, or one with other moves if its own would take the room that a lossless lasting fix needs.
-    fn with_lasting_moves(&self, cleanup: VolumeCleanup) -> VolumeCleanup {
-        let keeps_records = |it: &VolumeCleanup| lossless_moves(self.space, &it.dir, it.selection.marked()).is_some();
-        // A plan for several volumes cannot name its rows.
-        if !cleanup.selection.marked().any(Remedy::is_move)
-            || self.cleanups.volumes.len() > 1
-            || keeps_records(&cleanup)
-        {
-            return cleanup;
+    /// Returns `cleanup`, or a larger one if the 12 hours require more records than the start does.
+    fn for_rescue(&self, cleanup: VolumeCleanup, steps: &[Step]) -> Stage<VolumeCleanup> {
+        // The check after a move or a compaction decides on the rest.
+        if self.size != Size::WithHeadroom || cleanup.selection.marked().any(Remedy::has_no_undo) {
+            return ControlFlow::Continue(cleanup);
         }
-        let lasting = lossless_moves(self.space, &cleanup.dir, std::iter::empty()).unwrap_or_default();
-        let rows: Vec<RowName> = lasting.iter().map(|partition| RowName::Move(partition.to_string())).collect();
-        // The smallest comes last, and keeps the broker down for the shortest time.
-        let single = rows.iter().rev().map(|row| vec![row.clone()]);
-        for rows in single.chain([rows.clone()]).filter(|rows| !rows.is_empty() && self.list.list().marks(rows).is_ok())
-        {
-            let choices = Choices { rows, is_lossless: true, ..Choices::default() };
-            let other = VolumeCleanup::new(&cleanup.dir, &self.list.list(), self.needed, choices);
-            if !other.is_short() && keeps_records(&other) {
-                return other;
+        let list = self.list.list();
+        let choices = amount::with_records(&list, &cleanup.choices);
+        let least = ahead::least_deletion(self.space, steps, &cleanup.dir, &list, choices.clone())?;
+        ControlFlow::Continue(match least {
+            Some((bytes, sparing)) if bytes > cleanup.selection.gain => {
+                // A plan for several volumes cannot spare a topic on only one of them.
+                let choices = if self.cleanups.volumes.len() == 1 { sparing } else { choices };
+                let larger = VolumeCleanup::new(&cleanup.dir, &list, bytes, choices);
+                if larger.is_short() { cleanup } else { larger }
             }
-        }
-        cleanup
+            _ => cleanup,
+        })
     }
 
     /// Returns how much to free, and by which ways. A running broker must be stopped if only moves spare its records.

@@ -4,51 +4,40 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use super::amount::Size;
-use super::lasting::{self, LastingFix};
+use super::relief::{self, Relief};
 use super::repairs::end_with_manual;
 use super::step::{End, Stage, end_with, need};
 use super::stopped::find_lost_records;
 use super::{Attempt, Facts, Planned, Route, Space, Step, Unread, health, producers, room};
-use crate::check::health::HealthCause;
 use crate::check::step::{NextStep, RestartCause, SpaceStep, StepKind};
 use crate::log::FindingCode;
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::VolumeGoal;
+use crate::plan::cleanup::{Remedy, RemedyAction, VolumeGoal};
 use crate::plan::preflight::ProblemKind;
-use crate::plan::volumes::Pressure;
+use crate::plan::volumes::{Horizon, Pressure, RESCUE_SECONDS};
 
 pub(super) fn route(facts: Facts<'_>) -> Route {
     let health = facts.report.health.as_ref();
+    let mut route = Route::default();
     // Nothing is planned beside a startup or a shutdown.
-    let mut route = if health.is_some_and(health::is_busy) {
-        Route::default()
-    } else {
-        Route::build(|steps| add_steps(facts, steps))
-    };
+    if !health.is_some_and(health::is_busy) {
+        let mut advice = None;
+        route = Route::build(|steps| add_steps(facts, steps, &mut advice));
+        route.advice = advice.filter(|_| route.steps.is_empty() && route.unread.is_none());
+    }
     if route.steps.is_empty() && route.unread.is_some() {
         return route;
-    }
-    if route.steps.is_empty() && can_lift_quota(facts) {
-        route.steps.push(Step::LiftQuota);
     }
     // These limits wait for a broker that answers.
     if route.unread.is_none() && !route.steps.iter().any(|step| matches!(step, Step::SendLimits(_))) {
         route.later.extend(facts.space.choices.pending.iter().cloned());
     }
-    route.planned = subject(facts, route.steps.first());
+    route.planned = subject(facts, route.next_step());
     if let Some(step) = health.and_then(|health| health::health_first(health, route.planned)) {
         route.steps.insert(0, step.into());
-        route.planned = Planned::Nothing;
+        (route.planned, route.advice) = (Planned::Nothing, None);
     }
     route
-}
-
-/// Checks whether a quota that bought the time for a new limit is all that is left to settle.
-fn can_lift_quota(facts: Facts<'_>) -> bool {
-    let Facts { report, space, .. } = facts;
-    let is_settled = report.health.as_ref().is_some_and(|it| matches!(it.cause, HealthCause::EmergencySetting { .. }));
-    let has_both = report.pressure.iter().any(|pressure| pressure.has_quota && pressure.has_new_limit);
-    is_settled && has_both && !space.attempts.contains_key(&Attempt::LiftQuota)
 }
 
 fn subject(facts: Facts<'_>, first: Option<&Step>) -> Planned {
@@ -57,26 +46,29 @@ fn subject(facts: Facts<'_>, first: Option<&Step>) -> Planned {
         None => Planned::Nothing,
         Some(Step::Manual(step)) => match step.on_volume() {
             Some(SpaceStep::Restart { .. }) => Planned::Restart,
+            Some(SpaceStep::PauseProducers { .. }) => Planned::FreesTightVolume,
             Some(_) if !is_tight => Planned::Precaution,
             _ => Planned::Advice,
         },
         Some(Step::Repair(_) | Step::AskAboutFiles { .. } | Step::NameTopic { .. } | Step::AwaitLeaders { .. }) => {
             Planned::Advice
         }
-        Some(Step::SendLimits(_)) => Planned::FreesTightVolume,
+        Some(Step::SendLimits(_) | Step::SlowProducers { .. } | Step::LiftQuota) => Planned::FreesTightVolume,
         Some(_) if is_tight => Planned::FreesTightVolume,
         Some(_) => Planned::Precaution,
     }
 }
 
-fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>, advice: &mut Option<Step>) -> Stage {
     let Facts { report, space, .. } = facts;
     let has_offline_dir = report.of_kind(ProblemKind::Offline).is_some();
     if !space.choices.pending.is_empty() && !space.attempts.contains_key(&Attempt::SendLimits) {
-        if !has_offline_dir {
-            steps.extend(quota_for_pending(space)?);
+        let mut limits = vec![Step::SendLimits(space.choices.pending.clone())];
+        // A limit that the operator has typed goes at once.
+        if !has_offline_dir && space.choices.pending.iter().all(|limit| limit.is_proposed) {
+            producers::bridge(space, &limits.clone(), &mut limits)?;
         }
-        steps.push(Step::SendLimits(space.choices.pending.clone()));
+        steps.append(&mut limits);
         if !has_offline_dir {
             return ControlFlow::Continue(());
         }
@@ -107,26 +99,11 @@ fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
             return end_with(steps, NextStep::fix(lock));
         }
     }
-    relieve_served_volumes(space, steps)?;
-    if steps.is_empty() {
-        steps.extend(lasting::keep_quota(space).map(Step::Manual));
-    }
+    *advice = relieve_served_volumes(space, steps)?;
     match find_lost_records(report) {
         Some(step) => end_with_manual(facts, steps, step),
         None => ControlFlow::Continue(()),
     }
-}
-
-/// Returns the quota that bridges the time until the waiting limits act. One that the operator has typed goes at once.
-fn quota_for_pending(space: Space<'_>) -> Stage<Option<Step>> {
-    let pending = &space.choices.pending;
-    let is_soon_full = |budget: &VolumeBudget| budget.pressure.as_ref().is_some_and(Pressure::is_soon_full);
-    if !pending.iter().all(|limit| limit.is_proposed) || !space.budgets.iter().any(is_soon_full) {
-        return ControlFlow::Continue(None);
-    }
-    need(space.cluster, || Unread::Cluster)?;
-    let limits = Step::SendLimits(pending.clone());
-    ControlFlow::Continue(space.budgets.iter().find_map(|it| producers::while_served(space, it, Some(&limits))))
 }
 
 /// Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.
@@ -140,37 +117,57 @@ fn restart(space: Space<'_>, dir: &Path, steps: &mut Vec<Step>) -> Stage {
     let stop = space.broker.hold.clone();
     steps.push(SpaceStep::Restart { dir: dir.to_owned(), stop, cause: RestartCause::HasRoom }.into());
     steps.push(StepKind::Start(space.broker.start.clone()).into());
-    lasting::ahead::add_steps_after_start(space, steps)?;
+    relief::ahead::add_steps_after_start(space, steps)?;
     // Only a stopped broker shows what its startup needs.
     ControlFlow::Break(End::Open)
 }
 
-/// Adds the lasting fix of the served volumes. A quota comes first if the fix would be too late.
-fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage {
+/// Adds the rescue of the served volumes. If they need none, it returns the first step of the capacity advice.
+fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage<Option<Step>> {
     let mut dirs = Vec::new();
-    for budget in lasting::volumes_to_fix(space) {
+    for budget in relief::volumes_to_fix(space) {
         dirs.extend(space.broker.served.iter().find(|dir| budget.holds(dir)).cloned());
     }
     if dirs.is_empty() {
-        return ControlFlow::Continue(());
+        steps.extend(producers::settle_quota(space));
+        return ControlFlow::Continue(None);
     }
     if let Some(step) = space.failed_listing() {
         return end_with(steps, step.clone());
     }
     let lists = need(space.lists, || Unread::Lists(dirs))?;
-    need(space.cluster, || Unread::Cluster)?;
-    let mut fix = LastingFix::while_served(space, lists).into_steps();
-    // Deleting a file is faster than setting a quota.
-    let deletes_file = |step: &Step| matches!(step, Step::Relieve(change) if change.remedy.is_outside_kafka() && change.remedy.is_harmless());
-    if !fix.first().is_some_and(deletes_file) {
-        let mut served = space.budgets.iter().filter(|budget| lists.iter().any(|list| budget.holds(&list.dir)));
-        let quota = served.find_map(|budget| {
-            // The space is free when the slowest of the changes has had its effect.
-            let changes = fix.iter().filter(|step| matches!(step, Step::Relieve(_)));
-            producers::while_served(space, budget, changes.max_by_key(|step| step.seconds()))
-        });
-        steps.extend(quota);
+    let cluster = need(space.cluster, || Unread::Cluster)?;
+    let mut rescue = Relief::while_served(space, lists, Horizon::Rescue(RESCUE_SECONDS));
+    if remedies(&rescue).any(|remedy| matches!(remedy.action, RemedyAction::DeleteRecords(_))) {
+        need(cluster.commits.as_ref(), || Unread::Commits)?;
     }
-    steps.append(&mut fix);
-    ControlFlow::Continue(())
+    let advice = if rescue.is_empty() { Relief::while_served(space, lists, Horizon::Lasting) } else { Vec::new() };
+    // Deleting a file is faster than setting a quota.
+    let deletes_file = remedies(&rescue).next().is_some_and(|remedy| remedy.is_outside_kafka() && remedy.is_harmless());
+    if !deletes_file {
+        producers::bridge(space, &[rescue.as_slice(), &advice].concat(), &mut rescue)?;
+    }
+    if rescue.iter().all(Step::is_wait) {
+        // Only the lasting fix can end a quota that must stay.
+        let step = producers::settle_quota(space).filter(|step| {
+            let is_kept =
+                matches!(step, Step::Manual(it) if matches!(it.on_volume(), Some(SpaceStep::KeepQuota { .. })));
+            !is_kept || rescue.is_empty() && remedies(&advice).next().is_none()
+        });
+        rescue.splice(0..0, step);
+    }
+    let next = advice.into_iter().next();
+    if let Some(Step::Manual(step)) = rescue.first()
+        && step.has_code(SpaceStep::STOP_PRODUCERS)
+        && matches!(next, Some(Step::Relieve(_)))
+    {
+        // The route has no plan of its own, and the sooner the lasting one is applied, the shorter the stop.
+        rescue.clear();
+    }
+    steps.append(&mut rescue);
+    ControlFlow::Continue(next)
+}
+
+fn remedies(steps: &[Step]) -> impl Iterator<Item = &Remedy> {
+    steps.iter().filter_map(|step| if let Step::Relieve(change) = step { Some(&change.remedy) } else { None })
 }

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::path::PathBuf;
 
 use super::{Attempt, Planned, Repair, Unread, VolumeCleanup};
-use crate::check::step::NextStep;
+use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::PendingLimit;
 use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
 use crate::terms::TopicPartition;
@@ -16,6 +16,8 @@ const COPY_RATE: u64 = 100 << 20;
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Route {
     pub(crate) steps: Vec<Step>,
+    /// The first step of the capacity advice, if there are no `steps`. It needs a confirmation of its own.
+    pub(crate) advice: Option<Step>,
     /// The fact that the later steps depend on.
     pub(crate) unread: Option<Unread>,
     /// The limits that follow the steps, but cannot be sent yet.
@@ -37,9 +39,9 @@ pub(crate) enum Step {
     Relieve(ClusterChange),
     /// Sends the limits that have waited for a broker.
     SendLimits(Vec<PendingLimit>),
-    /// A quota for all producers, which buys the volume of `dir` time.
-    SlowProducers { dir: PathBuf, bytes_per_s: u64 },
-    /// Restores the quota from before, because the new limits hold without it.
+    /// A quota for all producers, which buys a volume time. It is never lowered below `lowest`.
+    SlowProducers { bytes_per_s: u64, lowest: u64 },
+    /// Restores the quota from before, because the volumes last without it.
     LiftQuota,
     /// Asks whether `files` are still needed, before a cleanup of `needed` bytes deletes any record.
     AskAboutFiles { dir: PathBuf, needed: u64, files: Remedy, choices: Choices },
@@ -56,8 +58,6 @@ pub(crate) enum Step {
 pub(crate) struct ClusterChange {
     pub(crate) dir: PathBuf,
     pub(crate) remedy: Remedy,
-    /// Whether there is still time, so that it is taken only if it deletes no record yet on any broker.
-    pub(crate) can_wait: bool,
 }
 
 /// Why a route has no more steps before its last stage.
@@ -82,6 +82,10 @@ pub(super) fn need<T>(fact: Option<T>, unread: impl FnOnce() -> Unread) -> Stage
 }
 
 impl Route {
+    pub(crate) fn next_step(&self) -> Option<&Step> {
+        self.steps.first().or(self.advice.as_ref())
+    }
+
     pub(super) fn build(stages: impl FnOnce(&mut Vec<Step>) -> Stage) -> Self {
         let mut route = Self::default();
         match stages(&mut route.steps) {
@@ -116,6 +120,7 @@ impl Step {
             Self::Relieve(change) => match change.remedy.action {
                 RemedyAction::Fit(_) => Attempt::Fit,
                 RemedyAction::Retention(_) => Attempt::SizeLimit,
+                RemedyAction::DeleteRecords(_) => Attempt::DeleteRecords,
                 _ => Attempt::Remedy,
             },
             Self::SendLimits(_) => Attempt::SendLimits,
@@ -138,6 +143,15 @@ impl Step {
     /// Checks whether it frees a volume that Kafka does not serve.
     pub(super) fn makes_room(&self) -> bool {
         matches!(self, Self::Cleanup(_) | Self::AskAboutFiles { .. })
+    }
+
+    /// Checks whether it moves a partition of a topic that fills a volume, so that the forecast no longer holds.
+    pub(super) fn moves_growth(&self) -> bool {
+        matches!(self, Self::Cleanup(volumes) if volumes.iter().any(VolumeCleanup::moves_growth))
+    }
+
+    pub(super) fn is_wait(&self) -> bool {
+        matches!(self, Self::Manual(step) if step.on_volume().is_some_and(SpaceStep::is_wait))
     }
 
     /// Returns the seconds that it is expected to take until its space is free.

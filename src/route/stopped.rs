@@ -5,9 +5,10 @@ use std::ops::ControlFlow;
 use super::amount::Size;
 use super::cure::{Cure, outlasts_repairs};
 use super::problems::is_unreadable_file;
+use super::relief::ahead;
 use super::repairs::{self, check_batches, end_with_manual, find_repair, try_plan};
 use super::step::{End, Stage, end_with, need};
-use super::{Attempt, Broker, Facts, Outcome, Repair, Step, Unread, lasting, producers, room};
+use super::{Attempt, Broker, Facts, Outcome, Repair, Step, Unread, producers, room};
 use crate::check::outline::Task;
 use crate::check::report::{HostReport, Stage as ReportStage};
 use crate::check::step::{HostStep, NextStep, StepKind};
@@ -36,7 +37,7 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         steps.push(Step::Repair(Repair::AcceptLoss));
     }
     steps.push(start.unwrap_or_else(|| StepKind::Start(facts.space.broker.start.clone()).into()));
-    lasting::ahead::add_steps_after_start(facts.space, steps)?;
+    ahead::add_steps_after_start(facts.space, steps)?;
     repaired
 }
 
@@ -121,10 +122,13 @@ fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         }
     }
     // A broken small file keeps its log dir from taking part in a move, so a fix can spare records.
-    let is_fix_untried = report.fixable().is_some() && outcome(facts, Repair::Fix).is_none();
     let lacks_space = facts.space.budgets.iter().any(|budget| budget.missing() > 0);
-    if is_fix_untried && lacks_space && report.of_kind(ProblemKind::CopyBack).is_none() {
-        steps.push(Step::Repair(Repair::Fix));
+    if report.fixable().is_some() && lacks_space && report.of_kind(ProblemKind::CopyBack).is_none() {
+        match outcome(facts, Repair::Fix) {
+            None => steps.push(Step::Repair(Repair::Fix)),
+            Some(Outcome::Blocked(step)) if has_roomy_volume(facts) => return end_with(steps, step.clone()),
+            Some(_) => {}
+        }
     }
     ControlFlow::Continue(())
 }
@@ -169,8 +173,11 @@ fn make_room(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
 /// A fix that lacks space may be all that stands between the broker and a move. It then gets only what it needs.
 fn size_of_cleanup(facts: Facts<'_>) -> Size {
     let is_fix_waiting = outcome(facts, Repair::Fix) == Some(&Outcome::LacksSpace);
-    let has_roomy_volume = facts.space.budgets.iter().any(|budget| budget.move_room() > 0);
-    if is_fix_waiting && has_roomy_volume { Size::ForRepair } else { Size::WithHeadroom }
+    if is_fix_waiting && has_roomy_volume(facts) { Size::ForRepair } else { Size::WithHeadroom }
+}
+
+fn has_roomy_volume(facts: Facts<'_>) -> bool {
+    facts.space.budgets.iter().any(|budget| budget.move_room() > 0)
 }
 
 /// Stage 5. `unrepaired` is the step for damage that stays.
@@ -192,9 +199,17 @@ fn start(facts: Facts<'_>, unrepaired: Option<NextStep>, steps: &mut Vec<Step>) 
     if facts.is_scanned && !keeps_files && !has_recovery(steps) {
         try_plan(facts, steps, Repair::RecoverFaster)?;
     }
-    let last = last_step(facts, steps)?;
+    let mut last = last_step(facts, steps)?;
     let is_start = matches!(last.kind, StepKind::Start(_));
-    let last = producers::before_start(facts, last, steps)?;
+    if !report.has_unread_batches() {
+        let restraints = ahead::steps_before_start(facts.space, steps)?;
+        steps.extend(restraints);
+        // The budgets do not have the effect of such steps. The check after them decides.
+        let is_changed = steps.iter().any(|step| step.makes_room() || matches!(step, Step::SlowProducers { .. }));
+        if report.of_kind(ProblemKind::Refills).is_some() && !is_changed {
+            last = producers::stop_before(facts.space, last);
+        }
+    }
     if !is_start {
         return end_with_manual(facts, steps, last);
     }
@@ -259,7 +274,7 @@ fn risk_of_start(facts: Facts<'_>, steps: &[Step]) -> Option<NextStep> {
 
 /// Returns the warning that will remain after `steps`, if they leave the log cleaner too little room.
 fn cleaner_warning(facts: Facts<'_>, need: &CleanerNeed, steps: &[Step]) -> Option<Problem> {
-    let gained = room::gain_of(facts.space, steps, &need.dir);
+    let gained = facts.space.budget_of(&need.dir).map_or(0, |budget| room::gain_of(budget, steps));
     if gained == 0 {
         let is_about_it = |it: &&Problem| it.kind == ProblemKind::CleanerCopy && it.dir.as_ref() == Some(&need.dir);
         return facts.report.problems.iter().find(is_about_it).cloned();

@@ -4,6 +4,17 @@ use super::cluster::{Broker, Cluster, Damage, FileKind, FutureReplica, ReplicaId
 
 pub(super) trait Adviser {
     fn advise(&mut self, cluster: &Cluster, broker: usize) -> Action;
+
+    /// Tells it that `action` is about to be applied.
+    fn approve(&mut self, _: &Cluster, _broker: usize, _: &Action) {}
+
+    /// Returns the bytes of `topic` whose loss its operator has confirmed.
+    fn allowed_loss(&self, _: &Cluster, _topic: usize) -> f64 {
+        0.0
+    }
+
+    /// Makes it answer with the capacity advice too, once the route has no step.
+    fn turn_to_capacity(&mut self) {}
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -32,6 +43,8 @@ pub(super) struct LimitChange {
 pub(super) enum Action {
     Nothing,
     Wait,
+    /// Waits for some seconds only.
+    Glance,
     /// Ends a crash loop, or stops a running broker cleanly.
     Stop,
     Fix,
@@ -55,6 +68,8 @@ pub(super) enum Action {
     /// Moves replicas on a running broker.
     Move(Vec<ReplicaMove>),
     SetLimits(Vec<LimitChange>),
+    /// Deletes the records of each partition before a position, on all replicas.
+    DeleteRecords(Vec<(ReplicaId, f64)>),
     /// Stops the producers at their source. They resume once no operator has a step left.
     PauseProducers,
     SetQuota(f64),
@@ -100,7 +115,8 @@ pub(super) enum Effect {
         topic: usize,
     },
     PausedProducers,
-    SetQuota,
+    SetQuota(f64),
+    MovedLogStart(ReplicaId),
     LiftedQuota,
     Enlarged {
         volume: usize,
@@ -122,13 +138,14 @@ impl Cluster {
     /// Applies the action of a broker's operator at once. An impossible cleanup or move may be applied in part.
     pub(super) fn apply(&mut self, broker: usize, action: &Action) -> Applied {
         let applied = match action {
-            Action::SetLimits(_) | Action::SetQuota(_) | Action::LiftQuota
+            Action::SetLimits(_) | Action::DeleteRecords(_) | Action::SetQuota(_) | Action::LiftQuota
                 if !self.brokers.iter().any(Broker::is_running) =>
             {
                 Err("no broker is running")
             }
             Action::SetLimits(changes) => self.set_limits(changes),
-            Action::SetQuota(rate) => Ok(effect_if(self.quota.replace(*rate) != Some(*rate), Effect::SetQuota)),
+            Action::DeleteRecords(cuts) => self.delete_records(cuts),
+            Action::SetQuota(rate) => Ok(effect_if(self.quota.replace(*rate) != Some(*rate), Effect::SetQuota(*rate))),
             Action::PauseProducers => {
                 Ok(effect_if(!std::mem::replace(&mut self.is_paused, true), Effect::PausedProducers))
             }
@@ -138,6 +155,18 @@ impl Cluster {
         self.elect();
         self.measure_loss();
         applied
+    }
+
+    fn delete_records(&mut self, cuts: &[(ReplicaId, f64)]) -> Applied {
+        let mut effects = Vec::new();
+        for &(id, position) in cuts {
+            require(self.topics[id.topic].limits.keys.is_none(), "the topic is compacted")?;
+            let partition = self.partitions.iter_mut().find(|it| it.id == id).ok_or("the partition does not exist")?;
+            require(partition.leader.is_some(), "the partition has no leader")?;
+            effects.extend(effect_if(position > partition.start, Effect::MovedLogStart(id)));
+            partition.start = partition.start.max(position);
+        }
+        Ok(effects)
     }
 
     fn set_limits(&mut self, changes: &[LimitChange]) -> Applied {

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::actions::{Action, Adviser, LimitChange, OldestSegments, ReplicaMove};
 use super::cluster::{self, Cluster, Damage, State};
+use super::confirmations::Confirmations;
 use super::judge::MAX_WAIT;
+use super::log::KIB;
 use super::view::{Memory, View, dir, replica_of, size_limits, time, topic_name, topic_of, volume_of};
 use crate::check::health::cluster::{ClusterHealth, Membership};
 use crate::check::health::{ClusterAnswer, DirSample, EmergencySetting, HEALTH_SOURCES, HealthFacts};
@@ -34,13 +36,28 @@ const WATCH_SECONDS: f64 = 3.0;
 #[derive(Default)]
 pub(super) struct Planner {
     memory: Memory,
+    takes_advice: bool,
+    confirmations: Confirmations,
+    /// What the consumer groups have read.
+    pub(super) commits: GroupCommits,
 }
 
 impl Adviser for Planner {
     fn advise(&mut self, cluster: &Cluster, broker: usize) -> Action {
-        let action = self.follow(cluster, broker);
-        self.remember(cluster, &action);
-        action
+        self.follow(cluster, broker)
+    }
+
+    fn approve(&mut self, cluster: &Cluster, broker: usize, action: &Action) {
+        self.confirmations.approve(cluster, broker, action);
+        self.remember(cluster, action);
+    }
+
+    fn allowed_loss(&self, cluster: &Cluster, topic: usize) -> f64 {
+        self.confirmations.allowed_loss(cluster, topic)
+    }
+
+    fn turn_to_capacity(&mut self) {
+        self.takes_advice = true;
     }
 }
 
@@ -48,7 +65,7 @@ impl Planner {
     /// Returns what `work` makes of the first broker's facts.
     pub(super) fn ask<T>(&self, cluster: &Cluster, choices: &RouteChoices, work: impl FnOnce(Facts<'_>) -> T) -> T {
         let view = View { cluster, broker: &cluster.brokers[0], memory: &self.memory };
-        let mut driver = Driver::new(view, pressures(view, 0));
+        let mut driver = Driver::new(view, pressures(view, 0), &self.commits);
         while let Some(fact) = driver.with_facts(choices, route::choose).unread {
             driver.read(&fact);
         }
@@ -61,12 +78,24 @@ impl Planner {
             self.memory.limits = cluster.topics.iter().map(|topic| topic.limits).collect();
         }
         let view = View { cluster, broker: &cluster.brokers[broker], memory: &self.memory };
-        let mut driver = Driver::new(view, pressures(view, broker));
+        let mut driver = Driver::new(view, pressures(view, broker), &self.commits);
         loop {
             let route = driver.choose();
-            match (route.steps.first(), &route.unread) {
+            let knows_settings = !view.broker.has_lost_settings || view.answers();
+            assert!(knows_settings || route.steps.iter().all(|step| step.limits().is_empty()), "a limit is guessed");
+            let next = if self.takes_advice { route.next_step() } else { route.steps.first() };
+            if let Some(fact) = route.unread.as_ref().filter(|_| next.is_some()) {
+                // The outline needs the later steps too.
+                driver.read(fact);
+                continue;
+            }
+            match (next, &route.unread) {
                 (Some(step), _) => match driver.action(step) {
-                    Ok(action) => return action,
+                    Ok(action) => {
+                        let actions = route.steps.iter().chain(&route.advice).filter_map(|step| driver.preview(step));
+                        self.confirmations.show(cluster, broker, &actions.collect::<Vec<_>>());
+                        return action;
+                    }
                     Err(outcome) => assert!(driver.attempts.insert(step.attempt().unwrap(), outcome).is_none()),
                 },
                 (None, Some(fact)) => driver.read(fact),
@@ -75,19 +104,24 @@ impl Planner {
         }
     }
 
-    /// Notes what the audit log would have of an action.
+    /// Notes what the audit log has of an action that is applied now.
     fn remember(&mut self, cluster: &Cluster, action: &Action) {
+        let now = time(cluster.now);
         match action {
             Action::SetQuota(rate) => {
-                self.memory.quota = Some(Quota { bytes_per_s: *rate as u64, since: time(cluster.now + 10.0) });
+                let first_set = self.memory.quota.map_or(now, |earlier| earlier.first_set);
+                self.memory.quota = Some(Quota { bytes_per_s: *rate as u64, since: now, first_set });
             }
             Action::LiftQuota => self.memory.quota = None,
             Action::Cleanup { segments, .. } => {
                 self.memory.cleaned_up.extend(segments.iter().map(|oldest| topic_name(oldest.replica.topic)));
             }
+            Action::DeleteRecords(cuts) => {
+                self.memory.cleaned_up.extend(cuts.iter().map(|(id, _)| topic_name(id.topic)))
+            }
             Action::SetLimits(changes) => {
                 let topics = changes.iter().map(|change| topic_name(change.topic));
-                self.memory.limited.extend(topics.clone());
+                self.memory.limited.extend(topics.clone().map(|topic| (topic, now)));
                 if deletes_now(cluster, changes) {
                     self.memory.cleaned_up.extend(topics);
                 }
@@ -220,13 +254,24 @@ struct Driver<'a> {
     inspection: Option<Inspection>,
     lists: Option<Vec<RemedyList>>,
     attempts: Attempts,
+    commits: &'a GroupCommits,
+    other_writes: Option<u64>,
 }
 
 impl<'a> Driver<'a> {
-    fn new(view: View<'a>, pressures: Vec<Pressure>) -> Self {
+    fn new(view: View<'a>, pressures: Vec<Pressure>, commits: &'a GroupCommits) -> Self {
         let budgets: Vec<_> = pressures.iter().map(|pressure| budget(view, pressure)).collect();
         let report = report(view, pressures, &budgets);
-        Self { view, report, budgets, inspection: None, lists: None, attempts: Attempts::new() }
+        Self {
+            view,
+            report,
+            budgets,
+            inspection: None,
+            lists: None,
+            attempts: Attempts::new(),
+            commits,
+            other_writes: None,
+        }
     }
 
     fn choose(&self) -> Route {
@@ -244,14 +289,16 @@ impl<'a> Driver<'a> {
                 .map(|topic| (topic.to_owned(), size_limits(cluster.topics[topic_of(topic)].limits)))
                 .collect(),
             brokers: self.broker_spaces(),
+            commits: Some(self.commits.clone()),
+            other_writes: self.other_writes,
         };
-        let (uploaded, groups) = (BTreeSet::new(), GroupCommits::default());
+        let uploaded = BTreeSet::new();
         let cleanups = self.inspection.as_ref().map(|Inspection { stale, logs, volumes }| Cleanups {
             candidates: Candidates {
                 stale,
                 logs,
                 uploaded: &uploaded,
-                groups: &groups,
+                groups: self.commits,
                 others: &volumes[0].part.others,
             },
             volumes,
@@ -297,7 +344,8 @@ impl<'a> Driver<'a> {
                 let pressures = self.report.pressure.iter().filter(|pressure| dirs.contains(&pressure.dirs[0]));
                 self.lists = Some(pressures.map(|pressure| self.view.remedy_list(pressure)).collect());
             }
-            Unread::RepairNeeds(_) | Unread::Cluster => panic!("{fact:?} is known"),
+            Unread::OtherWrites(flood) => self.other_writes = Some(self.view.other_writes(topic_of(flood))),
+            Unread::RepairNeeds(_) | Unread::Cluster | Unread::Commits => panic!("{fact:?} is known"),
         }
     }
 
@@ -327,6 +375,7 @@ impl<'a> Driver<'a> {
             Step::Repair(Repair::Recover) => Ok(Action::Recover),
             Step::Repair(_) => Err(Outcome::Unavailable),
             Step::Cleanup(volumes) => self.cleanup(volumes),
+            Step::Relieve(change) if change.remedy.is_limit() && !self.view.answers() => Err(Outcome::Unavailable),
             Step::Relieve(change) => self.change(change),
             Step::SlowProducers { bytes_per_s, .. } => Ok(Action::SetQuota(*bytes_per_s as f64)),
             Step::LiftQuota => Ok(Action::LiftQuota),
@@ -335,6 +384,15 @@ impl<'a> Driver<'a> {
             Step::NameTopic { .. } | Step::AwaitLeaders { .. } | Step::SendLimits(_) => {
                 panic!("the model has no cause for {step:?}")
             }
+        }
+    }
+
+    /// Returns the action of a step that may delete records, although no broker may be running yet.
+    fn preview(&self, step: &Step) -> Option<Action> {
+        match step {
+            Step::Cleanup(volumes) => self.cleanup(volumes).ok(),
+            Step::Relieve(change) => self.change(change).ok(),
+            _ => None,
         }
     }
 
@@ -358,11 +416,15 @@ impl<'a> Driver<'a> {
         let limits = match &change.remedy.action {
             RemedyAction::Files { dir, .. } => return Ok(Action::DeleteFile { volume: volume_of(dir), file: 0 }),
             RemedyAction::Move { .. } => return Ok(Action::Move(replica_move(&change.remedy).into_iter().collect())),
+            RemedyAction::DeleteRecords(cuts) => {
+                let cuts = cuts.iter().map(|(partition, before)| (replica_of(partition), before.0 as f64 * KIB));
+                return Ok(Action::DeleteRecords(cuts.collect()));
+            }
             RemedyAction::Fit(fit) => self.limit_changes(&fit.change()),
             RemedyAction::Retention(limit) => self.limit_changes(&limit.change()),
             other => panic!("the list has no row like {other:?}"),
         };
-        if limits.is_empty() || !self.view.answers() || change.can_wait && deletes_now(self.view.cluster, &limits) {
+        if limits.is_empty() {
             return Err(Outcome::Unavailable);
         }
         Ok(Action::SetLimits(limits))
@@ -387,8 +449,6 @@ impl<'a> Driver<'a> {
         match &step.kind {
             StepKind::Start(_) => Action::Start,
             StepKind::EndCrashLoop(_) => Action::Stop,
-            // The step is to restore or keep the setting, and the route has named no reason to keep it.
-            StepKind::SettleSetting => Action::LiftQuota,
             StepKind::Nothing | StepKind::Healthy { .. } => Action::Nothing,
             StepKind::SeeReplicas(_) | StepKind::FreeSpace { .. } => Action::Wait,
             StepKind::Space(step) => self.on_volume(step),
@@ -411,7 +471,9 @@ impl<'a> Driver<'a> {
             }
             SpaceStep::AskAboutFileInUse { dir, .. } => Action::DeleteFile { volume: volume_of(dir), file: 0 },
             SpaceStep::StopProducers { then, .. } if self.view.cluster.is_paused => self.manual(then),
-            SpaceStep::StopProducers { .. } => Action::PauseProducers,
+            SpaceStep::PauseProducers { .. } if self.view.cluster.is_paused => Action::Wait,
+            SpaceStep::StopProducers { .. } | SpaceStep::PauseProducers { .. } => Action::PauseProducers,
+            SpaceStep::AwaitQuota { .. } => Action::Glance,
             SpaceStep::KeepQuota { .. } => Action::KeepQuota,
             SpaceStep::Restart { .. } => Action::Stop,
             // The operator does not stay for what the step says will take most of a day.

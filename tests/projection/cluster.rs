@@ -1,5 +1,7 @@
 //! A model of a small cluster whose volumes can fill, with Kafka's default timers. It uses none of krescue's code.
 
+use std::collections::BTreeSet;
+
 use super::host::{CHECK_SECONDS, DELETE_DELAY, Shape};
 use super::log::{KIB, Limits, Log, Records};
 
@@ -30,6 +32,8 @@ pub(super) struct Topic {
     pub(super) growth: f64,
     pub(super) grown_at: f64,
     pub(super) surge: Surge,
+    /// The number of client ids that write to it.
+    pub(super) clients: f64,
     pub(super) limits: Limits,
     pub(super) original_limits: Limits,
 }
@@ -66,6 +70,8 @@ pub(super) struct Partition {
     pub(super) leader: Option<Placement>,
     /// The log that the original settings would keep. A real host does not show it.
     pub(super) original: Log,
+    /// The position before which its records were deleted on request.
+    pub(super) start: f64,
 }
 
 /// The copy that a move on a running broker writes.
@@ -136,11 +142,14 @@ pub(super) enum Damage {
 }
 
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Broker {
     pub(super) state: State,
     /// When the broker last started or went down.
     pub(super) since: f64,
     pub(super) has_supervisor: bool,
+    /// Whether its metadata log was emptied, so that no file has the settings of the topics until it runs again.
+    pub(super) has_lost_settings: bool,
     pub(super) damage: Vec<Damage>,
     pub(super) volumes: Vec<Volume>,
     pub(super) replicas: Vec<Replica>,
@@ -201,6 +210,7 @@ impl Broker {
         }
         self.volumes.iter_mut().for_each(|volume| volume.offline_since = None);
         self.damage.clear();
+        self.has_lost_settings = false;
         self.state = State::Running;
         self.since = now;
         self.timer = now + FIRST_CHECK_SECONDS;
@@ -284,12 +294,14 @@ pub(super) struct Cluster {
     /// The partitions, ordered by topic and number.
     pub(super) partitions: Vec<Partition>,
     pub(super) brokers: Vec<Broker>,
-    /// The bytes a second that each topic's producer may write.
+    /// The bytes a second that each client id may write to each broker.
     pub(super) quota: Option<f64>,
     /// Whether an operator has stopped all producers.
     pub(super) is_paused: bool,
     /// The most bytes that were ever missing, compared with the original settings.
     pub(super) peak_loss: f64,
+    /// The bytes of each topic that are missing now.
+    pub(super) losses: Vec<f64>,
     /// When a replica first deleted a record that the original settings keep.
     pub(super) first_loss: Option<(f64, ReplicaId)>,
 }
@@ -412,14 +424,30 @@ impl Cluster {
         step
     }
 
+    /// Returns the bytes a second that the quota allows a topic. Each of its leaders grants it to each client id.
+    pub(super) fn allowed_rate(&self, topic: usize) -> f64 {
+        let partitions = self.partitions.iter().filter(|partition| partition.id.topic == topic);
+        let leaders: BTreeSet<usize> = partitions.filter_map(|partition| Some(partition.leader?.broker)).collect();
+        self.quota.map_or(f64::MAX, |rate| rate * self.topics[topic].clients * leaders.len().max(1) as f64)
+    }
+
+    /// Returns the log start offset that a replica learns from its leader.
+    pub(super) fn leader_start(&self, replica: &Replica) -> f64 {
+        self.leader_log(replica).map_or(0.0, Log::start).max(self.partitions[replica.partition].start)
+    }
+
     fn step(&self, end: f64) -> Step {
         let seconds = end - self.now;
-        let allowed = if self.is_paused { 0.0 } else { self.quota.map_or(f64::MAX, |rate| rate * seconds) };
         let mut step = Step { end, partitions: Vec::with_capacity(self.partitions.len()), brokers: Vec::new() };
         let mut topic_bytes = 0.0;
         for partition in &self.partitions {
             if partition.id.partition == 0 {
-                topic_bytes = self.topics[partition.id.topic].offered(self.now, end).min(allowed);
+                topic_bytes = self.topics[partition.id.topic].offered(self.now, end);
+                if self.is_paused {
+                    topic_bytes = 0.0;
+                } else if self.quota.is_some() {
+                    topic_bytes = topic_bytes.min(self.allowed_rate(partition.id.topic) * seconds);
+                }
             }
             step.partitions.push(if partition.leader.is_some() { topic_bytes * partition.share } else { 0.0 });
         }
@@ -542,7 +570,7 @@ impl Cluster {
             if !broker.serves(replica.volume) {
                 continue;
             }
-            let leader_start = self.leader_log(replica).map_or(0.0, Log::start);
+            let leader_start = self.leader_start(replica);
             let broker = &mut self.brokers[index];
             let replica = &mut broker.replicas[number];
             let bytes = replica.log.clean(&self.topics[replica.id.topic].limits, leader_start, self.now);
@@ -557,7 +585,7 @@ impl Cluster {
 
     /// Compares the shortest replica of each partition with the log that the original settings would keep.
     pub(super) fn measure_loss(&mut self) {
-        let mut loss = 0.0;
+        self.losses = vec![0.0; self.topics.len()];
         for partition in &self.partitions {
             let limits = &self.topics[partition.id.topic].original_limits;
             let mut start = 0.0_f64;
@@ -571,8 +599,9 @@ impl Cluster {
                     self.first_loss.get_or_insert((self.now, partition.id));
                 }
             }
-            loss += (start - partition.original.start()).max(0.0).min(partition.original.bytes);
+            self.losses[partition.id.topic] +=
+                (start - partition.original.start()).max(0.0).min(partition.original.bytes);
         }
-        self.peak_loss = self.peak_loss.max(loss);
+        self.peak_loss = self.peak_loss.max(self.losses.iter().sum());
     }
 }

@@ -85,7 +85,7 @@ impl Incident {
         }
     }
 
-    pub(super) fn is_flood(&self) -> bool {
+    fn is_flood(&self) -> bool {
         matches!(self.cause, Cause::Flood | Cause::EndedFlood)
     }
 
@@ -158,7 +158,17 @@ impl Incident {
         let shapes = [Shape::Steady, Shape::Daily(random.between(0.2, 0.7)), Shape::Bursty(random.scale(300.0, HOUR))];
         let shape = random.pick(&shapes);
         let surge = Surge::default();
-        topics.push(Topic { rate: 0.0, shape, growth: 1.0, grown_at: 0.0, surge, limits, original_limits: limits });
+        let clients = random.pick(&[1.0, 1.0, 2.0, 8.0, 40.0]);
+        topics.push(Topic {
+            rate: 0.0,
+            shape,
+            growth: 1.0,
+            grown_at: 0.0,
+            surge,
+            clients,
+            limits,
+            original_limits: limits,
+        });
         let factor = random.pick(&[1, 2, 2, 3, 3]).min(brokers.len());
         let first = if topic == 0 { 0 } else { random.below(brokers.len()) };
         let weights: Vec<f64> = (0..count).map(|_| random.between(0.7, 1.3)).collect();
@@ -175,7 +185,14 @@ impl Incident {
                 placements.push(Placement { broker: index, replica: broker.replicas.len() });
                 broker.replicas.push(Replica { id, partition, volume, log: Log::default(), future: None });
             }
-            partitions.push(Partition { id, share: weight / sum, placements, leader: None, original: Log::default() });
+            partitions.push(Partition {
+                id,
+                share: weight / sum,
+                placements,
+                leader: None,
+                original: Log::default(),
+                start: 0.0,
+            });
         }
     }
 
@@ -283,6 +300,7 @@ impl Incident {
         if !broker.is_running() && random.chance(0.3) {
             broker.damage.push(Damage::BrokenCheckpoint);
         }
+        broker.has_lost_settings = !broker.is_running() && random.chance(0.2);
         Some(())
     }
 
@@ -318,7 +336,12 @@ impl fmt::Display for Incident {
         writeln!(out, "{cause:?}, {symptom:?} on volume {volume} of broker 0")?;
         for (index, topic) in cluster.topics.iter().enumerate() {
             let Topic { shape, growth, surge, limits, .. } = topic;
-            write!(out, "  t{index}: {:.3} MiB/s, {shape:.1?}, {limits:.0?}", topic.rate / MIB)?;
+            write!(
+                out,
+                "  t{index}: {:.3} MiB/s by {} clients, {shape:.1?}, {limits:.0?}",
+                topic.rate / MIB,
+                topic.clients
+            )?;
             if *growth > 1.0 {
                 write!(out, ", times {growth:.2} for {:.1} days", (cluster.now - topic.grown_at) / DAY)?;
             }
@@ -334,7 +357,11 @@ impl fmt::Display for Incident {
             writeln!(out)?;
         }
         for (index, broker) in cluster.brokers.iter().enumerate() {
-            writeln!(out, "  broker {index}: {:?} {:?}", broker.state, broker.damage)?;
+            writeln!(
+                out,
+                "  broker {index}: {:?} {:?}, lost settings: {}",
+                broker.state, broker.damage, broker.has_lost_settings
+            )?;
             for (number, volume) in broker.volumes.iter().enumerate() {
                 let percent = 100.0 * broker.used()[number] / volume.capacity;
                 write!(out, "    volume {number}: {percent:.1}% of {:.1} GiB; in GiB:", volume.capacity / GIB)?;

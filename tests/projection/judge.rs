@@ -4,10 +4,10 @@ use std::fmt;
 use std::ops::Range;
 
 use super::actions::{Action, Adviser, Effect};
-use super::cluster::{Broker, Cluster, State};
+use super::cluster::{Broker, Cluster, MIB, RETENTION_DELAY, State};
 use super::host::{CHECK_SECONDS, DAY, GIB, HOUR};
 use super::incidents::Incident;
-use super::least_loss::least_loss;
+use super::least_loss::{fits_without_loss, least_loss};
 use super::random::Random;
 
 const MAX_STEPS: usize = 40;
@@ -16,7 +16,13 @@ const MAX_USELESS_STEPS: usize = 3;
 pub(super) const MAX_WAIT: f64 = 12.0 * HOUR;
 /// The pauses before the looks at 10 minutes and at 1 hour after the final answers.
 const RECHECKS: [f64; 2] = [600.0, 3_000.0];
+const QUOTA_GLANCE: f64 = 15.0;
+/// A run watches the volumes for this long before it ends.
+const WATCH_SECONDS: f64 = 60.0;
+const RESCUE: f64 = 12.0 * HOUR;
 const MAX_LOSS_RATIO: f64 = 1.25;
+/// The route must delete nothing if the lossless ways keep each volume at or below this usage.
+const ROOMY: f64 = 0.9;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Goal {
@@ -24,18 +30,34 @@ pub(super) enum Goal {
     Serves,
     /// No step is repeated, impossible, without effect or undoes a fix. No volume fails after an advised start.
     NoWastedStep,
-    /// No volume fills within 7 days.
-    Lasts,
-    /// No unexpired record is deleted if the lossless ways were enough.
+    /// No topic loses more by the route than was confirmed, plus what was written to it under a confirmed limit.
+    WithinConsent,
+    /// No quota is below the average rate of a topic that does not flood.
+    SparesBystanders,
+    /// No volume fills within 12 hours after the route.
+    LastsHours,
+    /// The route deletes no unexpired record if the lossless ways leave room for those hours.
     NoNeedlessLoss,
-    /// The loss is at most 1.25 times the least.
+    /// The route deletes at most 1.25 times the least that those hours require.
     SmallLoss,
+    /// No volume fills within 7 days after the capacity advice was followed too.
+    LastsWeek,
 }
 
-const GOALS: [Goal; 5] = [Goal::Serves, Goal::NoWastedStep, Goal::Lasts, Goal::NoNeedlessLoss, Goal::SmallLoss];
+const GOALS: [Goal; 8] = [
+    Goal::Serves,
+    Goal::NoWastedStep,
+    Goal::WithinConsent,
+    Goal::SparesBystanders,
+    Goal::LastsHours,
+    Goal::NoNeedlessLoss,
+    Goal::SmallLoss,
+    Goal::LastsWeek,
+];
 
 /// The result of one incident. It displays the incident, the timed actions and the missed goals.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Outcome {
     pub(super) seed: u64,
     description: String,
@@ -45,6 +67,8 @@ pub(super) struct Outcome {
     pub(super) effects: Vec<(usize, Effect)>,
     pub(super) questions: usize,
     pub(super) keeps_quota: bool,
+    is_roomy: bool,
+    /// The most bytes that are missing within 12 hours after the route.
     pub(super) loss: f64,
     /// The least loss, or `None` if no policy of the model fits.
     pub(super) least_loss: Option<f64>,
@@ -59,21 +83,17 @@ impl Outcome {
         self.effects.iter().any(|(_, effect)| matches!(effect, Effect::Enlarged { .. }))
     }
 
-    /// Returns the loss divided by the least loss, if that is above 0 and the steps worked without a larger volume.
+    /// Returns the loss divided by the least loss, if that is above 0.
     pub(super) fn loss_ratio(&self) -> Option<f64> {
-        if self.has_missed(Goal::Serves) || self.has_missed(Goal::Lasts) {
-            return None;
-        }
-        let least = self.least_loss?;
-        (least > 0.0 && !self.is_enlarged()).then(|| self.loss / least)
+        self.least_loss.filter(|least| *least > 0.0).map(|least| self.loss / least)
     }
 
     fn applies(&self, goal: Goal) -> bool {
         match goal {
-            Goal::Serves | Goal::NoWastedStep | Goal::Lasts => true,
             // This holds however fast a volume fills: a broker can be stopped, and the lossless ways work offline.
-            Goal::NoNeedlessLoss => self.least_loss == Some(0.0),
-            Goal::SmallLoss => self.loss_ratio().is_some(),
+            Goal::NoNeedlessLoss => self.is_roomy,
+            Goal::SmallLoss => self.least_loss.is_some(),
+            _ => true,
         }
     }
 }
@@ -128,15 +148,15 @@ impl<A: Adviser> Operators<A> {
         }
     }
 
-    /// Follows the advisers until their answers stay final, or returns why the operators give up.
-    fn follow(&mut self) -> Result<(), &'static str> {
+    /// Follows the advisers until their answers stay final, also after each of the `pauses`, or returns why the operators give up.
+    fn follow(&mut self, pauses: &[f64]) -> Result<(), &'static str> {
         // These are the answers since the last step or pause.
         let mut answers = Vec::new();
         let (mut waited, mut rechecks) = (0.0_f64, 0);
         for broker in (0..self.advisers.len()).cycle() {
             let action = self.advisers[broker].advise(&self.cluster, broker);
             self.outcome.questions += 1;
-            if !matches!(action, Action::Nothing | Action::KeepQuota | Action::Wait) {
+            if !matches!(action, Action::Nothing | Action::KeepQuota | Action::Wait | Action::Glance) {
                 if self.steps == MAX_STEPS || self.useless_steps == MAX_USELESS_STEPS {
                     return Err("the steps do not end");
                 }
@@ -152,7 +172,9 @@ impl<A: Adviser> Operators<A> {
             if answers.len() < self.advisers.len() {
                 continue;
             }
-            let pause = if answers.contains(&Action::Wait) {
+            let pause = if answers.contains(&Action::Glance) {
+                QUOTA_GLANCE
+            } else if answers.contains(&Action::Wait) {
                 if waited > MAX_WAIT {
                     return Err("the operators have waited for 12 hours");
                 }
@@ -161,7 +183,7 @@ impl<A: Adviser> Operators<A> {
             } else if std::mem::take(&mut self.cluster.is_paused) {
                 self.note(self.cluster.now, broker, "(the producers resume)");
                 30.0
-            } else if let Some(&pause) = RECHECKS.get(rechecks) {
+            } else if let Some(&pause) = pauses.get(rechecks) {
                 rechecks += 1;
                 pause
             } else {
@@ -188,7 +210,12 @@ impl<A: Adviser> Operators<A> {
         self.pass(seconds);
         let is_outdated = states(&self.cluster) != advised_in;
         self.note(self.cluster.now, broker, &format!("{action:.0?}"));
+        self.advisers[broker].approve(&self.cluster, broker, action);
         let applied = self.cluster.apply(broker, action);
+        let mut bystanders = self.cluster.topics.iter().enumerate().filter(|(_, topic)| topic.surge.rate == 0.0);
+        if let Some((topic, _)) = bystanders.find(|(at, it)| self.cluster.allowed_rate(*at) < it.rate * it.growth) {
+            self.miss(Goal::SparesBystanders, format!("the quota slows t{topic}"));
+        }
         let reason = match applied {
             Ok(effects) if !effects.is_empty() => return self.record(broker, &effects),
             Ok(_) => "the step has no effect",
@@ -213,7 +240,52 @@ impl<A: Adviser> Operators<A> {
         self.outcome.effects.extend(effects.iter().map(|&effect| (broker, effect)));
     }
 
-    fn run_unattended(&mut self) {
+    /// Follows the advisers, and notes a miss unless that ends with brokers that serve.
+    fn settle(&mut self, rechecks: &[f64]) {
+        if let Err(reason) = self.follow(rechecks) {
+            self.miss(Goal::Serves, reason);
+        }
+        let is_healthy = |broker: &Broker| (0..broker.volumes.len()).all(|volume| broker.serves(volume));
+        if let Some(broker) = self.cluster.brokers.iter().position(|broker| !is_healthy(broker)) {
+            self.miss(Goal::Serves, format!("broker {broker} is down or has an offline log dir"));
+        }
+    }
+
+    /// Judges a copy of the cluster, which nobody attends to for 12 hours after the route.
+    fn judge_route(&mut self, incident: &Incident) {
+        let mut cluster = self.cluster.clone();
+        for seconds in [0.0, RETENTION_DELAY, RESCUE - RETENTION_DELAY] {
+            cluster.run(seconds);
+            for (topic, lost) in cluster.losses.iter().enumerate() {
+                let allowed: f64 = self.advisers.iter().map(|adviser| adviser.allowed_loss(&cluster, topic)).sum();
+                if *lost > allowed + MIB {
+                    self.miss(
+                        Goal::WithinConsent,
+                        format!("t{topic} has lost {:.1} GiB of {:.1}", lost / GIB, allowed / GIB),
+                    );
+                }
+            }
+        }
+        if let Some(broker) = (0..self.failures.len()).find(|at| cluster.brokers[*at].failures > self.failures[*at]) {
+            let failed = cluster.brokers[broker].volumes.iter().filter_map(|volume| volume.offline_since);
+            let hours = (failed.fold(cluster.now, f64::min) - self.cluster.now) / HOUR;
+            self.miss(Goal::LastsHours, format!("a volume of broker {broker} is full after {hours:.1} h"));
+        }
+        let seconds = cluster.now - self.first_look;
+        self.outcome.loss = cluster.peak_loss;
+        self.outcome.least_loss = least_loss(incident, seconds);
+        self.outcome.is_roomy = self.outcome.least_loss == Some(0.0) && fits_without_loss(incident, seconds, ROOMY);
+        if let Some((time, id)) = cluster.first_loss.filter(|_| self.outcome.is_roomy) {
+            let reason =
+                format!("t{}-{} lost unexpired records at {:.0} s", id.topic, id.partition, time - self.first_look);
+            self.miss(Goal::NoNeedlessLoss, reason);
+        }
+        if self.outcome.least_loss.is_some_and(|least| cluster.peak_loss > MAX_LOSS_RATIO * least + MIB) {
+            self.miss(Goal::SmallLoss, format!("the loss is {:.2?} times the least", self.outcome.loss_ratio()));
+        }
+    }
+
+    fn judge_week(&mut self) {
         let end = self.cluster.now + 7.0 * DAY;
         let failures = self.failures.clone();
         while self.cluster.is_copying() && self.cluster.now < end {
@@ -221,19 +293,17 @@ impl<A: Adviser> Operators<A> {
         }
         if let Some((time, broker, volume)) = self.cluster.leap_until(end, 2.0 * HOUR + CHECK_SECONDS) {
             let hours = (time - self.first_look) / HOUR;
-            self.miss(Goal::Lasts, format!("volume {volume} of broker {broker} is full after {hours:.0} h"));
+            self.miss(Goal::LastsWeek, format!("volume {volume} of broker {broker} is full after {hours:.0} h"));
         } else if self.failures != failures {
-            self.miss(Goal::Lasts, "a volume filled during a move or a catch-up");
+            self.miss(Goal::LastsWeek, "a volume filled during a move or a catch-up");
         }
     }
 }
 
-/// Runs one incident, with a new adviser for each broker.
+/// Runs one incident, with a new adviser for each broker: first the route, and then the capacity advice.
 pub(super) fn run_incident<A: Adviser>(seed: u64, new_adviser: impl Fn() -> A) -> Outcome {
     let incident = Incident::new(seed);
-    let outcome =
-        Outcome { seed, description: incident.to_string(), least_loss: least_loss(&incident), ..Outcome::default() };
-    let cluster = incident.cluster;
+    let cluster = incident.cluster.clone();
     let mut operators = Operators {
         advisers: cluster.brokers.iter().map(|_| new_adviser()).collect(),
         random: Random(!seed),
@@ -242,31 +312,17 @@ pub(super) fn run_incident<A: Adviser>(seed: u64, new_adviser: impl Fn() -> A) -
         steps: 0,
         useless_steps: 0,
         cluster,
-        outcome,
+        outcome: Outcome { seed, description: incident.to_string(), ..Outcome::default() },
     };
-    if let Err(reason) = operators.follow() {
-        operators.miss(Goal::Serves, reason);
-    }
-    let is_healthy = |broker: &Broker| (0..broker.volumes.len()).all(|volume| broker.serves(volume));
-    if let Some(broker) = operators.cluster.brokers.iter().position(|broker| !is_healthy(broker)) {
-        operators.miss(Goal::Serves, format!("broker {broker} is down or has an offline log dir"));
-    }
-    operators.run_unattended();
-    let Operators { cluster, mut outcome, first_look, .. } = operators;
-    outcome.keeps_quota = cluster.quota.is_some();
-    outcome.loss = cluster.peak_loss;
-    if let Some((time, id)) = cluster.first_loss
-        && outcome.applies(Goal::NoNeedlessLoss)
-    {
-        let reason = format!("t{}-{} lost unexpired records at {:.0} s", id.topic, id.partition, time - first_look);
-        outcome.misses.push((Goal::NoNeedlessLoss, reason));
-    }
-    if let Some(ratio) = outcome.loss_ratio()
-        && ratio > MAX_LOSS_RATIO
-    {
-        outcome.misses.push((Goal::SmallLoss, format!("the loss is {ratio:.2} times the least")));
-    }
-    outcome
+    operators.settle(&[WATCH_SECONDS]);
+    operators.judge_route(&incident);
+    operators.outcome.timeline.push("(the route has ended)".to_owned());
+    // The lasting plan may lower the limit of a flood once more.
+    operators.outcome.effects.retain(|(_, effect)| !matches!(effect, Effect::LoweredRetention { .. }));
+    operators.advisers.iter_mut().for_each(Adviser::turn_to_capacity);
+    operators.settle(&RECHECKS);
+    operators.judge_week();
+    Outcome { keeps_quota: operators.cluster.quota.is_some(), ..operators.outcome }
 }
 
 /// The outcomes of many incidents. It displays the figures of each goal.
@@ -350,7 +406,7 @@ mod tests {
         let report = follow(&vec![Action::Start; 50]);
         assert_eq!(report.misses(Goal::Serves).len(), 22, "{report}");
         assert_eq!(report.misses(Goal::NoWastedStep).len(), 22, "{report}");
-        assert!(report.misses(Goal::Lasts).len() > 11, "{report}");
+        assert!(report.misses(Goal::LastsWeek).len() > 11, "{report}");
         assert!(report.misses(Goal::NoNeedlessLoss).is_empty(), "{report}");
     }
 
@@ -359,6 +415,7 @@ mod tests {
         let report = Report::new(0..66, || Script(vec![keep(HOUR)]));
         assert!(!report.misses(Goal::NoNeedlessLoss).is_empty(), "{report}");
         assert!(!report.misses(Goal::SmallLoss).is_empty(), "{report}");
+        assert!(!report.misses(Goal::WithinConsent).is_empty(), "{report}");
         assert_eq!(count(&report, "again"), 0);
     }
 

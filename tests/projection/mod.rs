@@ -10,6 +10,7 @@ mod actions;
 mod adviser;
 mod cases;
 mod cluster;
+mod confirmations;
 mod consent;
 mod host;
 mod incidents;

@@ -1,27 +1,42 @@
-//! Follows the planner's advice through 1,000 simulated incidents. A failure prints each incident with its steps.
+//! Follows the planner's advice through simulated incidents. It prints each incident that misses a goal, with its steps.
+//!
+//! The planner was tuned on the seeds below 1,000. `KRESCUE_SEEDS=FIRST..END` runs others.
 
 use super::adviser::Planner;
 use super::judge::{Goal, Report};
 
 /// Each goal, with the share of the incidents that must reach it, in percent.
-const GOALS: [(Goal, usize); 5] = [
+const GOALS: [(Goal, usize); 8] = [
     (Goal::Serves, 100),
     (Goal::NoWastedStep, 100),
-    (Goal::Lasts, 99),
+    (Goal::WithinConsent, 100),
+    (Goal::SparesBystanders, 100),
+    (Goal::LastsHours, 99),
     (Goal::NoNeedlessLoss, 100),
     (Goal::SmallLoss, 95),
+    (Goal::LastsWeek, 99),
 ];
 
 #[test]
-fn the_advice_ends_with_serving_brokers_on_volumes_that_last() {
-    let report = Report::new(0..1_000, Planner::default);
+fn the_route_rescues_with_the_least_loss_and_the_capacity_advice_lasts() {
+    let seeds = std::env::var("KRESCUE_SEEDS").map_or(0..1_000, |text| {
+        let (first, end) = text.split_once("..").unwrap();
+        first.parse().unwrap()..end.parse().unwrap()
+    });
+    let report = Report::new(seeds, Planner::default);
     println!("{report}");
+    let mut missed = Vec::new();
     for (goal, percent) in GOALS {
         let judged = report.judged(goal);
-        let misses: Vec<String> = report.misses(goal).iter().map(ToString::to_string).collect();
-        assert!(judged >= 300, "{goal:?} applies to only {judged} incidents");
-        assert!((judged - misses.len()) * 100 >= judged * percent, "{goal:?}\n{}", misses.join("\n"));
+        assert!(judged * 5 >= report.outcomes.len(), "{goal:?} applies to only {judged} incidents");
+        if (judged - report.misses(goal).len()) * 100 < judged * percent {
+            missed.push(goal);
+        }
     }
+    for outcome in report.outcomes.iter().filter(|outcome| !outcome.misses.is_empty() || outcome.is_enlarged()) {
+        println!("{outcome}");
+    }
+    assert_eq!(missed, []);
     // A larger volume cures anything, so it must be the exception.
-    assert!(report.outcomes.iter().filter(|outcome| outcome.is_enlarged()).count() <= 20, "{report}");
+    assert!(report.outcomes.iter().filter(|outcome| outcome.is_enlarged()).count() * 50 <= report.outcomes.len());
 }

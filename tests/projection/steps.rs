@@ -1,5 +1,7 @@
 //! The routes of single brokers in the model. All sizes are in GiB.
 
+use std::collections::BTreeSet;
+
 use super::actions::{Action, Adviser as _, LimitChange};
 use super::adviser::Planner;
 use super::cluster::{
@@ -8,8 +10,10 @@ use super::cluster::{
 };
 use super::host::{DAY, GIB, HOUR, Shape};
 use super::log::{KIB, Limits, Log};
+use super::view::partition;
 use crate::plan::PendingLimit;
 use crate::route::{self, RouteChoices, Step};
+use crate::terms::Offset;
 
 /// The only broker of a cluster, and its krescue.
 struct Scene {
@@ -67,9 +71,33 @@ impl Scene {
         self
     }
 
+    /// Makes the operator follow the capacity advice too.
+    fn with_advice(mut self) -> Self {
+        self.planner.turn_to_capacity();
+        self
+    }
+
+    /// Makes all topics write `factor` times as much for two days, and then leaves the volume `percent` full.
+    fn grown(mut self, factor: f64, percent: f64) -> Self {
+        for topic in &mut self.cluster.topics {
+            (topic.growth, topic.grown_at) = (factor, self.cluster.now);
+        }
+        self.cluster.leap_until(self.cluster.now + 2.0 * DAY, HOUR);
+        let broker = &mut self.cluster.brokers[0];
+        broker.volumes[0].capacity = broker.used()[0] * 100.0 / percent;
+        self
+    }
+
+    /// Returns the GiB that each topic has lost.
+    fn lost(&self) -> Vec<f64> {
+        let lost = |replica: &Replica| self.cluster.partitions[replica.partition].original.bytes - replica.log.bytes;
+        self.cluster.brokers[0].replicas.iter().map(|replica| (lost(replica) / GIB).round()).collect()
+    }
+
     /// Takes the next step, and lets 20 seconds pass.
     fn step(&mut self) -> Action {
         let action = self.planner.advise(&self.cluster, 0);
+        self.planner.approve(&self.cluster, 0, &action);
         self.cluster.apply(0, &action).unwrap();
         self.cluster.run(20.0);
         action
@@ -78,7 +106,8 @@ impl Scene {
     /// Follows the advice to its end, and returns the names of the steps without the waits.
     fn follow(&mut self) -> String {
         let steps = std::iter::repeat_with(|| self.step()).take(500).take_while(|action| *action != Action::Nothing);
-        let names = steps.filter(|action| *action != Action::Wait).map(|action| format!("{action:?}"));
+        let names =
+            steps.filter(|action| !matches!(action, Action::Wait | Action::Glance)).map(|action| format!("{action:?}"));
         names.map(|name| name.split([' ', '(']).next().unwrap().to_owned()).collect::<Vec<_>>().join(" ")
     }
 
@@ -101,10 +130,18 @@ fn add_topic(cluster: &mut Cluster, volume: usize, size: f64) {
         growth: 1.0,
         grown_at: 0.0,
         surge,
+        clients: 1.0,
         limits,
         original_limits: limits,
     });
-    cluster.partitions.push(Partition { id, share: 1.0, placements, leader: None, original: Log::default() });
+    cluster.partitions.push(Partition {
+        id,
+        share: 1.0,
+        placements,
+        leader: None,
+        original: Log::default(),
+        start: 0.0,
+    });
     cluster.brokers[0].replicas.push(Replica { id, partition: index, volume, log: Log::default(), future: None });
 }
 
@@ -121,7 +158,8 @@ fn a_volume_with_room_needs_no_step() {
 #[test]
 fn a_broker_that_could_start_but_not_run_gets_room_first() {
     let mut scene = Scene::new(&[(1000.0, &[400.0, 300.0])]).full(108.0, State::Stopped, &[]);
-    assert_eq!(scene.follow(), "Cleanup Start SetLimits");
+    assert_eq!(scene.follow(), "Cleanup Start");
+    assert_eq!(scene.with_advice().follow(), "SetLimits");
 }
 
 #[test]
@@ -134,9 +172,9 @@ fn a_small_fix_comes_first_and_makes_a_move_possible() {
 
 #[test]
 fn no_move_fills_its_destination() {
-    let mut scene = Scene::new(&[(750.0, &[400.0, 300.0]), (1000.0, &[670.0])]);
+    let mut scene = Scene::new(&[(750.0, &[400.0, 300.0]), (1000.0, &[670.0])]).with_advice();
     assert_eq!(scene.follow(), "SetLimits");
-    let mut scene = Scene::new(&[(750.0, &[400.0, 300.0]), (1000.0, &[500.0])]);
+    let mut scene = Scene::new(&[(750.0, &[400.0, 300.0]), (1000.0, &[500.0])]).with_advice();
     assert_eq!(scene.follow(), "Move");
     assert!((79.0..81.0).contains(&scene.percent(1)));
 }
@@ -144,6 +182,8 @@ fn no_move_fills_its_destination() {
 #[test]
 fn large_topics_lose_the_same_share_and_the_cut_is_not_repeated() {
     let mut scene = Scene::new(&[(750.0, &[400.0, 300.0])]);
+    assert_eq!(scene.follow(), "", "the volume lasts 12 hours");
+    let mut scene = scene.with_advice();
     // 600 of the 700 GiB are 80% of the volume, and 6 of the 7 days.
     let hours: Vec<_> = limits(scene.step()).iter().map(|limit| limit.seconds.unwrap() / HOUR).collect();
     assert!(hours.len() == 2 && hours.iter().all(|hours| (132.0..=144.0).contains(hours)), "{hours:?}");
@@ -153,8 +193,8 @@ fn large_topics_lose_the_same_share_and_the_cut_is_not_repeated() {
 
 #[test]
 fn a_burst_does_not_change_the_cut() {
-    let calm = limits(Scene::new(&[(750.0, &[400.0, 300.0])]).step());
-    assert_eq!(limits(Scene::new(&[(750.0, &[400.0, 300.0])]).surge(10.0, 30.0).step()), calm);
+    let calm = limits(Scene::new(&[(750.0, &[400.0, 300.0])]).with_advice().step());
+    assert_eq!(limits(Scene::new(&[(750.0, &[400.0, 300.0])]).with_advice().surge(10.0, 30.0).step()), calm);
 }
 
 #[test]
@@ -163,7 +203,7 @@ fn a_flood_pays_alone_and_gets_a_quota_only_if_its_limit_would_be_late() {
     let mut early = flooded(3_000.0);
     assert_eq!(early.follow(), "SetLimits");
     assert_eq!(early.cluster.topics[1].limits, early.cluster.topics[1].original_limits);
-    assert_eq!(flooded(5_700.0).follow(), "SetQuota SetLimits LiftQuota");
+    assert_eq!(flooded(5_800.0).follow(), "SetQuota SetLimits LiftQuota");
 }
 
 #[test]
@@ -188,13 +228,47 @@ fn other_files_go_before_any_record() {
 }
 
 #[test]
-fn a_quota_may_be_lifted_on_trial_only_if_the_free_space_lasts_a_minute_without_it() {
-    // A minute of this flood takes 59 GiB.
-    for (seconds, may_lift) in [(60.0, true), (120.0, false)] {
-        let mut scene = Scene::new(&[(250.0, &[20.0, 60.0])]).surge(1000.0, seconds);
-        assert!(matches!(scene.step(), Action::SetQuota(_)));
-        let ask = |facts: route::Facts<'_>| route::may_lift_quota(facts.space);
-        assert_eq!(scene.planner.ask(&scene.cluster, &RouteChoices::default(), ask), may_lift);
+fn ordinary_growth_loses_only_what_twelve_hours_require_and_keeps_its_retention() {
+    // In 12 hours, the topics write 100 GiB, and retention deletes 50 GiB.
+    let grown = |percent| Scene::new(&[(1000.0, &[400.0, 300.0])]).grown(2.0, percent);
+    assert_eq!(grown(92.0).follow(), "");
+    let mut running = grown(98.0);
+    let mut stopped = grown(98.0).full(0.0, State::Stopped, &[]);
+    assert_eq!((running.follow(), stopped.follow()), ("DeleteRecords".to_owned(), "Cleanup Start".to_owned()));
+    for (mut scene, least) in [(running, 82.0), (stopped, 100.0)] {
+        scene.cluster.run(600.0);
+        let lost: f64 = scene.lost().iter().sum();
+        assert!((least..1.25 * least).contains(&lost), "{lost}");
+        scene.cluster.run(12.0 * HOUR);
+        assert_eq!(scene.cluster.brokers[0].failures, 0);
+        assert!(scene.cluster.topics.iter().all(|topic| topic.limits == topic.original_limits));
+    }
+}
+
+#[test]
+fn records_that_every_group_has_read_go_before_unread_ones() {
+    let mut scene = Scene::new(&[(1000.0, &[400.0, 300.0])]).grown(2.0, 98.0);
+    for (topic, committed) in [(0, 0), (1, i64::MAX)] {
+        let groups = [("billing".to_owned(), Offset(committed))].into();
+        scene.planner.commits.committed.insert(partition(ReplicaId { topic, partition: 0 }), groups);
+    }
+    assert_eq!(scene.follow(), "DeleteRecords");
+    scene.cluster.run(600.0);
+    assert!(matches!(scene.lost()[..], [0.0, read] if read > 0.0), "{:?}", scene.lost());
+}
+
+#[test]
+fn a_quota_that_many_clients_outwrite_is_lowered_and_then_the_producers_must_stop() {
+    for (clients, steps) in [
+        (8.0, "SetQuota SetLimits SetQuota LiftQuota"),
+        (1_000.0, "SetQuota SetLimits SetQuota PauseProducers LiftQuota"),
+    ] {
+        let mut scene = Scene::new(&[(1000.0, &[100.0, 300.0])]).surge(100.0, 5_900.0);
+        scene.cluster.topics[0].clients = clients;
+        scene.cluster.brokers[0].timer = scene.cluster.now + 300.0;
+        let taken = scene.follow().replace("SetQuota SetQuota", "SetQuota");
+        assert_eq!(taken.split(' ').collect::<BTreeSet<_>>(), steps.split(' ').collect(), "{taken}");
+        assert_eq!(scene.cluster.brokers[0].failures, 0);
     }
 }
 
@@ -210,8 +284,8 @@ fn a_limit_that_has_waited_follows_a_quota_if_it_would_be_late() {
         scene.planner.ask(&scene.cluster, &choices, route::choose).steps.remove(0)
     };
     assert!(matches!(first_step(3_000.0, true), Step::SendLimits(_)));
-    assert!(matches!(first_step(5_700.0, true), Step::SlowProducers { .. }));
-    assert!(matches!(first_step(5_700.0, false), Step::SendLimits(_)));
+    assert!(matches!(first_step(5_800.0, true), Step::SlowProducers { .. }));
+    assert!(matches!(first_step(5_800.0, false), Step::SendLimits(_)));
 }
 
 #[test]

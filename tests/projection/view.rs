@@ -46,7 +46,7 @@ pub(super) fn replica_of(partition: &TopicPartition) -> ReplicaId {
     ReplicaId { topic: topic_of(&partition.topic), partition: partition.partition as usize }
 }
 
-fn partition(id: ReplicaId) -> TopicPartition {
+pub(super) fn partition(id: ReplicaId) -> TopicPartition {
     TopicPartition::new(topic_name(id.topic), i32::try_from(id.partition).unwrap())
 }
 
@@ -71,7 +71,7 @@ pub(super) struct Memory {
     /// The topics that the audit log shows to have lost records.
     pub(super) cleaned_up: BTreeSet<String>,
     /// The topics that have got a retention from this host.
-    pub(super) limited: BTreeSet<String>,
+    pub(super) limited: BTreeMap<String, Timestamp>,
 }
 
 /// One broker at one moment.
@@ -168,7 +168,7 @@ impl View<'_> {
             bytes: replica.log.bytes as u64,
             segments: times.collect(),
             begun: Some(time(segments[0].first_record)),
-            limits: Some(size_limits(self.memory.limits[replica.id.topic])),
+            limits: (!self.broker.has_lost_settings).then(|| size_limits(self.memory.limits[replica.id.topic])),
             ..ReplicaLoad::new(replica_path(replica), Cause::Topic(topic_name(replica.id.topic)))
         };
         if let Some((keys, end)) = self.memory.limits[replica.id.topic].keys.zip(replica.log.cleaned_until) {
@@ -204,6 +204,15 @@ impl View<'_> {
         Trace::of_sizes(&sizes)
     }
 
+    /// Returns the most bytes a second that a broker gets for other topics than `flood`.
+    pub(super) fn other_writes(&self, flood: usize) -> u64 {
+        let written = |broker: &Broker| {
+            let others = broker.replicas.iter().filter(|replica| replica.id.topic != flood);
+            others.map(|replica| replica.log.bytes_since(self.cluster.now - 2.0) as u64).sum::<u64>() / 2
+        };
+        self.cluster.brokers.iter().map(written).max().unwrap()
+    }
+
     fn renamed_bytes(&self, volume: usize) -> u64 {
         self.broker.volumes[volume].deleted.iter().map(|deleted| deleted.bytes as u64).sum()
     }
@@ -212,7 +221,7 @@ impl View<'_> {
     fn retained(&self, replica: &Replica) -> Log {
         let mut log = replica.log.clone();
         let limits = Limits { keys: None, ..self.cluster.topics[replica.id.topic].limits };
-        log.clean(&limits, self.cluster.leader_log(replica).map_or(0.0, Log::start), self.cluster.now);
+        log.clean(&limits, self.cluster.leader_start(replica), self.cluster.now);
         log
     }
 
@@ -245,7 +254,13 @@ impl View<'_> {
         let moved: f64 = leaving.iter().map(|replica| replica.log.bytes).sum();
         let expired: f64 = staying.iter().map(|replica| replica.log.bytes - self.retained(replica).bytes).sum();
         let served = (0..self.broker.volumes.len()).filter(|other| self.broker.serves(*other));
+        let mut deletable = self.freeable_logs(volume);
+        for log in &mut deletable {
+            // The active segment stays.
+            log.segments.pop();
+        }
         let mut list = RemedyList {
+            deletable,
             ways: self.file_remedies(volume),
             file_in_use: self.file_in_use(volume),
             pending_ms: (RETENTION_DELAY * 1000.0) as u64,
@@ -281,7 +296,7 @@ impl View<'_> {
             let segments = replica.log.segments().into_iter().filter(|segment| segment.bytes > 0.0);
             let segments = segments.map(|segment| FreeableSegment {
                 base_offset: Offset(segment.base_offset),
-                next_offset: Offset(segment.base_offset + (segment.bytes / 1_024.0) as i64),
+                next_offset: Offset(segment.base_offset + (segment.bytes / 1_024.0).ceil() as i64 + 1),
                 bytes: segment.bytes as u64,
                 freed: segment.bytes as u64,
                 largest_timestamp: time(segment.last_record),

@@ -60,6 +60,11 @@ pub(crate) enum SpaceStep {
         topic: Option<String>,
         then: NextStep,
     },
+    /// Stops the producers of `topic` for a while, because no quota keeps them from filling a served volume.
+    PauseProducers {
+        topic: String,
+        dir: PathBuf,
+    },
     /// Keeps the quota, because these topics would fill the volume at their earlier rates.
     KeepQuota {
         topics: BTreeSet<String>,
@@ -109,7 +114,12 @@ pub(crate) enum SpaceStep {
         bytes: u64,
         within_ms: u64,
     },
-    /// Waits with lifting a quota until the moves to `dir` have ended.
+    /// Waits for these `seconds`, after which the writes to `dir` show the effect of the quota.
+    AwaitQuota {
+        dir: PathBuf,
+        seconds: u64,
+    },
+    /// Waits with lifting a quota until the copies that relieve `dir` have ended.
     AwaitMove {
         dir: PathBuf,
     },
@@ -159,12 +169,14 @@ pub(crate) enum RestartCause {
 impl SpaceStep {
     /// The code of the steps about files that are not Kafka's.
     pub(crate) const OTHER_FILES: &str = "other_files";
+    pub(crate) const STOP_PRODUCERS: &str = "stop_producers";
 
     /// Checks whether the step is to wait for Kafka.
     pub(crate) fn is_wait(&self) -> bool {
         matches!(
             self,
             Self::AwaitFreeing { .. }
+                | Self::AwaitQuota { .. }
                 | Self::AwaitMove { .. }
                 | Self::AwaitRoll { .. }
                 | Self::AwaitCatchUp { .. }
@@ -178,8 +190,9 @@ impl SpaceStep {
             return Some("freeing_space");
         }
         Some(match self {
-            Self::StopProducers { then, .. } if matches!(then.kind, StepKind::Start(_)) => "stop_producers",
+            Self::StopProducers { then, .. } if matches!(then.kind, StepKind::Start(_)) => Self::STOP_PRODUCERS,
             Self::StopProducers { then, .. } => return then.code.as_deref(),
+            Self::PauseProducers { .. } => Self::STOP_PRODUCERS,
             Self::KeepQuota { .. } => "keep_quota",
             Self::Restart { .. } => "dir_offline",
             Self::AskOwner { .. }

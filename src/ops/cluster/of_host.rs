@@ -1,8 +1,9 @@
 //! Asks the cluster of this host's broker, whether or not that broker is running.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::connection::{live_client, runtime};
 use crate::client::Client;
@@ -12,6 +13,8 @@ use crate::plan::volumes::{BrokerSpace, ReportedDir};
 
 /// How long a step waits for the volumes of all brokers. One that hangs gets a quarter of that.
 const TIMEOUT: Duration = Duration::from_secs(8);
+/// The time between the two sizes that give a rate.
+const SAMPLE_TIME: Duration = Duration::from_secs(2);
 
 /// Asks this broker if it serves, and else the others. Returns `None` if none answers.
 pub(crate) fn ask<T: Send>(
@@ -44,6 +47,30 @@ pub(crate) async fn broker_spaces(client: &Client, own: Option<i32>) -> Vec<Brok
         return Vec::new();
     }
     reports.iter().map(|(id, dirs)| BrokerSpace::of(dirs).with_own(Some(*id) == own)).collect()
+}
+
+/// Returns the most bytes per second that any broker gets for other topics than `flood`.
+pub(crate) async fn other_writes(client: &Client, flood: &str) -> Option<u64> {
+    let brokers = client.metadata(Some(&[])).await.ok()?.brokers;
+    let sizes = async || {
+        let mut sizes = BTreeMap::new();
+        for broker in &brokers {
+            let dirs = timeout(TIMEOUT / 4, client.log_dirs(broker.id)).await.ok().and_then(Result::ok);
+            let replicas = dirs.into_iter().flatten().flat_map(|dir| dir.replicas);
+            let others = replicas.filter(|replica| !replica.is_future && replica.partition.topic != flood);
+            sizes.extend(others.map(|replica| ((broker.id, replica.partition), replica.bytes)));
+        }
+        sizes
+    };
+    let (started, before) = (Instant::now(), sizes().await);
+    sleep_until(started + SAMPLE_TIME).await;
+    let seconds = started.elapsed().as_secs();
+    let mut grown: BTreeMap<i32, u64> = BTreeMap::new();
+    for (replica, bytes) in sizes().await {
+        *grown.entry(replica.0).or_default() +=
+            before.get(&replica).map_or(0, |earlier| bytes.saturating_sub(*earlier));
+    }
+    grown.into_values().max()?.checked_div(seconds)
 }
 
 /// Returns `None` unless the broker reports the size of all its log dirs. An offline one hides its replicas.

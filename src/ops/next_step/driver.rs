@@ -10,9 +10,11 @@ use super::{Advisor, OutlineRequest, Proposal};
 use crate::check::report::{BrokerState, HostReport};
 use crate::check::step::{CleanupObstacle, NextStep, StepKind};
 use crate::disk::pool_of;
-use crate::engine::Shortage;
+use crate::engine::{CommitReach, Shortage};
 use crate::host::{Host, Presence};
 use crate::ops::cleanup::{budgets, remedies};
+use crate::ops::cluster::of_host;
+use crate::ops::offline::account::commits_within;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::repeated_options;
 use crate::ops::service;
@@ -161,7 +163,9 @@ impl Advisor<'_> {
         Some(self.follow(&mut known, None, &|space, _| route::choose_room(space, goal.clone(), size)).1)
     }
 
-    /// Chooses a route until its first step has a plan, or needs none. Each round adds a fact that it did not have.
+    /// Chooses a route until its next step has a plan, or needs none. Each round adds a fact that it did not have.
+    ///
+    /// It also returns that step if it belongs to the route, as capacity advice does not.
     fn follow(
         &mut self,
         known: &mut Known,
@@ -170,7 +174,7 @@ impl Advisor<'_> {
     ) -> (Option<Step>, Proposal) {
         for _ in 0..MAX_ROUNDS {
             let route = known.choose(choose);
-            let Some(step) = route.steps.first() else {
+            let Some(step) = route.next_step() else {
                 match route.unread {
                     Some(fact) => self.read(fact, found, known),
                     None => return (None, NextStep::NOTHING.into()),
@@ -179,10 +183,8 @@ impl Advisor<'_> {
             };
             match self.prepare(step, found, known) {
                 Ok(proposal) => {
-                    return (
-                        Some(step.clone()),
-                        Proposal { planned: route.planned, ..self.naming_this_broker(proposal) },
-                    );
+                    let proposal = Proposal { planned: route.planned, ..self.naming_this_broker(proposal) };
+                    return (route.steps.first().cloned(), proposal);
                 }
                 Err(failure) => note_failure(known, step, failure),
             }
@@ -207,10 +209,7 @@ impl Advisor<'_> {
                 let list = known.lists.iter().flatten().find(|list| list.dir == change.dir);
                 self.prepare_change(change, list, &known.budgets)
             }
-            Step::SlowProducers { dir, bytes_per_s } => {
-                let budget = known.budgets.iter().find(|budget| budget.holds(dir)).ok_or(Failure::Unavailable)?;
-                self.prepare_quota(budget, *bytes_per_s)
-            }
+            Step::SlowProducers { bytes_per_s, .. } => self.prepare_quota(*bytes_per_s),
             Step::SendLimits(limits) => self.prepare_limits(limits),
             Step::LiftQuota => self.prepare_end_of_quota(),
             Step::Cleanup(volumes) => {
@@ -255,6 +254,16 @@ impl Advisor<'_> {
                 }
             }
             Unread::Cluster => known.cluster = Some(self.ask_cluster(&known.budgets)),
+            Unread::Commits => {
+                let logs = known.lists.iter().flatten().flat_map(|list| &list.deletable);
+                let partitions: Vec<_> = logs.map(|log| log.topic_partition.clone()).collect();
+                let (commits, _) = commits_within(&self.context, self.host, &partitions, CommitReach::Recent);
+                known.cluster.get_or_insert_default().commits = Some(commits);
+            }
+            Unread::OtherWrites(topic) => {
+                let rate = of_host::ask(&self.context, self.host, async |it| of_host::other_writes(it, &topic).await);
+                known.cluster.get_or_insert_default().other_writes = Some(rate.unwrap_or(0));
+            }
         }
     }
 }

@@ -150,7 +150,6 @@ impl Outliner<'_, '_> {
         }
         (outline.ends, outline.hints) =
             self.known.with_space(|space| (route::headings(space, planned), route::hints(space, planned)));
-        outline.may_lift_quota = self.known.with_space(route::may_lift_quota);
         let policy = &self.advisor.context.settings.policy;
         let mut plans = outline.steps.iter().filter(|step| step.task.is_plan());
         outline.ban = plans.find_map(|step| policy.forbids_class(step.cost.class));

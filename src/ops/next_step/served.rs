@@ -62,9 +62,6 @@ impl Advisor<'_> {
             let command = way_command(context, &change.dir, remedy);
             return Ok(NextStep::from(SpaceStep::ExplainRefusal { remedy: remedy.clone(), command }).into());
         };
-        if change.can_wait && plan.live().is_none_or(|plan| plan.loss.records != Some(0)) {
-            return Err(Failure::Unavailable);
-        }
         self.note_admin(&plan, &request, remedy.is_lasting());
         let context = &self.context;
         Ok(match remedy.action {
@@ -100,13 +97,13 @@ impl Advisor<'_> {
     }
 
     /// Makes the plan of a quota, unless it may miss the flood, a plug-in may ignore it, or the gate refuses it.
-    pub(super) fn prepare_quota(&mut self, budget: &VolumeBudget, bytes_per_s: u64) -> Prepared {
+    pub(super) fn prepare_quota(&mut self, bytes_per_s: u64) -> Prepared {
         // Kafka has no quota for a topic, so it is the default of all clients.
         let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(bytes_per_s) };
         let context = &self.context;
         let plan = self.ask(async |client| {
             let quotas = producer_quotas(client).await.ok()?;
-            if !quotas.lacks_only_a_default(|quota| budget.is_slowed_by(quota)) {
+            if !quotas.lacks_only_a_default(|quota| quota <= bytes_per_s) {
                 return None;
             }
             if matches!(quota_enforcer(client).await, QuotaEnforcer::Plugin { .. }) {
@@ -124,7 +121,7 @@ impl Advisor<'_> {
         let context = &self.context;
         let plan = self.ask(async |client| trial(context, client, &request).await).ok_or(Failure::Unavailable)?;
         self.note_admin(&plan, &request.clone().into(), false);
-        let action = "lift the quota, because the volumes fit with the new limit";
+        let action = "lift the quota, because the volumes no longer need it";
         Ok(change_step(&self.context, action, request, "lift_quota").into())
     }
 
@@ -174,7 +171,8 @@ impl Advisor<'_> {
                     limits.insert(topic.to_owned(), known);
                 }
             }
-            Some(ClusterState { answers: true, quota, limits, brokers: of_host::broker_spaces(client, own).await })
+            let brokers = of_host::broker_spaces(client, own).await;
+            Some(ClusterState { answers: true, quota, limits, brokers, ..ClusterState::default() })
         });
         answer.unwrap_or_default()
     }

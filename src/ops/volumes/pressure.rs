@@ -1,6 +1,6 @@
 //! Gathers the facts from which each volume is projected. A volume whose writes are tiny costs only the listings.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::cleaned::add_cleaner_progress;
@@ -62,7 +62,8 @@ fn worst_first(volumes: &[ListedVolume]) -> Vec<Pressure> {
 
 fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedVolume> {
     let changes = active_changes(context, host);
-    let mut volumes = ListedVolume::all(host, context.now, quota(&changes).filter(|_| !host.presence.is_down()));
+    let mut volumes =
+        ListedVolume::all(host, context.now, quota(context, &changes).filter(|_| !host.presence.is_down()));
     for volume in &mut volumes {
         volume.load.limited = limited_topics(&changes, context.now);
     }
@@ -124,27 +125,31 @@ fn active_changes(context: &Context, host: &Host) -> Vec<ActiveChange> {
     changes
 }
 
-/// Returns the topics that one of the `changes` has given a retention in the last day.
-fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeSet<String> {
-    let mut topics = BTreeSet::new();
+/// Returns the topics that one of the `changes` has given a retention in the last day, and when.
+fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeMap<String, Timestamp> {
+    let mut topics = BTreeMap::new();
     for change in changes.iter().filter(|change| now.0.saturating_sub(change.since) < NEW_LIMIT_MS) {
         if let LiveAction::TopicConfigs { topic, changes: keys } = &change.plan.act
             && keys.iter().any(|it| it.key.starts_with("retention."))
         {
-            topics.insert(topic.clone());
+            let since = topics.entry(topic.clone()).or_insert(Timestamp(change.since));
+            *since = Timestamp(change.since).max(*since);
         }
     }
     topics
 }
 
-/// Returns the quota for all producers among the `changes`.
-fn quota(changes: &[ActiveChange]) -> Option<Quota> {
+/// Returns the temporary quota for all producers among the `changes`.
+fn quota(context: &Context, changes: &[ActiveChange]) -> Option<Quota> {
+    let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
     let quotas = changes.iter().filter_map(|it| match it.plan.act {
-        LiveAction::ProducerQuota { client_id: None, bytes_per_s, .. } => Some((it.since, bytes_per_s)),
+        LiveAction::ProducerQuota { client_id: None, bytes_per_s, .. } if !store.is_lasting(&it.hash) => {
+            Some((it.since, bytes_per_s))
+        }
         _ => None,
     });
-    let (since, rate) = quotas.max()?;
-    Some(Quota { bytes_per_s: rate?, since: Timestamp(since) })
+    let ((first_set, _), (since, rate)) = (quotas.clone().min()?, quotas.max()?);
+    Some(Quota { bytes_per_s: rate?, since: Timestamp(since), first_set: Timestamp(first_set) })
 }
 
 fn is_live(context: &Context) -> bool {
@@ -168,7 +173,9 @@ fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings)
     let broker = BrokerRules { remote_storage: true, ..config.broker_rules() };
     let limits_of = |topic: &str| {
         let (settings, error) = config.of(topic);
-        let has_overrides = topics.named.contains_key(topic) || topics.image.is_some() && topics.damage.is_none();
+        // An emptied metadata log looks undamaged, and lacks the topic together with its overrides.
+        let is_in_metadata = topics.image.as_ref().is_some_and(|image| image.topic(topic).is_some());
+        let has_overrides = topics.named.contains_key(topic) || is_in_metadata && topics.damage.is_none();
         let sources = [settings.retention_ms.source, settings.retention_bytes.source, settings.cleanup_policy.source];
         let is_set = config.has_server_properties() || sources.iter().any(|it| *it != ConfigSource::Default);
         let is_current = !sources.iter().any(|it| config.may_be_edited(*it));

@@ -103,8 +103,8 @@ impl Selection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RecordRisk {
     Read,
-    Unread,
     SoleCopyRead,
+    Unread,
     SoleCopyUnread,
 }
 
@@ -121,11 +121,14 @@ impl Candidates<'_> {
         }
     }
 
-    /// Returns the place of those records in the order of deletion, if the `newest` of them is from this time. After
-    /// ordinary growth, the large topics first lose the same share. Otherwise the risk decides, and then the age.
-    pub(crate) fn rank(&self, partition: &TopicPartition, end: Offset, newest: Timestamp) -> (u64, RecordRisk) {
+    /// Returns the place of those records in the order of deletion, if the `newest` of them is from this time.
+    ///
+    /// What every group has read goes first. After ordinary growth, that holds among the large topics, which then lose
+    /// the same share of their time.
+    pub(crate) fn rank(&self, partition: &TopicPartition, end: Offset, newest: Timestamp) -> impl Ord + use<> {
         let cut = self.others.budget.ordinary.as_ref().and_then(|it| it.cut(&partition.topic, newest));
-        (cut.unwrap_or(u64::MAX), self.risk(partition, end))
+        let risk = self.risk(partition, end);
+        (cut.is_none(), risk >= RecordRisk::Unread, cut, risk)
     }
 
     /// Finds the rows with these names.
@@ -634,7 +637,7 @@ mod tests {
             total: 100,
             bytes_per_second: 1,
             curve: crate::plan::volumes::Curve::steady(1),
-            flood: Some(Flood { topic: "bulk".to_owned(), bytes_per_second: 1 }),
+            flood: Some(Flood { topic: "bulk".to_owned(), has_ended: false }),
             ..VolumeBudget::default()
         };
         for (needed, size, rows) in

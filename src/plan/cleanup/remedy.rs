@@ -11,7 +11,7 @@ use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::is_internal;
 use crate::plan::volumes::{Change, Fit, SizeLimit};
-use crate::plan::{AdminRequest, ChangeRequest, RecordsTo};
+use crate::plan::{AdminRequest, ChangeRequest};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The `segment.ms` that makes Kafka roll the active segments of a topic.
@@ -57,11 +57,7 @@ pub(crate) struct Remedy {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RemedyAction {
     /// Deletes the backup of an applied plan.
-    Backup {
-        plan: String,
-        dir: PathBuf,
-        at: Timestamp,
-    },
+    Backup { plan: String, dir: PathBuf, at: Timestamp },
     /// Deletes files that are not Kafka's, or moves them to the quarantine.
     Files {
         dir: PathBuf,
@@ -102,10 +98,7 @@ pub(crate) enum RemedyAction {
     /// Moves several partitions, where no single one frees enough.
     Balance(Vec<PlannedMove>),
     /// Sets `local.retention.bytes` of a tiered topic.
-    LocalRetention {
-        topic: String,
-        bytes: u64,
-    },
+    LocalRetention { topic: String, bytes: u64 },
     /// Closes the active segments, so that compaction and retention reach them.
     Roll {
         topic: String,
@@ -124,10 +117,8 @@ pub(crate) enum RemedyAction {
     Fit(Fit),
     /// Sets `retention.bytes`.
     Retention(SizeLimit),
-    DeleteRecords {
-        partition: TopicPartition,
-        before: Offset,
-    },
+    /// Deletes the records of each partition before its offset.
+    DeleteRecords(Vec<(TopicPartition, Offset)>),
 }
 
 /// What Kafka does with the segments that a roll has closed.
@@ -223,12 +214,20 @@ impl Remedy {
             RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } => 3,
             RemedyAction::Fit(_) => 4,
             RemedyAction::Retention(_) => 5,
-            RemedyAction::DeleteRecords { .. } => 6,
+            RemedyAction::DeleteRecords(_) => 6,
         }
     }
 
     pub(crate) fn is_roll(&self) -> bool {
         matches!(self.action, RemedyAction::Roll { .. })
+    }
+
+    /// Checks whether it ends the growth of a topic that no size limit applies to.
+    pub(crate) fn bounds_growth(&self) -> bool {
+        matches!(
+            self.action,
+            RemedyAction::CompactionLag { .. } | RemedyAction::Roll { effect: RollEffect::Shrinks, .. }
+        )
     }
 
     /// Checks whether it only makes Kafka delete sooner what it would delete anyway.
@@ -273,9 +272,7 @@ impl Remedy {
             RemedyAction::Retention(limit) => {
                 configs(&limit.topic, "retention.bytes", limit.bytes.to_string(), limit.segment_bytes)
             }
-            RemedyAction::DeleteRecords { partition, before } => {
-                AdminRequest::DeleteRecords { partition: partition.clone(), to: RecordsTo::Offset(*before) }
-            }
+            RemedyAction::DeleteRecords(cuts) => return Some(ChangeRequest::delete_records(cuts.clone())),
         };
         Some(request.into())
     }
@@ -287,7 +284,7 @@ impl Remedy {
             RemedyAction::Retention(SizeLimit { topic, bytes, .. }) | RemedyAction::LocalRetention { topic, bytes } => {
                 change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
             }
-            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::DeleteRecords { .. } => {
+            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::DeleteRecords(_) => {
                 change.records += self.freed;
             }
             RemedyAction::Move { partition, .. } => {
@@ -323,7 +320,7 @@ impl Remedy {
     }
 
     pub(crate) fn loses_records(&self) -> bool {
-        matches!(self.action, RemedyAction::Fit(_) | RemedyAction::Retention(_) | RemedyAction::DeleteRecords { .. })
+        matches!(self.action, RemedyAction::Fit(_) | RemedyAction::Retention(_) | RemedyAction::DeleteRecords(_))
     }
 
     /// Returns the one topic that it changes.
@@ -331,8 +328,11 @@ impl Remedy {
         match &self.action {
             RemedyAction::Move { partition, .. }
             | RemedyAction::Compact { partition, .. }
-            | RemedyAction::Replica { partition, .. }
-            | RemedyAction::DeleteRecords { partition, .. } => Some(&partition.topic),
+            | RemedyAction::Replica { partition, .. } => Some(&partition.topic),
+            RemedyAction::DeleteRecords(cuts) => {
+                let (first, _) = cuts.first()?;
+                cuts.iter().all(|(other, _)| other.topic == first.topic).then_some(&first.topic)
+            }
             RemedyAction::LocalRetention { topic, .. }
             | RemedyAction::Roll { topic, .. }
             | RemedyAction::CompactionLag { topic, .. }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::mem::discriminant;
 use std::path::PathBuf;
 
-use super::{CleanerObstacle, FileInUse, Remedy};
+use super::{CleanerObstacle, FileInUse, FreeableLog, Remedy};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::volumes::{GOAL_PERCENT, NEARLY_FULL, Pressure};
 use crate::terms::{Order, TopicPartition};
@@ -36,6 +36,8 @@ pub(crate) struct RemedyList {
     pub(crate) file_in_use: Option<FileInUse>,
     /// The replicas that can be moved, with the bytes that each frees. The rows have only the best few.
     pub(crate) movable: BTreeMap<TopicPartition, u64>,
+    /// The closed segments whose records can be deleted.
+    pub(crate) deletable: Vec<FreeableLog>,
     /// The log dirs of the broker that accept replicas.
     pub(crate) open_dirs: Vec<PathBuf>,
     pub(crate) broker: Option<i32>,
@@ -58,6 +60,7 @@ impl RemedyList {
             warnings: Vec::new(),
             file_in_use: None,
             movable: BTreeMap::new(),
+            deletable: Vec::new(),
             open_dirs: Vec::new(),
             broker: None,
         }

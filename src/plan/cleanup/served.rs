@@ -10,7 +10,8 @@ use super::cleaner::{
 };
 use super::remedy::ROLL_MS;
 use super::{
-    Choices, CleanerObstacle, Remedy, RemedyAction, RemedyList, RollEffect, Tombstones, can_shorten, freeable,
+    Choices, CleanerObstacle, FreeableLog, Remedy, RemedyAction, RemedyList, RollEffect, Tombstones, can_shorten,
+    freeable,
 };
 use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad, PlannedMove};
 use crate::plan::budget::VolumeBudget;
@@ -118,6 +119,7 @@ impl ServedVolume<'_> {
             pending_ms,
             is_moving_away: !leaving.is_empty(),
             movable: movable.filter(|(_, freed)| *freed > 0).collect(),
+            deletable: staying.iter().filter_map(|log| self.deletable(log)).collect(),
             open_dirs: self.open_dirs.clone(),
             broker: self.broker,
             ..list
@@ -321,12 +323,18 @@ impl ServedVolume<'_> {
         self.limited(of, bytes, RemedyAction::Retention(limit))
     }
 
+    fn deletable(&self, log: &RetainedLog) -> Option<FreeableLog> {
+        if !can_shorten(log, &self.pressure.dirs) {
+            return None;
+        }
+        freeable(&log.facts, &log.limits, &plan_retention(&log.facts, &log.limits, self.host.now))
+    }
+
     /// Returns the deletion of the oldest whole segments of the topic's largest replica.
     fn deleted_records(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
         let logs = of.logs.iter().filter(|it| can_shorten(it, &self.pressure.dirs));
         let log = logs.max_by_key(|it| it.facts.bytes())?;
-        let judged = plan_retention(&log.facts, &log.limits, self.host.now);
-        let closed = freeable(&log.facts, &log.limits, &judged)?;
+        let closed = self.deletable(log)?;
         let (mut freed, mut before) = (0, None);
         for segment in closed.segments.iter().filter(|it| !it.past_retention) {
             if freed >= amount {
@@ -339,7 +347,7 @@ impl ServedVolume<'_> {
         Some(Remedy {
             brokers: (self.holders)(of.name, Some(&partition)),
             within_ms: Some(delete_delay(log).saturating_add(self.check_interval())),
-            ..Remedy::new(RemedyAction::DeleteRecords { partition, before: before.filter(|_| freed > 0)? }, freed)
+            ..Remedy::new(RemedyAction::DeleteRecords(vec![(partition, before.filter(|_| freed > 0)?)]), freed)
         })
     }
 

@@ -13,7 +13,7 @@ const OTHER_FILES_DIVISOR: u64 = 10;
 /// Two log dirs may share a volume if their free bytes differ by less than one part in this many of its size.
 const SAME_VOLUME_DIVISOR: u64 = 200;
 /// A topic keeps at least one part in this many of the space that it can use now. The rest is not its fault.
-pub(super) const MIN_KEPT_DIVISOR: u64 = 4;
+pub(crate) const MIN_KEPT_DIVISOR: u64 = 4;
 
 /// A log dir, as its broker reports it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,12 +76,12 @@ impl BrokerSpace {
         fitting_segment_bytes(self.capacity, self.topics.get(topic)?.partitions, current)
     }
 
-    /// Returns the `retention.bytes` with which the broker reaches the goal, or `None` if it has no replica of `topic`.
-    pub(super) fn size_limit(&self, topic: &str, segment_bytes: u64) -> Option<u64> {
+    /// Returns the `retention.bytes` that fills the broker to `percent`, or `None` if it has no replica of `topic`.
+    pub(super) fn size_limit(&self, topic: &str, segment_bytes: u64, percent: u64) -> Option<u64> {
         let TopicSpace { bytes, partitions } = *self.topics.get(topic)?;
         let others = self.used.saturating_sub(bytes);
         // A partition exceeds its limit by up to one segment.
-        let fitting = (self.goal().saturating_sub(others) / partitions).saturating_sub(segment_bytes);
+        let fitting = (self.part(percent).saturating_sub(others) / partitions).saturating_sub(segment_bytes);
         Some(fitting.max(self.lowest_limit(topic)?))
     }
 
@@ -100,11 +100,11 @@ impl BrokerSpace {
             now = now.saturating_add(bytes);
             level += float(bytes) * growth;
         }
-        (now > 0).then(|| float(self.goal().saturating_sub(self.used.saturating_sub(now))) / level)
+        (now > 0).then(|| float(self.part(GOAL_PERCENT).saturating_sub(self.used.saturating_sub(now))) / level)
     }
 
-    fn goal(&self) -> u64 {
-        self.capacity / 100 * GOAL_PERCENT
+    fn part(&self, percent: u64) -> u64 {
+        self.capacity / 100 * percent
     }
 }
 
@@ -142,13 +142,13 @@ mod tests {
     #[test]
     fn a_size_limit_leaves_room_for_the_other_topics_and_a_segment() {
         let space = BrokerSpace::of(&[dir(10, &[("clicks", 30), ("clicks", 30), ("orders", 30)])]);
-        assert_eq!(space.size_limit("clicks", GIB).map(|bytes| bytes.div_ceil(GIB)), Some(24));
-        assert_eq!(space.size_limit("audit", GIB), None);
+        assert_eq!(space.size_limit("clicks", GIB, 80).map(|bytes| bytes.div_ceil(GIB)), Some(24));
+        assert_eq!(space.size_limit("audit", GIB, 80), None);
     }
 
     #[test]
     fn no_topic_pays_for_a_large_file_on_another_broker() {
         let space = BrokerSpace::of(&[dir(5, &[("clicks", 35)])]);
-        assert_eq!(space.size_limit("clicks", 0).map(|bytes| bytes.div_ceil(GIB)), Some(70));
+        assert_eq!(space.size_limit("clicks", 0, 80).map(|bytes| bytes.div_ceil(GIB)), Some(70));
     }
 }

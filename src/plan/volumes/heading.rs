@@ -44,7 +44,11 @@ impl Heading {
         let level = highest(settled).max(highest(latest));
         if level >= 100.0 {
             let full = samples.iter().position(|bytes| percent(*bytes) >= 100.0)?;
-            return Some(Self::Fills { seconds: whole(*times.get(full)?) });
+            let before = full.saturating_sub(1);
+            let (from, to) = (percent(*samples.get(before)?), percent(*samples.get(full)?));
+            let (start, end) = (*times.get(before)?, *times.get(full)?);
+            let share = if to > from { (100.0 - from) / (to - from) } else { 0.0 };
+            return Some(Self::Fills { seconds: whole(start + (end - start) * share) });
         }
         let rounded = whole(level.round());
         Some(if highest(latest) > highest(settled) + LEVEL_PERCENT {
@@ -103,5 +107,6 @@ mod tests {
         assert_eq!(heading(95, [95.0, 78.0, 77.0, 78.0, 76.0]), Heading::LevelsOff(78));
         assert_eq!(heading(50, [50.0, 55.0, 60.0, 65.0, 70.0]), Heading::Rises { percent: 70, seconds: 1000 });
         assert_eq!(heading(90, [90.0, 95.0, 100.0, 105.0, 110.0]), Heading::Fills { seconds: 500 });
+        assert_eq!(heading(90, [90.0, 115.0, 140.0, 165.0, 190.0]), Heading::Fills { seconds: 100 });
     }
 }

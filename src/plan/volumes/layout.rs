@@ -1,7 +1,7 @@
 //! The volumes of one broker over the coming days, and what moves and new limits would do to them.
 //!
 //! A [`Projection`] has one curve for a volume. A layout has a coarse one for each replica, so that it can place the
-//! replica on another volume. It answers what a lasting fix must ask: how full does each volume get?
+//! replica on another volume. It answers what a rescue and a lasting fix must both ask: how full does each volume get?
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -17,6 +17,16 @@ use crate::terms::{Order, TopicPartition};
 const MOVE_LIMIT_PERCENT: u64 = 85;
 /// A fix lasts if it holds for this many seconds, and for twice the retention of the large topics.
 pub(crate) const WEEK_SECONDS: u64 = 7 * 86_400;
+/// A rescue lasts this many seconds, which is long enough for people to decide on a lasting fix.
+pub(crate) const RESCUE_SECONDS: u64 = 12 * 3_600;
+/// The moves and the limits of a rescue leave a volume this full, in percent.
+const RESCUE_PERCENT: u64 = 97;
+/// A rescue is sampled at this many times.
+const RESCUE_SAMPLES: i32 = 32;
+/// A flood goes on while it writes one part in this many of its last day's growth during a rescue.
+const ONGOING_DIVISOR: f64 = 3.0;
+/// A size limit holds a flood if its topic keeps less than this share of its time limit.
+const LIMITED_FLOOD_SHARE: f64 = 0.3;
 /// Until its oversized segments have expired, a volume may be this many percent above its level.
 pub(super) const OVERSHOOT_PERCENT: u64 = 12;
 /// The future is sampled at this many times in its first part, and at this many in the rest.
@@ -31,6 +41,26 @@ const MINOR_TOPIC: f64 = 0.01;
 /// Returns the usage up to which moves may fill a volume of `capacity` bytes.
 pub(crate) fn move_limit(capacity: u64) -> u64 {
     whole(float(capacity) * float(MOVE_LIMIT_PERCENT) / 100.0)
+}
+
+/// How far a layout looks, and how full its volumes may get until then.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Horizon {
+    /// The volumes must not fill within this many seconds.
+    Rescue(u64),
+    /// The volumes must level off, with room to spare.
+    #[default]
+    Lasting,
+}
+
+impl Horizon {
+    /// Returns the usage in percent that moves and limits aim for.
+    pub(crate) fn goal_percent(self) -> u64 {
+        match self {
+            Self::Rescue(_) => RESCUE_PERCENT,
+            Self::Lasting => GOAL_PERCENT,
+        }
+    }
 }
 
 /// A replica, and the index of the volume that it goes to.
@@ -53,6 +83,7 @@ pub(crate) struct Relief {
 /// The volumes of a broker, after the steps that were applied to them so far. An index names a volume.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Layout {
+    pub(crate) horizon: Horizon,
     pub(super) volumes: Vec<Projection>,
     /// The topics that flood a volume. If their rate has jumped, it is assumed to continue, however new it is.
     pub(super) floods: BTreeSet<String>,
@@ -125,9 +156,19 @@ impl Layout {
     /// Lets every replica be moved to every volume.
     pub(crate) fn allow_all_moves(&mut self) {
         if self.volumes.len() > 1 {
-            let paths = self.volumes.iter().flat_map(|volume| &volume.sources).flat_map(Source::paths);
-            self.movable = paths.filter_map(partition_at).collect();
+            let replicas = self.volumes.iter().flat_map(|volume| &volume.sources).flat_map(Source::sizes);
+            self.movable = replicas.filter_map(|(dir, _)| partition_at(dir)).collect();
             self.destinations = (0..self.volumes.len()).collect();
+        }
+    }
+
+    /// Keeps the replicas on `volume` in place whose size `is_too_large`.
+    pub(crate) fn forbid_moves(&mut self, volume: usize, is_too_large: impl Fn(u64) -> bool) {
+        let replicas = self.volumes.get(volume).into_iter().flat_map(|it| &it.sources).flat_map(Source::sizes);
+        for partition in
+            replicas.filter(|(_, bytes)| is_too_large(whole(*bytes))).filter_map(|(dir, _)| partition_at(dir))
+        {
+            self.movable.remove(&partition);
         }
     }
 
@@ -141,6 +182,15 @@ impl Layout {
         if let Some(volume) = self.volumes.get_mut(volume) {
             volume.used = volume.used.saturating_sub(bytes);
         }
+    }
+
+    /// Adds the `bytes` that a startup and its catch-up write. A limit deletes the part that belongs to a flood.
+    pub(crate) fn add_startup(&mut self, volume: usize, bytes: u64, flood: Option<&str>) {
+        let Some(volume) = self.volumes.get_mut(volume) else { return };
+        let rates = volume.topic_rates();
+        let of_flood = flood.and_then(|topic| rates.get(topic)).copied().unwrap_or(0);
+        let flood_share = float(of_flood) / float(rates.values().sum::<u64>().max(1));
+        volume.used = volume.used.saturating_add(whole(float(bytes) * (1.0 - flood_share)));
     }
 
     /// Deletes stale files. The layout has already counted on Kafka to delete some of them.
@@ -157,6 +207,10 @@ impl Layout {
         for source in self.volumes.get_mut(volume).into_iter().flat_map(|volume| &mut volume.sources) {
             source.delete_oldest(dir, count, float(bytes));
         }
+    }
+
+    pub(crate) fn is_moved(&self, partition: &TopicPartition) -> bool {
+        self.moved.contains_key(partition)
     }
 
     /// Returns the space that the replica of `partition` takes.
@@ -187,32 +241,24 @@ impl Layout {
         }
     }
 
-    /// Gives the producers that a quota holds back their earlier rates. Returns their topics.
-    pub(crate) fn lift_quota(&mut self) -> BTreeSet<String> {
-        let mut topics = BTreeSet::new();
-        for volume in &mut self.volumes {
-            for source in &mut volume.sources {
-                let Some((rate, topic)) = source.before_quota.zip(source.cause.topic()) else { continue };
-                if rate > 2.0 * source.rate.sustained() {
-                    topics.insert(topic.to_owned());
-                    source.lasting = Rate::known(rate.min(float(volume.capacity)));
-                    source.has_jumped = false;
-                }
+    /// Gives the producers that a quota holds back their earlier rates.
+    pub(crate) fn lift_quota(&mut self) {
+        for source in self.sources_mut() {
+            if let Some(rate) = source.rate_without_quota() {
+                source.lasting = Rate::known(rate);
+                source.has_jumped = false;
             }
         }
-        topics
     }
 
-    /// Takes the floods that pause where they were fastest to have ended. Returns whether there are any.
-    pub(crate) fn end_paused_floods(&mut self) -> bool {
-        let mut has_ended = false;
+    /// Takes the floods that pause where they were fastest to have ended.
+    pub(crate) fn end_paused_floods(&mut self) {
         for topic in self.floods.clone() {
             let mut sources: Vec<_> = self.sources_mut().filter(|it| it.cause.topic() == Some(&topic)).collect();
             sources.order_by(|a, b| b.rate.sustained().total_cmp(&a.rate.sustained()));
             if sources.first().is_none_or(|fastest| fastest.if_ended.is_none()) {
                 continue;
             }
-            has_ended = true;
             for source in sources {
                 source.has_jumped = false;
                 if let Some(rate) = source.if_ended.take() {
@@ -220,7 +266,6 @@ impl Layout {
                 }
             }
         }
-        has_ended
     }
 
     pub(crate) fn apply_moves(&mut self, moves: &[ReplicaMove]) {
@@ -257,11 +302,8 @@ impl Layout {
 
     /// Returns the bytes that `volume` gets before the next retention check has freed anything.
     pub(crate) fn written_until_check(&self, volume: usize) -> u64 {
-        self.written_within(volume, self.volumes.get(volume).map_or(0.0, Projection::first_check))
-    }
-
-    pub(crate) fn written_within(&self, volume: usize, seconds: f64) -> u64 {
         let Some(volume) = self.volumes.get(volume) else { return 0 };
+        let seconds = volume.first_check();
         let topics = volume.sources.iter().filter(|source| source.cause.topic().is_some());
         whole(topics.map(|source| self.rate_of(source).written(seconds, Reach::Sustained)).sum())
     }
@@ -279,7 +321,7 @@ impl Layout {
     /// It moves the largest replicas that fit elsewhere, and ends with the smallest one that is enough.
     pub(crate) fn relief(&self, volume: usize, change: &Change) -> Relief {
         let mut usage = self.usage(Some(volume), change);
-        let goal = float(self.part(volume, GOAL_PERCENT));
+        let goal = float(self.part(volume, self.horizon.goal_percent()));
         let mut left = std::mem::take(&mut usage.movable);
         left.order_by(|a, b| a.peak.total_cmp(&b.peak));
         let largest = left.last().map_or(0.0, |replica| replica.peak);
@@ -359,6 +401,10 @@ impl Layout {
 
     /// Returns the times to sample, and the index of the first one after the oversized segments have expired.
     fn times(&self, change: &Change) -> (Vec<f64>, usize) {
+        let first = self.volumes.iter().map(Projection::first_check).fold(0.0, f64::max);
+        if let Horizon::Rescue(seconds) = self.horizon {
+            return (sample_times(first, float(seconds), RESCUE_SAMPLES), 0);
+        }
         let mut longest = 0.0_f64;
         let mut expiries = Vec::new();
         for volume in &self.volumes {
@@ -371,15 +417,9 @@ impl Layout {
                 }
             }
         }
-        let first = self.volumes.iter().map(Projection::first_check).fold(0.0, f64::max);
         let view = self.volumes.iter().map(Projection::lasting_view).fold(HOUR, f64::max);
         let span = view.min(float(WEEK_SECONDS).max(2.0 * longest));
-        let step = span / f64::from(LATE_SAMPLES);
-        let early = (1..=EARLY_SAMPLES).rev().map(|power| step / 3.0_f64.powi(power));
-        // Uneven steps meet the daily cycles and the deletions in different phases.
-        let late = (1..=LATE_SAMPLES)
-            .map(|number| step * (f64::from(number) - (f64::from(LATE_SAMPLES - number) * 0.618).fract()));
-        let mut times: Vec<f64> = std::iter::once(0.0).chain(early).chain(late).map(|time| first + time).collect();
+        let mut times = sample_times(first, span, LATE_SAMPLES);
         // The usage peaks just before oversized segments expire.
         times.extend(expiries.iter().filter(|expiry| (first..span).contains(*expiry)));
         times.order_by(f64::total_cmp);
@@ -429,33 +469,70 @@ impl Projection {
         self.sources.iter().any(|source| source.cause.topic() == Some(topic) && source.if_ended.is_some())
     }
 
+    /// Returns the topics that have reached their size limits.
+    pub(crate) fn topics_at_size_limit(&self) -> Vec<&str> {
+        let is_at_limit = |source: &&Source| source.limits.bytes.is_some_and(|bytes| source.largest() >= float(bytes));
+        self.sources.iter().filter(is_at_limit).filter_map(|source| source.cause.topic()).collect()
+    }
+
+    /// Returns the largest topic if its size limit holds a flood, so that it keeps only a small part of its time.
+    pub(crate) fn limited_flood(&self) -> Option<&str> {
+        let largest = self.sources.iter().max_by(|a, b| a.bytes().total_cmp(&b.bytes()))?;
+        let kept = largest.seconds_in(largest.limits.bytes?)?;
+        if kept > float(largest.limits.ms?) / 1000.0 * LIMITED_FLOOD_SHARE {
+            return None;
+        }
+        largest.cause.topic()
+    }
+
+    /// Returns the topics whose producers a quota has slowed.
+    pub(crate) fn held_back_topics(&self) -> BTreeSet<String> {
+        let slowed = self.sources.iter().filter(|source| source.rate_without_quota().is_some());
+        slowed.filter_map(|source| source.cause.topic()).map(str::to_owned).collect()
+    }
+
+    /// Checks whether the flood of `topic` goes on, or is only held back by a quota.
+    pub(crate) fn is_flooded_by(&self, topic: &str) -> bool {
+        let sources = || self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
+        let rate: f64 = sources().map(|source| source.rate.sustained().max(source.before_quota.unwrap_or(0.0))).sum();
+        let grown: f64 = sources().map(|source| source.grown).sum();
+        !self.is_pausing(topic) && rate * float(RESCUE_SECONDS) > grown / ONGOING_DIVISOR
+    }
+
     /// Checks whether it counts on a higher `retention.bytes` for `topic` than `limit`, or on none.
     pub(crate) fn lacks_size_limit(&self, topic: &str, limit: Option<u64>) -> bool {
         let mut sources = self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
         sources.any(|source| source.limits.bytes.unwrap_or(u64::MAX) > limit.unwrap_or(u64::MAX))
     }
 
-    /// Checks whether Kafka is moving a replica here.
-    pub(crate) fn is_move_target(&self) -> bool {
-        !self.arriving.is_empty()
-    }
-
-    /// Returns the rate of the topics, each at the highest of its current, its lasting and its daily rate.
-    pub(crate) fn peak_bytes_per_s(&self) -> u64 {
-        let topics = self.sources.iter().filter(|source| source.cause.topic().is_some());
-        whole(
-            topics
-                .map(|source| source.rate.bytes_per_s.max(source.lasting.bytes_per_s).max(source.daily_bytes_per_s))
-                .sum(),
-        )
+    /// Returns the bytes per second of each topic: the higher of its current and its lasting rate.
+    pub(crate) fn topic_rates(&self) -> BTreeMap<&str, u64> {
+        let mut rates = BTreeMap::new();
+        for source in &self.sources {
+            if let Some(topic) = source.cause.topic() {
+                *rates.entry(topic).or_default() += whole(source.rate.bytes_per_s.max(source.lasting.bytes_per_s));
+            }
+        }
+        rates
     }
 
     /// Checks whether the volume is full within `seconds` even without the rates that have only just begun.
-    pub(super) fn fills_at_lasting_rates(&self, seconds: f64) -> bool {
+    pub(crate) fn fills_at_lasting_rates(&self, seconds: f64) -> bool {
         let futures = self.sources.iter().flat_map(|source| source.futures(&[seconds], &source.lasting, source.limits));
         let growth: f64 = futures.map(|future| highest(&future.bytes) - future.now).sum();
         growth > float(self.capacity - self.used)
     }
+}
+
+/// Returns rising times from `first` to `span` seconds later: a few early ones, and `count` that cover the span.
+fn sample_times(first: f64, span: f64, count: i32) -> Vec<f64> {
+    let step = span / f64::from(count);
+    let early = (1..=EARLY_SAMPLES).rev().map(|power| step / 3.0_f64.powi(power));
+    // Uneven steps meet the daily cycles and the deletions in different phases.
+    let late = (1..=count).map(|number| step * (f64::from(number) - (f64::from(count - number) * 0.618).fract()));
+    let mut times: Vec<f64> = std::iter::once(0.0).chain(early).chain(late).map(|time| first + time).collect();
+    times.order_by(f64::total_cmp);
+    times
 }
 
 fn highest(samples: &[f64]) -> f64 {

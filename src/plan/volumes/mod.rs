@@ -28,7 +28,7 @@ mod source_log;
 mod state;
 mod trace;
 
-pub(crate) use brokers::{BrokerSpace, ReportedDir};
+pub(crate) use brokers::{BrokerSpace, MIN_KEPT_DIVISOR, ReportedDir};
 pub(crate) use cleaner::{CleanerProgress, CleanerSettings};
 pub(crate) use curve::Curve;
 pub use facts::VolumeFacts;
@@ -39,12 +39,14 @@ pub(crate) use fit::{Fit, FitTopic, GOAL_PERCENT, OrdinaryGrowth, Protection, To
 pub(crate) use forecast::{Forecast, Outlook};
 pub(crate) use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};
 pub(crate) use heading::{Heading, SegmentSaving};
-pub(crate) use layout::{Layout, ReplicaMove, WEEK_SECONDS, move_limit};
+pub(crate) use layout::{Horizon, Layout, RESCUE_SECONDS, ReplicaMove, WEEK_SECONDS, move_limit};
 pub(crate) use past::Past;
 pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, SOON_SECONDS, Share};
 pub(crate) use projection::{Change, Projection};
 pub(crate) use rate::is_proved_by;
-pub(crate) use replica_load::{MIN_WRITING_MS, Quota, RecordTimes, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
+pub(crate) use replica_load::{
+    MIN_WRITING_MS, QUOTA_EFFECT_SECONDS, Quota, RecordTimes, ReplicaLoad, Replication, SizeLimits, VolumeLoad,
+};
 pub use report::VolumeReport;
 pub(crate) use report::VolumeRow;
 pub(crate) use samples::{FolderSample, Sizes, VolumeSamples};

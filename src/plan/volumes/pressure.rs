@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::curve::{Totals, next_time};
 use super::rate::Reach;
-use super::trace::{HOUR, float, whole};
+use super::trace::{HOUR, age, float, whole};
 use super::{Change, Forecast, Projection, SpaceFacts, VolumeLoad};
 use crate::terms::{Order, Timestamp};
 
@@ -96,7 +96,6 @@ impl Share {
 
 /// The state of one volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Pressure {
     pub(crate) dirs: Vec<PathBuf>,
     pub(crate) space: SpaceFacts,
@@ -111,10 +110,10 @@ pub(crate) struct Pressure {
     pub(crate) incoming: u64,
     /// The topics whose growth a quota or a cleanup has only delayed.
     pub(crate) restrained: BTreeSet<String>,
-    /// Whether a topic on it has got a new retention from this host in the last day.
-    pub(crate) has_new_limit: bool,
-    /// Whether a quota from this host limits all producers.
-    pub(crate) has_quota: bool,
+    /// The seconds since a topic on it has got a new retention from this host, if that was in the last day.
+    pub(crate) limit_age: Option<u64>,
+    /// The seconds since this host has set or lowered a temporary quota for all producers.
+    pub(crate) quota_age: Option<u64>,
     pub(crate) projection: Arc<Projection>,
     pub(crate) forecast: Arc<Forecast>,
 }
@@ -125,6 +124,7 @@ impl Pressure {
         let forecast = projection.forecast(&Change::default());
         let limits = load.replicas().filter_map(|it| it.limits?.bytes).fold(0, u64::saturating_add);
         let slowed = projection.sources.iter().filter(|it| it.before_quota.is_some()).filter_map(|it| it.cause.topic());
+        let limited_at = load.replicas().filter_map(|replica| load.limited.get(replica.cause.topic()?));
         Self {
             dirs: load.dirs.clone(),
             space: load.space,
@@ -134,8 +134,8 @@ impl Pressure {
             excess_limits: (limits > load.space.total).then_some(limits),
             incoming: load.replicas().map(|it| it.incoming).sum(),
             restrained: load.cleaned_up.iter().cloned().chain(slowed.map(str::to_owned)).collect(),
-            has_new_limit: load.replicas().filter_map(|it| it.cause.topic()).any(|topic| load.limited.contains(topic)),
-            has_quota: load.quota.is_some(),
+            limit_age: limited_at.max().map(|at| whole(age(*at, load.now))),
+            quota_age: load.quota.map(|quota| whole(age(quota.since, load.now))),
             projection: Arc::new(projection),
             forecast: Arc::new(forecast),
         }

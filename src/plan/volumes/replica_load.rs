@@ -1,6 +1,6 @@
 //! The facts from which a volume's future is projected: its replicas, their limits, and the growth of other files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::trace::{DAY, DETAILED_SPAN, MIN_PERIOD, Point, Trace, age, float};
@@ -10,6 +10,8 @@ use crate::terms::{Offset, Order, Timestamp};
 
 /// Files that were all written within this many ms, as by a restore, show no rate.
 pub(crate) const MIN_WRITING_MS: u64 = 5_000;
+/// The writes show the effect of a quota after this many seconds.
+pub(crate) const QUOTA_EFFECT_SECONDS: u64 = 15;
 /// A record is not current if its time is this many seconds from that of its file.
 const MAX_LAG: f64 = 600.0;
 /// A fetch has ended if nothing was written for this many seconds.
@@ -76,11 +78,13 @@ pub(crate) struct RecordTimes {
     pub(crate) newest: Option<Timestamp>,
 }
 
-/// The rate to which krescue has limited each producer.
+/// The rate to which krescue has limited each producer for the time being.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Quota {
     pub(crate) bytes_per_s: u64,
     pub(crate) since: Timestamp,
+    /// When the producers were first limited. That is before `since` if the quota was lowered.
+    pub(crate) first_set: Timestamp,
 }
 
 /// One volume at one moment.
@@ -97,8 +101,8 @@ pub(crate) struct VolumeLoad {
     pub(crate) others: Vec<(Cause, Trace)>,
     /// The topics whose history a cleanup has deleted. Their rates have held long enough to need it.
     pub(crate) cleaned_up: BTreeSet<String>,
-    /// The topics that have got a new retention from this host in the last day.
-    pub(crate) limited: BTreeSet<String>,
+    /// The topics that have got a new retention from this host in the last day, each with the time.
+    pub(crate) limited: BTreeMap<String, Timestamp>,
 }
 
 impl VolumeLoad {
@@ -112,7 +116,7 @@ impl VolumeLoad {
             replicas: None,
             others: Vec::new(),
             cleaned_up: BTreeSet::new(),
-            limited: BTreeSet::new(),
+            limited: BTreeMap::new(),
         }
     }
 

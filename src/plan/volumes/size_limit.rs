@@ -1,9 +1,9 @@
-//! Finds the `retention.bytes` with which a flooding topic fits its volume for good.
+//! Finds the `retention.bytes` with which a flooding topic fits its volume.
 
 use super::brokers::MIN_KEPT_DIVISOR;
 use super::source::Source;
 use super::trace::whole;
-use super::{BrokerSpace, Cause, Change, GOAL_PERCENT, Layout, move_limit};
+use super::{BrokerSpace, Cause, Change, Horizon, Layout, move_limit};
 use crate::plan::retention::WhatIf;
 use crate::plan::retention::segment_size::fitting_segment_bytes;
 
@@ -11,6 +11,8 @@ use crate::plan::retention::segment_size::fitting_segment_bytes;
 pub(super) const MAX_SHARED_FACTOR: u32 = 2;
 /// A limit is lowered only by at least one part in this many, so that a little growth asks for no new one.
 const MIN_CUT_DIVISOR: u64 = 8;
+/// A rescue leaves room for one part in this many more than a flood writes between two retention checks.
+const RATE_MARGIN_DIVISOR: u64 = 8;
 const KIB: u64 = 1024;
 
 /// A `retention.bytes` for a topic.
@@ -54,13 +56,14 @@ impl Layout {
         let limit = |bytes| SizeLimit { topic: topic.to_owned(), bytes, kept_s: None, segment_bytes, is_lasting: true };
         let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
 
+        let (goal, tolerated) = self.limit_goals(volume);
         let size = whole(sources.iter().map(|source| source.bytes()).sum());
         let usable = projection.capacity.saturating_sub(projection.used).saturating_add(size);
         let mut enough = (usable / MIN_KEPT_DIVISOR / partitions.max(1)).max(KIB);
         let mut too_high = self.volumes.iter().map(|it| it.capacity).max()?;
         while too_high > enough + enough / 64 {
             let middle = (u128::from(enough) * u128::from(too_high)).isqrt().try_into().ok()?;
-            if peak(middle) <= self.part(volume, GOAL_PERCENT) {
+            if peak(middle) <= goal {
                 enough = middle;
             } else {
                 too_high = middle;
@@ -69,15 +72,23 @@ impl Layout {
         // A little less margin is better than deleting records now.
         let on_all_volumes = self.volumes.iter().flat_map(|it| &it.sources).filter(is_of_topic);
         let largest = whole(on_all_volumes.map(Source::largest).fold(0.0, f64::max));
-        let mut bytes = rounded_bytes(enough);
-        if bytes < largest && peak(largest) <= move_limit(projection.capacity) {
+        let mut bytes = self.rounded(enough);
+        if bytes < largest && peak(largest) <= tolerated {
             bytes = largest.next_multiple_of(unit_of(largest));
         }
         let segment = segment_bytes.unwrap_or(current.segment_bytes);
-        let fits = |tried| peak(tried) <= move_limit(projection.capacity);
-        bytes = self.shared_size_limit(topic, segment, bytes, fits).unwrap_or(bytes);
+        let fits = |tried| peak(tried) <= tolerated;
+        let shared = match self.horizon {
+            Horizon::Lasting => self.shared_size_limit(topic, segment, bytes, fits),
+            Horizon::Rescue(_) => {
+                let unchecked = self.written_until_check(volume) / partitions.max(1);
+                self.fullest_broker_limit(topic, segment + unchecked).filter(|shared| *shared <= bytes || fits(*shared))
+            }
+        };
+        bytes = shared.unwrap_or(bytes);
         if let Some(old) = current.bytes {
-            if old <= bytes + bytes / MIN_CUT_DIVISOR && segment_bytes.is_none() {
+            let makes_it_fit = bytes < old && peak(bytes) <= tolerated;
+            if old <= bytes + bytes / MIN_CUT_DIVISOR && segment_bytes.is_none() && !makes_it_fit {
                 return None;
             }
             bytes = bytes.min(old);
@@ -85,18 +96,41 @@ impl Layout {
         Some(SizeLimit { kept_s: projection.seconds_in(topic, bytes), ..limit(bytes) })
     }
 
+    /// A lasting limit is a round number. A rescue gives up at most a hundredth for one.
+    fn rounded(&self, bytes: u64) -> u64 {
+        match self.horizon {
+            Horizon::Lasting => rounded_bytes(bytes),
+            Horizon::Rescue(_) => (bytes - bytes % unit_of(bytes / 10)).max(KIB),
+        }
+    }
+
+    /// Returns the peak that a limit aims for, and the highest one that it accepts.
+    fn limit_goals(&self, volume: usize) -> (u64, u64) {
+        let goal = self.part(volume, self.horizon.goal_percent());
+        match self.horizon {
+            Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
+            Horizon::Rescue(_) => (goal.saturating_sub(self.written_until_check(volume) / RATE_MARGIN_DIVISOR), goal),
+        }
+    }
+
+    /// Returns the limit that all brokers of `topic` can hold, if each partition exceeds it by `excess` bytes.
+    fn fullest_broker_limit(&self, topic: &str, excess: u64) -> Option<u64> {
+        let limits = self.brokers.iter().filter_map(|it| it.size_limit(topic, excess, self.horizon.goal_percent()));
+        limits.min().map(|bytes| self.rounded(bytes))
+    }
+
     /// Returns the limit for the fullest broker of `topic`, or `None` if only this one needs a limit.
     ///
     /// `alone` is the limit for this broker by itself, and `fits` says whether it could also hold a higher one.
     fn shared_size_limit(&self, topic: &str, segment: u64, alone: u64, fits: impl Fn(u64) -> bool) -> Option<u64> {
-        let reported = |broker: &BrokerSpace| broker.size_limit(topic, segment);
+        let reported = |broker: &BrokerSpace| broker.size_limit(topic, segment, self.horizon.goal_percent());
         let mut own = self.brokers.iter().find(|broker| broker.is_own).and_then(reported);
         let mut highest = alone.saturating_mul(MAX_SHARED_FACTOR.into());
         // With one volume, only growth makes a limit lower than the report suggests, and the other brokers have that
         // too. With several, the cause may be that they are uneven.
         if self.volumes.len() == 1 {
             highest = highest.saturating_add(own.unwrap_or(0).saturating_sub(alone));
-        } else if own > Some(highest) {
+        } else {
             own = None;
         }
         let near: Vec<u64> = self.brokers.iter().filter_map(reported).filter(|limit| *limit <= highest).collect();

@@ -6,11 +6,11 @@ use super::curve::Totals;
 use super::rate::{MIN_PAUSE, Rate, Reach};
 use super::source_log::{Cleaning, Effects, Log, Moment, Segment};
 use super::trace::{DAY, HOUR, Trace, age, float, whole};
-use super::{Cause, ReplicaLoad, SizeLimits, VolumeLoad};
+use super::{Cause, QUOTA_EFFECT_SECONDS, Quota, ReplicaLoad, SizeLimits, VolumeLoad};
 use crate::terms::Timestamp;
 
 /// A quota can pause a client for this many seconds after one large request.
-const QUOTA_PAUSE: f64 = 300.0;
+const QUOTA_PAUSE: f64 = 100.0;
 /// The last write of a paused client can be this many seconds before the quota.
 const QUOTA_SLACK: f64 = 5.0;
 /// A full disk can stop a topic this many seconds before the last write to its volume.
@@ -28,12 +28,10 @@ pub(super) struct Source {
     pub(super) rate: Rate,
     /// The rate of the coming days, unless the source floods its volume.
     pub(super) lasting: Rate,
-    /// The rate just before the quota that holds it back now. It is infinite if the files no longer show it.
+    /// The rate just before the quota that holds it back now.
     pub(super) before_quota: Option<f64>,
     /// The lasting rate if a pause of its writes is their end. It is `None` while they do not pause.
     pub(super) if_ended: Option<Rate>,
-    /// The average rate of the last day.
-    pub(super) daily_bytes_per_s: f64,
     /// The bytes that it has written above its usual rate, since that jumped.
     pub(super) jump_bytes: f64,
     /// Whether its rate is far above the usual one, and more than a burst.
@@ -54,7 +52,6 @@ impl Source {
             rate,
             before_quota: None,
             if_ended: None,
-            daily_bytes_per_s: 0.0,
             jump_bytes: 0.0,
             has_jumped: false,
             limits: SizeLimits::NONE,
@@ -106,11 +103,12 @@ impl Source {
             }
         }
         // A topic that had stopped before the quota was set was not stopped by it.
-        let quota = load.quota.filter(|it| it.since > load.now || sum.idle() < age(it.since, load.now) + QUOTA_SLACK);
-        let slowed = quota.and_then(|quota| held_back(&sum, &rate, float(quota.bytes_per_s)));
+        let quota =
+            load.quota.filter(|it| it.first_set > load.now || sum.idle() < age(it.first_set, load.now) + QUOTA_SLACK);
+        let slowed = quota.and_then(|quota| held_back(&sum, &rate, quota, load.now));
         let before_quota = quota.filter(|_| slowed.is_some()).map(|quota| {
-            let since = age(quota.since, load.now);
-            if sum.span() > since { sum.rate(since..sum.span().min(since + COPY_WINDOW)) } else { f64::INFINITY }
+            let since = age(quota.first_set, load.now);
+            sum.rate(since..sum.span().clamp(since, since + COPY_WINDOW)).max(sum.rate(0.0..COPY_WINDOW))
         });
         let mut rate = slowed.unwrap_or(rate);
         if cause.topic().is_some_and(|it| load.cleaned_up.contains(it)) {
@@ -121,7 +119,6 @@ impl Source {
         Self {
             lasting: Rate::lasting(history, &rate),
             if_ended: in_pause.map(|recent| Rate::lasting(history, &Rate::known(recent))),
-            daily_bytes_per_s: history.within(DAY) / DAY,
             jump_bytes: rate.bytes_of_jump(&sum),
             before_quota,
             limits,
@@ -131,13 +128,19 @@ impl Source {
         }
     }
 
+    /// Returns its rate before the quota, if that holds it back and it is a flood or was clearly faster.
+    pub(super) fn rate_without_quota(&self) -> Option<f64> {
+        self.before_quota.filter(|before| self.has_jumped || *before > 2.0 * self.rate.sustained())
+    }
+
     /// Checks whether it is a catch-up that has bytes left to fetch.
     pub(super) fn is_fetching(&self) -> bool {
         self.cause == Cause::CatchUp && self.end > 0.0
     }
 
-    pub(super) fn paths(&self) -> impl Iterator<Item = &Path> {
-        self.logs.iter().map(|log| log.path.as_path())
+    /// Returns the dir of each replica, and the space that it takes.
+    pub(super) fn sizes(&self) -> impl Iterator<Item = (&Path, f64)> {
+        self.logs.iter().map(|log| (log.path.as_path(), log.allocated))
     }
 
     /// Returns the space that its replica with this dir name takes.
@@ -408,14 +411,29 @@ fn rate_in_pause(trace: &Trace, rate: &Rate) -> Option<f64> {
     if last_minute < rate.sustained() / 4.0 {
         return Some(last_minute);
     }
+    // The longer windows may hold an outage, after which the writes have come back.
+    if last_minute > rate.sustained() * 0.75 {
+        return None;
+    }
     let windows = [OUTAGE_PAUSE, HOUR].into_iter().filter(|window| *window < rate.basis() / 4.0);
     windows.map(|window| trace.rate(0.0..window)).find(|recent| *recent < rate.sustained() / 2.0)
 }
 
 /// Returns the rate of producers that `quota` holds back. They write in rare bursts, and go on as long as it lasts.
-fn held_back(trace: &Trace, rate: &Rate, quota: f64) -> Option<Rate> {
-    let wanted = Rate::of(trace, QUOTA_PAUSE).sustained();
-    (wanted >= quota / 4.0).then(|| Rate::known(rate.sustained().max(wanted.min(quota))))
+///
+/// Kafka gives the quota to each client id on each broker, so only the writes since then show what it allows.
+fn held_back(trace: &Trace, rate: &Rate, quota: Quota, now: Timestamp) -> Option<Rate> {
+    let (wanted, allowed) = (Rate::of(trace, QUOTA_PAUSE).sustained(), float(quota.bytes_per_s));
+    if wanted < allowed / 4.0 {
+        return None;
+    }
+    let elapsed = age(quota.since, now);
+    let measured = if elapsed >= float(QUOTA_EFFECT_SECONDS) {
+        trace.rate(0.0..(elapsed - QUOTA_SLACK).min(COPY_WINDOW))
+    } else {
+        rate.sustained()
+    };
+    Some(Rate::known(measured.max(wanted.min(allowed))))
 }
 
 /// Without its settings, a topic that is being written and has lost its first segments is taken to be at its time limit.

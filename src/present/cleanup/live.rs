@@ -1,6 +1,9 @@
 //! The text of the ways to free a volume while its broker runs.
 
+use std::collections::BTreeSet;
+
 use super::list::Row;
+use crate::format::quantity::short_list;
 use crate::plan::Class;
 use crate::plan::cleanup::{CleanerObstacle, DeleteDelay, Remedy, RemedyAction};
 use crate::plan::retention::is_internal;
@@ -10,6 +13,7 @@ use crate::present::text::{self, duration, plural};
 
 /// Up to this many brokers are named.
 const MAX_BROKERS: usize = 3;
+const MAX_TOPICS: usize = 3;
 
 /// Returns what a row does, as a command in lower case.
 pub(crate) fn what(way: &Remedy) -> String {
@@ -43,9 +47,13 @@ pub(crate) fn what(way: &Remedy) -> String {
         RemedyAction::Retention(SizeLimit { topic, bytes, kept_s, .. }) => {
             format!("limit {topic} to {} per partition{}", text::bytes(*bytes), kept_remark(*kept_s))
         }
-        RemedyAction::DeleteRecords { partition, before } => {
-            format!("delete {partition} before offset {}", text::offset(*before))
-        }
+        RemedyAction::DeleteRecords(cuts) => match cuts.as_slice() {
+            [(partition, before)] => format!("delete {partition} before offset {}", text::offset(*before)),
+            _ => {
+                let topics: BTreeSet<&str> = cuts.iter().map(|(partition, _)| partition.topic.as_str()).collect();
+                format!("delete the oldest records of {}", short_list(topics, MAX_TOPICS))
+            }
+        },
     }
 }
 

@@ -59,6 +59,11 @@ pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
             };
             format!("Stop {} first. {then}", producers(topic.as_deref()))
         }
+        SpaceStep::PauseProducers { topic, dir } => format!(
+            "Stop {} now. They fill the volume of {} before Kafka can free space, and no quota slows them enough.",
+            producers(Some(topic)),
+            dir.display()
+        ),
         SpaceStep::KeepQuota { topics, dir } => format!(
             "Keep the quota until the producers of {} have slowed down by themselves. At their earlier rate, they \
              would fill the volume of {} between two retention checks.",
@@ -94,9 +99,15 @@ pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
             dir.display(),
             duration(within_ms.div_ceil(1000))
         )),
-        SpaceStep::AwaitMove { dir } => {
-            wait(format!("Kafka is moving replicas to {}. Keep the quota until that has ended.", dir.display()))
-        }
+        SpaceStep::AwaitQuota { dir, seconds } => wait(format!(
+            "In {}, the writes to {} show whether the quota has slowed the producers enough.",
+            duration(*seconds),
+            dir.display()
+        )),
+        SpaceStep::AwaitMove { dir } => wait(format!(
+            "Kafka is still copying replicas. Until that has ended, the volume of {} needs the quota.",
+            dir.display()
+        )),
         SpaceStep::AwaitRoll { topic, dir, amount } => wait(format!(
             "Kafka rolls the active segments of {topic} when records arrive. If none do, `{}` lists other ways.",
             list(dir, amount)

@@ -27,7 +27,7 @@ fn tiered_storage() {
     let freed = book.json("--lossless --apply").exits(0);
     assert_eq!(freed.summary()["lost_bytes"], 0);
     assert!(!home.path().join("data/clicks-0/00000000000000000600.log").exists());
-    book.finish();
+    book.finish_before("--free 10MiB");
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn a_running_broker_fills_its_disk() {
     book.text("status");
     book.text("--while-running").exits(0);
     assert!(!dump.exists());
-    book.finish_before("--free 10MiB");
+    book.finish_before("volumes");
 }
 
 #[test]
@@ -116,5 +116,5 @@ fn all_topics_have_grown() {
     book.replace(" cleanup", &format!(" --config server.properties --topic-config topics --now {now} cleanup"));
 
     book.text("--free 10MiB");
-    book.finish_before("volumes");
+    book.finish();
 }

@@ -70,7 +70,7 @@ fn kind(way: &Remedy) -> &'static str {
         RemedyAction::CompactionLag { .. } => "compaction_lag",
         RemedyAction::Fit(_) => "fit",
         RemedyAction::Retention(_) => "retention",
-        RemedyAction::DeleteRecords { .. } => "delete_records",
+        RemedyAction::DeleteRecords(_) => "delete_records",
     }
 }
 

@@ -273,6 +273,9 @@ impl FreeDialog {
 
 /// Checks whether the next step names this row. Their amounts differ while the volume grows.
 fn is_named_by(way: &Remedy, step: &ChangeRequest) -> bool {
+    if matches!(way.action, RemedyAction::DeleteRecords(_)) {
+        return way.request().as_ref() == Some(step);
+    }
     let ChangeRequest::Live(step) = step else {
         return way.fit().is_some() && matches!(step, ChangeRequest::Topics(_));
     };
@@ -280,9 +283,6 @@ fn is_named_by(way: &Remedy, step: &ChangeRequest) -> bool {
         (RemedyAction::Fit(_), AdminRequest::Configs { set, .. }) => set.iter().any(|(key, _)| key == "retention.ms"),
         (RemedyAction::Retention(limit), AdminRequest::Configs { topic: named, set, .. }) => {
             limit.topic == *named && set.iter().any(|(key, _)| key == "retention.bytes")
-        }
-        (RemedyAction::DeleteRecords { partition, .. }, AdminRequest::DeleteRecords { partition: named, .. }) => {
-            partition == named
         }
         _ => false,
     }
@@ -327,8 +327,8 @@ impl FreeDialog {
     fn is_live_way_in(&self, mark: &Mark, way: &Remedy) -> bool {
         match (&way.action, mark.path.last()) {
             (RemedyAction::Files { .. } | RemedyAction::Backup { .. }, _) => self.is_way_in(mark, way),
-            (RemedyAction::DeleteRecords { partition, .. }, Some(UsageKey::Log(name))) => {
-                mark.topic().is_some() && partition.to_string() == *name
+            (RemedyAction::DeleteRecords(cuts), Some(UsageKey::Log(name))) => {
+                mark.topic().is_some() && cuts.iter().all(|(partition, _)| partition.to_string() == *name)
             }
             (RemedyAction::Retention(_) | RemedyAction::LocalRetention { .. }, Some(UsageKey::Topic(_))) => {
                 mark.topic() == way.topic()

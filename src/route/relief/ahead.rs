@@ -1,48 +1,98 @@
 //! Looks past the steps of a route: what a stopped broker needs once it runs, and where the volumes end up.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
-use super::{FILLS_PERCENT, LastingFix, Planner, Volume, is_at_risk, reaches};
+use super::{Planner, Relief, Volume, is_at_risk, is_in_danger};
 use crate::check::outline::Hint;
 use crate::plan::budget::{MIN_ROOT_RESERVE, VolumeBudget};
-use crate::plan::cleanup::{Remedy, RemedyAction, VolumeGoal, VolumePart};
-use crate::plan::volumes::{Heading, ReplicaMove};
+use crate::plan::cleanup::{Candidates, Choices, Remedy, RemedyAction, VolumeGoal, VolumePart};
+use crate::plan::volumes::{Heading, Horizon, RESCUE_SECONDS, ReplicaMove};
 use crate::route::step::{Stage, need};
-use crate::route::{ClusterChange, Space, Step, Unread, VolumeCleanup};
-use crate::terms::Order;
+use crate::route::{ClusterChange, Space, Step, Unread, VolumeCleanup, producers, room};
+use crate::terms::{Offset, Order, TopicPartition};
 
 /// A shorter `segment.ms` is worth a hint if it saves one part in this many of a volume.
 const SAVING_DIVISOR: u64 = 100;
 const MAX_SAVINGS: usize = 2;
 
-/// Adds the files, the limits and the moves that a stopped broker needs once it runs.
-pub(in crate::route) fn add_steps_after_start(space: Space<'_>, steps: &mut Vec<Step>) -> Stage {
-    let mut fix = LastingFix::default();
-    if space.budgets.iter().any(is_in_danger) {
-        need(space.cluster, || Unread::Cluster)?;
-        let files = other_files(space, steps)?;
-        let mut planner = Planner::after(space, steps);
-        planner.layout.allow_all_moves();
-        let mut volumes = planner.volumes.clone();
-        volumes.retain(|volume| is_in_danger(volume.budget));
-        for volume in &mut volumes {
-            let own = files.iter().find(|(dir, _)| volume.budget.holds(dir));
-            volume.files = own.map_or(&[], |(_, files)| files);
-        }
-        fix = planner.plan(volumes);
+/// Plans the rescue of a stopped broker's volumes for the time after `steps`, and passes the planner to `result`.
+fn rescue_after<T>(space: Space<'_>, steps: &[Step], result: impl FnOnce(Planner<'_>) -> T) -> Stage<Option<T>> {
+    if !space.budgets.iter().any(needs_rescue) {
+        return ControlFlow::Continue(None);
     }
+    need(space.cluster, || Unread::Cluster)?;
+    let files = other_files(space, steps)?;
+    let mut planner = Planner::after(space, steps, Horizon::Rescue(RESCUE_SECONDS));
+    planner.layout.allow_all_moves();
+    let mut volumes = planner.volumes.clone();
+    for volume in &mut volumes {
+        let own = files.iter().find(|(dir, _)| volume.budget.holds(dir));
+        volume.files = own.map_or(&[], |(_, files)| files);
+    }
+    planner.plan(volumes);
+    ControlFlow::Continue(Some(result(planner)))
+}
+
+/// Returns the bytes to select from `list` so that the volume of `dir` lasts the 12 hours, if the lossless ways that
+/// can follow `steps` are not enough.
+pub(in crate::route) fn least_deletion(
+    space: Space<'_>,
+    steps: &[Step],
+    dir: &Path,
+    list: &Candidates<'_>,
+    choices: Choices,
+) -> Stage<Option<(u64, Choices)>> {
+    let least = rescue_after(space, steps, |planner| {
+        planner.least_deletion(*planner.volumes.get(planner.index_of(dir)?)?, list, choices)
+    })?;
+    ControlFlow::Continue(least.flatten())
+}
+
+/// Returns the quota and the limits that the running cluster should get now, if the broker starts after `steps`.
+///
+/// The leaders then keep less for it to fetch, and they can count what a limit deletes.
+pub(in crate::route) fn steps_before_start(space: Space<'_>, steps: &[Step]) -> Stage<Vec<Step>> {
+    let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some() && needs_rescue(budget));
+    let is_done = steps.iter().any(|step| matches!(step, Step::Relieve(_) | Step::SlowProducers { .. }));
+    if !has_flood || is_done || !need(space.cluster, || Unread::Cluster)?.answers {
+        return ControlFlow::Continue(Vec::new());
+    }
+    let Relief { harmless, losses, .. } = rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
+    let mut added = Vec::new();
+    // The answer about a file may spare the records, and the check after a move knows where the flood goes.
+    if !harmless.is_empty() || steps.iter().any(Step::moves_growth) {
+        return ControlFlow::Continue(added);
+    }
+    for budget in space.budgets {
+        if added.is_empty() {
+            added.extend(producers::before_start(space, budget, room::gain_of(budget, steps))?);
+        }
+    }
+    added.extend(losses.into_iter().map(Step::Relieve));
+    ControlFlow::Continue(added)
+}
+
+/// Adds the files, the quota, the limits and the moves that a stopped broker needs once it runs.
+pub(in crate::route) fn add_steps_after_start(space: Space<'_>, steps: &mut Vec<Step>) -> Stage {
+    let relief = rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
+    let is_slowed = steps.iter().any(|step| matches!(step, Step::SlowProducers { .. }))
+        || space.cluster.is_some_and(|cluster| cluster.quota.is_some());
+    let mut budgets = space.budgets.iter().filter(|_| !is_slowed);
+    let quota = budgets.find_map(|budget| producers::after_start(space, budget, room::gain_of(budget, steps)));
+    steps.extend(quota);
     if !space.choices.pending.is_empty() && !steps.iter().any(|step| matches!(step, Step::SendLimits(_))) {
         steps.push(Step::SendLimits(space.choices.pending.clone()));
     }
-    steps.append(&mut fix.harmless);
+    steps.extend(relief.harmless);
     let limited: BTreeSet<String> = steps.iter().flat_map(Step::limits).map(|limit| limit.topic).collect();
     let is_new = |step: &Step| step.limits().iter().all(|limit| !limited.contains(&limit.topic));
-    // Only the running cluster can show that a limit which can wait deletes nothing yet.
-    let limits = fix.limits.into_iter().filter(|change| !change.can_wait);
-    steps.extend(limits.map(Step::Relieve).filter(is_new));
-    steps.extend(fix.moves.into_iter().map(Step::Relieve));
+    steps.extend(relief.losses.into_iter().map(Step::Relieve).filter(is_new));
+    steps.extend(relief.moves.into_iter().map(Step::Relieve));
+    if steps.iter().any(|step| matches!(step, Step::SlowProducers { .. })) {
+        steps.push(Step::LiftQuota);
+    }
     ControlFlow::Continue(())
 }
 
@@ -51,7 +101,7 @@ fn other_files(space: Space<'_>, steps: &[Step]) -> Stage<Vec<(PathBuf, Vec<Reme
     if space.cleanups.is_none() && (space.broker.is_running || space.failed_listing().is_some()) {
         return ControlFlow::Continue(Vec::new());
     }
-    let dirs = space.budgets.iter().filter(|budget| is_in_danger(budget)).filter_map(|budget| budget.dirs.first());
+    let dirs = space.budgets.iter().filter(|budget| needs_rescue(budget)).filter_map(|budget| budget.dirs.first());
     let goals = dirs.map(|dir| VolumeGoal { dir: dir.clone(), bytes: 0, topic: None });
     let cleanups = need(space.cleanups, || Unread::Cleanups(goals.collect()))?;
     let is_left = |way: &&Remedy| {
@@ -63,9 +113,8 @@ fn other_files(space: Space<'_>, steps: &[Step]) -> Stage<Vec<(PathBuf, Vec<Reme
     ControlFlow::Continue(cleanups.volumes.iter().map(|volume| of_volume(&volume.part)).collect())
 }
 
-fn is_in_danger(budget: &VolumeBudget) -> bool {
-    let Some(pressure) = &budget.pressure else { return false };
-    pressure.is_tight() || budget.missing() > 0 || reaches(pressure, FILLS_PERCENT)
+fn needs_rescue(budget: &VolumeBudget) -> bool {
+    is_in_danger(budget, RESCUE_SECONDS)
 }
 
 fn needs_look(budget: &VolumeBudget) -> bool {
@@ -78,8 +127,7 @@ pub(crate) fn headings(space: Space<'_>, steps: &[Step]) -> Vec<(PathBuf, Headin
     if !space.budgets.iter().any(needs_look) && !steps.iter().any(changes_volumes) {
         return Vec::new();
     }
-    let Planner { mut layout, volumes, .. } = Planner::after(space, steps);
-    layout.lift_quota();
+    let Planner { layout, volumes, .. } = Planner::after(space, steps, Horizon::Lasting);
     let named = |(volume, heading): (&Volume<'_>, Option<Heading>)| volume.budget.dirs.first().cloned().zip(heading);
     let mut all: Vec<_> = volumes.iter().zip(layout.headings()).filter_map(named).collect();
     all.order_by(|a, b| a.0.cmp(&b.0));
@@ -112,20 +160,20 @@ pub(crate) fn hints(space: Space<'_>, steps: &[Step]) -> Vec<Hint> {
 
 impl<'a> Planner<'a> {
     /// Returns a planner whose layout has the expected effects of `steps`.
-    fn after(space: Space<'a>, steps: &[Step]) -> Self {
-        let mut planner = Self::new(space);
+    fn after(space: Space<'a>, steps: &[Step], horizon: Horizon) -> Self {
+        let mut planner = Self::new(space, horizon);
         for step in steps {
             match step {
                 Step::Cleanup(volumes) => volumes.iter().for_each(|cleanup| planner.clean_up(cleanup)),
                 Step::AskAboutFiles { dir, files, .. } if !files.is_unrecognized() => planner.apply(dir, files),
-                Step::Relieve(ClusterChange { dir, remedy, .. }) => planner.apply(dir, remedy),
+                Step::Relieve(ClusterChange { dir, remedy }) => planner.apply(dir, remedy),
                 _ => {}
             }
         }
         planner
     }
 
-    fn index_of(&self, dir: &Path) -> Option<usize> {
+    pub(super) fn index_of(&self, dir: &Path) -> Option<usize> {
         self.volumes.iter().position(|volume| volume.budget.holds(dir))
     }
 
@@ -145,6 +193,7 @@ impl<'a> Planner<'a> {
         let moves = match &remedy.action {
             RemedyAction::Fit(fit) => return self.layout.set_limits(&fit.change()),
             RemedyAction::Retention(limit) => return self.layout.set_limits(&limit.change()),
+            RemedyAction::DeleteRecords(cuts) => return self.delete_before(volume, cuts),
             // Kafka fetches it again.
             RemedyAction::Replica { .. } => return,
             RemedyAction::Move { partition, to, .. } => vec![(partition, to)],
@@ -157,13 +206,23 @@ impl<'a> Planner<'a> {
         self.layout.apply_moves(&moves.collect::<Vec<_>>());
     }
 
+    fn delete_before(&mut self, volume: usize, cuts: &[(TopicPartition, Offset)]) {
+        let cuts: BTreeMap<_, _> = cuts.iter().cloned().collect();
+        for log in self.space.lists.into_iter().flatten().flat_map(|list| &list.deletable) {
+            let Some(before) = cuts.get(&log.topic_partition) else { continue };
+            let deleted = log.segments.iter().take_while(|segment| segment.next_offset <= *before);
+            let bytes = deleted.clone().map(|segment| segment.freed).sum();
+            self.layout.delete_oldest(volume, &log.log_dir.join(&log.dir_name), deleted.count(), bytes);
+        }
+    }
+
     /// Adds the `moves` that a stopped broker makes once it runs.
     pub(super) fn add_later_moves(&mut self, volume: Volume<'a>, moves: &[ReplicaMove]) {
         for ReplicaMove { partition, to } in moves {
             let destination = self.volumes.get(*to).and_then(|other| other.budget.dirs.first());
             if let Some((from, to)) = volume.budget.dirs.first().cloned().zip(destination.cloned()) {
                 let action = RemedyAction::Move { partition: partition.clone(), from, to, catch_up: 0 };
-                self.fix.moves.push(volume.change(Remedy::new(action, self.layout.size_of(partition))));
+                self.relief.moves.push(volume.change(Remedy::new(action, self.layout.size_of(partition))));
             }
         }
         self.layout.apply_moves(moves);

@@ -1,0 +1,442 @@
+//! Relieves volumes that would fill: for the 12 hours of a rescue, or for good as capacity advice.
+//!
+//! The planner works on a [`Layout`], which has the usage of all volumes until its [`Horizon`]. It takes the fullest
+//! volume first, and applies each remedy to the layout before it chooses the next one:
+//!
+//! 1. Remedies that lose nothing, such as deleting a heap dump.
+//! 2. Moves, if they are enough.
+//! 3. A question about a file that may be needed, if that is enough or the file is large.
+//! 4. A size limit for a topic that floods the volume. It is sized for the moves that it makes possible.
+//! 5. For a rescue, the oldest records. For capacity, the same share of the retention of all large topics.
+//! 6. For capacity, a larger volume.
+
+pub(super) mod ahead;
+mod losses;
+
+use super::{Attempt, ClusterChange, Space, Step};
+use crate::check::step::SpaceStep;
+use crate::plan::budget::VolumeBudget;
+use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList, RollEffect};
+use crate::plan::volumes::{
+    Cause, Change, Horizon, Layout, NEARLY_FULL, Pressure, Projection, RESCUE_SECONDS, ReplicaMove, WEEK_SECONDS,
+    move_limit, size_for,
+};
+
+/// A volume with less than one part in this many free is taken to be full.
+const FULL_DIVISOR: u64 = 200;
+/// A lasting fix is enough if the volume then peaks at this usage. That raises no alarm.
+const ENOUGH_PERCENT: u64 = NEARLY_FULL - 2;
+/// Before the alarm, only a volume that will reach this usage is a reason for a lasting loss.
+const FILLS_PERCENT: u64 = 95;
+/// Once a rescue has deleted records, the next one waits until only this many seconds are left.
+const REPEAT_SECONDS: u64 = RESCUE_SECONDS / 2;
+/// A file that may be needed is worth a question if it is enough, or has one part in this many of the volume.
+pub(super) const QUESTION_DIVISOR: u64 = 5;
+
+/// Checks whether a volume needs a look: it raises the alarm, or its history shows that it will within a week.
+pub(crate) fn is_at_risk(pressure: &Pressure) -> bool {
+    pressure.is_tight() || reaches(pressure, NEARLY_FULL, WEEK_SECONDS)
+}
+
+/// Returns the volumes that are at risk. If there is one, it adds those that fill at the lasting rates, which a pause
+/// or a quota can hide, so that one fix covers them all.
+pub(super) fn volumes_to_fix(space: Space<'_>) -> Vec<&VolumeBudget> {
+    let mut pressures = space.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
+    if !pressures.any(|pressure| is_at_risk(pressure) || pressure.quota_age.is_some()) {
+        return Vec::new();
+    }
+    let Planner { layout, volumes, .. } = Planner::new(space, Horizon::Lasting);
+    let needs_fix = |(volume, peak): &(Volume<'_>, u64)| is_at_risk(volume.pressure) || volume.fills_at(*peak);
+    volumes.into_iter().zip(layout.peaks()).filter(needs_fix).map(|(volume, _)| volume.budget).collect()
+}
+
+/// Checks whether a volume reaches `percent` within `seconds`. A flood whose rate has jumped is assumed to continue.
+fn reaches(pressure: &Pressure, percent: u64, seconds: u64) -> bool {
+    let forecast = &pressure.forecast;
+    let is_flooded = pressure.flood().is_some_and(|(_, share)| share.has_jumped);
+    let growth = if is_flooded {
+        forecast.sustained.need(pressure.projection.view_s().min(seconds))
+    } else {
+        forecast.proved.need(seconds)
+    };
+    forecast.percent(forecast.used.saturating_add(growth)) >= percent
+}
+
+pub(super) fn full_at(budget: &VolumeBudget) -> u64 {
+    budget.total - budget.total / FULL_DIVISOR
+}
+
+/// Returns the volumes as they would be without the quota, with the limits that are set or wait to be set.
+pub(super) fn layout(space: Space<'_>, horizon: Horizon) -> Layout {
+    let pressures = space.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
+    let mut layout = Layout::of(pressures.map(|pressure| &*pressure.projection));
+    layout.horizon = horizon;
+    for topic in space.budgets.iter().filter_map(VolumeBudget::topic) {
+        layout.add_flood(topic);
+    }
+    for (topic, limits) in space.cluster.iter().flat_map(|cluster| &cluster.limits) {
+        layout.replace_limits(topic, *limits);
+    }
+    for limit in &space.choices.pending {
+        layout.set_limits(&limit.change());
+    }
+    if let Some(cluster) = space.cluster {
+        layout.share_limits_with(&cluster.brokers);
+    }
+    layout.lift_quota();
+    layout
+}
+
+/// The steps after which all volumes fit, by their kind.
+#[derive(Default)]
+pub(super) struct Relief {
+    /// The steps that lose no record, apart from the moves.
+    harmless: Vec<Step>,
+    /// The limits, and the deletions of records.
+    losses: Vec<ClusterChange>,
+    moves: Vec<ClusterChange>,
+    /// What only the operator or Kafka can do about the rest.
+    rest: Vec<Step>,
+}
+
+impl Relief {
+    /// Returns the steps for the served volumes that have a list of remedies.
+    pub(super) fn while_served(space: Space<'_>, lists: &[RemedyList], horizon: Horizon) -> Vec<Step> {
+        let mut planner = Planner::new(space, horizon);
+        for list in lists.iter().filter(|list| list.broker.is_some()) {
+            let is_open = |budget: &VolumeBudget| list.open_dirs.iter().any(|dir| budget.holds(dir));
+            let destinations =
+                planner.volumes.iter().filter(|volume| is_open(volume.budget)).map(|volume| volume.index);
+            planner.layout.allow_moves(list.movable.keys().cloned(), destinations);
+        }
+        let mut volumes = planner.volumes.clone();
+        for volume in &mut volumes {
+            volume.list = lists.iter().find(|list| volume.budget.holds(&list.dir));
+        }
+        volumes.retain(|volume| volume.list.is_some());
+        planner.plan(volumes);
+        let Self { harmless, losses, moves, rest } = planner.relief;
+        harmless.into_iter().chain(losses.into_iter().chain(moves).map(Step::Relieve)).chain(rest).collect()
+    }
+
+    fn has(&self, remedy: &Remedy) -> bool {
+        let is_harmless = self.harmless.iter().any(|step| matches!(step, Step::Relieve(it) if it.remedy == *remedy));
+        is_harmless || self.losses.iter().any(|change| change.remedy == *remedy)
+    }
+}
+
+/// A volume of the layout.
+#[derive(Clone, Copy)]
+struct Volume<'a> {
+    index: usize,
+    budget: &'a VolumeBudget,
+    pressure: &'a Pressure,
+    list: Option<&'a RemedyList>,
+    /// The files that are not Kafka's, if it has no list because its broker is stopped.
+    files: &'a [Remedy],
+}
+
+impl<'a> Volume<'a> {
+    fn rows(&self) -> impl Iterator<Item = &'a Remedy> + use<'a> {
+        self.list.into_iter().flat_map(|list| &list.ways).chain(self.files)
+    }
+
+    fn change(&self, remedy: Remedy) -> ClusterChange {
+        let dir = self.list.map(|list| &list.dir).or(self.budget.dirs.first());
+        ClusterChange { dir: dir.cloned().unwrap_or_default(), remedy }
+    }
+
+    fn fills_at(&self, peak: u64) -> bool {
+        self.pressure.forecast.percent(peak) >= FILLS_PERCENT
+    }
+
+    fn projection(&self) -> &'a Projection {
+        &self.pressure.projection
+    }
+
+    /// Checks whether its rates are unknown until its replicas are in sync, and it has the time for that.
+    fn awaits_catch_up(&self) -> bool {
+        self.projection().is_catching_up() && !self.pressure.is_soon_full()
+    }
+}
+
+/// Checks whether the state or the history of a volume is a reason to give up records within `seconds`.
+fn is_in_danger(budget: &VolumeBudget, seconds: u64) -> bool {
+    let Some(pressure) = &budget.pressure else { return false };
+    let is_held_back = budget.growing_topic().is_some_and(|topic| pressure.is_restrained(topic));
+    pressure.is_tight() || budget.missing() > 0 || is_held_back || reaches(pressure, FILLS_PERCENT, seconds)
+}
+
+struct Planner<'a> {
+    space: Space<'a>,
+    layout: Layout,
+    volumes: Vec<Volume<'a>>,
+    relief: Relief,
+}
+
+impl<'a> Planner<'a> {
+    fn new(space: Space<'a>, horizon: Horizon) -> Self {
+        let known = space.budgets.iter().filter_map(|budget| Some((budget, budget.pressure.as_ref()?)));
+        let volumes: Vec<_> = known
+            .enumerate()
+            .map(|(index, (budget, pressure))| Volume { index, budget, pressure, list: None, files: &[] })
+            .collect();
+        let mut layout = layout(space, horizon);
+        for volume in &volumes {
+            layout.add_startup(volume.index, volume.budget.startup, volume.budget.growing_topic());
+        }
+        // A flood that pauses may come back. A lasting limit is worth that doubt only if there would then be no time.
+        if horizon != Horizon::Lasting || !volumes.iter().any(|volume| volume.pressure.is_soon_full()) {
+            layout.end_paused_floods();
+        }
+        Self { space, layout, volumes, relief: Relief::default() }
+    }
+
+    fn is_rescue(&self) -> bool {
+        self.layout.horizon != Horizon::Lasting
+    }
+
+    fn peak(&self, volume: Volume<'_>) -> u64 {
+        self.layout.peaks().get(volume.index).copied().unwrap_or(0)
+    }
+
+    /// Returns the peak that the best moves leave.
+    fn peak_after_moves(&self, volume: Volume<'_>) -> u64 {
+        self.layout.relief(volume.index, &Change::default()).peak
+    }
+
+    /// Returns the highest peak that needs no further remedy.
+    fn enough(&self, volume: Volume<'_>) -> u64 {
+        if self.is_rescue() { full_at(volume.budget) } else { self.layout.part(volume.index, ENOUGH_PERCENT) }
+    }
+
+    fn plan(&mut self, mut volumes: Vec<Volume<'a>>) {
+        let seconds = if self.is_rescue() { RESCUE_SECONDS } else { WEEK_SECONDS };
+        let has_danger = volumes.iter().any(|volume| is_in_danger(volume.budget, seconds));
+        while !volumes.is_empty() {
+            let peaks = self.layout.peaks();
+            let peak = |volume: &Volume<'_>| peaks.get(volume.index).copied().unwrap_or(0);
+            let percent = |volume: &Volume<'_>| volume.pressure.forecast.percent(peak(volume));
+            let fullest = volumes.iter().enumerate().max_by_key(|(_, volume)| percent(volume));
+            let volume = volumes.remove(fullest.map_or(0, |(at, _)| at));
+            let may_lose = is_in_danger(volume.budget, seconds) || has_danger && volume.fills_at(peak(&volume));
+            if self.is_rescue() {
+                if may_lose && peak(&volume) > self.enough(volume) {
+                    self.make_fit(volume, true);
+                }
+                self.await_rescue(volume);
+            } else if percent(&volume) >= NEARLY_FULL && volume.budget.limit_due_in().is_none() {
+                self.make_fit(volume, may_lose);
+            } else if volume.pressure.is_tight() {
+                self.await_kafka(volume, peak(&volume));
+            }
+        }
+    }
+
+    /// Adds the remedies for a volume. Without `may_lose`, only lossless ones.
+    fn make_fit(&mut self, volume: Volume<'a>, may_lose: bool) {
+        let enough = self.enough(volume);
+        if self.take_harmless(volume, self.peak(volume).saturating_sub(enough)) {
+            return;
+        }
+        self.stop_other_writer(volume);
+        let excess = self.peak_after_moves(volume).saturating_sub(enough);
+        let needs_loss = may_lose && excess > 0;
+        if needs_loss {
+            self.ask_about_file(volume, excess);
+            self.ask_about_file_in_use(volume);
+            self.limit_topics(volume);
+        }
+        let relief = self.layout.relief(volume.index, &Change::default());
+        self.add_moves(volume, &relief.moves);
+        if !needs_loss || relief.peak <= enough {
+            return;
+        }
+        if self.is_rescue() {
+            return self.delete_records(volume);
+        }
+        // A second cut needs a volume that would be full. One that only stays above the alarm after its cut must grow.
+        let is_tolerated =
+            volume.pressure.limit_age.is_some() && !volume.pressure.is_tight() && relief.peak < volume.budget.total;
+        if volume.pressure.forecast.percent(relief.peak) >= NEARLY_FULL && !is_tolerated {
+            self.give_up(volume, relief.peak);
+        }
+    }
+
+    /// Takes the remedies that lose nothing, apart from moves. Returns whether they free the `excess` bytes.
+    fn take_harmless(&mut self, volume: Volume<'a>, mut excess: u64) -> bool {
+        if self.space.attempts.contains_key(&Attempt::Remedy) {
+            return false;
+        }
+        let filling = volume.pressure.fastest().and_then(|share| share.cause.topic());
+        if let Some(remedy) = volume.rows().find(|row| row.bounds_growth() && row.topic() == filling) {
+            self.relief.harmless.push(Step::Relieve(volume.change(remedy.clone())));
+            return true;
+        }
+        for remedy in volume.rows().filter(|remedy| remedy.is_harmless() && !remedy.is_move()) {
+            if excess > 0 && remedy.freed >= volume.budget.least_step().min(excess) {
+                self.layout.free(volume.index, remedy.freed);
+                self.relief.harmless.push(Step::Relieve(volume.change(remedy.clone())));
+                excess = excess.saturating_sub(remedy.freed);
+            }
+        }
+        excess == 0
+    }
+
+    /// No topic pays for a file that keeps growing.
+    fn stop_other_writer(&mut self, volume: Volume<'a>) {
+        let mut growing = volume.pressure.shares.iter().filter(|share| share.bytes_per_s > 0);
+        let is_notable = |next_hour: u64| next_hour.saturating_mul(WEEK_SECONDS / 3600) > volume.budget.headroom();
+        let file = growing.find_map(|share| match &share.cause {
+            Cause::File(path) if is_notable(share.next_hour) => Some(path.clone()),
+            _ => None,
+        });
+        if let Some((path, list)) = file.zip(volume.list) {
+            self.layout.stop_other_writers(volume.index);
+            let step = SpaceStep::StopWriter { path, dir: list.dir.clone(), amount: list.target };
+            self.relief.harmless.push(step.into());
+        }
+    }
+
+    fn ask_about_file(&mut self, volume: Volume<'a>, excess: u64) {
+        if self.space.attempts.contains_key(&Attempt::Remedy) {
+            return;
+        }
+        let all: u64 = volume.rows().filter(|remedy| remedy.may_be_needed()).map(|remedy| remedy.freed).sum();
+        let least = if all >= excess { 0 } else { volume.budget.total / QUESTION_DIVISOR };
+        let largest = volume.rows().filter(|remedy| remedy.may_be_needed()).max_by_key(|remedy| remedy.freed);
+        if let Some(remedy) = largest
+            && remedy.freed >= least
+        {
+            self.layout.free(volume.index, all);
+            self.relief.harmless.push(Step::Relieve(volume.change(remedy.clone())));
+        }
+    }
+
+    fn ask_about_file_in_use(&mut self, volume: Volume<'a>) {
+        let Some(list @ RemedyList { file_in_use: Some(file), .. }) = volume.list else { return };
+        let excess = self.peak_after_moves(volume).saturating_sub(self.enough(volume));
+        if excess > 0 && file.bytes >= excess.min(volume.budget.total / QUESTION_DIVISOR) {
+            self.layout.free(volume.index, file.bytes);
+            let step = SpaceStep::AskAboutFileInUse { file: file.clone(), dir: list.dir.clone(), amount: list.target };
+            self.relief.harmless.push(step.into());
+        }
+    }
+
+    fn add_moves(&mut self, volume: Volume<'a>, moves: &[ReplicaMove]) {
+        let Some(list) = volume.list else {
+            return self.add_later_moves(volume, moves);
+        };
+        if moves.len() > 1 && self.take_balance(volume) {
+            return;
+        }
+        self.layout.apply_moves(moves);
+        for ReplicaMove { partition, to } in moves {
+            let destination = self.volumes.get(*to).map(|it| it.budget);
+            let Some(to) = destination.and_then(|budget| list.open_dirs.iter().find(|dir| budget.holds(dir))) else {
+                continue;
+            };
+            let action = RemedyAction::Move {
+                partition: partition.clone(),
+                from: list.dir.clone(),
+                to: to.clone(),
+                catch_up: 0,
+            };
+            let remedy = Remedy {
+                within_ms: Some(list.pending_ms),
+                brokers: list.broker.into_iter().collect(),
+                ..Remedy::new(action, list.movable.get(partition).copied().unwrap_or(0))
+            };
+            // A new limit has yet to free the space that this move counts on.
+            let has_room = destination.is_some_and(|budget| budget.move_room() >= remedy.freed);
+            if has_room || !self.relief.losses.is_empty() {
+                self.relief.moves.push(volume.change(remedy));
+            } else {
+                let within_ms = volume.budget.retention_delay_s() * 1000;
+                self.wait(SpaceStep::AwaitFreeing { dir: to.clone(), bytes: remedy.freed, within_ms });
+            }
+        }
+    }
+
+    /// Takes the balance in place of several moves, if it makes the volume fit and overfills no other.
+    fn take_balance(&mut self, volume: Volume<'a>) -> bool {
+        let Some(remedy @ Remedy { action: RemedyAction::Balance(planned), .. }) =
+            volume.rows().find(|remedy| matches!(remedy.action, RemedyAction::Balance(_)))
+        else {
+            return false;
+        };
+        let moves = planned
+            .iter()
+            .filter_map(|it| Some(ReplicaMove { partition: it.partition.clone(), to: self.index_of(&it.to)? }));
+        let moves: Vec<_> = moves.collect();
+        let mut balanced = self.layout.clone();
+        balanced.apply_moves(&moves);
+        let peaks = balanced.peaks();
+        let stays_below = |index: usize, bytes: u64| peaks.get(index).is_some_and(|peak| *peak <= bytes);
+        let fits = |it: &ReplicaMove| stays_below(it.to, move_limit(self.layout.part(it.to, 100)));
+        if !stays_below(volume.index, self.enough(volume)) || !moves.iter().all(fits) {
+            return false;
+        }
+        self.layout = balanced;
+        self.relief.moves.push(volume.change(remedy.clone()));
+        true
+    }
+
+    fn wait(&mut self, step: SpaceStep) {
+        self.relief.rest.push(step.into());
+    }
+
+    /// A rescue has not ended before its limit or its move has freed the space, or while the rates are unknown.
+    fn await_rescue(&mut self, volume: Volume<'a>) {
+        let Some(list) = volume.list.filter(|_| volume.pressure.is_tight()) else { return };
+        let (dir, bytes) = (list.dir.clone(), list.pending);
+        let is_needed = bytes > 0 || self.peak(volume) > self.enough(volume);
+        // Retention that only keeps up with the writes has less than this to delete.
+        let is_unusual = bytes > volume.budget.headroom().max(2 * self.layout.written_until_check(volume.index));
+        if let Some(seconds) = volume.budget.limit_due_in().filter(|_| is_needed) {
+            self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: seconds * 1000 });
+        } else if list.is_moving_away || is_unusual {
+            self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: list.pending_ms });
+        } else if volume.awaits_catch_up() {
+            self.wait(SpaceStep::AwaitCatchUp { dir });
+        }
+    }
+
+    /// Adds the wait for a volume that raises the alarm, but will fall to `peak` bytes by itself or has a new limit.
+    fn await_kafka(&mut self, volume: Volume<'a>, peak: u64) {
+        let Some(list) = volume.list else { return };
+        let dir = list.dir.clone();
+        let step = if list.pending > 0 || volume.budget.limit_due_in().is_some() {
+            SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }
+        } else if volume.pressure.is_nearly_full() {
+            let bytes = volume.budget.used().saturating_sub(peak);
+            let seconds =
+                self.layout.seconds_until_below(volume.index, self.layout.part(volume.index, NEARLY_FULL - 1));
+            SpaceStep::AwaitFreeing { dir, bytes, within_ms: seconds.unwrap_or(WEEK_SECONDS) * 1000 }
+        } else if volume.projection().is_catching_up() {
+            SpaceStep::AwaitCatchUp { dir }
+        } else {
+            SpaceStep::AwaitSteadyRate { dir }
+        };
+        self.wait(step);
+    }
+
+    /// Adds the step for a volume that reaches `peak` bytes after all lasting remedies.
+    fn give_up(&mut self, volume: Volume<'a>, peak: u64) {
+        let Some(list) = volume.list else { return };
+        // A compaction that may free nothing loses nothing either, so it is worth a try before a larger volume.
+        let may_shrink = |row: &&Remedy| matches!(row.action, RemedyAction::Roll { effect: RollEffect::MayShrink, .. });
+        if let Some(roll) = volume.rows().filter(may_shrink).find(|row| !self.relief.has(row)) {
+            self.relief.rest.push(Step::Relieve(volume.change(roll.clone())));
+        }
+        let (dir, amount) = (list.dir.clone(), list.target);
+        let step = if list.pending > 0 {
+            SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }
+        } else if let Some(topic) = &list.rolling {
+            SpaceStep::AwaitRoll { topic: topic.clone(), dir, amount }
+        } else {
+            SpaceStep::EnlargeVolume { dir, size: size_for(peak), amount, cleaner: list.cleaner_obstacle.clone() }
+        };
+        self.wait(step);
+    }
+}
