@@ -10,10 +10,10 @@ use crate::format::file_name::DirName;
 use crate::plan::loss::{Cause, LossAccount, LossClaim, LossEntry};
 use crate::plan::volumes::{Heading, SegmentSaving};
 use crate::plan::{Class, OnLoss, PendingLimit};
+use crate::terms::{Offset, TopicPartition};
 
 /// The whole way back. Its first step is the next step.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Outline {
     pub(crate) steps: Vec<OutlineStep>,
     /// Whether the result of a step can add others.
@@ -23,8 +23,6 @@ pub(crate) struct Outline {
     pub(crate) hints: Vec<Hint>,
     /// The topics that the operator has kept from losing records.
     pub(crate) spared: BTreeSet<String>,
-    /// Whether there is a quota, and enough room to find out whether it is still needed.
-    pub(crate) may_lift_quota: bool,
     /// The rule of the host's policy that forbids one of the steps.
     pub(crate) ban: Option<String>,
 }
@@ -88,8 +86,6 @@ pub(crate) struct StepCost {
     /// Whether it has class C only because it moves the only copy of a partition.
     pub(crate) is_sole_copy_move: bool,
     pub(crate) loss: LossAccount,
-    /// Whether other brokers may lose more than `loss`, which is from this host's files.
-    pub(crate) is_local_count: bool,
     /// The option that it takes for each damaged partition.
     pub(crate) decisions: Vec<(String, OnLoss)>,
     /// The files outside the partitions that it deletes.
@@ -97,6 +93,28 @@ pub(crate) struct StepCost {
     /// The number of oldest segments that it deletes from each partition dir which loses valid records.
     pub(crate) segments: BTreeMap<PathBuf, usize>,
     pub(crate) limits: Vec<PendingLimit>,
+    /// The seconds of records that each topic keeps under its new size limit, as far as that is known.
+    pub(crate) kept_seconds: BTreeMap<String, u64>,
+    /// Where the partitions of the limited topics ended when their loss was counted.
+    pub(crate) log_ends: BTreeMap<TopicPartition, CountedEnd>,
+    /// The records that producers have written to each topic since the confirmed count. Only a recount has them.
+    pub(crate) written: BTreeMap<String, u64>,
+    pub(crate) quota: Option<QuotaRange>,
+}
+
+/// The log end offset that a count of records rests on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct CountedEnd {
+    pub(crate) offset: Offset,
+    /// Whether it is from the files of a replica that may lack the newest records of the others.
+    pub(crate) may_lag: bool,
+}
+
+/// The rate of a quota, and the rate to which it may be lowered, in bytes per second.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct QuotaRange {
+    pub(crate) rate: u64,
+    pub(crate) lowest: u64,
 }
 
 /// Something that an expert would try, and that is no step.
@@ -114,6 +132,11 @@ impl Outline {
     /// Checks whether it says more than the next step does.
     pub(crate) fn has_several_steps(&self) -> bool {
         self.steps.len() > 1 && self.steps.iter().any(|step| step.task.is_plan() || step.task == Task::Stop)
+    }
+
+    /// Returns the steps that a list shows. A wait is only the progress of the step before it.
+    pub(crate) fn listed(&self) -> impl Iterator<Item = &OutlineStep> + Clone {
+        self.steps.iter().filter(|step| step.task != Task::Wait)
     }
 
     pub(crate) fn has(&self, task: Task) -> bool {
@@ -189,6 +212,12 @@ impl OutlineStep {
             details: Vec::new(),
         }
     }
+
+    /// Returns the topics of a limit whose loss could not be counted. No confirmation of a route covers those.
+    pub(crate) fn uncounted(&self) -> impl Iterator<Item = String> {
+        let unknown = self.cost.lost().filter(|entry| entry.count.number().is_none());
+        unknown.filter(|_| self.task == Task::Limit).map(topic_of)
+    }
 }
 
 impl Task {
@@ -221,17 +250,20 @@ impl Default for StepCost {
             lacks_backup: false,
             is_sole_copy_move: false,
             loss: LossAccount::default(),
-            is_local_count: false,
             decisions: Vec::new(),
             files: BTreeSet::new(),
             segments: BTreeMap::new(),
             limits: Vec::new(),
+            kept_seconds: BTreeMap::new(),
+            log_ends: BTreeMap::new(),
+            written: BTreeMap::new(),
+            quota: None,
         }
     }
 }
 
 impl StepCost {
-    /// Returns the cost of `limits` that no running broker has been asked about.
+    /// Returns the cost of `limits`, without the records that they delete at once.
     pub(crate) fn of_limits(limits: Vec<PendingLimit>) -> Self {
         let class = if limits.iter().any(PendingLimit::deletes_records) { Class::C } else { Class::B };
         Self { class, claim: LossClaim::Risk(class), needs_phrase: true, limits, ..Self::default() }
@@ -245,6 +277,9 @@ impl StepCost {
 
 /// Returns the topic of an entry, or the name of its dir if that is no partition.
 pub(crate) fn topic_of(entry: &LossEntry) -> String {
+    if let Some(whole_topic) = entry.partition.strip_suffix("-*") {
+        return whole_topic.to_owned();
+    }
     DirName::parse(&entry.partition).partition().map_or_else(|| entry.partition.clone(), |it| it.topic.clone())
 }
 

@@ -70,7 +70,7 @@ pub(crate) use recovery_plan::{
 };
 pub(crate) use repair::Repair;
 pub(crate) use replicas::{EvidenceSource, ReplicaEvidence};
-pub(crate) use run_record::{RunRecord, TakenStep};
+pub(crate) use run_record::RunRecord;
 pub(crate) use truncation::{Truncation, TruncationTarget};
 pub(crate) use undo_data::{DirUndo, FileOwner, SavedFile};
 pub(crate) use verdict::LossReason;

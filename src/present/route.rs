@@ -12,7 +12,7 @@ use super::offline::review::ONLY_COPY;
 use super::plan_line::{PlanLine, Tone, line};
 use super::pressure::rough_duration;
 use super::retention::limit_text::time_limit_text;
-use super::text::{bytes, capitalized, duration, plural};
+use super::text::{bytes, capitalized, duration, plural, rate};
 use crate::check::outline::{Hint, Outline, OutlineStep, Task, topic_of};
 use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::format::quantity::short_list;
@@ -68,10 +68,21 @@ pub(crate) fn limit_settings(limit: &PendingLimit) -> String {
 }
 
 /// Says what a new limit deletes of the records that exist now.
-pub(crate) fn first_check_text(loss: &LossAccount) -> Option<String> {
-    loss.entries.first()?;
-    let count = capitalized(&count_text(Count::total(&loss.entries)));
-    Some(format!("{count} of this broker's partitions, at Kafka's first retention check."))
+pub(crate) fn first_check_text(step: &OutlineStep) -> Option<String> {
+    if step.uncounted().next().is_some() {
+        return Some("This cannot be counted until the leaders of all partitions answer.".to_owned());
+    }
+    let entries = &step.cost.loss.entries;
+    let count = capitalized(&count_text(Count::total(entries)));
+    (!entries.is_empty()).then(|| format!("{count} of all partitions, as soon as Kafka applies the limit."))
+}
+
+/// Returns the main figure of a step that sets limits.
+pub(crate) fn kept_effect(step: &OutlineStep) -> Option<String> {
+    if step.uncounted().next().is_some() {
+        return Some("not counted yet".to_owned());
+    }
+    Some(format!("keeps about {}", rough_duration(*step.cost.kept_seconds.values().min()?)))
 }
 
 fn kept_text(limit: &PendingLimit) -> Option<String> {
@@ -105,6 +116,14 @@ pub(crate) fn risk(outline: &Outline) -> (&'static str, Tone) {
 /// Returns what the route loses, how long it takes, and where the volumes end up.
 pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
     let mut lines = Vec::from_iter(loss_line(outline));
+    if let Some(quota) = outline.costs().find_map(|cost| cost.quota) {
+        let text = format!(
+            "Each client id that has no quota of its own, on all topics, to {}. If that is not enough, the run may go down to {}.",
+            rate(quota.rate),
+            rate(quota.lowest)
+        );
+        lines.push(line("Slows", Tone::Warn, text));
+    }
     if !outline.spared.is_empty() {
         lines.push(line("Spares", Tone::Plain, format!("{}.", short_list(&outline.spared, MAX_NAMES))));
     }
@@ -118,9 +137,13 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
     lines
 }
 
-/// Returns the loss without the half-written batches, because Kafka never acknowledged those.
+/// Returns the loss that a confirmation covers. It has no half-written batch, because Kafka never acknowledged those.
 fn stored_loss(outline: &Outline) -> LossAccount {
-    let mut loss = outline.loss();
+    let mut counted = outline.clone();
+    for limit in counted.steps.iter_mut().filter(|step| step.task == Task::Limit) {
+        limit.cost.loss.entries.retain(|entry| entry.count.number().is_some());
+    }
+    let mut loss = counted.loss();
     loss.entries.retain(|entry| entry.state != RecordState::Incomplete);
     loss
 }
@@ -146,21 +169,14 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         sentences.push(format!("{}.", capitalized(&enumeration(&parts))));
         sentences.extend(groups_text(&loss));
     }
-    if !by_topic.is_empty() && outline.costs().any(|cost| cost.is_local_count) {
-        sentences.push("Other brokers may lose more.".to_owned());
+    if outline.costs().flat_map(|cost| cost.log_ends.values()).any(|end| end.may_lag) {
+        sentences.push("If other replicas turn out to have more, krescue asks again.".to_owned());
     }
     if !gone.is_empty() {
         let topics = short_list(gone.iter().map(topic_of).collect::<BTreeSet<_>>(), MAX_LOST_NAMES);
         sentences.push(format!("Already lost: {} of {topics}.", count_text(Count::total(&gone))));
     }
-    let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();
-    if !limited.is_empty() {
-        let topics = match limited.len() {
-            ..=MAX_NAMES => short_list(limited, MAX_NAMES),
-            count => format!("{count} topics"),
-        };
-        sentences.push(format!("From then on, Kafka deletes what exceeds the new limit of {topics}."));
-    }
+    sentences.extend(limit_sentences(outline));
     let tone = match risk(outline) {
         (_, Tone::Danger) => Tone::Danger,
         _ if sentences.is_empty() => Tone::Plain,
@@ -174,6 +190,32 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         sentences.push("No step deletes a valid record.".to_owned());
     }
     Some(line("Loses", tone, sentences.join(" "))).filter(|_| !outline.steps.is_empty())
+}
+
+/// Says how little the limited topics keep, and which limits the confirmation leaves open.
+fn limit_sentences(outline: &Outline) -> Vec<String> {
+    let names = |topics: &BTreeSet<String>| match topics.len() {
+        ..=MAX_NAMES => short_list(topics, MAX_NAMES),
+        count => format!("{count} topics"),
+    };
+    let mut sentences = Vec::new();
+    let limited: BTreeSet<String> =
+        outline.limits().filter(|it| it.deletes_records()).map(|it| it.topic.clone()).collect();
+    let shortest = outline.costs().flat_map(|cost| &cost.kept_seconds).min_by_key(|(_, seconds)| **seconds);
+    if let Some((topic, seconds)) = shortest {
+        sentences
+            .push(format!("With its new limit, {topic} keeps only about {} of records.", rough_duration(*seconds)));
+    }
+    if limited.len() > usize::from(shortest.is_some()) {
+        sentences.push(format!("From then on, Kafka deletes what exceeds the new limit of {}.", names(&limited)));
+    }
+    let uncounted: BTreeSet<String> = outline.steps.iter().flat_map(OutlineStep::uncounted).collect();
+    if !uncounted.is_empty() {
+        let topics = names(&uncounted);
+        sentences
+            .push(format!("What the limit deletes of {topics} is not counted yet, so it needs its own confirmation."));
+    }
+    sentences
 }
 
 fn enumeration(parts: &[String]) -> String {
@@ -273,7 +315,9 @@ pub(crate) fn phrase(outline: &Outline) -> Phrase {
         loss.entries.retain(|entry| entry.cause == Cause::Plan);
     }
     let topics = by_topic(&loss);
-    let limited: BTreeSet<&str> = outline.limits().filter(|it| it.deletes_records()).map(|it| &*it.topic).collect();
+    let counted = outline.steps.iter().filter(|step| step.uncounted().next().is_none());
+    let limits = counted.flat_map(|step| &step.cost.limits).filter(|limit| limit.deletes_records());
+    let limited: BTreeSet<&str> = limits.map(|limit| limit.topic.as_str()).collect();
     let subject = |names: Vec<&str>| match names.as_slice() {
         [only] if only.len() <= MAX_TYPED_NAME => (*only).to_owned(),
         all => plural(all.len() as u64, "topic", "topics"),
@@ -285,7 +329,7 @@ pub(crate) fn phrase(outline: &Outline) -> Phrase {
             format!("{} {records}", subject(topics.keys().map(String::as_str).collect()))
         }
         _ if !limited.is_empty() => format!("limit {}", subject(limited.into_iter().collect())),
-        _ => format!("run {}", plural(outline.steps.len() as u64, "step", "steps")),
+        _ => format!("run {}", plural(outline.listed().count() as u64, "step", "steps")),
     })
 }
 

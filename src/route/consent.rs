@@ -1,26 +1,37 @@
 //! What the operator has agreed to by confirming a route.
 //!
 //! Each step is planned again when its turn has come, and its real plan may differ from the one that was shown. It runs
-//! only if it gives up nothing beyond the outline.
+//! only if it gives up nothing beyond the outline. Cleanups and limits together delete no more records of a topic than
+//! were shown, apart from what producers have written since.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::check::outline::{Outline, OutlineStep, StepCost, Task, covers, topic_of};
+use crate::check::outline::{CountedEnd, Outline, OutlineStep, StepCost, Task, covers, topic_of};
 use crate::plan::loss::{Cause, LossEntry, RecordState};
 use crate::plan::{Class, PendingLimit};
+use crate::terms::{Offset, TopicPartition};
 
 /// A confirmed outline, and what is left of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Consent {
     shown: Arc<Outline>,
-    /// The records that cleanups may still delete from each topic.
-    records: BTreeMap<String, u64>,
+    /// The records that the shown steps delete, and those that the applied ones have deleted.
+    confirmed: Deleted,
+    spent: Deleted,
     /// The segments that the shown cleanups delete, as far as no cleanup has touched their partition since.
     segments: BTreeMap<PathBuf, usize>,
     /// The shown limits that have not been set yet.
     limits: Vec<PendingLimit>,
+}
+
+/// The oldest records that several steps delete. A limit can include those of a cleanup, and they count once.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+struct Deleted {
+    by_topic: BTreeMap<String, u64>,
+    /// The first and the last offset in each partition.
+    ranges: BTreeMap<String, (Offset, Offset)>,
 }
 
 /// What a step would do beyond the outline.
@@ -37,6 +48,10 @@ pub(crate) enum Excess {
     File(PathBuf),
     /// It sets a lower limit for this topic.
     Limit(String),
+    /// It limits this topic, and what that deletes was not counted for the confirmation or cannot be counted now.
+    NotCounted(String),
+    /// It slows the producers more than was shown.
+    Quota,
     /// It keeps no backup, although the shown step did.
     Backup,
     /// It is of another kind, or has a higher risk.
@@ -45,14 +60,15 @@ pub(crate) enum Excess {
 
 impl Consent {
     pub(crate) fn new(shown: Arc<Outline>) -> Self {
-        let (mut records, mut segments) = (BTreeMap::new(), BTreeMap::new());
-        for step in shown.steps.iter().filter(|step| step.task == Task::Cleanup) {
-            for (topic, count) in deleted_records(&step.cost) {
-                *records.entry(topic).or_default() += count.unwrap_or(0);
+        let mut confirmed = Deleted::default();
+        let mut segments = BTreeMap::new();
+        for step in &shown.steps {
+            confirmed.add(step.task, &step.cost);
+            if step.task == Task::Cleanup {
+                segments.extend(step.cost.segments.clone());
             }
-            segments.extend(step.cost.segments.clone());
         }
-        Self { limits: shown.limits().cloned().collect(), shown, records, segments }
+        Self { limits: shown.limits().cloned().collect(), shown, confirmed, spent: Deleted::default(), segments }
     }
 
     pub(crate) fn shown(&self) -> &Outline {
@@ -70,26 +86,39 @@ impl Consent {
         self.shown.has(Task::Cleanup) && !self.shown.has(Task::Outside)
     }
 
-    /// Returns what `step` would do beyond the outline if its plan has this `cost`.
-    pub(crate) fn excess(&self, step: &OutlineStep, cost: &StepCost) -> Option<Excess> {
+    /// Returns why the confirmation does not include `step`, however few records its plan will delete.
+    pub(crate) fn unconfirmed(&self, step: &OutlineStep) -> Option<Excess> {
         if !self.has_shown(step) && !self.is_routine(step.task) {
             return Some(Excess::Step);
         }
-        let found = match step.task {
-            Task::Limit if !cost.limits.is_empty() => self.lower_limit(&cost.limits),
-            Task::Cleanup => self.more_records(cost).or_else(|| self.other_group(cost)),
+        let lowest = self.shown.costs().filter_map(|cost| cost.quota).map(|quota| quota.lowest).min();
+        if step.cost.quota.zip(lowest).is_some_and(|(quota, lowest)| quota.rate < lowest) {
+            return Some(Excess::Quota);
+        }
+        let mut uncounted = self.shown.steps.iter().flat_map(OutlineStep::uncounted);
+        let is_limited = |topic: &String| step.cost.limits.iter().any(|limit| limit.topic == *topic);
+        if let Some(topic) = uncounted.find(is_limited).or_else(|| step.uncounted().next()) {
+            return Some(Excess::NotCounted(topic));
+        }
+        self.lower_limit(&self.limits_to_set(&step.cost.limits))
+    }
+
+    /// Returns what `step` would do beyond the outline if its plan has this `cost`.
+    pub(crate) fn excess(&self, step: &OutlineStep, cost: &StepCost) -> Option<Excess> {
+        let found = self.unconfirmed(step).or_else(|| match step.task {
+            // Kafka goes on deleting by a limit, so it can overtake any group.
+            Task::Limit if !cost.limits.is_empty() => {
+                self.lower_limit(&cost.limits).or_else(|| self.more_records(step.task, cost))
+            }
+            Task::Limit | Task::Cleanup => self.more_records(step.task, cost).or_else(|| self.other_group(cost)),
             _ => self.other_range(cost),
-        };
+        });
         found.or_else(|| self.other_choice(cost)).or_else(|| self.higher_risk(step.task, cost))
     }
 
     /// Notes that a step with this `cost` was applied.
     pub(crate) fn spend(&mut self, task: Task, cost: &StepCost) {
-        if task == Task::Cleanup {
-            for (topic, count) in deleted_records(cost) {
-                self.records.entry(topic).and_modify(|left| *left = left.saturating_sub(count.unwrap_or(u64::MAX)));
-            }
-        }
+        self.spent.add(task, cost);
         self.segments.retain(|dir, _| !cost.segments.contains_key(dir));
         self.limits.retain(|shown| cost.limits.iter().all(|set| set.topic != shown.topic));
     }
@@ -99,16 +128,24 @@ impl Consent {
         &self.segments
     }
 
-    /// Returns the shown limits for the topics of `wanted`, as far as they have not been set.
-    pub(crate) fn limits_for(&self, wanted: &[PendingLimit]) -> Vec<PendingLimit> {
-        self.limits.iter().filter(|shown| wanted.iter().any(|it| it.topic == shown.topic)).cloned().collect()
+    /// Returns where the partitions ended when the shown limits were counted.
+    pub(crate) fn log_ends(&self) -> BTreeMap<TopicPartition, CountedEnd> {
+        self.shown.costs().flat_map(|cost| cost.log_ends.clone()).collect()
+    }
+
+    /// Returns the limits that a run sets in place of the `wanted` ones. If those are lower by now, it sets the shown ones.
+    pub(crate) fn limits_to_set(&self, wanted: &[PendingLimit]) -> Vec<PendingLimit> {
+        let is_wanted = |shown: &&PendingLimit| wanted.iter().any(|limit| limit.topic == shown.topic);
+        let shown: Vec<PendingLimit> = self.limits.iter().filter(is_wanted).cloned().collect();
+        if self.lower_limit(wanted).is_some() && !shown.is_empty() { shown } else { wanted.to_vec() }
     }
 
     /// Checks whether a step needs no mention, because it is a usual part of such a route and loses nothing by itself.
     fn is_routine(&self, task: Task) -> bool {
         match task {
             Task::Fix | Task::Recover | Task::Cleanup => self.shown.has(Task::Start) || self.shown.has(Task::Stop),
-            Task::Quota | Task::LiftQuota | Task::Move => may_slow_producers(&self.shown),
+            Task::Move => [Task::Cleanup, Task::Limit, Task::Quota].into_iter().any(|task| self.shown.has(task)),
+            Task::LiftQuota => true,
             _ => false,
         }
     }
@@ -118,14 +155,25 @@ impl Consent {
         limits.iter().find(|limit| !is_shown(limit)).map(|limit| Excess::Limit(limit.topic.clone()))
     }
 
-    fn more_records(&self, cost: &StepCost) -> Option<Excess> {
-        let mut topics = deleted_records(cost).into_iter();
-        let exceeds = |topic: &String, count: Option<u64>| match count {
-            Some(count) => count > self.records.get(topic).copied().unwrap_or(0),
-            // The records were not counted, so only the same segments are known to be no more.
-            None => cost.segments.iter().any(|(dir, count)| self.segments.get(dir) < Some(count)),
-        };
-        topics.find(|(topic, count)| exceeds(topic, *count)).map(|(topic, _)| Excess::Records(topic))
+    fn more_records(&self, task: Task, cost: &StepCost) -> Option<Excess> {
+        let mut total = self.spent.clone();
+        total.add(task, cost);
+        for entry in cost.lost().filter(|entry| entry.cause == Cause::Plan) {
+            let topic = topic_of(entry);
+            let count = |by_topic: &BTreeMap<String, u64>| by_topic.get(&topic).copied().unwrap_or(0);
+            let exceeds = match entry.count.number() {
+                Some(_) => {
+                    count(&total.by_topic) > count(&self.confirmed.by_topic).saturating_add(count(&cost.written))
+                }
+                None if task == Task::Limit => return Some(Excess::NotCounted(topic)),
+                // The records were not counted, so only the same segments are known to be no more.
+                None => cost.segments.iter().any(|(dir, count)| self.segments.get(dir) < Some(count)),
+            };
+            if exceeds {
+                return Some(Excess::Records(topic));
+            }
+        }
+        None
     }
 
     fn other_group(&self, cost: &StepCost) -> Option<Excess> {
@@ -164,17 +212,22 @@ impl Consent {
     }
 }
 
-/// Checks whether a run of `outline` may set a quota that it does not list. Only the running broker shows the need.
-pub(crate) fn may_slow_producers(outline: &Outline) -> bool {
-    [Task::Cleanup, Task::Limit, Task::Quota, Task::Move].into_iter().any(|task| outline.has(task))
-}
-
-/// Returns the records that a plan deletes from each topic. The number is `None` if they were not counted.
-fn deleted_records(cost: &StepCost) -> BTreeMap<String, Option<u64>> {
-    let mut topics = BTreeMap::new();
-    for entry in cost.lost().filter(|entry| entry.cause == Cause::Plan) {
-        let sum: &mut Option<u64> = topics.entry(topic_of(entry)).or_insert(Some(0));
-        *sum = sum.zip(entry.count.number()).map(|(sum, more)| sum.saturating_add(more));
+impl Deleted {
+    fn add(&mut self, task: Task, cost: &StepCost) {
+        if !matches!(task, Task::Cleanup | Task::Limit) {
+            return;
+        }
+        for entry in cost.lost().filter(|entry| entry.cause == Cause::Plan) {
+            let Some(mut records) = entry.count.number() else { continue };
+            if let Some((first, last)) = entry.first_offset.zip(entry.last_offset) {
+                let earlier = self.ranges.get(&entry.partition).copied();
+                let repeated = earlier.map_or(0, |(from, to)| (to.min(last).0 - from.max(first).0 + 1).max(0));
+                records = records.min(u64::try_from(last.0 - first.0 + 1 - repeated).unwrap_or(0));
+                let (from, to) = earlier.unwrap_or((first, last));
+                self.ranges.insert(entry.partition.clone(), (from.min(first), to.max(last)));
+            }
+            let sum = self.by_topic.entry(topic_of(entry)).or_default();
+            *sum = sum.saturating_add(records);
+        }
     }
-    topics
 }

@@ -160,5 +160,5 @@ fn quota(space: Space<'_>, budget: &VolumeBudget, grace_s: Option<u64>) -> Optio
     if space.attempts.contains_key(&Attempt::Quota) {
         return None;
     }
-    Some(Step::SlowProducers { dir: budget.dirs.first()?.clone(), bytes_per_s: budget.quota_rate(grace_s) })
+    Some(Step::SlowProducers { dir: budget.dirs.first()?.clone(), bytes_per_s: budget.quota_rate(grace_s), lowest: 0 })
 }

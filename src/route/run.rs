@@ -4,13 +4,15 @@ use super::consent::{Consent, Excess};
 use crate::check::label::Label;
 use crate::check::outline::{Outline, OutlineStep, Task};
 use crate::check::report::{BrokerState, HostReport, Stage};
-use crate::check::step::{NextStep, StepKind};
+use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::check::verdict::StartVerdict;
 use crate::terms::Timestamp;
 
 /// A broker has a process within this many ms after its start, and none within as many after its stop.
 const SERVICE_MS: i64 = 60_000;
-/// For this many ms after a startup or the end of a quota, the writes are mostly a backlog.
+/// After a release, the kubelet starts a container within its longest back-off, and the entry script follows.
+const BACK_OFF_MS: i64 = 360_000;
+/// For this many ms after a startup or a change of the quota, the rate of the writes is not known yet.
 const SETTLE_MS: i64 = 60_000;
 /// A run takes at most this many steps of one kind. More show that they do not help.
 const MAX_ALIKE: usize = 4;
@@ -23,6 +25,8 @@ pub(crate) struct Run {
     taken: Vec<(Task, Timestamp)>,
     /// Whether the broker was seen to run since its start.
     was_up: bool,
+    /// When the operator has let a supervisor start the broker, as by the release of a pod.
+    released_at: Option<Timestamp>,
     /// When Kafka has acted on the last limit at the latest. A volume can still fill until then.
     watch_until: Option<Timestamp>,
     /// When the rates after the start begin to count.
@@ -32,10 +36,8 @@ pub(crate) struct Run {
 /// What a run does now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Decision {
-    /// Takes the first step of the outline, if its real plan is within the consent.
+    /// Takes the [`next_step`] of the outline, if its real plan is within the consent.
     Take,
-    /// Restores the quota that the run has set. The route names no reason to keep it.
-    LiftQuota,
     /// Waits for the check, for Kafka or for the operator. The next step says for what.
     Wait,
     /// Watches the volumes until Kafka has acted on the new limit, at this time.
@@ -58,20 +60,32 @@ pub(crate) enum Halt {
 
 impl Run {
     pub(crate) fn new(consent: Consent) -> Self {
-        Self { consent, taken: Vec::new(), was_up: false, watch_until: None, settles_at: None }
+        Self { consent, taken: Vec::new(), was_up: false, released_at: None, watch_until: None, settles_at: None }
     }
 
     /// Notes that `step` has ended at this time, with the cost of its real plan.
     pub(crate) fn on_taken(&mut self, step: &OutlineStep, at: Timestamp) {
         self.consent.spend(step.task, &step.cost);
         self.taken.push((step.task, at));
-        if step.task == Task::LiftQuota {
+        // Only the rate after it shows whether the producers fit.
+        if matches!(step.task, Task::Quota | Task::LiftQuota) {
             self.watch_until = self.watch_until.max(Some(Timestamp(at.0 + SETTLE_MS)));
         }
         if step.task == Task::Limit {
             let delay_ms = i64::try_from(step.seconds).unwrap_or(0).saturating_mul(1000);
             self.watch_until = self.watch_until.max(Some(Timestamp(at.0.saturating_add(delay_ms))));
         }
+    }
+
+    /// Notes that the start which the run has asked the operator for is coming, although there is no process yet.
+    pub(crate) fn on_release(&mut self, now: Timestamp) {
+        self.taken.push((Task::Start, now));
+        self.released_at = Some(now);
+    }
+
+    /// Checks whether the supervisor may still be about to make that start. Its earlier failures say nothing about it.
+    pub(crate) fn awaits_supervisor(&self, now: Timestamp) -> bool {
+        !self.was_up && self.released_at.is_some_and(|at| now.0 - at.0 < BACK_OFF_MS)
     }
 
     /// Notes that a process has the log dirs. After a wait at the start, the operator has started it.
@@ -99,13 +113,16 @@ impl Run {
     }
 
     /// Checks whether the run has set a quota, and has not lifted it.
-    pub(crate) fn has_quota(&self) -> bool {
+    fn has_quota(&self) -> bool {
         self.last(Task::Quota) > self.last(Task::LiftQuota)
     }
 
     pub(crate) fn decide(&self, report: &HostReport, outline: &Outline, now: Timestamp) -> Decision {
-        let first = outline.steps.first();
+        let first = next_step(report, outline);
         let is_stopped = matches!(report.broker, BrokerState::Stopped | BrokerState::Unknown);
+        if self.awaits_supervisor(now) {
+            return Decision::Wait;
+        }
         if let Some(started) = self.last(Task::Start) {
             if first.is_some_and(|step| step.task == Task::Stop) {
                 return Decision::Ask(Halt::FailedStart);
@@ -115,12 +132,6 @@ impl Run {
                 let is_launching = !self.was_up && now.0 - started.0 < SERVICE_MS;
                 return if is_restarting || is_launching { Decision::Wait } else { Decision::Ask(Halt::FailedStart) };
             }
-        }
-        // The quota only had to bridge the time until the limit acts. No producer waits for a later question.
-        let has_limit_acted = self.watch_until.is_some_and(|until| now >= until);
-        // A quota that was needed again stays until the route itself lifts it.
-        if self.has_quota() && self.count(Task::Quota) == 1 && has_limit_acted && outline.may_lift_quota {
-            return Decision::LiftQuota;
         }
         // A backlog and a catch-up are no reason for a second cut. If that could not wait, a quota would come first.
         if let Some(until) = self.watch_until.max(self.settles_at)
@@ -153,9 +164,7 @@ impl Run {
 
     /// Checks whether `step` is a limit beyond the shown ones, which have all been set.
     fn is_further_limit(&self, step: &OutlineStep) -> bool {
-        step.task == Task::Limit
-            && self.consent.limits_for(&step.cost.limits).is_empty()
-            && self.consent.excess(step, &step.cost).is_some()
+        step.task == Task::Limit && matches!(self.consent.unconfirmed(step), Some(Excess::Step | Excess::Limit(_)))
     }
 
     fn count(&self, task: Task) -> usize {
@@ -167,6 +176,9 @@ impl Run {
     }
 
     fn decide_plan(&self, step: &OutlineStep) -> Decision {
+        if let Some(excess) = self.consent.unconfirmed(step) {
+            return Decision::Ask(Halt::Beyond(excess));
+        }
         // Its plan only names what the check has found.
         if step.task == Task::AcceptLoss
             && let Some(excess) = self.consent.excess(step, &step.cost)
@@ -205,18 +217,31 @@ impl Run {
     }
 
     fn decide_while_running(&self, report: &HostReport, outline: &Outline, now: Timestamp) -> Decision {
-        let is_settling = report.next_step().kind == StepKind::SettleSetting;
-        if is_settling && self.has_quota() {
-            return Decision::LiftQuota;
-        }
         // A temporary change from before the run is the operator's to settle.
-        let is_back = is_settling || report.label() == Label::Healthy;
-        if !is_back || outline.steps.iter().any(|step| step.task.is_plan()) {
+        let is_well = report.next_step().kind == StepKind::SettleSetting || report.label() == Label::Healthy;
+        let has_plan = outline.steps.iter().any(|step| step.task.is_plan());
+        let is_rescued = outline.steps.is_empty() || is_well && !has_plan;
+        if !is_rescued || report.broker != BrokerState::Running {
             return Decision::Wait;
         }
-        match self.watch_until {
+        // The route lifts the quota only once it has seen the effect of the limit.
+        let margin = if self.has_quota() { SETTLE_MS } else { 0 };
+        match self.watch_until.map(|until| Timestamp(until.0 + margin)) {
             Some(until) if now < until => Decision::Watch(until),
             _ => Decision::Finish,
         }
+    }
+}
+
+/// Returns the step that is due. A limit does not wait until the operator has stopped the producers.
+pub(crate) fn next_step<'a>(report: &HostReport, outline: &'a Outline) -> Option<&'a OutlineStep> {
+    let awaits_producers = matches!(report.next_step().on_volume(), Some(SpaceStep::StopProducers { .. }));
+    match outline.steps.as_slice() {
+        [_, limit, ..]
+            if awaits_producers && report.broker == BrokerState::Running && !limit.cost.limits.is_empty() =>
+        {
+            Some(limit)
+        }
+        steps => steps.first(),
     }
 }

@@ -37,8 +37,8 @@ pub(crate) enum Step {
     Relieve(ClusterChange),
     /// Sends the limits that have waited for a broker.
     SendLimits(Vec<PendingLimit>),
-    /// A quota for all producers, which buys the volume of `dir` time.
-    SlowProducers { dir: PathBuf, bytes_per_s: u64 },
+    /// A quota for all producers, which buys the volume of `dir` time. It never goes below `lowest`.
+    SlowProducers { dir: PathBuf, bytes_per_s: u64, lowest: u64 },
     /// Restores the quota from before, because the new limits hold without it.
     LiftQuota,
     /// Asks whether `files` are still needed, before a cleanup of `needed` bytes deletes any record.

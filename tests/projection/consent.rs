@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
+use crate::check::outline::{Outline, OutlineStep, QuotaRange, StepCost, Task};
 use crate::check::report::{BrokerState, HostReport, Stage};
 use crate::check::verdict::START_SOURCES;
 use crate::check::{CheckFacts, judge};
@@ -36,6 +36,26 @@ fn limit(topic: &str, key: &str, value: i64) -> OutlineStep {
     let limit =
         PendingLimit { topic: topic.to_owned(), set: vec![(key.to_owned(), value.to_string())], is_proposed: true };
     OutlineStep { cost: StepCost::of_limits(vec![limit]), ..step(Task::Limit) }
+}
+
+/// Returns a size limit of `clicks` that deletes these offsets of its partitions 0, 1 and so on.
+fn counted_limit(ends: &[i64]) -> OutlineStep {
+    let mut step = limit("clicks", "retention.bytes", 1000);
+    for (partition, end) in ends.iter().enumerate() {
+        step.cost.loss.entries.extend(cleanup(&format!("clicks-{partition}"), 0..*end).cost.loss.entries);
+    }
+    step
+}
+
+fn uncounted_limit() -> OutlineStep {
+    let mut step = counted_limit(&[]);
+    step.cost.loss.entries.push(LossEntry::new("clicks-*", (None, None), Cause::Plan, RecordState::Valid));
+    step
+}
+
+fn quota(rate: u64, lowest: u64) -> OutlineStep {
+    let cost = StepCost { quota: Some(QuotaRange { rate, lowest }), ..StepCost::default() };
+    OutlineStep { cost, ..step(Task::Quota) }
 }
 
 fn outline(steps: &[OutlineStep]) -> Outline {
@@ -98,6 +118,58 @@ fn a_limit_may_only_be_higher_than_the_shown_one() {
 }
 
 #[test]
+fn a_limit_deletes_no_more_than_was_shown_and_written_since() {
+    let mut consent = consent(&[cleanup("clicks-0", 0..100), step(Task::Start), counted_limit(&[150, 50])]);
+    consent.spend(Task::Cleanup, &cleanup("clicks-0", 0..100).cost);
+    let more = Some(Excess::Records("clicks".to_owned()));
+    // Another leader still has the records that the cleanup has deleted here.
+    assert_eq!(excess(&consent, &counted_limit(&[150, 50])), None);
+    assert_eq!(excess(&consent, &counted_limit(&[150, 50, 1])), more);
+    // What only the cleanup has deleted counts too.
+    assert_eq!(excess(&consent, &counted_limit(&[0, 101])), more);
+    for (topic, written, expected) in [("clicks", 30, None), ("clicks", 29, more.clone()), ("orders", 30, more)] {
+        let mut grown = counted_limit(&[160, 70]);
+        grown.cost.written.insert(topic.to_owned(), written);
+        assert_eq!(excess(&consent, &grown), expected, "{written} of {topic}");
+    }
+}
+
+#[test]
+fn deleted_records_and_cleanups_share_the_number_of_their_topic() {
+    let deletion = |offsets| losing(Task::Limit, "clicks-1", offsets, Cause::Plan);
+    let mut consent = consent(&[cleanup("clicks-0", 0..100), deletion(0..50)]);
+    consent.spend(Task::Cleanup, &cleanup("clicks-0", 0..110).cost);
+    assert_eq!(excess(&consent, &deletion(0..40)), None);
+    assert_eq!(excess(&consent, &deletion(0..41)), Some(Excess::Records("clicks".to_owned())));
+}
+
+#[test]
+fn a_limit_that_was_not_counted_is_not_confirmed() {
+    let shown = [cleanup("clicks-0", 0..100), step(Task::Start), uncounted_limit()];
+    assert_eq!(phrase(&outline(&shown)), Phrase::Exactly("clicks 100 records".to_owned()));
+    let not_counted = Excess::NotCounted("clicks".to_owned());
+    let run = Run::new(consent(&shown));
+    let decision = run.decide(&running(), &outline(&[counted_limit(&[1])]), Timestamp(0));
+    assert_eq!(decision, Decision::Ask(Halt::Beyond(not_counted.clone())));
+    // A leader has failed since the confirmation.
+    let counted = counted_limit(&[100]);
+    let consent = consent(std::slice::from_ref(&counted));
+    assert_eq!(consent.excess(&counted, &uncounted_limit().cost), Some(not_counted));
+}
+
+#[test]
+fn a_quota_must_have_been_shown_and_stays_within_its_bound() {
+    let without = consent(&[cleanup("clicks-0", 0..100), step(Task::Start), counted_limit(&[100])]);
+    assert_eq!(excess(&without, &quota(4096, 0)), Some(Excess::Step));
+    assert_eq!(excess(&without, &step(Task::LiftQuota)), None);
+    let shown = [quota(4096, 2048)];
+    assert_eq!(excess(&consent(&shown), &quota(2048, 0)), None);
+    assert_eq!(excess(&consent(&shown), &quota(2047, 0)), Some(Excess::Quota));
+    let slows = totals(&outline(&shown)).remove(1).text;
+    assert!(slows.contains("4.00 KiB/s") && slows.contains("2.00 KiB/s"), "{slows}");
+}
+
+#[test]
 fn a_plain_recovery_allows_no_quota_no_limit_and_no_other_repair() {
     let consent = consent(&[step(Task::Recover), step(Task::Start)]);
     for other in [step(Task::Quota), step(Task::Repair), step(Task::DeleteFiles), limit("clicks", "retention.ms", 1)] {
@@ -109,6 +181,10 @@ fn stopped(problems: Vec<Problem>) -> HostReport {
     let sources = CheckSources::read(START_SOURCES);
     let facts = CheckFacts { by_rules: problems, sources, ..CheckFacts::default() };
     judge(&CheckFacts { stage: Stage::Complete, broker: BrokerState::Stopped, ..facts }, None)
+}
+
+fn running() -> HostReport {
+    HostReport { broker: BrokerState::Running, ..stopped(Vec::new()) }
 }
 
 #[test]
@@ -166,22 +242,33 @@ fn records_that_a_cleanup_and_a_limit_both_delete_count_once() {
 }
 
 #[test]
-fn a_run_lifts_its_quota_once_the_limit_has_acted_and_before_it_asks_for_another() {
-    let shown = OutlineStep { seconds: 360, ..limit("clicks", "retention.bytes", 1000) };
+fn a_run_ends_at_an_empty_outline_once_its_limit_has_acted() {
+    let shown = OutlineStep { seconds: 360, ..counted_limit(&[100]) };
     let mut run = Run::new(consent(std::slice::from_ref(&shown)));
+    let decide = |run: &Run, at| run.decide(&running(), &outline(&[]), Timestamp(at));
+    assert_eq!(decide(&run, 0), Decision::Finish);
     run.on_taken(&shown, Timestamp(0));
-    run.on_taken(&step(Task::Quota), Timestamp(1));
-    let report = HostReport { broker: BrokerState::Running, ..stopped(Vec::new()) };
-    let needed = outline(&[limit("audit", "retention.ms", 1)]);
-    let needless = Outline { may_lift_quota: true, ..needed.clone() };
-    let acted = Timestamp(360_000);
-    assert_eq!(run.decide(&report, &needless, Timestamp(2)), Decision::Watch(acted));
-    assert_eq!(run.decide(&report, &needed, acted), Decision::Take);
-    assert_eq!(run.decide(&report, &needless, acted), Decision::LiftQuota);
-    run.on_taken(&step(Task::LiftQuota), acted);
-    run.on_taken(&step(Task::Quota), Timestamp(361_000));
-    assert_eq!(run.decide(&report, &needless, Timestamp(362_000)), Decision::Watch(Timestamp(420_000)));
-    assert_eq!(run.decide(&report, &needless, Timestamp(420_000)), Decision::Take);
+    assert_eq!(decide(&run, 1), Decision::Watch(Timestamp(360_000)));
+    assert_eq!(decide(&run, 360_000), Decision::Finish);
+    // The route gets the time to lift a quota.
+    run.on_taken(&quota(4096, 0), Timestamp(1));
+    assert_eq!(decide(&run, 360_000), Decision::Watch(Timestamp(420_000)));
+    assert_eq!(run.decide(&running(), &outline(&[step(Task::LiftQuota)]), Timestamp(361_000)), Decision::Take);
+}
+
+#[test]
+fn a_released_pod_gets_the_longest_back_off_to_start() {
+    let mut run = Run::new(consent(&[step(Task::Start), counted_limit(&[100])]));
+    run.on_release(Timestamp(0));
+    let report = stopped(Vec::new());
+    for first in [Task::Outside, Task::Stop] {
+        let decide = |at| run.decide(&report, &outline(&[step(first)]), Timestamp(at));
+        assert_eq!(decide(310_000), Decision::Wait);
+        assert_eq!(decide(360_000), Decision::Ask(Halt::FailedStart));
+    }
+    run.on_process(Timestamp(20_000), false);
+    assert_eq!(run.decide(&running(), &outline(&[counted_limit(&[100])]), Timestamp(30_000)), Decision::Take);
+    assert_eq!(run.decide(&report, &outline(&[step(Task::Stop)]), Timestamp(30_000)), Decision::Ask(Halt::FailedStart));
 }
 
 #[test]
@@ -197,8 +284,8 @@ fn a_run_asks_for_no_new_limit_in_the_first_minute_after_the_startup() {
     run.on_taken(&step(Task::Start), Timestamp(0));
     run.on_process(Timestamp(1_000), false);
     run.on_startup(Timestamp(30_000));
-    let report = HostReport { broker: BrokerState::Running, ..stopped(Vec::new()) };
+    let report = running();
     let further = outline(&[limit("audit", "retention.ms", 1)]);
     assert_eq!(run.decide(&report, &further, Timestamp(89_000)), Decision::Watch(Timestamp(90_000)));
-    assert_eq!(run.decide(&report, &further, Timestamp(90_000)), Decision::Take);
+    assert_eq!(run.decide(&report, &further, Timestamp(90_000)), Decision::Ask(Halt::Beyond(Excess::Step)));
 }

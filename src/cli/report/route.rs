@@ -19,7 +19,7 @@ pub(in crate::cli) fn write_route(out: &mut dyn Write, report: &HostReport) -> i
     if outline.has_several_steps() {
         writeln!(out, "\n{}", output::heading(format!("The way back ({})", risk(outline).0)))?;
         let mut table = Table::without_headings(&[Align::Right, Align::Left]).indented(2);
-        for (index, step) in outline.steps.iter().enumerate() {
+        for (index, step) in outline.listed().enumerate() {
             let effect = if step.effect.is_empty() { String::new() } else { format!(" ({})", step.effect) };
             table.row(vec![(index + 1).to_string(), format!("{}{effect}", printable(&step.title))]);
         }

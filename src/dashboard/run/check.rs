@@ -15,7 +15,6 @@ use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::Stage;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::route;
-use crate::dashboard::forms::route::state::RunEnd;
 use crate::dashboard::panes::volumes::text::pressure;
 use crate::dashboard::state::plan_request::PlanRequest;
 use crate::dashboard::state::view::Pending;
@@ -153,7 +152,7 @@ impl Dashboard {
 
     /// Checks a running broker again while a volume is tight, because producers and Kafka's deletions change its step.
     pub(super) fn renew_step(&mut self) {
-        let is_resuming = self.state.route().end == Some(RunEnd::Interrupted) && route::open::is_open(&self.state);
+        let is_resuming = self.state.route().end.is_some() && route::open::is_open(&self.state);
         let is_free = !self.is_inspecting() && (self.state.view.overlays.is_empty() || is_resuming);
         let is_due = self.check.renew_at.take_if(|at| is_free && *at <= Instant::now());
         if is_due.is_some() {

@@ -12,7 +12,7 @@ use crate::check::outline::OutlineStep;
 use crate::dashboard::event::Event;
 use crate::dashboard::forms::route::state::{RouteEvent, RouteTask, RunEnd};
 use crate::dashboard::state::notice::Level;
-use crate::engine::{JobOutcome, JobState, RouteStore, list_jobs};
+use crate::host::pod::Pod;
 use crate::host::{Host, HostAccess};
 use crate::ops::admin::pending;
 use crate::ops::check::outline_after_stop;
@@ -26,7 +26,7 @@ const RECORD_MS: i64 = 6 * 3_600_000;
 
 impl Dashboard {
     pub(super) fn run_route_task(&mut self, task: RouteTask) {
-        let (context, candidate) = (with_current_time(&self.context), self.candidates.get(self.chosen).cloned());
+        let context = with_current_time(&self.context);
         match task {
             RouteTask::CheckIfIdle => self.check_running_broker(),
             RouteTask::CheckAgain => self.check_for_route(),
@@ -41,7 +41,8 @@ impl Dashboard {
             }
             RouteTask::PlanOffline(step, consent) => self.plan_step(*step, *consent),
             RouteTask::PlanChange { step, consent, request } => {
-                self.spawn_route_event(move || plan_change(&context, candidate, &request, &step, &consent));
+                let Some(host) = self.host.clone() else { return };
+                self.spawn_route_event(move || plan_change(&context, &host, &request, &step, &consent));
             }
             RouteTask::Service(action, verdict) => {
                 let is_serving = !self.is_broker_down() && !self.state.must_stop();
@@ -59,6 +60,11 @@ impl Dashboard {
                 self.warn_about(forgotten, "Cannot drop the limit for after the start.");
             }
             RouteTask::Save(record) => self.save_run(record.as_ref()),
+            RouteTask::StayOpen => {
+                if let Some(Err(error)) = Pod::of_session().map(Pod::keep_dashboard) {
+                    tracing::warn!(target: "krescue", %error, "Cannot tell the plugin to leave this dashboard open.");
+                }
+            }
         }
     }
 
@@ -103,10 +109,10 @@ impl Dashboard {
         let state_dirs = [&self.context, &self.first_context].map(state_dir);
         let dirs = self.run_dirs();
         for state_dir in state_dirs.into_iter().flatten().collect::<std::collections::BTreeSet<_>>() {
-            let store = RouteStore::new(&state_dir);
+            let store = pending::store_in(&state_dir);
             let saved = record.map_or_else(|| store.end_run(&dirs), |record| store.keep_run(&dirs, record));
             if let Err(error) = saved {
-                tracing::debug!(target: "krescue", "Cannot store how far the run has come: {}", error.sentence());
+                tracing::debug!(target: "krescue", "Cannot store that a run is under way: {}", error.sentence());
             }
         }
     }
@@ -120,20 +126,8 @@ impl Dashboard {
     /// Shows the run that an earlier dashboard has left unfinished.
     pub(super) fn find_run(&mut self) {
         let Some(state_dir) = self.context.settings.state_dir.as_ref().map(|dir| dir.value.clone()) else { return };
-        let record = RouteStore::new(&state_dir).run(&self.run_dirs());
-        let Some(mut record) = record.filter(|record| now().0 - record.at < RECORD_MS) else { return };
-        let jobs = list_jobs(&state_dir).unwrap_or_default();
-        record.taken.retain_mut(|taken| {
-            let Some(plan) = &taken.running_plan else { return true };
-            match jobs.iter().rev().find(|job| job.spec.plan == *plan).map(|job| &job.state) {
-                Some(JobState::Running) => true,
-                Some(JobState::Ended(JobOutcome::Done | JobOutcome::DoneButLeft { .. })) => {
-                    taken.running_plan = None;
-                    true
-                }
-                _ => false,
-            }
-        });
+        let record = pending::store_in(&state_dir).run(&self.run_dirs());
+        let Some(record) = record.filter(|record| now().0 - record.at < RECORD_MS) else { return };
         self.update(Event::Route(RouteEvent::Found(record)));
     }
 }

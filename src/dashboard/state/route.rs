@@ -4,6 +4,7 @@ use super::State;
 use super::lifecycle::Phase;
 use crate::check::health::startup::Hazard;
 use crate::dashboard::forms::route::state::{ActiveRun, RouteView};
+use crate::plan::LiveAction;
 use crate::present::facts::Presence;
 
 impl State {
@@ -14,6 +15,12 @@ impl State {
     /// Returns the run that takes the steps in the operator's place.
     pub(crate) fn route_run(&self) -> Option<&ActiveRun> {
         self.route().run.as_ref().filter(|active| !active.is_for_limits)
+    }
+
+    /// Checks whether krescue has set a quota for all producers, and has not lifted it.
+    pub(crate) fn has_temporary_quota(&self) -> bool {
+        let mut changes = self.world.changes.all.iter().filter(|change| !self.world.is_of_another_cluster(change));
+        changes.any(|it| matches!(it.plan.act, LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. }))
     }
 
     /// Checks whether the check may replace its results. It does not under a dialog that rests on them.

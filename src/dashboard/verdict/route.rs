@@ -29,7 +29,7 @@ pub(super) fn of_crash_loop(state: &State, found: &CrashLoop) -> HostVerdict {
 /// Names the run in place of the step that it takes, or says that the step begins a longer route.
 pub(super) fn with_route(state: &State, verdict: HostVerdict) -> HostVerdict {
     let route = state.route();
-    let left = route.current().map_or(0, |outline| outline.steps.len());
+    let left = route.current().map_or(0, |outline| outline.listed().count());
     if let Some(active) = state.route_run() {
         if active.awaited.is_some() || matches!(active.phase, Phase::Waiting) && verdict.key != Some('R') {
             return verdict;

@@ -1,4 +1,4 @@
-//! Stores what a route leaves for later: the limits that wait for a broker, and how far a run has come.
+//! Stores what a route leaves for later: the limits that wait for a broker, and the mark of an unfinished run.
 //!
 //! | File | Lifetime |
 //! |---|---|
@@ -14,6 +14,7 @@ use super::live_store::{read, remove, write};
 use crate::engine::EngineError;
 use crate::plan::{PendingLimit, RunRecord};
 
+const DIR: &str = "routes";
 const LIMITS: &str = "limits";
 
 #[derive(Serialize, Deserialize)]
@@ -31,7 +32,12 @@ pub(crate) struct RouteStore {
 
 impl RouteStore {
     pub(crate) fn new(state_dir: &Path) -> Self {
-        Self { dir: state_dir.join("routes") }
+        Self { dir: state_dir.join(DIR) }
+    }
+
+    /// Checks whether a route has ever stored something in `state_dir`.
+    pub(crate) fn is_in(state_dir: &Path) -> bool {
+        state_dir.join(DIR).exists()
     }
 
     /// Returns the limits that wait for a broker of this cluster.

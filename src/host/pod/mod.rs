@@ -15,6 +15,7 @@ use serde_json::Value;
 
 use self::spec::{BrokerPod, items, mount_path, text};
 use crate::disk::{VolumeSpace, files};
+use crate::engine::RouteStore;
 use crate::observe::server_log::{ContainerExit, last_output_time};
 use crate::settings::input::{provide_input, read_input};
 use crate::settings::{is_writable, own_variable};
@@ -25,6 +26,9 @@ use crate::terms::{CommandLine, Timestamp, shell};
 const HELD_IMAGE: &str = "HELD-BY-KRESCUE";
 /// The file that exists from the moment at which the kubelet has seen the hold until the release begins.
 const HELD_FILE: &str = "held";
+
+/// All containers of a pod have this folder.
+const SHARED_DIR: &str = "/dev/shm/krescue";
 
 /// The variables by which the plugin passes on its options for `kubectl`.
 const CLUSTER_OPTIONS: [(&str, &str); 3] =
@@ -191,8 +195,21 @@ impl Pod {
     pub(crate) fn temporary_state_dir(&self) -> PathBuf {
         // A container that sees the broker's process ends with it. It stores no backups, so the pod's shared memory is enough.
         let has_target = self.read(|pod| self.own_container(pod)?.get("targetContainerName").map(drop)).is_some();
-        let shared = PathBuf::from("/dev/shm/krescue");
+        let shared = PathBuf::from(SHARED_DIR);
         if has_target && is_writable(&shared) { shared } else { self.dir.join("state") }
+    }
+
+    /// Returns the folder for what a route leaves for later. The dashboard after a hold or a release runs in another
+    /// container, which cannot see a `state_dir` in this one.
+    pub(crate) fn route_dir<'a>(&self, state_dir: &'a Path) -> &'a Path {
+        let shared = Path::new(SHARED_DIR);
+        let is_private = state_dir.starts_with(&self.dir) && is_writable(shared);
+        if is_private || RouteStore::is_in(shared) { shared } else { state_dir }
+    }
+
+    /// Tells the plugin to leave this dashboard open once the broker runs. A new one would lack its confirmation.
+    pub(crate) fn keep_dashboard(&self) -> io::Result<()> {
+        files::write(&self.dir.join(format!("stay.{}", std::process::id())), "")
     }
 
     /// Returns a state dir on a volume, if one has space for it outside the `log_dirs`.

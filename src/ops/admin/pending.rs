@@ -1,9 +1,12 @@
 //! Keeps the limits that wait for a broker, and forgets each once it is in effect.
 
+use std::path::Path;
+
 use super::facts::topic_values;
 use crate::client::Client;
 use crate::engine::RouteStore;
 use crate::host::Host;
+use crate::host::pod::Pod;
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::offline::repeated_options;
 use crate::ops::{Context, OpError};
@@ -12,7 +15,11 @@ use crate::present::route::limit_settings;
 use crate::terms::CommandLine;
 
 fn store(context: &Context) -> Result<RouteStore, OpError> {
-    Ok(RouteStore::new(&context.state_dir()?.value))
+    Ok(store_in(&context.state_dir()?.value))
+}
+
+pub(crate) fn store_in(state_dir: &Path) -> RouteStore {
+    RouteStore::new(Pod::of_session().map_or(state_dir, |pod| pod.route_dir(state_dir)))
 }
 
 /// Returns the limits that wait for a broker of this host's cluster.

@@ -207,7 +207,7 @@ impl Advisor<'_> {
                 let list = known.lists.iter().flatten().find(|list| list.dir == change.dir);
                 self.prepare_change(change, list, &known.budgets)
             }
-            Step::SlowProducers { dir, bytes_per_s } => {
+            Step::SlowProducers { dir, bytes_per_s, .. } => {
                 let budget = known.budgets.iter().find(|budget| budget.holds(dir)).ok_or(Failure::Unavailable)?;
                 self.prepare_quota(budget, *bytes_per_s)
             }

@@ -1,66 +1,304 @@
-//! Counts the records that a limit deletes at once, when no running broker can be asked about it.
+//! Counts the records that a new limit deletes from all partitions of its topic.
+//!
+//! Kafka deletes whole segments, and no broker reports where its segments begin. So the outline shows an upper bound: the
+//! end of the segment that the limit reaches on this host, or else the end of the log. The recount before the step is
+//! applied is not rounded up like that, or a single new record could make it a segment larger than what was shown.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use crate::check::outline::{CountedEnd, StepCost};
+use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetResult, OffsetSpec};
 use crate::engine::{CommitReach, EndNeed};
 use crate::host::Host;
 use crate::host::names::partitions_in;
+use crate::ops::Context;
+use crate::ops::admin::facts::sizes;
+use crate::ops::cluster::of_host;
 use crate::ops::offline::account::{CommitSource, commits_within};
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
-use crate::ops::{Context, OpError};
-use crate::plan::PendingLimit;
-use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState};
-use crate::plan::retention::{WhatIf, WhatIfScope};
-use crate::terms::TopicPartition;
+use crate::plan::loss::{Cause, Copies, LossEntry, RecordState, Unchecked};
+use crate::plan::retention::{SegmentFacts, WhatIf, WhatIfScope};
+use crate::plan::{PendingLimit, share_of};
+use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 
-/// Returns the valid records on this host that are beyond the `limits`.
-pub(super) fn account(context: &Context, host: &Host, limits: &[PendingLimit]) -> LossAccount {
-    let local = partitions_in(&host.log_dirs);
-    let mut account = LossAccount::default();
-    let mut losing = Vec::new();
-    for limit in limits.iter().filter(|limit| limit.deletes_records()) {
-        let partitions: BTreeSet<_> = local.iter().filter(|it| it.topic == limit.topic).cloned().collect();
-        let unknown =
-            |it: &TopicPartition| LossEntry::new(&it.to_string(), (None, None), Cause::Plan, RecordState::Valid);
-        let entries = beyond(context, host, limit.what_if(), partitions.clone())
-            .unwrap_or_else(|_| partitions.iter().map(unknown).collect());
-        if !entries.is_empty() {
-            losing.extend(partitions);
-        }
-        account.merge(entries);
-    }
-    if !losing.is_empty() {
-        let (commits, source) = commits_within(context, host, &losing, CommitReach::Recent);
-        account.name_groups(&commits, source != CommitSource::Partial, |_| None);
-    }
-    account
+/// What a limit deletes from one partition. Each range is from `start` to an exclusive offset.
+struct Deletion {
+    start: Offset,
+    likely: Offset,
+    at_most: Offset,
+    end: CountedEnd,
+    /// The first offset that the current leader has written.
+    epoch_start: Option<Offset>,
 }
 
-fn beyond(
+/// This host's replica of a partition.
+struct LocalLog {
+    /// The segments that the current settings keep.
+    segments: Vec<SegmentFacts>,
+    start: Offset,
+    /// The log start offset after Kafka has applied the limit to these files.
+    new_start: Offset,
+    end: Option<Offset>,
+    is_only_replica: bool,
+}
+
+/// What the leader of a partition reports.
+struct LeaderLog {
+    broker: i32,
+    start: Offset,
+    end: Offset,
+    bytes: u64,
+    /// No record from this offset on is past the time limit.
+    first_kept: Offset,
+    epoch_start: Option<Offset>,
+}
+
+/// Returns the cost of `limits` as the outline shows it.
+pub(super) fn bound(context: &Context, host: &Host, limits: Vec<PendingLimit>) -> StepCost {
+    let (mut cost, deletions) = count(context, host, limits, |deletion| deletion.at_most);
+    if cost.lost().any(|entry| entry.count.number().is_some()) {
+        let partitions: Vec<TopicPartition> = deletions.keys().cloned().collect();
+        let (commits, source) = commits_within(context, host, &partitions, CommitReach::Recent);
+        cost.loss.name_groups(&commits, source != CommitSource::Partial, |_| None);
+    }
+    cost.log_ends = deletions.into_iter().map(|(partition, deletion)| (partition, deletion.end)).collect();
+    cost
+}
+
+/// Returns the cost of `limits` now, with the records that were written since the `shown` log ends.
+pub(crate) fn recount(
     context: &Context,
     host: &Host,
-    limit: WhatIf,
-    partitions: BTreeSet<TopicPartition>,
-) -> Result<Vec<LossEntry>, OpError> {
-    let extent = Extent::Cleanup(&[], limit, EndNeed::Never);
-    let read = read_logs(context, host, (Some(partitions), None), extent, &|| true)?.host;
-    let before = read.judge(WhatIf::default(), &WhatIfScope::Host);
-    let after = read.judge(limit, &WhatIfScope::Host);
-    let mut entries = Vec::new();
-    for ((log, before), after) in read.logs.iter().zip(before).zip(after) {
-        let offsets = before.log_start_offset..after.log_start_offset;
-        if offsets.is_empty() {
-            continue;
-        }
-        let segments = log.facts.segments.iter().take(after.deleted()).skip(before.deleted());
-        let range = (Some(offsets.start), Some(offsets.end));
-        entries.push(LossEntry {
-            bytes: segments.map(|segment| segment.bytes).sum(),
-            other_copies: Copies::None,
-            on_all_replicas: true,
-            ..LossEntry::new(&log.facts.dir_name, range, Cause::Plan, RecordState::Valid)
-        });
+    limits: Vec<PendingLimit>,
+    shown: &BTreeMap<TopicPartition, CountedEnd>,
+) -> StepCost {
+    let (mut cost, deletions) = count(context, host, limits, |deletion| deletion.likely);
+    for (partition, deletion) in deletions {
+        let Some(then) = shown.get(&partition) else { continue };
+        // A stopped replica may have lacked records that its leader had. Those are older than the current epoch.
+        let first_new = match deletion.epoch_start {
+            Some(epoch_start) if then.may_lag => epoch_start.max(then.offset),
+            _ => then.offset,
+        };
+        *cost.written.entry(partition.topic).or_default() += span(first_new, deletion.end.offset);
     }
-    Ok(entries)
+    cost
+}
+
+fn count(
+    context: &Context,
+    host: &Host,
+    limits: Vec<PendingLimit>,
+    new_start: fn(&Deletion) -> Offset,
+) -> (StepCost, BTreeMap<TopicPartition, Deletion>) {
+    let entry = |partition: &str, range| LossEntry {
+        other_copies: Copies::None,
+        on_all_replicas: true,
+        ..LossEntry::new(partition, range, Cause::Plan, RecordState::Valid)
+    };
+    let mut cost = StepCost::of_limits(limits);
+    let mut all = BTreeMap::new();
+    for limit in cost.limits.iter().filter(|limit| limit.deletes_records()) {
+        let Some(deletions) = deletions(context, host, limit) else {
+            cost.loss.merge([entry(&format!("{}-*", limit.topic), (None, None))]);
+            cost.loss.unchecked.insert(Unchecked::OtherPartitions);
+            continue;
+        };
+        let losing = deletions.iter().filter(|(_, deletion)| deletion.start < new_start(deletion));
+        cost.loss.merge(losing.map(|(name, it)| entry(&name.to_string(), (Some(it.start), Some(new_start(it))))));
+        all.extend(deletions);
+    }
+    (cost, all)
+}
+
+/// Returns `None` unless each partition of the topic has a leader that answers, or a replica on this host.
+fn deletions(context: &Context, host: &Host, limit: &PendingLimit) -> Option<BTreeMap<TopicPartition, Deletion>> {
+    let answer = of_host::ask(context, host, async |client| {
+        let metadata = client.metadata(Some(std::slice::from_ref(&limit.topic))).await.ok()?;
+        let since = limit.value("retention.ms").filter(|ms| *ms >= 0).map(|ms| context.now.0.saturating_sub(ms).max(0));
+        let mut leaders = BTreeMap::new();
+        for (broker, partitions) in metadata.by_leader() {
+            leaders.extend(ask_leader(client, &metadata, broker, &partitions, since).await?);
+        }
+        Some((Vec::from_iter(metadata.partitions.into_keys()), leaders))
+    });
+    let (partitions, leaders) = match answer {
+        Some((partitions, leaders)) if !partitions.is_empty() => (partitions, leaders),
+        _ => {
+            let numbered = host.all_topics().image.as_ref()?.topic(&limit.topic)?.partitions.numbered();
+            (numbered.iter().map(|(number, _)| TopicPartition::new(&limit.topic, *number)).collect(), BTreeMap::new())
+        }
+    };
+    let max_bytes = limit.value("retention.bytes").and_then(|bytes| u64::try_from(bytes).ok());
+    let local = local_logs(context, host, limit);
+    let deletion = |partition: TopicPartition| {
+        let deletion = match (local.get(&partition), leaders.get(&partition)) {
+            (Some(log), None) => log.deletion(None, max_bytes)?,
+            (Some(log), Some(leader)) if Some(leader.broker) == host.node_id() => {
+                log.deletion(Some(leader), max_bytes)?
+            }
+            (log, leader) => leader?.deletion(log.map_or(&[], |log| &log.segments), max_bytes),
+        };
+        Some((partition, deletion))
+    };
+    partitions.into_iter().map(deletion).collect()
+}
+
+fn local_logs(context: &Context, host: &Host, limit: &PendingLimit) -> BTreeMap<TopicPartition, LocalLog> {
+    let partitions: BTreeSet<_> =
+        partitions_in(&host.log_dirs).into_iter().filter(|it| it.topic == limit.topic).collect();
+    let extent = Extent::Cleanup(&[], limit.what_if(), EndNeed::Now);
+    let Ok(read) = read_logs(context, host, (Some(partitions), None), extent, &|| true).map(|logs| logs.host) else {
+        return BTreeMap::new();
+    };
+    let before = read.judge(WhatIf::default(), &WhatIfScope::Host);
+    let after = read.judge(limit.what_if(), &WhatIfScope::Host);
+    let mut logs = BTreeMap::new();
+    for ((log, before), after) in read.logs.iter().zip(before).zip(after) {
+        // The copy that a move is making is not the log that Kafka serves.
+        if log.facts.dir_name == log.facts.topic_partition.to_string() {
+            let local = LocalLog {
+                segments: log.facts.segments.iter().skip(before.deleted()).copied().collect(),
+                start: before.log_start_offset,
+                new_start: after.log_start_offset,
+                end: log.facts.log_end_offset,
+                is_only_replica: log.placement.is_some_and(|placement| placement.replicas == 1),
+            };
+            logs.insert(log.facts.topic_partition.clone(), local);
+        }
+    }
+    logs
+}
+
+async fn ask_leader(
+    client: &Client,
+    metadata: &ClusterMetadata,
+    broker: i32,
+    partitions: &[TopicPartition],
+    since: Option<i64>,
+) -> Option<BTreeMap<TopicPartition, LeaderLog>> {
+    let starts = client.offsets(broker, OffsetSpec::LogStart, partitions).await.ok()?;
+    let ends = client.offsets(broker, OffsetSpec::LogEnd, partitions).await.ok()?;
+    let firsts_kept = match since {
+        Some(since) => client.offsets(broker, OffsetSpec::Since(since), partitions).await.ok()?,
+        None => starts.clone(),
+    };
+    let sizes = sizes(client, broker).await.ok()?;
+    let previous_epoch = |partition: &TopicPartition| {
+        let epoch = metadata.partitions.get(partition)?.leader_epoch.filter(|epoch| epoch.0 > 0)?;
+        Some(EpochRequest { partition: partition.clone(), epoch: LeaderEpoch(epoch.0 - 1) })
+    };
+    let questions: Vec<EpochRequest> = partitions.iter().filter_map(previous_epoch).collect();
+    let epoch_ends = client.epoch_ends(broker, &questions).await.unwrap_or_default();
+    let log = |partition: &TopicPartition| {
+        let offset = |answers: &BTreeMap<TopicPartition, OffsetResult>| answers.get(partition)?.ok()?;
+        let end = offset(&ends)?;
+        let log = LeaderLog {
+            broker,
+            start: offset(&starts)?,
+            end,
+            bytes: *sizes.get(partition)?,
+            // A search that finds nothing shows no record to be safe.
+            first_kept: offset(&firsts_kept).unwrap_or(end),
+            epoch_start: epoch_ends.get(partition).and_then(|answer| answer.ok()?.end),
+        };
+        Some((partition.clone(), log))
+    };
+    partitions.iter().map(log).collect()
+}
+
+impl LocalLog {
+    /// Counts in the files. `leader` is this broker's own answer, unless the partition has no leader.
+    fn deletion(&self, leader: Option<&LeaderLog>, max_bytes: Option<u64>) -> Option<Deletion> {
+        let end = leader.map(|leader| leader.end).or(self.end)?;
+        let bytes: u64 = self.segments.iter().map(|segment| segment.bytes).sum();
+        let over = max_bytes.map_or(0, |max| bytes.saturating_sub(max));
+        let by_size = if over == 0 { self.start } else { offset_after(&self.segments, over).unwrap_or(end) };
+        Some(Deletion {
+            // The checkpoint of a running broker can be a minute old.
+            start: leader.map_or(self.start, |leader| leader.start.max(self.start)),
+            likely: self.new_start,
+            at_most: self.new_start.max(by_size),
+            end: CountedEnd { offset: end, may_lag: leader.is_none() && !self.is_only_replica },
+            epoch_start: leader.and_then(|leader| leader.epoch_start),
+        })
+    }
+}
+
+impl LeaderLog {
+    /// Counts on another broker. The `segments` of this host's replica show how large the oldest records are.
+    fn deletion(&self, segments: &[SegmentFacts], max_bytes: Option<u64>) -> Deletion {
+        let over = max_bytes.map_or(0, |max| self.bytes.saturating_sub(max));
+        let shared = segments.get(segments.partition_point(|segment| segment.base_offset < self.start)..);
+        let by_size = match shared.and_then(|segments| offset_after(segments, over)) {
+            _ if over == 0 => self.start,
+            offset => offset.map_or(self.end, |offset| offset.min(self.end)),
+        };
+        let average =
+            Offset(self.start.0.saturating_add_unsigned(share_of(span(self.start, self.end), over, self.bytes)));
+        Deletion {
+            start: self.start,
+            likely: self.first_kept.max(average.min(by_size)),
+            at_most: self.first_kept.max(by_size),
+            end: CountedEnd { offset: self.end, may_lag: false },
+            epoch_start: self.epoch_start,
+        }
+    }
+}
+
+/// Returns the base offset of the first segment that has at least `bytes` before it.
+fn offset_after(segments: &[SegmentFacts], bytes: u64) -> Option<Offset> {
+    let mut before = 0;
+    for segment in segments {
+        if before >= bytes {
+            return Some(segment.base_offset);
+        }
+        before += segment.bytes;
+    }
+    None
+}
+
+fn span(first: Offset, end: Offset) -> u64 {
+    u64::try_from(end.0.saturating_sub(first.0)).unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::retention::TimeSource;
+    use crate::terms::Timestamp;
+
+    /// Returns segments of 1,000 bytes each.
+    fn segments(bases: &[i64]) -> Vec<SegmentFacts> {
+        let segment = |base: &i64| SegmentFacts {
+            base_offset: Offset(*base),
+            bytes: 1000,
+            allocated: 1000,
+            freed: 1000,
+            largest_timestamp: Timestamp(0),
+            time_source: TimeSource::TimeIndex,
+        };
+        bases.iter().map(segment).collect()
+    }
+
+    #[test]
+    fn the_bound_on_another_leader_holds_if_the_oldest_records_are_small() {
+        // The first of four segments has 900 of the 930 records.
+        let leader = LeaderLog {
+            broker: 2,
+            start: Offset(0),
+            end: Offset(930),
+            bytes: 4000,
+            first_kept: Offset(0),
+            epoch_start: None,
+        };
+        let at_most = |bases: &[i64], max_bytes| leader.deletion(&segments(bases), Some(max_bytes)).at_most.0;
+        assert_eq!(at_most(&[0, 900, 910, 920], 3000), 900);
+        assert_eq!(at_most(&[0, 900, 910, 920], 2999), 910);
+        // Nothing shows where the limit falls without a replica, or with one that ends too early.
+        assert_eq!(at_most(&[], 3000), 930);
+        assert_eq!(at_most(&[0], 3000), 930);
+        assert_eq!(at_most(&[], 4000), 0);
+    }
 }

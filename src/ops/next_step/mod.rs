@@ -6,7 +6,7 @@ pub(crate) mod cost;
 mod driver;
 mod failing_disk;
 mod faster;
-mod limit_loss;
+pub(crate) mod limit_loss;
 mod move_copies;
 pub(crate) mod moves;
 mod outline;

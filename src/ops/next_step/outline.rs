@@ -6,7 +6,7 @@ use std::path::Path;
 use super::driver::{Chooser, Failure, Known, MAX_ROUNDS, note_failure};
 use super::repairs::Situation;
 use super::{Advisor, Proposal, cost, limit_loss, moves};
-use crate::check::outline::{Outline, OutlineStep, StepCost, Task, topic_of};
+use crate::check::outline::{Outline, OutlineStep, QuotaRange, StepCost, Task, topic_of};
 use crate::check::step::{NextStep, SpaceStep, StepKind};
 use crate::format::quantity::short_list;
 use crate::ops::Context;
@@ -14,15 +14,15 @@ use crate::ops::offline::backup_room::backup_evidence;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
 use crate::plan::preflight::ASSUMED_RATES;
-use crate::plan::{AdminPlan, ChangeRequest, RecoveryPlan};
+use crate::plan::{AdminPlan, ChangeRequest, PendingLimit, RecoveryPlan};
 use crate::present::cleanup::live;
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::brief::backup as backup_line;
 use crate::present::plan_line::PlanLine;
 use crate::present::pressure::rough_duration;
 use crate::present::review::{PlanReview, ReviewContext};
-use crate::present::route::{first_check_text, limit_settings, limits_title, manual_title};
-use crate::present::text::{bytes, capitalized, plural, sentence};
+use crate::present::route::{first_check_text, kept_effect, limit_settings, limits_title, manual_title};
+use crate::present::text::{bytes, capitalized, plural, rate, sentence};
 use crate::route::{self, ClusterChange, Repair, Step, VolumeCleanup, compaction_seconds, copy_seconds};
 
 /// The assumed seconds of a startup that recovers nothing.
@@ -150,7 +150,6 @@ impl Outliner<'_, '_> {
         }
         (outline.ends, outline.hints) =
             self.known.with_space(|space| (route::headings(space, planned), route::hints(space, planned)));
-        outline.may_lift_quota = self.known.with_space(route::may_lift_quota);
         let policy = &self.advisor.context.settings.policy;
         let mut plans = outline.steps.iter().filter(|step| step.task.is_plan());
         outline.ban = plans.find_map(|step| policy.forbids_class(step.cost.class));
@@ -244,12 +243,17 @@ impl Outliner<'_, '_> {
                 }
                 shown
             }
-            _ if tried.preview.is_none() => self.unplanned(step).unwrap_or_else(|| tried.step(Task::Repair)),
-            _ => match self.worded(step) {
+            _ => match self.unplanned(step) {
+                Some(words) if tried.preview.is_none() => words,
+                // The plan of a size limit only estimates its loss.
+                Some(words) if words.cost.limits.iter().any(PendingLimit::deletes_records) => {
+                    OutlineStep { code: tried.code, ..words }
+                }
                 Some(words) => {
                     let OutlineStep { code, cost, details, .. } = tried.step(words.task);
                     // The limits of the step say whether the operator has chosen them.
-                    OutlineStep { code, cost: StepCost { limits: words.cost.limits.clone(), ..cost }, details, ..words }
+                    let cost = StepCost { limits: words.cost.limits.clone(), quota: words.cost.quota, ..cost };
+                    OutlineStep { code, cost, details, ..words }
                 }
                 None => tried.step(Task::Repair),
             },
@@ -307,35 +311,26 @@ impl Outliner<'_, '_> {
         (OutlineStep { effect: format!("frees {}", bytes(files.freed)), ..shown }, request)
     }
 
-    /// Returns a change to the running cluster that has no plan yet. This host's files show what it deletes.
+    /// Returns a change to the running cluster as it is known without its plan.
     fn unplanned(&self, step: &Step) -> Option<OutlineStep> {
-        let mut shown = self.worded(step)?;
-        if !shown.cost.limits.is_empty() {
-            shown.cost.loss = limit_loss::account(&self.advisor.context, self.advisor.host, &shown.cost.limits);
-            let image = self.advisor.host.topics().image.as_ref();
-            shown.cost.is_local_count = image.is_none_or(|image| image.brokers().count() > 1);
-            shown.details.extend(first_check_text(&shown.cost.loss).map(|text| ("Deletes", text)));
-        }
-        Some(shown)
-    }
-
-    /// Words a change to the running cluster without asking any broker.
-    fn worded(&self, step: &Step) -> Option<OutlineStep> {
         let (task, action, effect) = match step {
             Step::Manual(step) => return self.manual(step),
             Step::SendLimits(limits) => (Task::Limit, limits_title(limits), String::new()),
-            Step::SlowProducers { bytes_per_s, .. } => {
-                (Task::Quota, format!("slow every producer to {}/s", bytes(*bytes_per_s)), "for a while".to_owned())
+            Step::SlowProducers { bytes_per_s, lowest, .. } => {
+                let action = format!("slow each producer to {}", rate(*bytes_per_s));
+                (Task::Quota, action, format!("never below {}", rate(*lowest)))
             }
-            Step::LiftQuota => (Task::LiftQuota, "lift the quota".to_owned(), "once there is room".to_owned()),
+            Step::LiftQuota => (Task::LiftQuota, "lift the quota".to_owned(), String::new()),
             Step::Relieve(ClusterChange { remedy, .. }) => self.remedy_words(remedy),
             _ => return None,
         };
-        let mut shown = Tried { action, code: None, preview: None }.step(task);
+        let mut shown = OutlineStep { effect, ..Tried { action, code: None, preview: None }.step(task) };
+        if let Step::SlowProducers { bytes_per_s, lowest, .. } = step {
+            shown.cost.quota = Some(QuotaRange { rate: *bytes_per_s, lowest: *lowest });
+        }
         let limits = step.limits();
         if !limits.is_empty() {
-            shown.details.extend(limits.iter().map(|limit| ("Sets", limit_settings(limit))));
-            shown.cost = StepCost::of_limits(limits);
+            self.count_limits(limits, &mut shown);
         }
         if let Step::Relieve(ClusterChange { remedy, .. }) = step
             && let RemedyAction::Files { dir, names, .. } = &remedy.action
@@ -348,16 +343,30 @@ impl Outliner<'_, '_> {
             Step::SendLimits(_) => delay.unwrap_or(0),
             _ => step.seconds(),
         };
-        Some(OutlineStep { effect, ..shown })
+        Some(shown)
+    }
+
+    /// Adds what `limits` delete at once, and how much their topics keep afterwards.
+    fn count_limits(&self, limits: Vec<PendingLimit>, shown: &mut OutlineStep) {
+        shown.details.extend(limits.iter().map(|limit| ("Sets", limit_settings(limit))));
+        shown.cost = limit_loss::bound(&self.advisor.context, self.advisor.host, limits);
+        for limit in &shown.cost.limits {
+            let Some(size) = limit.value("retention.bytes").and_then(|it| u64::try_from(it).ok()) else { continue };
+            let pressures = self.known.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
+            let seconds = pressures.filter_map(|it| it.projection.seconds_in(&limit.topic, size)).min();
+            shown.cost.kept_seconds.extend(seconds.map(|seconds| (limit.topic.clone(), seconds)));
+        }
+        shown.details.extend(first_check_text(shown).map(|text| ("Deletes", text)));
+        if let Some(effect) = kept_effect(shown) {
+            shown.effect = effect;
+        }
     }
 
     fn remedy_words(&self, remedy: &Remedy) -> (Task, String, String) {
         let frees = format!("frees {}", live::frees(remedy));
         match &remedy.action {
             RemedyAction::Retention(limit) => {
-                let kept = limit.kept_s.map(|seconds| format!("keeps about {}", rough_duration(seconds)));
-                let action = format!("limit {} to {} per partition", limit.topic, bytes(limit.bytes));
-                (Task::Limit, action, kept.unwrap_or_default())
+                (Task::Limit, format!("limit {} to {} per partition", limit.topic, bytes(limit.bytes)), String::new())
             }
             RemedyAction::Fit(_) => (Task::Limit, live::what(remedy), String::new()),
             _ if remedy.is_move() => (Task::Move, live::what(remedy), moves::brief(&[remedy], &self.known.budgets)),

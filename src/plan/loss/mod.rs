@@ -268,6 +268,8 @@ pub(crate) enum Unchecked {
     Retention,
     /// What a topic's new config deletes could not be predicted.
     Config,
+    /// A new limit also deletes from partitions that this host lacks, and whose leaders could not be asked.
+    OtherPartitions,
     /// The offsets are estimated from the average size of a record.
     RecordSizes,
     /// A new leader did not report its open transactions.

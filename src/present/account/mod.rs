@@ -289,6 +289,7 @@ fn unchecked_text(unchecked: Unchecked) -> String {
         Unchecked::Leader => "Where replicas will truncate to their leaders.",
         Unchecked::Retention => "What retention deletes from topics with unknown settings.",
         Unchecked::Config => "How much the new config deletes in total.",
+        Unchecked::OtherPartitions => "What a new limit deletes from the partitions on other brokers.",
         Unchecked::RecordSizes => {
             "The exact offsets. Kafka deletes more records if the oldest are smaller than average."
         }

@@ -91,6 +91,21 @@ fn the_loss_includes_what_a_waiting_limit_deletes_at_once() {
 }
 
 #[test]
+fn a_limit_is_not_counted_while_the_topic_has_unknown_partitions() {
+    let broker = Broker::sole();
+    broker.run("retention plain --set retention.bytes=1 --after-start").exits(0);
+    let account = |summary: Value| summary["route"]["loss_account"].clone();
+    let counted = account(broker.result("status"));
+    assert!(!counted["unchecked"].as_array().unwrap().contains(&json!("other_partitions")), "{counted}");
+
+    std::fs::remove_dir_all(broker.partition("plain-0")).unwrap();
+    let uncounted = account(broker.result("status"));
+    assert!(uncounted["unchecked"].as_array().unwrap().contains(&json!("other_partitions")), "{uncounted}");
+    let entries = uncounted["entries"].as_array().unwrap();
+    assert!(entries.iter().any(|it| it["partition"] == "plain-*" && it["count"] == "unknown"), "{uncounted}");
+}
+
+#[test]
 fn strays_that_a_whole_metadata_log_never_created_forbid_the_start() {
     let broker = Broker::sole();
     let stray = broker.path("data1/older-0.0123456789abcdef0123456789abcdef-stray");

@@ -75,8 +75,8 @@ fn a_run_waits_at_a_start_that_it_cannot_make_and_the_next_dashboard_continues()
     let mut terminal = dashboard_of(home.path(), &[]);
     let found = terminal.see("w Continue");
     assert!(found.contains("An earlier dashboard has left this run unfinished."), "{found}");
-    assert_eq!(steps(&found, '✓'), steps(&waiting, '✓'), "{found}");
-    assert_eq!(steps(&found, '✓').len(), 1, "{found}");
+    assert_eq!(steps(&waiting, '✓').len(), 1, "{waiting}");
+    assert!(steps(&found, '✓').is_empty() && found.contains("1  Start the broker"), "{found}");
 }
 
 #[test]

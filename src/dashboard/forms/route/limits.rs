@@ -27,15 +27,24 @@ pub(crate) fn of_plan(state: &State) -> Option<&WantedLimits> {
     state.route().wanted.as_ref().filter(|_| state.world.plan.as_ref().is_some_and(tries_limits))
 }
 
-/// Keeps the limits of the plan that the operator has just confirmed. This dashboard sends them without asking again.
+/// Keeps the limits of the plan that the operator has just confirmed. This dashboard sends them without asking again,
+/// unless they delete more than that plan.
 pub(crate) fn on_confirmed(state: &mut State, effects: &mut Effects) {
     let Some(WantedLimits { limits, .. }) = of_plan(state).filter(|wanted| wanted.is_sent).cloned() else { return };
     effects.push(Effect::Route(RouteTask::KeepLimits(limits.clone())));
-    let step = OutlineStep { cost: StepCost::of_limits(limits), ..OutlineStep::new(Task::Limit, String::new()) };
+    effects.push(Effect::Route(RouteTask::StayOpen));
+    let mut cleanup = StepCost::default();
+    let facts = state.view.dialogs.facts.iter();
+    let own = facts.filter(|facts| state.world.plan.as_ref().is_some_and(|shown| shown.hash == facts.hash));
+    cleanup.loss.entries.extend(own.flat_map(|facts| facts.loss.deleted_by_plan()).cloned());
+    let cost = StepCost { loss: cleanup.loss.clone(), ..StepCost::of_limits(limits) };
+    let step = OutlineStep { cost, ..OutlineStep::new(Task::Limit, String::new()) };
     let outline = Arc::new(Outline { steps: vec![step], ..Outline::default() });
     let route = &mut state.view.route;
     if route.run.as_ref().is_none_or(|active| active.is_for_limits) {
-        route.run = Some(ActiveRun { since: Some(state.now), ..ActiveRun::new(outline, true) });
+        let mut active = ActiveRun { since: Some(state.now), ..ActiveRun::new(outline, true) };
+        active.run.consent.spend(Task::Cleanup, &cleanup);
+        route.run = Some(active);
     }
 }
 

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use super::open::{follow_preview, open};
-use super::state::{ActiveRun, Phase, Preview, RouteEvent, RouteTask, RunEnd};
+use super::state::{ActiveRun, Phase, Preview, RouteEvent, RouteTask, RunEnd, TakenStep};
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
+use crate::check::step::NextStep;
 use crate::dashboard::effect::{Effect, Effects, Target};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::admin_state::LiveWork;
@@ -13,11 +14,12 @@ use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::verdict::HostVerdict;
 use crate::engine::JobOutcome;
-use crate::plan::{AdminRequest, PendingLimit, QuotaLimit, RunRecord, TakenStep};
+use crate::ops::ErrorCode;
+use crate::plan::{PendingLimit, RunRecord};
 use crate::present::facts::Presence;
 use crate::present::service::ServiceAction;
-use crate::route::consent::{Consent, Excess};
-use crate::route::run::{Decision, Run};
+use crate::route::consent::Consent;
+use crate::route::run::{Decision, Run, next_step};
 
 /// A running broker is checked again after this many ms, or after this many times what its last check took.
 const RECHECK_MS: i64 = 3_000;
@@ -31,15 +33,15 @@ pub(super) fn start(state: &mut State, outline: Arc<Outline>, effects: &mut Effe
     if !later.is_empty() {
         effects.push(Effect::Route(RouteTask::KeepLimits(later)));
     }
-    let titles: Vec<&str> = outline.steps.iter().map(|step| step.title.as_str()).collect();
+    let titles: Vec<&str> = outline.listed().map(|step| step.title.as_str()).collect();
     log(effects, Level::Note, format!("The route was confirmed: {}.", titles.join("; ")));
     let route = &mut state.view.route;
-    if route.end.take() == Some(RunEnd::Finished) {
-        route.taken.clear();
-    }
+    route.end = None;
+    route.taken.clear();
     route.run = Some(ActiveRun::new(Arc::clone(&outline), false));
     route.outline = Some(outline);
     state.view.hint = None;
+    effects.push(Effect::Route(RouteTask::StayOpen));
     save(state, effects);
     advance(state, effects);
 }
@@ -78,13 +80,20 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     if active.phase.step().is_some() || is_busy || !state.view.overlays.iter().all(is_route_or_help) {
         return;
     }
-    if world.logs.crash_loop().is_some() || state.must_stop() && !active.has_reached_start() {
+    follow_release(state, effects);
+    let Some(active) = &state.route().run else { return };
+    if active.run.awaits_supervisor(state.now) {
+        if !matches!(state.world.presence(), Some(Presence::Running { .. })) {
+            return;
+        }
+        state.world.logs.end_crash_loop(state.now);
+    } else if state.world.logs.crash_loop().is_some() || state.must_stop() && !active.has_reached_start() {
         if !active.is_for_limits {
             end_crash_loop(state, effects);
         }
         return;
     }
-    if matches!(world.presence(), Some(Presence::Running { .. })) {
+    if matches!(state.world.presence(), Some(Presence::Running { .. })) {
         follow_process(state, effects);
     }
     let Some(active) = &state.route().run else { return };
@@ -96,8 +105,8 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     };
     let first = outline.steps.first();
     if active.is_for_limits {
-        if first.is_some_and(|step| step.code.as_deref() == Some(PENDING_LIMIT)) {
-            take(state, &outline, effects);
+        if let Some(step) = first.filter(|step| step.code.as_deref() == Some(PENDING_LIMIT)) {
+            take(state, step, effects);
         } else if !outline.has(Task::Limit) {
             state.view.route.run = None;
         }
@@ -107,10 +116,10 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     // The banner needs a sample of the cluster, which can come seconds after the check's own answer.
     let cluster = &state.world.cluster;
     let awaits_sample = active.run.has_just_started(state.now) && (cluster.facts.is_none() || cluster.lost.is_some());
+    let due = next_step(report, &outline);
     note_awaited(state, first, effects);
     match decision {
-        Decision::Take => take(state, &outline, effects),
-        Decision::LiftQuota => lift_quota(state, effects),
+        Decision::Take => due.into_iter().for_each(|step| take(state, step, effects)),
         Decision::Wait => set_phase(state, Phase::Waiting),
         Decision::Watch(until) => set_phase(state, Phase::Watching(until)),
         Decision::Ask(halt) => end(state, RunEnd::Halted(halt), effects),
@@ -119,11 +128,26 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     }
 }
 
+/// Marks the start that the run waits for as done once a supervisor is about to make it. The check then names no start.
+fn follow_release(state: &mut State, effects: &mut Effects) {
+    let is_pending = |step: &NextStep| step.is_stop() || step.code.as_deref() == Some(ErrorCode::BrokerRunning.name());
+    let is_released = state.world.presence() == Some(&Presence::Down)
+        && state.world.logs.advice().is_some_and(|advice| is_pending(&advice.step));
+    let route = &mut state.view.route;
+    if is_released
+        && let Some(active) = &mut route.run
+        && let Some(start) = active.awaited.take_if(|step| step.task == Task::Start)
+    {
+        active.run.on_release(state.now);
+        add_taken(state, &start, None, effects);
+    }
+}
+
 /// No check of a crash loop lasts, so its stop rests on the confirmed outline.
 fn end_crash_loop(state: &mut State, effects: &mut Effects) {
     let Some(active) = &state.route().run else { return };
     match active.run.stop_of_loop() {
-        Ok(step) => take(state, &Outline { steps: vec![step], ..Outline::default() }, effects),
+        Ok(step) => take(state, &step, effects),
         Err(halt) => end(state, RunEnd::Halted(halt), effects),
     }
 }
@@ -166,11 +190,17 @@ fn note_awaited(state: &mut State, first: Option<&OutlineStep>, effects: &mut Ef
     }
 }
 
-fn take(state: &mut State, outline: &Outline, effects: &mut Effects) {
+fn take(state: &mut State, step: &OutlineStep, effects: &mut Effects) {
     let (can_run, verdict) = (state.can_start_and_stop(), HostVerdict::of(state).label);
-    let change = state.world.logs.advice().and_then(|advice| advice.step.change()).cloned();
-    let (Some(active), Some(step)) = (&mut state.view.route.run, outline.steps.first()) else { return };
+    let advised = state.world.logs.advice().and_then(|advice| advice.step.change()).cloned();
+    let Some(active) = &mut state.view.route.run else { return };
     let consent = Box::new(active.run.consent.clone());
+    let limits = consent.limits_to_set(&step.cost.limits);
+    let change = match advised {
+        Some(request) if limits == step.cost.limits => Some(request),
+        _ if limits.is_empty() => None,
+        _ => Some(PendingLimit::request(&limits)),
+    };
     let task = match (step.task, change) {
         (Task::Stop | Task::Start, _) if !can_run => {
             (active.phase, active.awaited) = (Phase::Waiting, Some(step.clone()));
@@ -178,33 +208,19 @@ fn take(state: &mut State, outline: &Outline, effects: &mut Effects) {
         }
         (Task::Stop, _) => RouteTask::Service(ServiceAction::Stop, verdict.to_owned()),
         (Task::Start, _) => RouteTask::Service(ServiceAction::Start, verdict.to_owned()),
-        (_, Some(request)) => {
-            // A limit that would be lower by now is set as it was shown.
-            let shown = consent.limits_for(&step.cost.limits);
-            let is_lower = matches!(consent.excess(step, &step.cost), Some(Excess::Limit(_)));
-            let request = if is_lower && !shown.is_empty() { PendingLimit::request(&shown) } else { request };
-            RouteTask::PlanChange { step: Box::new(step.clone()), consent, request }
-        }
+        (_, Some(request)) => RouteTask::PlanChange { step: Box::new(step.clone()), consent, request },
         (_, None) => RouteTask::PlanOffline(Box::new(step.clone()), consent),
     };
     active.phase = Phase::Preparing(step.clone());
     effects.push(Effect::Route(task));
 }
 
-fn lift_quota(state: &mut State, effects: &mut Effects) {
-    let Some(active) = &mut state.view.route.run else { return };
-    let step = OutlineStep::new(Task::LiftQuota, "Lift the quota".to_owned());
-    let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Restore }.into();
-    let consent = Box::new(active.run.consent.clone());
-    active.phase = Phase::Preparing(step.clone());
-    effects.push(Effect::Route(RouteTask::PlanChange { step: Box::new(step), consent, request }));
-}
-
 pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effects) {
     let route = &mut state.view.route;
     match event {
         RouteEvent::Found(record) => {
-            (route.taken, route.spared, route.end) = (record.taken, record.spared, Some(RunEnd::Interrupted));
+            route.spared = record.spared;
+            route.end = Some(RunEnd::Interrupted);
             if state.view.overlays.is_empty() {
                 open(state, None, effects);
             }
@@ -268,7 +284,9 @@ fn begin(state: &mut State, cost: StepCost, hash: &str) -> Option<OutlineStep> {
     let active = state.view.route.run.as_mut()?;
     let Phase::Preparing(step) = &active.phase else { return None };
     let mut step = OutlineStep { cost, ..step.clone() };
-    if !step.cost.limits.is_empty() && step.cost.limits != active.phase.step()?.cost.limits {
+    let settings = |step: &OutlineStep| step.cost.limits.iter().map(|limit| limit.set.clone()).collect::<Vec<_>>();
+    if !step.cost.limits.is_empty() && settings(&step) != settings(active.phase.step()?) {
+        step.effect.clear();
         step.title = crate::present::text::capitalized(&crate::present::route::limits_title(&step.cost.limits));
     }
     active.phase = Phase::Applying(step.clone(), hash.to_owned());
@@ -284,7 +302,7 @@ fn finish_step(state: &mut State) -> Option<OutlineStep> {
     Some(step)
 }
 
-/// Takes the outcome of a job, also of one that an earlier dashboard has started.
+/// Takes the outcome of a job.
 pub(crate) fn on_job_ended(state: &mut State, hash: &str, outcome: &JobOutcome, effects: &mut Effects) {
     let failure = match outcome {
         JobOutcome::Done | JobOutcome::DoneButLeft { .. } => None,
@@ -314,8 +332,6 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, e
         state.view.route.run = None;
     } else if let (Some(step), None) = (step, job) {
         add_taken(state, &step, None, effects);
-    } else {
-        save(state, effects);
     }
     // The end of a job is followed by a check in any case.
     if job.is_none() {
@@ -327,8 +343,10 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, e
 fn add_taken(state: &mut State, step: &OutlineStep, running_plan: Option<String>, effects: &mut Effects) {
     let route = &mut state.view.route;
     route.taken.push(TakenStep { title: step.title.clone(), effect: step.effect.clone(), running_plan });
-    if let Some(outline) = route.outline.as_mut().filter(|it| it.steps.first().is_some_and(|it| it.task == step.task)) {
-        Arc::make_mut(outline).steps.remove(0);
+    if let Some(outline) = &mut route.outline
+        && let Some(at) = outline.steps.iter().position(|listed| listed.task == step.task)
+    {
+        Arc::make_mut(outline).steps.remove(at);
     }
     log(effects, Level::Note, format!("Step {} of the route: {}.", route.taken.len(), step.title));
     save(state, effects);
@@ -346,7 +364,7 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
     let level = if matches!(how, RunEnd::Finished | RunEnd::Stopped) { Level::Note } else { Level::Warn };
     log(effects, level, text.clone());
     if active.is_for_limits {
-        return state.view.tell(level, format!("The new limit was not sent. {text}"), state.now);
+        return state.view.tell(level, format!("The new limit was not sent. {text} Press R to review it."), state.now);
     }
     if level == Level::Note {
         effects.push(Effect::Route(RouteTask::Save(None)));
@@ -356,13 +374,13 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
         effects.push(Effect::Route(RouteTask::CheckAgain));
     }
     let is_hidden = state.view.overlays.is_empty();
+    let has_more_to_say = how != RunEnd::Finished || state.has_temporary_quota();
     let route = &mut state.view.route;
-    if is_hidden && how == RunEnd::Finished {
+    if is_hidden && !has_more_to_say {
         route.taken.clear();
         return state.view.tell(level, text, state.now);
     }
     route.end = Some(how);
-    route.has_left_quota = active.run.has_quota();
     if is_hidden {
         open(state, None, effects);
         effects.push(Effect::DrainInput);
@@ -372,7 +390,7 @@ fn end(state: &mut State, how: RunEnd, effects: &mut Effects) {
 
 fn save(state: &State, effects: &mut Effects) {
     let route = state.route();
-    let record = RunRecord { at: state.now.0, taken: route.taken.clone(), spared: route.spared.clone() };
+    let record = RunRecord { at: state.now.0, spared: route.spared.clone() };
     effects.push(Effect::Route(RouteTask::Save(Some(record))));
 }
 

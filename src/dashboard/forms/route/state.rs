@@ -7,7 +7,7 @@ use crate::check::outline::{Outline, OutlineStep, StepCost};
 use crate::dashboard::forms::plan::admin_state::CheckedPlan;
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::state::advice::PlanFacts;
-use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan, RunRecord, TakenStep};
+use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan, RunRecord};
 use crate::present::service::ServiceAction;
 use crate::route::consent::Consent;
 use crate::route::run::{Halt, Run};
@@ -19,15 +19,21 @@ pub(crate) struct RouteView {
     /// The newest outline without the steps that were taken since. It stays during a check.
     pub(crate) outline: Option<Arc<Outline>>,
     pub(crate) spared: BTreeSet<String>,
-    /// The steps that this dashboard or an earlier one has taken.
+    /// The steps that the current or the last run has taken.
     pub(crate) taken: Vec<TakenStep>,
     pub(crate) run: Option<ActiveRun>,
     pub(crate) end: Option<RunEnd>,
-    /// Whether the last run has ended before it could lift its quota.
-    pub(crate) has_left_quota: bool,
     pub(crate) preview: Preview,
     /// The limits of the retention form, while its cleanup is being reviewed.
     pub(crate) wanted: Option<WantedLimits>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct TakenStep {
+    pub(crate) title: String,
+    pub(crate) effect: String,
+    /// The hash of its plan, while its job is running.
+    pub(crate) running_plan: Option<String>,
 }
 
 /// The state of the outline while the broker must be stopped first.
@@ -139,8 +145,10 @@ pub(crate) enum RouteTask {
     Service(ServiceAction, String),
     KeepLimits(Vec<PendingLimit>),
     ForgetLimits(Vec<String>),
-    /// Stores how far the run has come, or that it has ended.
+    /// Stores that a run is under way, or that it has ended.
     Save(Option<RunRecord>),
+    /// Keeps `kubectl krescue` from replacing this dashboard, which has a confirmation now.
+    StayOpen,
 }
 
 #[derive(Debug)]

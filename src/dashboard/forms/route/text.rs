@@ -30,6 +30,10 @@ fn halt_text(halt: &Halt) -> String {
         Halt::Beyond(Excess::Decision(partition)) => format!("the scan has found damage in {partition}"),
         Halt::Beyond(Excess::File(path)) => format!("it would also delete {}", path.display()),
         Halt::Beyond(Excess::Limit(topic)) => format!("topic {topic} needs a limit that you have not confirmed"),
+        Halt::Beyond(Excess::NotCounted(topic)) => {
+            format!("your confirmation did not include what the limit of {topic} deletes")
+        }
+        Halt::Beyond(Excess::Quota) => "the quota would have to be lower than you have confirmed".to_owned(),
         Halt::Beyond(Excess::Backup) => "there is no longer room for a backup".to_owned(),
         Halt::Beyond(Excess::Step) => "it needs a step that you have not confirmed".to_owned(),
     }

@@ -34,7 +34,8 @@ pub(crate) fn obstacle(state: &State) -> Option<String> {
 /// Returns the outline if a run would have something to do in it.
 pub(crate) fn runnable(state: &State) -> Option<&Arc<Outline>> {
     let has_work = |outline: &&Arc<Outline>| {
-        outline.steps.iter().any(|step| step.task.is_plan() || matches!(step.task, Task::Stop | Task::Start))
+        let mut reached = outline.steps.iter().take_while(|step| step.uncounted().next().is_none());
+        reached.any(|step| step.task.is_plan() || matches!(step.task, Task::Stop | Task::Start))
     };
     state.route().current().filter(has_work).filter(|_| state.route_run().is_none())
 }
@@ -72,7 +73,7 @@ pub(crate) fn on_action(state: &mut State, mut form: RouteForm, action: &Action,
 }
 
 fn on_steps_action(state: &mut State, form: &mut RouteForm, action: &Action, effects: &mut Effects) {
-    let count = state.route().outline.as_ref().map_or(0, |outline| outline.steps.len());
+    let count = state.route().outline.as_ref().map_or(0, |outline| outline.listed().count());
     let is_running = state.route_run().is_some();
     match action {
         Action::Enter | Action::Choose('d') if count > 0 => form.page = Page::Details(0),
@@ -127,7 +128,7 @@ fn answer(state: &mut State, mut question: Question, action: &Action, effects: &
 /// Opens the first step by itself.
 fn take_first(state: &mut State, form: RouteForm, effects: &mut Effects) {
     let first = state.route().current().and_then(|outline| outline.steps.first()).map(|step| step.task);
-    close(state);
+    leave(state, effects);
     match first {
         Some(Task::Stop) => service::update::open_service(state, ServiceAction::Stop, effects),
         Some(Task::Start) => service::update::open_service(state, ServiceAction::Start, effects),
@@ -159,9 +160,12 @@ fn toggle_spared(state: &mut State, topic: &str, effects: &mut Effects) {
 fn leave(state: &mut State, effects: &mut Effects) {
     let is_over = state.route().end == Some(RunEnd::Finished)
         || state.route().end.is_some() && state.route().current().is_some() && runnable(state).is_none();
+    let route = &mut state.view.route;
+    if route.end.is_some() {
+        route.taken.clear();
+    }
     if is_over {
-        let route = &mut state.view.route;
-        (route.taken, route.end) = (Vec::new(), None);
+        route.end = None;
         effects.push(Effect::Route(RouteTask::Save(None)));
     }
     close(state);

@@ -30,8 +30,7 @@ use crate::plan::Class;
 use crate::present::facts::Presence;
 use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::route::{hint_text, risk, totals};
-use crate::present::text::{duration, percent};
-use crate::route::consent::may_slow_producers;
+use crate::present::text::{duration, percent, with_period};
 use crate::terms::GlobalOptions;
 
 const WIDTH: u16 = 100;
@@ -55,7 +54,7 @@ struct Row {
 pub(crate) fn dialog(form: &RouteForm, state: &State, theme: &Theme, screen: Rect) -> Dialog {
     let route = state.route();
     let outline = form.question.as_ref().map(|question| &question.outline).or(route.current()).map(|it| &**it);
-    match (&form.page, outline.and_then(|outline| outline.steps.get(form.cursor))) {
+    match (&form.page, outline.and_then(|outline| outline.listed().nth(form.cursor))) {
         (Page::Topics(topics, cursor), _) => spare(topics, *cursor, state, theme),
         (Page::Details(scroll), Some(step)) => details(step, *scroll, state, theme),
         _ => steps(form, outline, state, theme, screen),
@@ -98,6 +97,9 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
     for total in &lines {
         add_line(&mut dialog, total, state, theme);
     }
+    if let Some(action) = advice_after_route(outline, state) {
+        add_line(&mut dialog, &line("Next", Tone::Plain, format!("Press R to {}", with_period(&action))), state, theme);
+    }
     dialog.essential = dialog.body.len();
     if let Some(outline) = outline.filter(|_| active.is_none()) {
         add_remarks(&mut dialog, outline, state, theme);
@@ -112,16 +114,20 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
     dialog
 }
 
+/// Returns the plan that krescue proposes once no run has anything left to do. It has its own confirmation.
+fn advice_after_route(outline: Option<&Outline>, state: &State) -> Option<String> {
+    if state.route_run().is_some() || !outline?.steps.is_empty() {
+        return None;
+    }
+    state.world.logs.advice()?.opens()?.action()
+}
+
 fn add_line(dialog: &mut Dialog, line: &PlanLine, state: &State, theme: &Theme) {
     let short = PlanLine { text: with_dir_labels(&state.world, &line.text), ..line.clone() };
     add_aligned(&mut dialog.body, &short, LABEL_WIDTH, theme);
 }
 
 fn add_remarks(dialog: &mut Dialog, outline: &Outline, state: &State, theme: &Theme) {
-    if may_slow_producers(outline) && outline.has(Task::Start) && !outline.has(Task::Quota) {
-        let text = "If a volume fills too fast, the run slows the producers for a while.";
-        add_line(dialog, &line("Also", Tone::Plain, text), state, theme);
-    }
     for hint in &outline.hints {
         add_line(dialog, &line("Hint", Tone::Plain, hint_text(hint, &GlobalOptions::NONE).0), state, theme);
     }
@@ -145,18 +151,39 @@ fn rows(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &Them
             progress: job.filter(|(plan, _)| Some(*plan) == taken.running_plan.as_ref()).map(|(_, done)| done),
         });
     }
-    let has_current = state.route().taken.iter().any(|taken| taken.running_plan.is_some());
-    for (index, step) in outline.iter().flat_map(|outline| &outline.steps).enumerate() {
-        let is_running = state.route_run().is_some();
-        let is_selected = index == form.cursor && form.question.is_none() && !is_running;
+    let consent = state.route_run().map(|active| &active.run.consent);
+    let mut steps: Vec<&OutlineStep> = outline.iter().flat_map(|outline| outline.listed()).collect();
+    let first = outline.and_then(|outline| outline.steps.first());
+    let mut is_waiting = consent.is_some() && first.is_some_and(|step| step.task == Task::Wait);
+    // Until a started broker has a process, the check shows no step that follows the start.
+    if let Some(active) = state.route_run()
+        && active.run.has_started()
+        && state.world.presence() == Some(&Presence::Down)
+    {
+        steps = active.run.consent.shown().after_start().filter(|step| step.task != Task::Wait).collect();
+        is_waiting = true;
+    }
+    if let Some(last) = rows.last_mut().filter(|_| is_waiting) {
+        (last.mark, last.style) = (current(), theme.title);
+    }
+    let has_current = is_waiting || state.route().taken.iter().any(|taken| taken.running_plan.is_some());
+    for (index, step) in steps.into_iter().enumerate() {
+        let is_selected = index == form.cursor && form.question.is_none() && consent.is_none();
+        let is_confirmed = consent.map(|consent| consent.unconfirmed(step).is_none());
         let (mut mark, mut style) = row_mark(is_selected, theme);
-        if is_running && index == 0 && !has_current {
+        if is_confirmed == Some(true) && index == 0 && !has_current {
             (mark, style) = (current(), theme.title);
         } else if step.cost.class == Class::C && !is_selected {
             style = theme.danger;
         }
         let is_by_hand = matches!(step.task, Task::Stop | Task::Start) && !state.can_start_and_stop();
-        let effect = if is_by_hand && step.effect.is_empty() { "by hand".to_owned() } else { step.effect.clone() };
+        let effect = if is_confirmed == Some(false) && step.task.is_plan() {
+            "not confirmed".to_owned()
+        } else if is_by_hand && step.effect.is_empty() {
+            "by hand".to_owned()
+        } else {
+            step.effect.clone()
+        };
         rows.push(Row { mark, title: short(&step.title), effect, style, progress: None });
     }
     rows
@@ -198,15 +225,16 @@ fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
     if let Some(active) = state.route_run() {
         let (text, style) = run_text(active, state, theme);
         dialog.pinned.text(text, style);
+        if state.has_temporary_quota() {
+            dialog.pinned.text("A quota is slowing the producers.", theme.warn);
+        }
         return;
     }
     if let Some(end) = &state.route().end {
         let style = if *end == RunEnd::Finished { theme.good } else { theme.warn };
         dialog.pinned.text(with_dir_labels(&state.world, &end.text()), style);
-        if state.route().has_left_quota {
-            dialog
-                .pinned
-                .text("The run has left its quota on all producers. To lift it, close this and press U.", style);
+        if state.has_temporary_quota() {
+            dialog.pinned.text("A quota still slows the producers. To lift it, close this and press U.", style);
         }
     }
     if let Some(why) = obstacle(state).filter(|_| runnable(state).is_some()) {
@@ -216,7 +244,7 @@ fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
 
 fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style) {
     let text = match (&active.phase, &active.awaited) {
-        (Phase::Waiting, Some(step)) => return (format!("The run waits for you. {}", step_text(step)), theme.warn),
+        (Phase::Waiting, Some(step)) => return (operator_text(step, state), theme.warn),
         (Phase::Preparing(step), _) if step.task.is_plan() => "Planning the step.".to_owned(),
         (Phase::Preparing(_), _) => "Running the command of the service.".to_owned(),
         (Phase::Applying(..), _) => "Applying the plan.".to_owned(),
@@ -231,27 +259,33 @@ fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style)
             checking_text(state)
         }
         _ => match state.route().outline.as_ref().and_then(|outline| outline.steps.first()) {
-            Some(step) if step.task == Task::Outside => format!("The run waits. {}", step_text(step)),
+            Some(step) if step.task == Task::Outside => return (operator_text(step, state), theme.warn),
+            Some(step) if step.task == Task::Wait => with_period(&step.title.replacen("Wait", "Waiting", 1)),
             _ => "Waiting for Kafka.".to_owned(),
         },
     };
     (text, theme.busy)
 }
 
-fn step_text(step: &OutlineStep) -> String {
-    step.details.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join(" ")
+fn operator_text(step: &OutlineStep, state: &State) -> String {
+    let details: Vec<&str> = step.details.iter().map(|(_, text)| text.as_str()).collect();
+    let is_by_hand = step.task == Task::Start && !state.can_start_and_stop();
+    let place = if is_by_hand { " Keep this open, and use another terminal." } else { "" };
+    format!("The run waits for you.{place} {}", details.join(" "))
 }
 
 fn keys(outline: Option<&Outline>, state: &State) -> Vec<KeyHint> {
     if state.route_run().is_some() {
         return vec![KeyHint::new("t", "Stop after this step"), KeyHint::new("Esc", "Hide")];
     }
-    let has_steps = outline.is_some_and(|outline| !outline.steps.is_empty());
+    let has_steps = outline.is_some_and(|outline| outline.listed().next().is_some());
     let can_run = runnable(state).is_some() && obstacle(state).is_none();
-    let run_label = if state.route().taken.is_empty() { "Run all" } else { "Continue" };
+    let run_label =
+        if state.route().end.as_ref().is_none_or(|end| *end == RunEnd::Finished) { "Run all" } else { "Continue" };
     let keys = [
         can_run.then_some(KeyHint::new("w", run_label)),
         has_steps.then_some(KeyHint::new("R", "Next step only")),
+        advice_after_route(outline, state).map(|_| KeyHint::new("R", "Next step")),
         has_steps.then_some(KeyHint::new("Enter", "Inspect")),
         (!topics(state).is_empty()).then_some(KeyHint::new("x", "Spare a topic")),
         Some(CLOSE),

@@ -10,8 +10,8 @@ use crate::dashboard::forms::route::state::{RouteEvent, RunEnd};
 use crate::dashboard::state::advice::PlanFacts;
 use crate::disk::pool_of;
 use crate::engine::EarlierScan;
-use crate::host::{Candidate, Host, HostAccess};
-use crate::ops::next_step::cost;
+use crate::host::{Host, HostAccess};
+use crate::ops::next_step::{cost, limit_loss};
 use crate::ops::offline::prepare::{self, Planner, Purpose, Unobserved};
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{PreparedPlan, gate};
@@ -19,7 +19,7 @@ use crate::ops::preflight::stop::check_shutdown;
 use crate::ops::service::control;
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::RowName;
-use crate::plan::{ChangeRequest, RecoveryPlan};
+use crate::plan::{ChangeRequest, PendingLimit, RecoveryPlan};
 use crate::present::confirm::Phrase;
 use crate::present::offline::has_work;
 use crate::present::service::{ServiceAction, ServiceOrder, stop_phrase};
@@ -88,18 +88,24 @@ impl OfflineStep {
 /// Plans a step that changes the running cluster.
 pub(crate) fn plan_change(
     context: &Context,
-    candidate: Option<Candidate>,
+    host: &Host,
     request: &ChangeRequest,
     step: &OutlineStep,
     consent: &Consent,
 ) -> RouteEvent {
-    let planned = with_cluster(context, candidate, async |live| {
+    let limits = PendingLimit::of(request, true);
+    let mut recounted = None;
+    if limits.iter().any(PendingLimit::deletes_records) {
+        let host = host.at(context, HostAccess::DASHBOARD).refreshed();
+        recounted = Some(limit_loss::recount(context, &host, limits, &consent.log_ends()));
+    }
+    let planned = with_cluster(context, Some(host.candidate.clone()), async |live| {
         let route = live.route(context);
         let plan = route.plan(request).await?;
         if plan.changes_nothing() {
             return Ok(RouteEvent::Needless);
         }
-        let cost = cost::of_admin(&plan, request);
+        let cost = recounted.unwrap_or_else(|| cost::of_admin(&plan, request));
         if let Some(excess) = consent.excess(step, &cost) {
             return Ok(halted(excess));
         }

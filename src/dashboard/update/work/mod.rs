@@ -28,7 +28,7 @@ use crate::present::facts::Presence;
 use crate::present::offline::reached_hand_over;
 use crate::terms::Timestamp;
 
-const LIMIT_WAITS: &str = "krescue sends the limit once the broker answers.";
+const LIMIT_WAITS: &str = "krescue sends the limit once the broker answers, and asks first if it deletes more.";
 
 /// Handles an event of a scan, a plan or a job.
 pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {

@@ -1,6 +1,4 @@
-//! What a route leaves for later: the limits that wait for the broker, and the progress of an unfinished run.
-
-use std::fs;
+//! What a route leaves for later: the limits that wait for the broker, and the mark of an unfinished run.
 
 use serde_json::Value;
 use test_support::program::open_terminal;
@@ -52,28 +50,15 @@ fn dashboard_with(host: &str, text: &str) -> String {
 
 #[test]
 #[ignore = "slow"]
-fn an_unfinished_run_can_be_continued() {
+fn an_unfinished_run_can_be_continued_without_its_earlier_steps() {
     if inside_offline() {
         for archive in archives_since("4f241081", "route") {
             for host in ["waiting", "working"] {
                 restore_run(&archive, host);
-                let released = taken_steps(archive.text(&format!("expected/{host}.txt")));
-                assert_eq!(released.len(), 1);
-                assert_eq!(taken_steps(&dashboard_with(host, "w Continue")), released);
+                assert_eq!(taken_steps(archive.text(&format!("expected/{host}.txt"))).len(), 1);
+                let screen = dashboard_with(host, "w Continue");
+                assert!(screen.contains("left this run unfinished") && taken_steps(&screen).is_empty(), "{screen}");
             }
-        }
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_step_that_was_running_counts_as_taken_only_with_its_job() {
-    if inside_offline() {
-        for archive in archives_since("4f241081", "route") {
-            restore_run(&archive, "working");
-            fs::remove_dir_all(folder("working").join("state/jobs")).unwrap();
-            let screen = dashboard_with("working", "left this run unfinished");
-            assert!(taken_steps(&screen).is_empty(), "{screen}");
         }
     }
 }
