@@ -11,7 +11,7 @@ use crate::engine::{Confirmed, LiveStore};
 use crate::ops::admin::MoveEnd;
 use crate::ops::admin::apply::{AppliedPlan, restore_command};
 use crate::ops::admin::freed::AppliedChange;
-use crate::ops::admin::next_step::{step, trial};
+use crate::ops::admin::next_step::step;
 use crate::ops::admin::route::{Route, find_plan, in_broker_paths, other_command, store_plan};
 use crate::ops::admin::workflow::{client_options, krescue_command};
 use crate::ops::cluster::connection::BlockingClient;
@@ -195,7 +195,7 @@ impl<'a> AdminRun<'a> {
             return Err(error);
         }
         let is_stale = error.code == ErrorCode::PlanStale;
-        let again = |it: &AdminRequest| self.live.run(trial(self.context, &self.live.client, it));
+        let again = |it: &AdminRequest| self.live.run(self.route().passing_plan(it.clone().into()));
         let next = if self.request.filter(|_| is_stale).and_then(again).is_some() {
             let code = Some(error.code.name());
             step(self.context, "make the plan again", &self.arguments, code)

@@ -15,10 +15,10 @@ use kafka_protocol::messages::{
     SaslHandshakeResponse,
 };
 use kafka_protocol::messages::{
-    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, DescribeTransactionsRequest,
-    DescribeTransactionsResponse, ElectLeadersRequest, ElectLeadersResponse, ListPartitionReassignmentsRequest,
-    ListPartitionReassignmentsResponse, ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersRequest,
-    WriteTxnMarkersResponse,
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ConsumerGroupDescribeRequest,
+    ConsumerGroupDescribeResponse, DescribeTransactionsRequest, DescribeTransactionsResponse, ElectLeadersRequest,
+    ElectLeadersResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
+    ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
 
@@ -210,6 +210,35 @@ api!(DescribeGroupsRequest => DescribeGroupsResponse, 15, "DescribeGroups", 5, &
     ])),
 ]);
 
+const GROUP_ASSIGNMENT: Field = all(Struct(&[all(Array(&[all(Fixed(16)), TEXT, INTS]))]));
+
+api!(ConsumerGroupDescribeRequest => ConsumerGroupDescribeResponse, 69, "ConsumerGroupDescribe", 0, &[
+    INT,
+    all(Array(&[
+        SHORT,
+        TEXT,
+        TEXT,
+        TEXT,
+        INT,
+        INT,
+        TEXT,
+        all(Array(&[
+            TEXT,
+            TEXT,
+            TEXT,
+            INT,
+            TEXT,
+            TEXT,
+            all(Texts),
+            TEXT,
+            GROUP_ASSIGNMENT,
+            GROUP_ASSIGNMENT,
+            since(1, Fixed(1)),
+        ])),
+        INT,
+    ])),
+]);
+
 api!(FindCoordinatorRequest => FindCoordinatorResponse, 10, "FindCoordinator", 3, &[
     since(1, Fixed(4)),
     between(0, 3, Fixed(2)),
@@ -342,6 +371,7 @@ pub fn decode_any(key: i16, version: i16, frame: &[u8]) -> Result<(), super::mes
         of::<ListGroupsRequest>(),
         of::<OffsetFetchRequest>(),
         of::<DescribeGroupsRequest>(),
+        of::<ConsumerGroupDescribeRequest>(),
         of::<FindCoordinatorRequest>(),
         of::<OffsetCommitRequest>(),
         of::<DescribeAclsRequest>(),

@@ -22,6 +22,7 @@ impl Effect {
             _ if A::NAME.starts_with("Describe") || A::NAME.starts_with("List") => Self::Reads,
             Ok(
                 ApiKey::ApiVersions
+                | ApiKey::ConsumerGroupDescribe
                 | ApiKey::Metadata
                 | ApiKey::Fetch
                 | ApiKey::FindCoordinator

@@ -113,7 +113,10 @@ impl ConfigKey {
     /// The topic setting `remote.log.copy.disable`. The default is `false`.
     pub(crate) const REMOTE_LOG_COPY_DISABLE: Self =
         Self { topic: "remote.log.copy.disable", broker: &[], default: "false" };
-    /// Topic settings that krescue shows but does not base decisions on. The default is empty if it differs between
+    /// The topic setting `max.message.bytes`. The default is 12 bytes more than 1 MiB.
+    pub(crate) const MAX_MESSAGE_BYTES: Self =
+        Self { topic: "max.message.bytes", broker: &[("message.max.bytes", Same)], default: "1048588" };
+    /// Topic settings that krescue shows, but that do not decide what Kafka keeps. The default is empty if it differs between
     /// releases since 3.7.
     pub(crate) const OTHERS: &'static [Self] = &[
         Self { topic: "compression.type", broker: &[("compression.type", Same)], default: "producer" },
@@ -123,7 +126,7 @@ impl ConfigKey {
             default: "9223372036854775807",
         },
         Self { topic: "flush.ms", broker: &[("log.flush.interval.ms", Same)], default: "9223372036854775807" },
-        Self { topic: "max.message.bytes", broker: &[("message.max.bytes", Same)], default: "1048588" },
+        Self::MAX_MESSAGE_BYTES,
         Self {
             topic: "message.timestamp.type",
             broker: &[("log.message.timestamp.type", Same)],

@@ -64,12 +64,6 @@ impl SettingsTable {
         settings.any(|it| it.name == "message.timestamp.type" && it.in_force.value == "LogAppendTime")
     }
 
-    /// Returns the size of the largest batch that a topic accepts, if the setting is a number.
-    pub(crate) fn max_message_bytes(&self, topic: &str) -> Option<u64> {
-        let setting = self.of(topic).into_iter().find(|it| it.name == "max.message.bytes")?;
-        setting.in_force.value.parse().ok()
-    }
-
     /// Returns the settings of a topic, sorted by source (topic overrides first) and then by name. Overrides of keys
     /// that krescue does not know are included.
     pub fn of(&self, topic: &str) -> Vec<EffectiveSetting> {

@@ -114,6 +114,18 @@ pub struct InvalidConfig {
     pub origin: ConfigSource,
 }
 
+/// The broker setting that limits what a follower fetches from a partition at once. It cannot be set dynamically.
+pub(crate) const REPLICA_FETCH_MAX_BYTES: &str = "replica.fetch.max.bytes";
+/// The result of [`min_segment_bytes`] for Kafka's defaults, which is the default of `max.message.bytes`.
+pub(crate) const DEFAULT_MIN_SEGMENT_BYTES: u64 = 1_048_588;
+
+/// Returns the lowest valid `segment.bytes`. A setting that is `None` has Kafka's default.
+///
+/// Kafka refuses an append that is larger than a segment: a producer's batch, or all that a follower has fetched at once.
+pub(crate) fn min_segment_bytes(max_message_bytes: Option<u64>, replica_fetch_max_bytes: Option<u64>) -> u64 {
+    max_message_bytes.unwrap_or(DEFAULT_MIN_SEGMENT_BYTES).max(replica_fetch_max_bytes.unwrap_or(1 << 20))
+}
+
 /// The settings of a log.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct LogConfig {
@@ -123,6 +135,8 @@ pub struct LogConfig {
     pub segment_index_bytes: LogConfigValue<i32>,
     /// The maximum size of a segment, in bytes.
     pub segment_bytes: LogConfigValue<i32>,
+    /// The lowest `segment.bytes` with which the log still takes every append.
+    pub min_segment_bytes: u64,
     /// Whether new segments are created at their full size.
     pub preallocate: LogConfigValue<bool>,
     /// The time after a segment's first record at which Kafka rolls it, in ms.
@@ -169,6 +183,10 @@ impl LogConfig {
             index_interval_bytes: at.get(ConfigKey::INDEX_INTERVAL_BYTES, int(0, i32::MAX))?,
             segment_index_bytes: at.get(ConfigKey::SEGMENT_INDEX_BYTES, int(4, i32::MAX))?,
             segment_bytes,
+            min_segment_bytes: min_segment_bytes(
+                at.find(ConfigKey::MAX_MESSAGE_BYTES).text.trim().parse().ok(),
+                levels.server_properties.get(REPLICA_FETCH_MAX_BYTES).and_then(|text| text.trim().parse().ok()),
+            ),
             preallocate: at.get(ConfigKey::PREALLOCATE, boolean)?,
             segment_ms: at.get(ConfigKey::SEGMENT_MS, long(1))?,
             segment_jitter_ms: at.get(ConfigKey::SEGMENT_JITTER_MS, long(0))?,
@@ -196,6 +214,7 @@ impl Default for LogConfig {
             index_interval_bytes: built_in(ConfigKey::INDEX_INTERVAL_BYTES, 4096),
             segment_index_bytes: built_in(ConfigKey::SEGMENT_INDEX_BYTES, 10 << 20),
             segment_bytes: built_in(ConfigKey::SEGMENT_BYTES, 1 << 30),
+            min_segment_bytes: DEFAULT_MIN_SEGMENT_BYTES,
             preallocate: built_in(ConfigKey::PREALLOCATE, false),
             segment_ms: built_in(ConfigKey::SEGMENT_MS, 604_800_000),
             segment_jitter_ms: built_in(ConfigKey::SEGMENT_JITTER_MS, 0),

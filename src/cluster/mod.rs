@@ -33,6 +33,7 @@ pub use image::MetadataImage;
 pub(crate) use image::image_of;
 pub(crate) use image::{BrokerImage, TopicImage};
 pub use log_config::{CleanupPolicy, ConfigLevels, ConfigPhase, ConfigSource, LogConfig, LogConfigValue};
+pub(crate) use log_config::{DEFAULT_MIN_SEGMENT_BYTES, REPLICA_FETCH_MAX_BYTES, min_segment_bytes};
 pub(crate) use log_config::{InvalidConfig, ReportedConfig};
 pub use metadata_dir::{FoldedDir, fold_dir};
 pub(crate) use misplaced::{misplaced_broker_keys, misplaced_keys};

@@ -53,7 +53,7 @@ pub(crate) use admin::{
     MOVE_THROTTLE, MirrorBelow, NothingFreed, Pace, PendingLimit, PlanFormat, ProducerQuotas, QUOTA_PLUGIN,
     QuotaChange, QuotaEnforcer, QuotaLevel, QuotaLimit, Reassignment, RecordsTo, ReplicaMove, ReplicaMoves,
     ReplicaOrder, ReplicaSize, Retained, SavedCommit, TimeKept, TopicLimits, TransactionAbort, abort_command,
-    freed_by_broker, kafka_abort_command, parse_cuts, parse_topic_setting, share_of,
+    freed_by_broker, is_cordoned, kafka_abort_command, parse_cuts, parse_topic_setting, share_of,
 };
 pub(crate) use backup::{BackupFit, Headroom, SpaceLimit, WayBack};
 pub(crate) use cold_start::{

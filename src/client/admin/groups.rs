@@ -1,21 +1,22 @@
-//! Reads consumer groups, their members and their committed offsets (`ListGroups`, `DescribeGroups`, `FindCoordinator`,
-//! `OffsetFetch`).
+//! Reads consumer groups, their members and their committed offsets (`ListGroups`, `DescribeGroups`,
+//! `ConsumerGroupDescribe`, `FindCoordinator`, `OffsetFetch`).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kafka_protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
 use kafka_protocol::messages::{
-    DescribeGroupsRequest, FindCoordinatorRequest, FindCoordinatorResponse, GroupId, ListGroupsRequest,
-    OffsetFetchRequest, TopicName,
+    ConsumerGroupDescribeRequest, DescribeGroupsRequest, FindCoordinatorRequest, FindCoordinatorResponse, GroupId,
+    ListGroupsRequest, OffsetFetchRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic;
 use crate::client::cluster::{Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
+use crate::format::Cursor;
 use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 
 /// The first version of `OffsetFetch` that asks for several groups at once.
@@ -35,6 +36,16 @@ pub struct ListedGroup {
     /// Kafka's name of the group state, such as `Empty`. `None` before Kafka 2.6.
     pub state: Option<String>,
 }
+
+impl ListedGroup {
+    /// Older brokers report no state, but they reject a commit for a group with members.
+    fn has_members(&self) -> bool {
+        !matches!(self.state.as_deref(), None | Some("Empty" | "Dead" | ""))
+    }
+}
+
+/// The topics that the members of each group subscribe to; `None` if they are unknown.
+pub(crate) type Subscriptions = BTreeMap<String, Option<BTreeSet<String>>>;
 
 /// The groups of several brokers. A broker that fails does not hide the groups of the others.
 #[derive(Debug, Default)]
@@ -69,6 +80,17 @@ fn check_partition_error(code: i16, group: &str, topic: &str, partition: i32) ->
 
 fn text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
+}
+
+/// Reads the topics from the metadata of a classic consumer: a version, a count, and that many strings.
+fn subscribed_topics(metadata: &[u8]) -> Option<Vec<String>> {
+    let mut cursor = Cursor::new(metadata);
+    cursor.i16().ok()?;
+    let topics = (0..cursor.i32().ok()?).map(|_| {
+        let length = cursor.u16().ok()?;
+        Some(String::from_utf8_lossy(cursor.bytes(length.into()).ok()?).into_owned())
+    });
+    topics.collect()
 }
 
 impl Client {
@@ -108,10 +130,56 @@ impl Client {
         if let Some((_, error)) = listing.failures.into_iter().next() {
             return Err(error);
         }
-        // Older brokers report no state, but they reject a commit for a group with members.
-        let has_members = |group: &ListedGroup| !matches!(group.state.as_deref(), None | Some("Empty" | "Dead" | ""));
         let groups = listing.groups.into_iter().map(|(_, group)| group);
-        Ok(groups.filter(|group| has_members(group) && ids.contains(&&*group.id)).map(|group| group.id).collect())
+        Ok(groups.filter(|group| group.has_members() && ids.contains(&&*group.id)).map(|group| group.id).collect())
+    }
+
+    /// Returns the subscriptions of the groups that have members and consume records.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a broker does not list its groups.
+    pub(crate) async fn subscriptions(&self) -> Result<Subscriptions, ClientError> {
+        let mut all = Subscriptions::new();
+        for broker in self.brokers() {
+            let mut groups = self.groups(broker).await?;
+            groups.retain(|it| it.has_members() && matches!(it.protocol_type.as_str(), "consumer" | "streams"));
+            let mut found: Subscriptions = groups.into_iter().map(|group| (group.id, None)).collect();
+            if !found.is_empty() {
+                self.describe_subscriptions(broker, &mut found).await;
+            }
+            all.append(&mut found);
+        }
+        Ok(all)
+    }
+
+    /// Each of Kafka's two group protocols has its own request, which fails for a group of the other.
+    async fn describe_subscriptions(&self, broker: i32, groups: &mut Subscriptions) {
+        let ids: Vec<_> = groups.keys().map(|id| GroupId(text(id))).collect();
+        let classic =
+            self.ask(Recipient::Broker(broker), |_| DescribeGroupsRequest::default().with_groups(ids.clone()));
+        for group in classic.await.map(|(response, _)| response.groups).unwrap_or_default() {
+            // During a rebalance, the members have no metadata.
+            let topics: Option<Vec<_>> =
+                group.members.iter().map(|it| subscribed_topics(&it.member_metadata)).collect();
+            if group.error_code == 0 && group.group_state.as_str() == "Stable" {
+                groups.insert(group.group_id.to_string(), topics.map(|all| all.into_iter().flatten().collect()));
+            }
+        }
+        let ids: Vec<_> = groups.iter().filter(|it| it.1.is_none()).map(|it| GroupId(text(it.0))).collect();
+        if ids.is_empty() {
+            return;
+        }
+        let build = |_| ConsumerGroupDescribeRequest::default().with_group_ids(ids.clone());
+        let described = self.ask(Recipient::Broker(broker), build).await.map(|(response, _)| response.groups);
+        for group in described.unwrap_or_default().iter().filter(|it| it.error_code == 0) {
+            // Only the assignment shows which topics a pattern matches.
+            let topics = group.members.iter().flat_map(|member| {
+                let assigned = member.target_assignment.topic_partitions.iter().map(|it| &it.topic_name);
+                member.subscribed_topic_names.iter().chain(assigned)
+            });
+            groups.insert(group.group_id.to_string(), Some(topics.map(|name| name.to_string()).collect()));
+        }
     }
 
     async fn groups_of(&self, brokers: impl IntoIterator<Item = i32>) -> GroupListing {

@@ -390,6 +390,7 @@ fn deletion_result(done: &BTreeMap<TopicPartition, Deleted>) -> ApplyResult {
         replicas = if done.len() == 1 { "on its leader" } else { "on their leaders" };
     }
     let text = match Vec::from_iter(done).as_slice() {
+        [] => "no partition had records to delete".to_owned(),
         [(partition, Deleted::Everywhere(low) | Deleted::OnLeader(low))] => {
             format!("{partition} now starts at offset {low} {replicas}")
         }

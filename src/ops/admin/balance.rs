@@ -10,7 +10,7 @@ use crate::host::launch::entered;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::balance::{Balance, DirLoad};
 use crate::plan::budget::VolumeBudget;
-use crate::plan::{LiveAction, LivePlan, Pace, ReplicaMove, ReplicaMoves};
+use crate::plan::{LiveAction, LivePlan, Pace, ReplicaMove, ReplicaMoves, is_cordoned};
 use crate::present::balance::BalanceReport;
 use crate::terms::{CommandLine, Order, TopicPartition};
 
@@ -38,8 +38,7 @@ pub(crate) async fn plan_live_balance(
     let cordoned = cordoned(client, broker).await.ok().flatten().unwrap_or_default();
     let (mut loads, mut left_out) = (Vec::new(), Vec::new());
     for dir in &dirs {
-        let mut names = cordoned.split(',').map(str::trim);
-        if dir.error.is_some() || names.any(|name| name == "*" || Path::new(name) == dir.path) {
+        if dir.error.is_some() || is_cordoned(&cordoned, &dir.path) {
             let state = if dir.error.is_some() { "offline" } else { "cordoned" };
             left_out.push(format!("{} is left out: it is {state}.", dir.path.display()));
             continue;

@@ -1,5 +1,5 @@
 //! Every precondition of a change to the running cluster: the host's policy, the cluster's identity, the values
-//! that the plan was made for, and the room for the log cleaner.
+//! that the plan was made for, what Kafka would reject, and the room for the log cleaner.
 //!
 //! Both front ends ask the gate before they ask for a confirmation, and the apply asks it again.
 
@@ -10,6 +10,7 @@ use super::groups::first_difference;
 use super::groups_below::Readers;
 use super::plan::{is_recreated, topic_id};
 use super::route::Route;
+use super::rules::broken_rules;
 use super::workflow::krescue_command;
 use crate::client::{Client, topic_names};
 use crate::engine::{Confirmed, audit_refusal};
@@ -38,8 +39,14 @@ impl Gate<'_> {
         }
         self.check_unchanged().await?;
         self.check_still_consumed().await?;
-        for part in self.plan.parts() {
+        for part in self.plan.part_of_each_topic() {
             check_cleaner_room(self.context, self.client, part).await?;
+            // Kafka accepts any settings, and so does the gate.
+            if !matches!(part.act, LiveAction::TopicConfigs { .. })
+                && let Some(rule) = broken_rules(self.client, part).await.into_iter().next()
+            {
+                return Err(OpError::refused(rule).code(ErrorCode::RequestRejected).hint("Nothing was changed."));
+            }
         }
         Ok(())
     }
@@ -81,17 +88,9 @@ impl Gate<'_> {
         confirm_cluster(client, self.plan.cluster_id(), metadata.cluster_id.as_deref())?;
         match &self.plan.change {
             AdminChange::Live(plan) => self.check_live_values(plan).await,
-            AdminChange::Combined(plan) if plan.deletes_records() => {
-                // The partitions of a topic share its id, which is all that a deletion depends on.
-                let topics = plan.parts.chunk_by(|a, b| a.topic() == b.topic());
-                for part in topics.filter_map(<[_]>::first) {
-                    self.check_live_values(part).await?;
-                }
-                Ok(())
-            }
             AdminChange::Cluster(plan) => self.check_cluster_state(plan).await,
             AdminChange::Combined(plan) => {
-                for part in &plan.parts {
+                for part in self.plan.part_of_each_topic() {
                     self.check_live_values(part).await?;
                 }
                 for change in &plan.quotas {

@@ -90,7 +90,7 @@ pub(crate) async fn group_commits(client: &Client, partitions: &[TopicPartition]
 /// The consumer groups that read some topics, and how far.
 pub(super) struct Readers {
     pub(super) commits: GroupCommits,
-    /// The groups that read each topic.
+    /// The groups that have a commit in each topic, or whose members may subscribe to it.
     of_topic: BTreeMap<String, BTreeSet<String>>,
 }
 
@@ -98,9 +98,19 @@ impl Readers {
     /// Asks about all partitions in `metadata`, because a commit in any of them makes a group a reader of the topic.
     pub(super) async fn ask(client: &Client, metadata: &ClusterMetadata) -> Result<Self, ClientError> {
         let commits = group_commits(client, &Vec::from_iter(metadata.partitions.keys().cloned())).await?;
-        let mut of_topic: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        let mut of_topic: BTreeMap<String, BTreeSet<String>> =
+            metadata.partitions.keys().map(|it| (it.topic.clone(), BTreeSet::new())).collect();
         for (partition, groups) in &commits.committed {
             of_topic.entry(partition.topic.clone()).or_default().extend(groups.keys().cloned());
+        }
+        // A group may have just begun to read, or may keep its offsets outside of Kafka.
+        let subscriptions = if commits.unread.is_empty() { client.subscriptions().await? } else { BTreeMap::new() };
+        for (group, topics) in subscriptions {
+            for (topic, readers) in &mut of_topic {
+                if topics.as_ref().is_none_or(|topics| topics.contains(topic)) {
+                    readers.insert(group.clone());
+                }
+            }
         }
         Ok(Self { commits, of_topic })
     }
@@ -113,7 +123,7 @@ impl Readers {
         let mut offsets = Vec::new();
         for group in self.of_topic.get(&partition.topic).into_iter().flatten() {
             match self.commits.committed.get(partition).and_then(|groups| groups.get(group)) {
-                None => return Err(format!("group {group} reads the topic but has no commit in this partition")),
+                None => return Err(format!("group {group} may read the topic and has no commit in the partition")),
                 // The commit is of records that were truncated, so it says nothing about those that are there now.
                 Some(offset) if *offset > high_watermark => {
                     return Err(format!("the commit of group {group} is after the end of the log"));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::facts::sizes;
-use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, OffsetResult, OffsetSpec};
+use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, FirstSince, OffsetResult, OffsetSpec};
 use crate::plan::loss::DeletedHead;
 use crate::plan::{KeyChange, LiveLoss, share_of};
 use crate::terms::{Offset, Timestamp, TopicPartition};
@@ -181,15 +181,6 @@ impl Settings<'_> {
             let mut changes = self.changes.iter();
             changes.any(|change| change.key.starts_with(prefix))
         };
-        if let Some(policy) = self.after(POLICY)
-            && !policy.split(',').any(|word| word.trim() == "delete")
-            && is_changed("retention.")
-        {
-            notes.push(format!(
-                "cleanup.policy is \"{policy}\": retention.* deletes nothing unless the policy \
-                 includes delete"
-            ));
-        }
         if self.limits().compacts_sooner {
             notes.push(
                 "on every replica, the log cleaner needs free space for up to two copies of the records that stay, or \
@@ -285,7 +276,7 @@ struct LeaderOffsets {
     ends: BTreeMap<TopicPartition, OffsetResult>,
     starts: BTreeMap<TopicPartition, OffsetResult>,
     /// The first offset of each partition that is within the time limit.
-    firsts: BTreeMap<TopicPartition, OffsetResult>,
+    firsts: BTreeMap<TopicPartition, FirstSince>,
     sizes: BTreeMap<TopicPartition, u64>,
     is_tiered: bool,
 }
@@ -321,7 +312,7 @@ impl LeaderOffsets {
     ) -> Result<Self, ClientError> {
         let start = if is_tiered { OffsetSpec::LogStart } else { OffsetSpec::LocalLogStart };
         let firsts = match since {
-            Some(since) => client.offsets(leader, OffsetSpec::Since(since), partitions).await?,
+            Some(since) => client.first_since(leader, Timestamp(since), partitions).await?,
             None => BTreeMap::new(),
         };
         Ok(Self {
@@ -345,8 +336,8 @@ impl LeaderOffsets {
         let bytes = *self.sizes.get(partition)?;
         let by_time = match since {
             Some(_) => {
-                // Without a record that is new enough, all are deleted.
-                let first = self.firsts.get(partition)?.ok()?.unwrap_or(end);
+                // The count is an upper bound, so it is all records unless the search has shown less.
+                let first = self.firsts.get(partition)?.latest(end).unwrap_or(end);
                 u64::try_from(first.0 - start.0).unwrap_or(0)
             }
             None => 0,

@@ -20,6 +20,7 @@ pub(crate) mod pending;
 pub(crate) mod plan;
 mod retained;
 pub(crate) mod route;
+pub(crate) mod rules;
 mod split_transactions;
 pub(crate) mod throttle;
 mod topic_operator;

@@ -1,12 +1,13 @@
-//! The next steps that change the running cluster. Each has passed the gate.
+//! The next steps that change the running cluster. Each has passed the gate, and keeps to Kafka's rules.
 
 use super::route::Route;
+use super::rules::broken_rules;
 use crate::check::step::{NextStep, StepKind};
 use crate::client::Client;
 use crate::engine::Confirmed;
 use crate::ops::Context;
 use crate::ops::offline::{planning_options, writable_state_dir};
-use crate::plan::{AdminPlan, ChangeRequest, ClusterRequest};
+use crate::plan::{AdminPlan, ChangeRequest, ClusterRequest, LiveAction, PendingLimit};
 use crate::present::admin::review::action_text;
 use crate::terms::shell;
 
@@ -33,12 +34,24 @@ fn request_step(context: &Context, action: &str, request: ChangeRequest, is_last
 
 impl Route<'_> {
     /// Returns the plan of `request` if it changes something and passes the gate. Nothing is stored.
-    async fn trial(self, request: ChangeRequest) -> Option<AdminPlan> {
+    pub(crate) async fn passing_plan(self, request: ChangeRequest) -> Option<AdminPlan> {
         writable_state_dir(self.context)?;
         let plan = self.draft(&request).await.ok()?;
         let words = shell::join(request.arguments());
         self.gate(&plan, Some(&words)).check(Confirmed::ByHash).await.ok()?;
         (!plan.changes_nothing()).then_some(plan)
+    }
+
+    /// Works like [`Self::passing_plan`], for a request of krescue's own. It may break none of Kafka's rules.
+    async fn trial(self, request: ChangeRequest) -> Option<AdminPlan> {
+        let plan = self.passing_plan(request).await?;
+        // The gate has checked the other actions.
+        for part in plan.parts().iter().filter(|it| matches!(it.act, LiveAction::TopicConfigs { .. })) {
+            if !broken_rules(self.client, part).await.is_empty() {
+                return None;
+            }
+        }
+        Some(plan)
     }
 
     /// Returns the step of `request` if it passes its trial.
@@ -55,4 +68,13 @@ pub(crate) async fn trial(
     request: &(impl Clone + Into<ChangeRequest>),
 ) -> Option<AdminPlan> {
     Route::new(context, client).trial(request.clone().into()).await
+}
+
+/// Works like [`trial`], for the limits that have waited for a broker. Those of the operator may break a rule.
+pub(crate) async fn trial_of_pending(context: &Context, client: &Client, limits: &[PendingLimit]) -> Option<AdminPlan> {
+    let (route, request) = (Route::new(context, client), PendingLimit::request(limits));
+    if limits.iter().any(|limit| limit.is_proposed) {
+        return route.trial(request).await;
+    }
+    route.passing_plan(request).await
 }

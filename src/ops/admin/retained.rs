@@ -1,14 +1,12 @@
 //! Asks the leaders how old a topic's records are, to say how much time and space its limits keep.
 
-use std::collections::BTreeMap;
-
 use super::facts::{sizes, topic_values};
 use super::inherited::resolve_inherited;
 use super::loss::Settings;
-use crate::client::{Client, OffsetResult, OffsetSpec};
+use crate::client::{Client, OffsetSpec};
 use crate::ops::clock;
 use crate::plan::{BytesByAge, LiveAction, LivePlan, Retained, TopicLimits, share_of};
-use crate::terms::TopicPartition;
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 const TIME: &str = "retention.ms";
 const SIZE: &str = "retention.bytes";
@@ -65,22 +63,23 @@ async fn measure_on(client: &Client, leader: i32, partitions: &[TopicPartition])
     for age in AGES_MS {
         let since = now.saturating_sub_unsigned(age);
         if oldest.values().any(|it| it.0 < since) {
-            firsts.push((age, client.offsets(leader, OffsetSpec::Since(since), partitions).await.ok()?));
+            firsts.push((age, client.first_since(leader, Timestamp(since), partitions).await.ok()?));
         }
     }
     let mut logs = Vec::new();
     for partition in partitions {
         let end = ends.get(partition)?.ok()??;
-        let records_from = |answers: &BTreeMap<TopicPartition, OffsetResult>| {
-            Some(answers.get(partition)?.ok()?.unwrap_or(end).min(end).0.abs_diff(end.0))
-        };
-        let (records, bytes) = (records_from(&starts)?, *sizes.get(partition)?);
+        let records_from = |first: Offset| first.min(end).0.abs_diff(end.0);
+        let (records, bytes) = (records_from(starts.get(partition)?.ok()??), *sizes.get(partition)?);
         if records == 0 || bytes == 0 {
             continue;
         }
         let whole = u64::try_from(now.saturating_sub(oldest.get(partition)?.0)).ok()?;
         let younger = firsts.iter().filter(|it| it.0 < whole);
-        let younger = younger.map(|(age, first)| Some((*age, share_of(bytes, records_from(first)?, records))));
+        let younger = younger.map(|(age, firsts)| {
+            let first = firsts.get(partition)?.latest(end)?;
+            Some((*age, share_of(bytes, records_from(first), records)))
+        });
         logs.push(younger.chain([Some((whole, bytes))]).collect::<Option<_>>()?);
     }
     Some(logs)

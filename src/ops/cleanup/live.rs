@@ -144,9 +144,8 @@ fn read_ways(
         let ids: BTreeSet<i32> = known.flat_map(|it| it.replicas.to_vec()).collect();
         ids.into_iter().collect()
     };
-    let closed = cordoned(host, image.as_deref());
-    let is_open =
-        |dir: &&PathBuf| !host.presence.is_offline(dir) && closed.iter().all(|it| it != "*" && Path::new(it) != *dir);
+    let closed = cordoned(host, image.as_deref(), &host.log_dirs);
+    let is_open = |dir: &&PathBuf| !host.presence.is_offline(dir) && !closed.contains(dir);
     let held = HeldSpace::of_served(host.disk(), &on, &mut read.host.logs);
     let mut warnings: Vec<String> = held.warnings().collect();
     let other_files = files(context, host, dir, &mut warnings);

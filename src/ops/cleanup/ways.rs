@@ -16,6 +16,7 @@ use crate::format::file_name::META_PROPERTIES;
 use crate::host::Host;
 use crate::ops::Context;
 use crate::ops::offline::relocation::relocation_spec;
+use crate::ops::volumes::usage::cordoned;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{MoveDestination, Remedy, RemedyAction, VolumeRemedies};
 use crate::plan::preflight::SpaceNeed;
@@ -134,8 +135,9 @@ impl WayFinder<'_> {
 
     /// Returns what each other volume can take.
     fn rooms(&self) -> Vec<MoveDestination> {
+        let closed = cordoned(self.host, self.host.topics().image.as_deref(), &self.host.log_dirs);
         let room = |need: &SpaceNeed| {
-            let mut dirs = need.dirs.iter();
+            let mut dirs = need.dirs.iter().filter(|it| !closed.contains(it));
             let dir = dirs.find(|it| it.join(META_PROPERTIES).exists())?;
             let is_other = need.dirs.iter().all(|it| !self.spec.on.contains(it));
             let is_offline = self.host.offline_dirs().any(|it| it == dir);

@@ -1,7 +1,7 @@
 //! Chooses the next step after a sample of replicas.
 
 use crate::check::step::{ClusterStep, NextStep, RestoreCondition, StepKind};
-use crate::client::{Client, OffsetSpec};
+use crate::client::{Client, FirstSince};
 use crate::engine::{ActiveChange, LiveStore};
 use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};
 use crate::ops::admin::facts::topic_values;
@@ -16,8 +16,8 @@ use crate::plan::DeletionTimes;
 use crate::plan::{AdminRequest, ChangeRequest};
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replicas::{leader_repair, missing_fact};
-use crate::terms::broker_login;
 use crate::terms::command_line::Subcommand;
+use crate::terms::{Timestamp, broker_login};
 
 use super::sampler::ReplicaScope;
 
@@ -190,8 +190,12 @@ async fn is_written_to(client: &Client, report: &ReplicaReport, restore: &AdminR
         let led = report.rows.iter().filter(|it| it.broker == *id && it.leader == Some(*id));
         let led: Vec<_> = led.filter(|it| is_affected(&it.partition.topic)).collect();
         let partitions: Vec<_> = led.iter().map(|it| it.partition.clone()).collect();
-        let found = client.offsets(*id, OffsetSpec::Since(since), &partitions).await.unwrap_or_default();
-        let is_quiet = |row: &&ReplicaRow| matches!(found.get(&row.partition), Some(Ok(first)) if first.is_none() || *first >= row.log_end);
+        let found = client.first_since(*id, Timestamp(since), &partitions).await.unwrap_or_default();
+        let is_quiet = |row: &&ReplicaRow| match found.get(&row.partition) {
+            Some(FirstSince::AllOlder) => true,
+            Some(FirstSince::At(first)) => Some(*first) >= row.log_end,
+            Some(FirstSince::NoLaterThan(_) | FirstSince::Unknown) | None => false,
+        };
         if !led.iter().all(is_quiet) {
             return true;
         }

@@ -12,6 +12,7 @@ use crate::engine::is_unreadable_index;
 use crate::log::FindingCode;
 use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::request::Request;
+use crate::ops::volumes::usage::cordoned;
 use crate::plan::preflight::{Problem, ProblemKind, evacuated};
 use crate::plan::salvage::choices::SalvageChoices;
 
@@ -35,7 +36,8 @@ impl Advisor<'_> {
             })
         };
         let dirs = self.host.log_dirs.iter().map(PathBuf::as_path);
-        let targets: Vec<_> = dirs.filter(|it| is_healthy(it)).collect();
+        let closed = cordoned(self.host, self.host.topics().image.as_deref(), &self.host.log_dirs);
+        let targets: Vec<_> = dirs.filter(|it| is_healthy(it) && closed.iter().all(|dir| dir != it)).collect();
         targets.first()?;
         self.evacuate(problem, &targets, "copy the partitions off the read-only disk of", true)
     }

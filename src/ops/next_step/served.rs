@@ -8,9 +8,11 @@ use super::{Advisor, Proposal, moves};
 use crate::check::report::{BrokerState, HostReport};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::client::Client;
+use crate::cluster::min_segment_bytes;
 use crate::ops::admin::facts::{producer_quotas, quota_enforcer, retention_check_interval, topic_values};
-use crate::ops::admin::next_step::{change_step, lasting_step, trial};
+use crate::ops::admin::next_step::{change_step, lasting_step, trial, trial_of_pending};
 use crate::ops::admin::pending;
+use crate::ops::admin::rules::largest_fetch;
 use crate::ops::cleanup::{files_request, way_command};
 use crate::ops::cluster::of_host;
 use crate::ops::offline::repeated_options;
@@ -131,7 +133,8 @@ impl Advisor<'_> {
     /// Makes the one plan that sends the limits which have waited for a broker.
     pub(super) fn prepare_limits(&mut self, limits: &[PendingLimit]) -> Prepared {
         let (context, request) = (&self.context, PendingLimit::request(limits));
-        let plan = self.ask(async |client| trial(context, client, &request).await).ok_or(Failure::Unavailable)?;
+        let plan =
+            self.ask(async |client| trial_of_pending(context, client, limits).await).ok_or(Failure::Unavailable)?;
         self.note_admin(&plan, &request, true);
         let action = format!("{}, which has waited for the broker", limits_title(limits));
         Ok(lasting_step(&self.context, &action, request, "pending_limit").into())
@@ -216,6 +219,7 @@ async fn limits_of(client: &Client, topic: &str) -> Option<SizeLimits> {
         is_compacted: policy.contains("compact"),
         is_tiered,
         segment_bytes: number("segment.bytes")?,
+        min_segment_bytes: min_segment_bytes(number("max.message.bytes"), largest_fetch(client).await),
         segment_ms: number("segment.ms").unwrap_or(SizeLimits::NONE.segment_ms),
         delay_ms: if delays.contains(&None) { known_delay.max(SizeLimits::NONE.delay_ms) } else { known_delay },
         cleaner: CleanerSettings {

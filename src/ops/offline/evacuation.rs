@@ -15,6 +15,7 @@ use crate::host::candidate::real_path;
 use crate::host::identity::read_meta;
 use crate::host::startup::is_dynamic_controller;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::volumes::usage::cordoned;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::evacuation::{evacuation_command, unsalvaged};
 use crate::plan::preflight::METADATA_LOG_DIR;
@@ -84,14 +85,16 @@ impl EvacuationRequest {
                 targets.push(target);
             }
         }
+        let closed = cordoned(host, host.topics().image.as_deref(), &others);
         if targets.is_empty() {
             let device = |dir: &Path| Volume::of(dir).ok().filter(|it| !it.read_only).map(|it| it.device);
-            let usable = others.iter().filter(|it| host.log_dirs.contains(it));
+            let usable = others.iter().filter(|it| host.log_dirs.contains(it) && !closed.contains(it));
             let usable = usable.filter(|it| device(it).is_some_and(|it| Some(it) != device(&source)));
             targets.extend(usable.cloned());
         }
         if targets.is_empty() {
-            return Err(OpError::refused("the broker has no other log dir on a writable disk")
+            let except = if closed.is_empty() { "" } else { " that is not cordoned" };
+            return Err(OpError::refused(format!("the broker has no other log dir on a writable disk{except}"))
                 .code(ErrorCode::LogDirInvalid)
                 .hint(format!(
                     "Mount a healthy disk, and name an empty directory on it: {}",

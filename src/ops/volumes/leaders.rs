@@ -138,17 +138,17 @@ async fn read_sizes(client: &Client, wanted: &ByLeader, windows: &[i64], sizes: 
         let largest = all.get(..MAX_REPLICAS).unwrap_or(&all);
         let mut answers = Vec::new();
         for at in &times {
-            answers.push(client.offsets(leader, OffsetSpec::Since(at.0), largest).await.unwrap_or_default());
+            answers.push(client.first_since(leader, *at, largest).await.unwrap_or_default());
         }
         for (partition, bytes) in logs {
             let (Some(&Ok(Some(start))), Some(&Ok(Some(end)))) = (starts.get(&partition), ends.get(&partition)) else {
                 continue;
             };
-            let since: Option<Vec<_>> = answers.iter().map(|it| it.get(&partition)?.as_ref().ok().copied()).collect();
+            let since: Option<Vec<_>> = answers.iter().map(|it| it.get(&partition)?.latest(end)).collect();
             let count = |to: i64| u128::from(to.min(end.0).max(start.0).abs_diff(start.0));
             let size = |to: i64| u64::try_from(u128::from(bytes) * count(to) / count(end.0).max(1)).unwrap_or(0);
             let earlier = times.iter().zip(since.unwrap_or_default());
-            let earlier = earlier.map(|(at, offset)| (*at, size(offset.unwrap_or(end).0)));
+            let earlier = earlier.map(|(at, offset)| (*at, size(offset.0)));
             let mut all: Vec<_> = earlier.chain([(now, bytes)]).collect();
             // A window that is longer than the log says nothing about the time before it.
             let outside = all.iter().take_while(|it| it.1 == 0).count();

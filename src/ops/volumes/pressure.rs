@@ -65,6 +65,7 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
     let mut volumes = ListedVolume::all(host, context.now, quota(&changes).filter(|_| !host.presence.is_down()));
     for volume in &mut volumes {
         volume.load.limited = limited_topics(&changes, context.now);
+        volume.load.cordoned = super::usage::cordoned(host, host.topics().image.as_deref(), &volume.load.dirs);
     }
     add_moves(&mut volumes);
     let is_short = |it: &VolumeLoad| it.quota.is_some() || it.space.used_percent() >= NEARLY_FULL;
@@ -183,6 +184,7 @@ fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings)
             is_tiered: limits.tiered,
             segment_ms: u64::try_from(limits.segment_ms).unwrap_or(u64::MAX),
             segment_bytes: u64::try_from(settings.segment_bytes.value).unwrap_or(0),
+            min_segment_bytes: settings.min_segment_bytes,
             delay_ms: u64::try_from(delay_ms).unwrap_or(0),
             cleaner: CleanerSettings::of(&settings),
         })

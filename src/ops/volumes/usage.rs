@@ -10,6 +10,7 @@ use crate::host::disk_errors::DiskErrors;
 use crate::observe::server_log::{Boots, DirFailure, LineTime, LogReader, Tail, dir_failures};
 use crate::observe::{DeviceErrors, log_file_of};
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts};
+use crate::plan::{CORDONED_LOG_DIRS, is_cordoned};
 use crate::settings::is_writable;
 use crate::terms::{Order, Timestamp};
 
@@ -74,7 +75,7 @@ fn log_new_problems(volumes: &[VolumeFacts], logged: &mut Vec<String>) {
 
 pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -> Vec<VolumeFacts> {
     let errors = DiskErrors::read();
-    let cordoned = cordoned(host, host.topics().image.as_deref());
+    let cordoned = cordoned(host, host.topics().image.as_deref(), &host.log_dirs);
     let mut facts = volume_facts(&host.log_dirs);
     // The log ends with the failures of the previous process until the new one has written to it.
     let began = process_age_ms(host).map(|age| Timestamp(clock::now().0 - age));
@@ -90,7 +91,7 @@ pub(crate) fn with_failures(host: &Host, failures: &[(DirFailure, Timestamp)]) -
         if let Some(DeviceErrors { count, last }) = errors.of(dir) {
             of_dir.problems.push(DirProblem::Failing { errors: count, last });
         }
-        if cordoned.iter().any(|name| name == "*" || Path::new(name) == dir) {
+        if cordoned.contains(dir) {
             of_dir.problems.push(DirProblem::Cordoned);
         }
     }
@@ -135,17 +136,16 @@ pub(crate) fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) 
     known
 }
 
-/// Returns the entries of `cordoned.log.dirs`.
-pub(crate) fn cordoned(host: &Host, image: Option<&MetadataImage>) -> Vec<String> {
-    let key = "cordoned.log.dirs";
+/// Returns those of `dirs` that `cordoned.log.dirs` covers.
+pub(crate) fn cordoned(host: &Host, image: Option<&MetadataImage>, dirs: &[PathBuf]) -> Vec<PathBuf> {
+    let key = CORDONED_LOG_DIRS;
     let broker = &host.candidate.broker;
     let id = broker.node_id.as_ref().map(|id| id.value).or(host.identity.node_id);
     let dynamic = image.and_then(|image| {
         id.and_then(|id| image.broker_config(Some(id), key)).or_else(|| image.broker_config(None, key))
     });
-    let text = dynamic.or(broker.cordoned_log_dirs.as_deref());
-    let names = text.unwrap_or_default().split(',').map(str::trim);
-    names.filter(|name| !name.is_empty()).map(ToOwned::to_owned).collect()
+    let setting = dynamic.or(broker.cordoned_log_dirs.as_deref()).unwrap_or_default();
+    dirs.iter().filter(|dir| is_cordoned(setting, dir)).cloned().collect()
 }
 
 /// Follows the broker's `server.log` to find the log dirs that it took offline.

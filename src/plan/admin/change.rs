@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use super::combined::topics_command;
-use super::{AdminRequest, ClusterPlan, ClusterRequest, CombinedPlan, LivePlan, RecordsTo, Retained};
+use super::{AdminRequest, ClusterPlan, ClusterRequest, CombinedPlan, LiveAction, LivePlan, RecordsTo, Retained};
 use crate::plan::Class;
 use crate::plan::loss::LossAccount;
 use crate::terms::{CommandLine, Offset, TopicPartition};
@@ -161,6 +161,13 @@ impl AdminPlan {
         }
     }
 
+    /// Works like [`Self::parts`], but one deletion of records stands for all of its topic.
+    pub(crate) fn part_of_each_topic(&self) -> Vec<&LivePlan> {
+        let mut parts = Vec::from_iter(self.parts());
+        parts.dedup_by(|a, b| matches!(a.act, LiveAction::DeleteRecords { .. }) && a.topic() == b.topic());
+        parts
+    }
+
     /// Returns the request that the plan answers, if its format stores that.
     pub(crate) fn request(&self) -> Option<&ClusterRequest> {
         match &self.change {
@@ -206,7 +213,7 @@ impl AdminPlan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{ClusterAction, LiveAction, LiveLoss, LiveMirrors, QuotaLimit};
+    use crate::plan::{ClusterAction, LiveLoss, LiveMirrors, QuotaLimit};
 
     fn quota(before: Option<u64>, restores: Option<String>) -> AdminPlan {
         AdminPlan::from(LivePlan {

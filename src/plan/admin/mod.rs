@@ -24,7 +24,7 @@ pub(crate) use groups::{GroupPosition, GroupPositions, SavedCommit};
 pub(crate) use mirrors::{LiveMirrors, MirrorBelow};
 pub(crate) use moves::{MOVE_THROTTLE, Pace, ReplicaMove, ReplicaMoves};
 pub(crate) use pending::PendingLimit;
-pub(crate) use plan::{CORDONED_LOG_DIRS, GroupBelow, KeyChange, LiveAction, LiveLoss, LivePlan};
+pub(crate) use plan::{CORDONED_LOG_DIRS, GroupBelow, KeyChange, LiveAction, LiveLoss, LivePlan, is_cordoned};
 pub(crate) use quotas::{ProducerQuotas, QUOTA_PLUGIN, QuotaChange, QuotaEnforcer, QuotaLevel};
 pub use request::{AdminRequest, QuotaLimit};
 pub(crate) use request::{RecordsTo, parse_topic_setting};

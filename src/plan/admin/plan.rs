@@ -3,6 +3,8 @@
 //! krescue changes no file for such a plan; it sends requests to a broker. The plan is shown, hashed, confirmed and
 //! audited like an offline plan.
 
+use std::path::Path;
+
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::groups::GroupPositions;
@@ -130,6 +132,11 @@ pub enum LiveAction {
 
 /// The broker's setting that cordons log dirs (KIP-1066).
 pub(crate) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
+
+/// Checks whether `setting`, a value of [`CORDONED_LOG_DIRS`], covers the log dir `dir`.
+pub(crate) fn is_cordoned(setting: &str, dir: &Path) -> bool {
+    setting.split(',').map(str::trim).any(|name| name == "*" || Path::new(name) == dir)
+}
 
 /// A change to one topic config key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -361,7 +361,8 @@ impl Fit {
     pub(crate) fn request(&self) -> Option<ChangeRequest> {
         let topics = self.shortened().map(|(topic, seconds)| {
             let mut set = vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
-            let smaller = self.segment_bytes.filter(|it| *it < topic.segment_bytes);
+            let smaller =
+                self.segment_bytes.map(|it| it.max(topic.min_segment_bytes)).filter(|it| *it < topic.segment_bytes);
             set.extend(smaller.map(|it| ("segment.bytes".to_owned(), it.to_string())));
             (topic.name.clone(), set)
         });

@@ -19,19 +19,23 @@ pub(crate) struct OversizedSegments<'a> {
 }
 
 /// Returns the `segment.bytes` for a topic with `partitions` on a volume, or `None` if `current` is small enough.
-pub(crate) fn fitting_segment_bytes(volume_bytes: u64, partitions: u64, current: u64) -> Option<u64> {
+///
+/// `least` is the lowest value that is valid for the topic, such as [`LogConfig::min_segment_bytes`].
+///
+/// [`LogConfig::min_segment_bytes`]: crate::cluster::LogConfig::min_segment_bytes
+pub(crate) fn fitting_segment_bytes(volume_bytes: u64, partitions: u64, current: u64, least: u64) -> Option<u64> {
     let share = (volume_bytes / ACTIVE_DIVISOR).checked_div(partitions)?;
-    Some(1 << share.max(MIN_SEGMENT_BYTES).ilog2()).filter(|it| *it < current)
+    Some(valid_size(share, least)?).filter(|it| *it < current)
 }
 
 /// Returns a `segment.bytes` that keeps about a quarter of `active_bytes` in the active segment, or `None` if it is small.
-///
-/// Kafka refuses a batch that is larger than a segment, so the result is at least `max_message_bytes`.
-pub(crate) fn smaller_segment_bytes(active_bytes: u64, max_message_bytes: Option<u64>) -> Option<u64> {
-    // The default of max.message.bytes is a few bytes above 1 MiB.
-    let least = max_message_bytes.unwrap_or(0).max(2 * MIN_SEGMENT_BYTES).checked_next_power_of_two()?;
-    let smaller = 1 << (active_bytes / 4).max(least).ilog2();
-    (smaller <= active_bytes / 2).then_some(smaller)
+pub(crate) fn smaller_segment_bytes(active_bytes: u64, least: u64) -> Option<u64> {
+    valid_size(active_bytes / 4, least).filter(|it| *it <= active_bytes / 2)
+}
+
+/// Rounds `wanted` down to a power of two, but not below `least`, which is rounded up to whole MiB.
+fn valid_size(wanted: u64, least: u64) -> Option<u64> {
+    Some(least.checked_next_multiple_of(MIN_SEGMENT_BYTES)?.max(1 << wanted.max(MIN_SEGMENT_BYTES).ilog2()))
 }
 
 /// Returns the topics that need smaller segments, internal ones too. `logs` are the partitions of one volume.
@@ -45,8 +49,9 @@ pub(crate) fn oversized_segments<'a>(
     }
     let oversized = topics.into_iter().filter_map(|(topic, logs)| {
         let active_bytes: u64 = logs.iter().filter_map(|it| it.facts.segments.last()).map(|it| it.allocated).sum();
-        let current = u64::try_from(logs.first()?.config.segment_bytes.value).ok()?;
-        let segment_bytes = fitting_segment_bytes(volume_bytes, logs.len() as u64, current)?;
+        let config = &logs.first()?.config;
+        let current = u64::try_from(config.segment_bytes.value).ok()?;
+        let segment_bytes = fitting_segment_bytes(volume_bytes, logs.len() as u64, current, config.min_segment_bytes)?;
         (active_bytes > volume_bytes / ACTIVE_DIVISOR).then_some(OversizedSegments {
             topic,
             active_bytes,
@@ -54,4 +59,20 @@ pub(crate) fn oversized_segments<'a>(
         })
     });
     oversized.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: u64 = 1 << 20;
+
+    #[test]
+    fn no_segment_is_smaller_than_the_largest_append() {
+        let fitting = |least| fitting_segment_bytes(128 * MIB, 3, 64 * MIB, least);
+        assert_eq!([MIB + 12, 10 * MIB, 64 * MIB].map(fitting), [Some(4 * MIB), Some(10 * MIB), None]);
+        assert_eq!(fitting_segment_bytes(16 * MIB, 3, 64 * MIB, MIB + 12), Some(2 * MIB));
+        let smaller = |least| smaller_segment_bytes(32 * MIB, least);
+        assert_eq!([MIB + 12, 10 * MIB, 17 * MIB].map(smaller), [Some(8 * MIB), Some(10 * MIB), None]);
+    }
 }

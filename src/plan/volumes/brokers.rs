@@ -72,8 +72,13 @@ impl BrokerSpace {
     }
 
     /// Returns the `segment.bytes` that `topic` needs here, or `None` if `current` is small enough.
-    pub(super) fn segment_bytes(&self, topic: &str, current: u64) -> Option<u64> {
-        fitting_segment_bytes(self.capacity, self.topics.get(topic)?.partitions, current)
+    pub(super) fn segment_bytes(&self, topic: &str, current: &super::SizeLimits) -> Option<u64> {
+        fitting_segment_bytes(
+            self.capacity,
+            self.topics.get(topic)?.partitions,
+            current.segment_bytes,
+            current.min_segment_bytes,
+        )
     }
 
     /// Returns the `retention.bytes` with which the broker reaches the goal, or `None` if it has no replica of `topic`.

@@ -51,6 +51,7 @@ pub(crate) struct FitTopic {
     pub(crate) is_chosen: bool,
     pub(crate) protection: Option<Protection>,
     pub(crate) segment_bytes: u64,
+    pub(crate) min_segment_bytes: u64,
     partitions: u64,
     bytes: u64,
     /// The age of its oldest record in seconds.
@@ -230,7 +231,8 @@ impl Projection {
         let active: u64 = chosen().map(|it| it.segment_bytes.saturating_mul(it.partitions).min(it.level)).sum();
         let largest =
             chosen().map(|it| it.segment_bytes).max().filter(|_| active > self.capacity / SEGMENTS_DIVISOR)?;
-        fitting_segment_bytes(self.capacity, chosen().map(|it| it.partitions).sum(), largest)
+        let least = chosen().map(|it| it.min_segment_bytes).max()?;
+        fitting_segment_bytes(self.capacity, chosen().map(|it| it.partitions).sum(), largest, least)
     }
 
     fn large_topics(&self, choices: &TopicChoices) -> Vec<FitTopic> {
@@ -264,6 +266,7 @@ impl FitTopic {
             is_chosen: choices.get(name).copied().unwrap_or(protection.is_none()),
             protection,
             segment_bytes: limits.segment_bytes,
+            min_segment_bytes: limits.min_segment_bytes,
             partitions: source.partitions(),
             bytes: whole(source.bytes()),
             age: whole(source.age()),

@@ -127,7 +127,7 @@ impl Layout {
         if self.volumes.len() > 1 {
             let paths = self.volumes.iter().flat_map(|volume| &volume.sources).flat_map(Source::paths);
             self.movable = paths.filter_map(partition_at).collect();
-            self.destinations = (0..self.volumes.len()).collect();
+            self.destinations = (0..).zip(&self.volumes).filter(|it| !it.1.is_cordoned).map(|it| it.0).collect();
         }
     }
 

@@ -68,6 +68,8 @@ pub(crate) struct Projection {
     /// The size without the blocks that are reserved for root.
     pub(super) capacity: u64,
     pub(super) returning: u64,
+    /// Whether all of its log dirs are cordoned.
+    pub(super) is_cordoned: bool,
     /// The partitions that are being moved here, with the bytes that each copy has so far.
     pub(super) arriving: Vec<(TopicPartition, u64)>,
     /// The rate of the writes that have just begun, whether or not they count yet.
@@ -112,7 +114,8 @@ impl Projection {
         let copies = load.replicas().filter(|it| it.cause == Cause::Move);
         let arriving = copies.filter_map(|copy| Some((partition_at(&copy.path)?, copy.bytes))).collect();
         let capacity = used.saturating_add(load.space.free);
-        let mut projection = Self { sources, used, capacity, returning, arriving, new_rate };
+        let is_cordoned = !load.dirs.is_empty() && load.cordoned == load.dirs;
+        let mut projection = Self { sources, used, capacity, returning, is_cordoned, arriving, new_rate };
         let jumps: Vec<bool> = projection.sources.iter().map(|source| projection.is_jump(source)).collect();
         for (source, has_jumped) in projection.sources.iter_mut().zip(jumps) {
             source.has_jumped = has_jumped;

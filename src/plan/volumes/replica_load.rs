@@ -39,6 +39,8 @@ pub(crate) struct SizeLimits {
     pub(crate) is_compacted: bool,
     pub(crate) is_tiered: bool,
     pub(crate) segment_bytes: u64,
+    /// The lowest `segment.bytes` that is valid.
+    pub(crate) min_segment_bytes: u64,
     pub(crate) segment_ms: u64,
     /// The longest time from reaching a limit to the removal of the file.
     pub(crate) delay_ms: u64,
@@ -54,6 +56,7 @@ impl SizeLimits {
         is_compacted: false,
         is_tiered: false,
         segment_bytes: 1 << 30,
+        min_segment_bytes: crate::cluster::DEFAULT_MIN_SEGMENT_BYTES,
         segment_ms: 7 * 86_400_000,
         delay_ms: 360_000,
         cleaner: CleanerSettings::DEFAULT,
@@ -87,6 +90,8 @@ pub(crate) struct Quota {
 #[derive(Debug, Clone)]
 pub(crate) struct VolumeLoad {
     pub(crate) dirs: Vec<PathBuf>,
+    /// Those of `dirs` that take no new replica.
+    pub(crate) cordoned: Vec<PathBuf>,
     pub(crate) space: SpaceFacts,
     pub(crate) now: Timestamp,
     pub(crate) is_served: bool,
@@ -105,6 +110,7 @@ impl VolumeLoad {
     pub(crate) fn new(dirs: Vec<PathBuf>, space: SpaceFacts, now: Timestamp) -> Self {
         Self {
             dirs,
+            cordoned: Vec::new(),
             space,
             now,
             is_served: true,

@@ -48,9 +48,15 @@ impl Layout {
             return None;
         }
         let partitions: u64 = sources.iter().map(|source| source.partitions()).sum();
-        let of_brokers = self.brokers.iter().filter_map(|broker| broker.segment_bytes(topic, current.segment_bytes));
-        let segment_bytes =
-            of_brokers.chain(fitting_segment_bytes(projection.capacity, partitions, current.segment_bytes)).min();
+        let of_brokers = self.brokers.iter().filter_map(|broker| broker.segment_bytes(topic, &current));
+        let segment_bytes = of_brokers
+            .chain(fitting_segment_bytes(
+                projection.capacity,
+                partitions,
+                current.segment_bytes,
+                current.min_segment_bytes,
+            ))
+            .min();
         let limit = |bytes| SizeLimit { topic: topic.to_owned(), bytes, kept_s: None, segment_bytes, is_lasting: true };
         let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
 

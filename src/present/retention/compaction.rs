@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use super::advice::{Advice, Change, Step, active_segment, smaller_lag, with_room_for_copy};
 use super::limit_text::{size_limit_text, time_limit_text};
 use super::policy;
-use crate::cluster::SettingsTable;
 use crate::plan::cleanup::RowName;
 use crate::plan::retention::compacted_size::{
     CauseShare, CompactedSize, IgnoredLimits, KeyBytes, LogPart, PartBytes, SizeCause, advised_compaction_lag,
@@ -73,7 +72,6 @@ pub(crate) fn keys_summary(keys: KeyBytes) -> String {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CompactedLog<'a> {
     pub(crate) host: &'a HostRetention,
-    pub(crate) settings: &'a SettingsTable,
     pub(crate) log: &'a RetainedLog,
     pub(crate) judged: &'a LogRetention,
     pub(crate) size: &'a CompactedSize,
@@ -172,7 +170,7 @@ impl CompactedLog<'_> {
         let (cause, roll) = active_segment(self.log, self.judged, self.host.now);
         // The active segments of Kafka's own topics matter only once they are large.
         let roll = roll.filter(|_| !is_internal(self.topic()));
-        let smaller = smaller_segment_bytes(bytes, self.settings.max_message_bytes(self.topic())).map(|smaller| {
+        let smaller = smaller_segment_bytes(bytes, self.log.config.min_segment_bytes).map(|smaller| {
             let size = size_limit_text(i64::try_from(smaller).unwrap_or(i64::MAX));
             Step {
                 text: format!("To keep at most {size} there, set segment.bytes={smaller}."),

@@ -292,6 +292,8 @@ fn a_log_dir_is_cordoned(trio: &mut Trio) {
     let other = trio.broker(3).folder().join("data2").display().to_string();
     let all_there = format!("{{0={other}, 1={other}, 2={other}, 3={other}}}");
     becomes(trio, "dirs 3 apart", &all_there);
+    let refused = trio.krescue(&["move", "apart-0", "--broker", "3", "--to", &dir, "--apply", "--yes-to-all"]).exits(4);
+    assert!(refused.err.contains("is cordoned"), "{}", refused.err);
     trio.krescue(&["cordon", &dir, "--lift", "--broker", "3", "--apply", "--yes-to-all"]).exits(0);
     becomes(trio, question, "DEFAULT_CONFIG");
     assert_audited(trio, 2);

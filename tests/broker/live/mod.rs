@@ -20,6 +20,7 @@ macro_rules! on_each_release {
 mod cleaner;
 mod cluster_changes;
 mod compacted;
+mod deletions;
 mod forecast;
 mod load;
 mod replicas;

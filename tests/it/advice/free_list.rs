@@ -235,6 +235,19 @@ fn a_backup_on_the_volume_is_a_row_and_ends_its_undo() {
 }
 
 #[test]
+fn no_move_to_a_cordoned_log_dir_is_listed() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    let has_move = || rows(&cleanup(&broker, &[], "--free 1 --json")).iter().any(|it| it["what"] == "move");
+    assert!(has_move());
+    let (config, dir) = (broker.read("server.properties"), broker.path("data2"));
+    broker.write("server.properties", format!("{config}\ncordoned.log.dirs={}\n", dir.display()));
+    assert!(!has_move());
+}
+
+#[test]
 fn a_move_needs_no_free_byte_and_no_free_inode() {
     if !inside() {
         return;

@@ -193,3 +193,45 @@ fn the_dashboard_shows_a_later_loss_on_a_small_screen() {
     terminal.see("Kafka can delete in ");
     assert!(!terminal.see("slow (4,000 records)").contains(ALL_CLEAR));
 }
+
+#[test]
+fn an_empty_search_by_time_deletes_only_if_the_newest_record_is_older() {
+    let now = jiff::Timestamp::now().as_millisecond();
+    for (newest, lost) in [(now - 3 * HOUR_MS, 5000), (now - HOUR_MS, 0), (-1, 0)] {
+        let cluster = young_topic("delete");
+        cluster.script().first_since = Some(-1);
+        cluster.script().timestamp = newest;
+        let ran = cluster.run(&format!("delete-records t-0 --delete-before-time {} --json", now - 2 * HOUR_MS));
+        assert_eq!(ran.lines()[0]["lost_records"], lost, "{}", ran.out);
+    }
+}
+
+#[test]
+fn only_what_every_group_is_known_to_have_read_counts_as_consumed() {
+    let causes: [(fn(&mut Script), i64); 5] = [
+        (|_| {}, 1000),
+        (|it| it.commits.clear(), 0),
+        (|it| it.commits.push(("stale", 5001)), 0),
+        (|it| it.may_describe_cluster = false, 0),
+        (|it| it.group_kind = ("share", "Empty"), 0),
+    ];
+    for (number, (cause, before)) in causes.into_iter().enumerate() {
+        let cluster = young_topic("delete");
+        cause(&mut cluster.script());
+        let ran = cluster.run("delete-records t --consumed --json").exits(3);
+        assert_eq!(ran.lines()[0]["topics"][0]["before"], before, "{number}: {}", ran.out);
+    }
+}
+
+#[test]
+fn a_deletion_of_consumed_records_is_refused_after_a_group_has_gone_back() {
+    let cluster = young_topic("delete");
+    let hash = plan(&cluster, "delete-records t --consumed")["plan"].as_str().unwrap().to_owned();
+    let apply = format!("--state-dir kept delete-records t --consumed --apply --yes {hash} --json");
+    cluster.script().commits.push(("new", 999));
+    assert_eq!(cluster.run(&apply).exits(4).summary()["error_code"], "plan_stale");
+    assert_eq!(cluster.script().log_start, 0);
+    cluster.script().commits.pop();
+    cluster.run(&apply).exits(0);
+    assert_eq!(cluster.script().log_start, 1000);
+}

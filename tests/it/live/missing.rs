@@ -124,7 +124,10 @@ fn records_that_are_meant_to_be_deleted_are_not_missing() {
     let causes: [fn(&Scripted); 7] = [
         |it| it.script().log_start = 1000,
         |it| it.script().first_since = Some(1000),
-        |it| it.script().first_since = Some(-1),
+        |it| {
+            it.script().first_since = Some(-1);
+            it.script().timestamp = 1;
+        },
         |it| append(it, "server.properties", b"log.retention.bytes=300000\n"),
         |it| {
             it.tree.write("d1/log-start-offset-checkpoint", "0\n1\nt 0 1000\n");

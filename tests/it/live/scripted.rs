@@ -29,7 +29,7 @@ pub(super) const ALTER_QUOTAS: i16 = 49;
 const PARTITIONS: i16 = 75;
 /// The only supported version of each API. All of them use the flexible encoding.
 const SPOKEN: [(i16, i16); 14] = [
-    (LIST_OFFSETS, 6),
+    (LIST_OFFSETS, 7),
     (METADATA, 10),
     (OFFSET_FETCH, 7),
     (LIST_GROUPS, 4),

@@ -44,6 +44,8 @@ fn delete_records() {
         ("delete-records t-0 --delete-before 9000", 4),
         ("delete-records t-0 --delete-before 100 --apply", 2),
         ("delete-records t-0 --delete-before 100 --apply --yes-to-all --wait-freed 1s", 0),
+        ("delete-records t --consumed", 3),
+        ("delete-records t --delete-before-time 2026-01-01T00:00:00Z --apply --yes-to-all", 0),
     ];
     assert_session("cli-delete-records", &Scripted::start(), &commands);
 }

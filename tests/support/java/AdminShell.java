@@ -340,6 +340,21 @@ public final class AdminShell {
                     return read.get(0) + " " + read.get(read.size() - 1);
                 }
             }
+            // join GROUP TOPIC PROTOCOL: adds a member that never commits, and stays until the shell ends
+            case "join" -> {
+                Properties properties = new Properties();
+                properties.put("bootstrap.servers", bootstrap);
+                properties.put("group.id", words[1]);
+                properties.put("group.protocol", words[3]);
+                properties.put("enable.auto.commit", "false");
+                ByteArrayDeserializer bytes = new ByteArrayDeserializer();
+                KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(properties, bytes, bytes);
+                consumer.subscribe(List.of(words[2]));
+                while (consumer.assignment().isEmpty()) {
+                    consumer.poll(Duration.ofMillis(200));
+                }
+                return "";
+            }
             // read-all TOPIC COUNT: reads so many records of all partitions, from their starts
             case "read-all" -> {
                 Properties properties = new Properties();

@@ -136,7 +136,7 @@ impl CompactionReport {
     ) -> Option<Self> {
         let keys = keys.of(log);
         let size = CompactedSize::of(log, judged)?.with_keys(keys);
-        let compacted = CompactedLog { host: &read.host, settings: &read.settings, log, judged, size: &size };
+        let compacted = CompactedLog { host: &read.host, log, judged, size: &size };
         Some(Self {
             cleaned_bytes: size.parts.cleaned,
             dirty_bytes: size.parts.dirty,

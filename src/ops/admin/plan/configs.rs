@@ -11,6 +11,7 @@ use crate::ops::admin::inherited::resolve_inherited;
 use crate::ops::admin::loss::{Settings, loss_of};
 use crate::ops::admin::lower_limit::lower_limit;
 use crate::ops::admin::mirrors::mirrors_below;
+use crate::ops::admin::rules::broken_rules;
 use crate::ops::admin::split_transactions::name_split_transactions;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::loss::{LossAccount, Unchecked};
@@ -86,6 +87,9 @@ async fn plan(
         notes,
         mirrors,
     };
+    // The operator may overrule these, but krescue proposes no such plan.
+    let broken = broken_rules(client, &plan).await;
+    plan.notes.extend(broken);
     let mut loss = LossAccount::of_heads(&plan, &deleted.heads);
     if deleted.is_estimated && !loss.entries.is_empty() {
         loss.unchecked.insert(Unchecked::RecordSizes);

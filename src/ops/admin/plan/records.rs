@@ -46,7 +46,9 @@ pub(crate) async fn plan_deletions(client: &Client, requests: &[AdminRequest]) -
         }
     }
     let skipped: Vec<_> = wanted.keys().filter(|it| !cuts.contains_key(it)).map(ToString::to_string).collect();
-    if let (Some(partition), true) = (skipped.first(), cuts.is_empty()) {
+    if cuts.is_empty()
+        && let Some(partition) = skipped.first()
+    {
         return Err(OpError::refused(format!("cannot delete records: {partition} has no leader"))
             .hint("Start a broker that has a replica of it, then run this command again."));
     }

@@ -9,7 +9,7 @@ use std::path::Path;
 use tokio::time::timeout;
 
 use super::{MissingRecords, Replica, TIMEOUT};
-use crate::client::OffsetSpec;
+use crate::client::FirstSince;
 use crate::disk::{RealStorage, Storage};
 use crate::engine::{last_timed_offset, read_epochs};
 use crate::format::file_name::{
@@ -20,7 +20,7 @@ use crate::ops::cluster::missing::Holder;
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::loss::{Cause, Copies, LossEntry, RecordState};
 use crate::plan::preflight::{PartitionFacts, Problem, ProblemKind, StartupEffect};
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The offsets `first..end`, which a replica lacks before its first segment.
 struct Head<'a> {
@@ -53,8 +53,9 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
     for head in &heads {
         let is_kept = match (head.kept_since, first_kept.get(head.replica.partition)) {
             (None, _) => true,
-            (_, Some(answer)) => answer.is_some_and(|it| it < head.end),
-            (Some(since), None) => head.is_removed && head.written_before >= since,
+            (_, Some(FirstSince::At(first) | FirstSince::NoLaterThan(first))) if *first < head.end => true,
+            (_, Some(FirstSince::At(_) | FirstSince::AllOlder)) => false,
+            (Some(since), _) => head.is_removed && head.written_before >= since,
         };
         if is_kept && (is_down || head.is_removed && broker.image().is_some() && head.is_settled()) {
             found.add_compared_gap(head.replica, head.first);
@@ -65,7 +66,7 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
 }
 
 /// Asks the leaders for their first offsets that are within `retention.ms`.
-fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicPartition, Option<Offset>>> {
+fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicPartition, FirstSince>> {
     let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for head in heads {
         if let Some(key) = head.leader.zip(head.kept_since) {
@@ -77,9 +78,7 @@ fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicP
         let ask = async {
             let mut kept = BTreeMap::new();
             for ((leader, since), partitions) in requests {
-                let answers = client.offsets(leader, OffsetSpec::Since(since), &partitions).await;
-                let answers = answers.into_iter().flatten();
-                kept.extend(answers.filter_map(|(partition, it)| Some((partition, it.ok()?))));
+                kept.extend(client.first_since(leader, Timestamp(since), &partitions).await.unwrap_or_default());
             }
             kept
         };
