@@ -158,7 +158,8 @@ impl Layout {
         if self.volumes.len() > 1 {
             let replicas = self.volumes.iter().flat_map(|volume| &volume.sources).flat_map(Source::sizes);
             self.movable = replicas.filter_map(|(dir, _)| partition_at(dir)).collect();
-            self.destinations = (0..self.volumes.len()).collect();
+            let open = self.volumes.iter().enumerate().filter(|(_, volume)| !volume.is_cordoned);
+            self.destinations = open.map(|(index, _)| index).collect();
         }
     }
 
