@@ -64,7 +64,7 @@ pub(crate) use log_dir::{LogDirListing, SubDir};
 pub(crate) use log_dir_proof::{CHECK_LOG_DIRS, NamedBy, is_log_dir, not_a_log_dir_text};
 pub(crate) use mounts::{dirs_mounted_by_containers, mount_of, mounts_seen_from_here, read_mounts};
 pub(crate) use new_owner::{BrokerUser, NewOwner, may_give_to_group};
-pub(crate) use open_files::{DeletedOpenFile, deleted_open_files};
+pub(crate) use open_files::{DeletedOpenFile, deleted_files_of, deleted_open_files};
 pub(crate) use ownership::Inheritance;
 pub(crate) use pool::pool_of;
 pub(crate) use private_dir::PrivateDir;

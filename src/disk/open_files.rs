@@ -1,6 +1,6 @@
 //! Finds the processes that have files of a log dir open, through `/proc`.
 
-use crate::terms::Order;
+use crate::terms::{Order, Timestamp};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -76,18 +76,27 @@ pub(crate) struct DeletedOpenFile {
     /// The bytes allocated on the volume.
     pub allocated: u64,
     pub device: u64,
+    /// The last change of its inode, which is its deletion unless the process still writes to it.
+    pub changed_at: Timestamp,
 }
 
 /// Returns the deleted but open files on any of `devices`, without duplicates and largest first.
 ///
 /// Without privileges, only processes of the same user are visible.
 pub(crate) fn deleted_open_files(devices: &[u64]) -> Vec<DeletedOpenFile> {
+    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
+    deleted_files(entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()), devices)
+}
+
+/// Works like [`deleted_open_files`] for one process.
+pub(crate) fn deleted_files_of(pid: u32, devices: &[u64]) -> Vec<DeletedOpenFile> {
+    deleted_files(std::iter::once(pid), devices)
+}
+
+fn deleted_files(pids: impl Iterator<Item = u32>, devices: &[u64]) -> Vec<DeletedOpenFile> {
     let mut seen = std::collections::BTreeSet::new();
     let mut held = Vec::new();
-    for entry in std::fs::read_dir("/proc").into_iter().flatten().flatten() {
-        let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse::<u32>().ok()) else {
-            continue;
-        };
+    for pid in pids {
         let process = PathBuf::from(format!("/proc/{pid}"));
         let fds = std::fs::read_dir(process.join("fd")).into_iter().flatten();
         for fd in fds.flatten() {
@@ -106,6 +115,7 @@ pub(crate) fn deleted_open_files(devices: &[u64]) -> Vec<DeletedOpenFile> {
                     file,
                     allocated: metadata.blocks().saturating_mul(512),
                     device: metadata.dev(),
+                    changed_at: Timestamp(metadata.ctime().saturating_mul(1000) + metadata.ctime_nsec() / 1_000_000),
                 });
             }
         }

@@ -88,7 +88,7 @@ pub(crate) use read::startup_facts::StartupReader;
 pub(crate) use read::txn_indexes::{IndexCheck, check_txn_indexes};
 pub(crate) use segments::{
     AgeCheck, EndNeed, Frontier, RetentionSpec, TombstoneSearch, UNREAD_END, last_timed_offset,
-    read_cleaner_checkpoint, read_kept_share, read_log_end, read_retention, read_retention_with_times,
+    read_cleaner_checkpoint, read_kept_share, read_key_sample, read_log_end, read_retention, read_retention_with_times,
     read_segment_time, read_split_transaction, read_tombstones,
 };
 #[cfg(feature = "tui")]

@@ -129,6 +129,7 @@ fn subject(cause: &Cause) -> (String, &'static str) {
         Cause::CatchUp => ("Replicas that are catching up".to_owned(), ""),
         Cause::Move => ("A move between log dirs".to_owned(), "s"),
         Cause::StaleFiles => ("Kafka's stale files".to_owned(), ""),
+        Cause::HeldFiles => ("Deleted files that the broker keeps open".to_owned(), ""),
         Cause::File(path) => (format!("Outside of Kafka's files, {}", path.display()), "s"),
         Cause::Unexplained => ("Unexplained usage".to_owned(), "s"),
         Cause::OtherFiles => ("Files that are not Kafka's".to_owned(), ""),
@@ -143,6 +144,7 @@ pub(crate) fn cause_fields(cause: &Cause) -> (&'static str, Option<String>) {
         Cause::CatchUp => ("catch_up", None),
         Cause::Move => ("move", None),
         Cause::StaleFiles => ("stale_files", None),
+        Cause::HeldFiles => ("held_files", None),
         Cause::OtherFiles | Cause::File(_) => ("other_files", None),
         Cause::Unexplained => ("unexplained", None),
     }

@@ -107,6 +107,7 @@ fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
             return end_with(steps, NextStep::fix(lock));
         }
     }
+    restart_for_held_files(facts, steps)?;
     relieve_served_volumes(space, steps)?;
     if steps.is_empty() {
         steps.extend(lasting::keep_quota(space).map(Step::Manual));
@@ -173,4 +174,21 @@ fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage {
     }
     steps.append(&mut fix);
     ControlFlow::Continue(())
+}
+
+/// Restarts a broker whose deleted files make a volume tight. It would keep the segments that a limit deletes open too.
+fn restart_for_held_files(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+    let Facts { report, space, .. } = facts;
+    let must_await_peer = report.health.as_ref().is_some_and(|health| health.before_restart.is_some());
+    if must_await_peer && report.pressure.iter().any(Pressure::is_soon_full) {
+        // The volumes must last until the peer is back.
+        return ControlFlow::Continue(());
+    }
+    let mut tight = report.pressure.iter().filter(|pressure| pressure.is_tight());
+    let Some((dir, bytes)) = tight.find_map(|pressure| pressure.dirs.first().zip(pressure.freed_by_restart())) else {
+        return ControlFlow::Continue(());
+    };
+    let stop = space.broker.hold.clone();
+    steps.push(SpaceStep::Restart { dir: dir.clone(), stop, cause: RestartCause::HoldsDeletedFiles(bytes) }.into());
+    end_with(steps, StepKind::Start(space.broker.start.clone()))
 }

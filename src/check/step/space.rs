@@ -65,7 +65,7 @@ pub(crate) enum SpaceStep {
         topics: BTreeSet<String>,
         dir: PathBuf,
     },
-    /// Stops the broker with this command, because it has taken `dir` offline.
+    /// Stops the broker with this command, because it has taken `dir` offline or holds deleted files on its volume.
     Restart {
         dir: PathBuf,
         stop: Option<String>,
@@ -148,12 +148,14 @@ pub(crate) enum CleanupObstacle {
     Refused(String),
 }
 
-/// Why an offline log dir is not freed before the restart.
+/// Why a log dir is not freed before the restart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RestartCause {
     HasRoom,
     FilesAreOpen,
     NeedsMoves,
+    /// The log dir is in use, and the broker keeps deleted files of this size open.
+    HoldsDeletedFiles(u64),
 }
 
 impl SpaceStep {
@@ -181,6 +183,7 @@ impl SpaceStep {
             Self::StopProducers { then, .. } if matches!(then.kind, StepKind::Start(_)) => "stop_producers",
             Self::StopProducers { then, .. } => return then.code.as_deref(),
             Self::KeepQuota { .. } => "keep_quota",
+            Self::Restart { cause: RestartCause::HoldsDeletedFiles(_), .. } => "held_files",
             Self::Restart { .. } => "dir_offline",
             Self::AskOwner { .. }
             | Self::AskAboutFileInUse { .. }

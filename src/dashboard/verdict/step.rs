@@ -1,7 +1,7 @@
 //! Gives a next step its key, and words it for the screen. `route` has chosen it.
 
 use super::HostVerdict;
-use crate::check::step::{HostStep, NextStep, SpaceStep, StepKind};
+use crate::check::step::{HostStep, NextStep, RestartCause, SpaceStep, StepKind};
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
@@ -130,6 +130,9 @@ fn key_for_volume(state: &State, step: &SpaceStep) -> Option<Words> {
         }
         SpaceStep::AwaitSteadyRate { .. } => {
             ("wait. This may be a burst. F lists ways to free space.".to_owned(), None)
+        }
+        SpaceStep::Restart { cause: RestartCause::HoldsDeletedFiles(_), .. } if state.can_start_and_stop() => {
+            press(STOP_KEY, "to stop the broker. A restart frees the deleted files that it keeps open.")
         }
         SpaceStep::Restart { .. } if state.can_start_and_stop() => {
             press(STOP_KEY, "to stop the broker. Only a restart brings its offline log dir back.")

@@ -1,9 +1,11 @@
-//! Samples a compacted log: what the cleaner has kept, and where tombstones are. No segment is read whole.
+//! Samples a compacted log: what the cleaner has kept, whether its keys repeat, and where tombstones are.
 
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::path::Path;
 
 use super::index_end::{last_position_before, position_before_offset};
-use crate::disk::{ReadAt, Storage};
+use crate::disk::{ReadAt, ReadRateLimiter, Storage};
 use crate::engine::read::dir_facts::read_whole;
 use crate::format::file_name::{CLEANER_CHECKPOINT, FileKind, segment_file_name};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
@@ -11,6 +13,7 @@ use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC, crc_matches};
 use crate::plan::cleanup::{TombstoneAmount, Tombstones};
 use crate::plan::retention::kept_share::{BatchSample, CleanedPart, CleanedRange, KeptShare, cleaned_segments};
+use crate::plan::retention::key_sample::{KeySample, SampledRecord};
 use crate::plan::volumes::float;
 use crate::terms::{Offset, Timestamp, limits};
 
@@ -22,6 +25,11 @@ const TOMBSTONE_SAMPLES: u64 = 4;
 const MAX_BATCH_LEN: u64 = 2 << 20;
 /// A dirty batch may have tombstones if its records have less than this share of the usual size.
 const SMALL_RECORD: f64 = 0.75;
+/// The keys of a part are read at up to this many places, in blocks of this size or in one larger batch.
+const KEY_PLACES: u64 = 512;
+const KEY_BLOCK_LEN: u64 = 32 << 10;
+/// Small or compressed records end the sample of a part sooner.
+const MAX_KEYS: usize = 250_000;
 
 /// The bytes of a segment from a batch on.
 #[derive(Debug, Clone, Copy)]
@@ -77,6 +85,25 @@ pub(crate) fn read_kept_share(
     }))
 }
 
+/// Samples the keys of the log in `dir`. It reads about 16 MiB of the cleaned part and of the rest, at most.
+///
+/// Returns `None` if no record after the cleaned part can be read.
+pub(crate) fn read_key_sample(
+    storage: &dyn Storage,
+    dir: &Path,
+    segments: &[(Offset, u64)],
+    first_dirty: Offset,
+    pace: &ReadRateLimiter,
+) -> Option<KeySample> {
+    let count = cleaned_segments(segments.iter().map(|(base_offset, _)| *base_offset), first_dirty);
+    let pieces = Piece::of_segments(segments);
+    let (cleaned, uncleaned) = pieces.split_at_checked(count)?;
+    let files = SegmentFiles { storage, dir };
+    let newer = files.keys(uncleaned, bytes_of(uncleaned), pace);
+    let oldest = if newer.is_empty() { Vec::new() } else { files.keys(cleaned, bytes_of(cleaned) / 2, pace) };
+    KeySample::of(&oldest, bytes_of(cleaned), &newer, bytes_of(uncleaned))
+}
+
 /// What a search for tombstones must know about a log.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TombstoneSearch {
@@ -127,7 +154,7 @@ impl SegmentFiles<'_> {
 
     /// Measures the `pieces` that hold the offsets from `start` to `end`. The one with their middle byte is sampled.
     fn range(&self, pieces: &[Piece], start: Offset, end: Offset) -> Option<CleanedRange> {
-        let bytes = pieces.iter().map(|piece| piece.bytes).fold(0, u64::saturating_add);
+        let bytes = bytes_of(pieces);
         let sample = match locate(pieces, bytes / 2) {
             Some((piece, _)) => self.sample(piece)?,
             None => BatchSample::default(),
@@ -137,7 +164,7 @@ impl SegmentFiles<'_> {
 
     /// Divides `segments` into equal parts, and takes each to be like the batch in its middle.
     fn tombstones(&self, segments: &[Piece], is_candidate: &dyn Fn(&BatchHeader) -> bool) -> TombstoneAmount {
-        let part_bytes = segments.iter().map(|piece| piece.bytes).fold(0, u64::saturating_add) / TOMBSTONE_SAMPLES;
+        let part_bytes = bytes_of(segments) / TOMBSTONE_SAMPLES;
         let mut amount = TombstoneAmount::default();
         for part in 0..TOMBSTONE_SAMPLES {
             let Some((segment, position)) = locate(segments, part * part_bytes + part_bytes / 2) else { continue };
@@ -156,8 +183,7 @@ impl SegmentFiles<'_> {
         position: u64,
         is_candidate: &dyn Fn(&BatchHeader) -> bool,
     ) -> Option<(BatchHeader, u64)> {
-        let index = self.open(segment, FileKind::Index)?;
-        let start = last_position_before(index.as_ref(), index.opened_len().ok()?, position).ok()?.0;
+        let start = self.batch_before(segment, position)?;
         let file = self.open(segment, FileKind::Log)?;
         let mut batch = vec![0; HEADER_LEN];
         file.fill(&mut batch, start).ok()?;
@@ -174,6 +200,55 @@ impl SegmentFiles<'_> {
         let plain = plain_records(&header, batch.get(HEADER_LEN..)?, limits::WHOLE_BATCH.len()).ok()?;
         let records = Records::new(&header, &plain).map_while(Result::ok);
         Some((header, records.filter(|record| record.value.is_none()).count() as u64))
+    }
+
+    /// Returns the position of the last indexed batch before `position` in `segment`, or 0.
+    fn batch_before(&self, segment: Piece, position: u64) -> Option<u64> {
+        let index = self.open(segment, FileKind::Index)?;
+        Some(last_position_before(index.as_ref(), index.opened_len().ok()?, position).ok()?.0)
+    }
+
+    /// Reads records at random places in the first `bytes` of `segments`, and no batch twice.
+    ///
+    /// Places at even distances could all miss or all meet the keys of a producer that writes them in turn.
+    fn keys(&self, segments: &[Piece], bytes: u64, pace: &ReadRateLimiter) -> Vec<SampledRecord> {
+        let (mut records, mut read) = (Vec::new(), 0);
+        // The end of each range that was read, by its segment and its start.
+        let mut taken: BTreeMap<(Offset, u64), u64> = BTreeMap::new();
+        for place in 0..KEY_PLACES.min(bytes.div_ceil(KEY_BLOCK_LEN)) {
+            if read >= KEY_PLACES * KEY_BLOCK_LEN || records.len() >= MAX_KEYS {
+                break;
+            }
+            let Some((segment, position)) = locate(segments, hash((place, bytes)) % bytes) else { continue };
+            let Some(mut start) = self.batch_before(segment, position) else { continue };
+            let mut end = segment.bytes;
+            for (&(_, from), &to) in taken.range((segment.base_offset, 0)..=(segment.base_offset, u64::MAX)) {
+                if from > start {
+                    end = from;
+                    break;
+                }
+                start = start.max(to);
+            }
+            let Some(block) = self.batches(segment, start, end) else { continue };
+            pace.acquire(block.len() as u64);
+            read += block.len() as u64;
+            taken.insert((segment.base_offset, start), start + add_keys(&block, place, &mut records));
+        }
+        records
+    }
+
+    /// Reads a block of `segment` between `start` and `end`, or the batch at `start` if that is larger.
+    fn batches(&self, segment: Piece, start: u64, end: u64) -> Option<Vec<u8>> {
+        let file = self.open(segment, FileKind::Log)?;
+        let mut block = vec![0; usize::try_from(end.checked_sub(start)?.min(KEY_BLOCK_LEN)).ok()?];
+        file.fill(&mut block, start).ok()?;
+        let size = BatchHeader::decode(&block).filter(is_plausible)?.size();
+        if (KEY_BLOCK_LEN..=MAX_BATCH_LEN).contains(&size) {
+            let known = block.len();
+            block.resize(usize::try_from(size).ok()?, 0);
+            file.fill(block.get_mut(known..)?, start + known as u64).ok()?;
+        }
+        Some(block)
     }
 
     fn open(&self, segment: Piece, kind: FileKind) -> Option<Box<dyn ReadAt>> {
@@ -207,6 +282,35 @@ impl SegmentFiles<'_> {
         let offsets = headers.last()?.next_offset().0.abs_diff(first_offset.0);
         Some(BatchSample { bytes, records, offsets })
     }
+}
+
+/// Adds the records with a key in the intact batches at the start of `block`. Returns the size of those batches.
+fn add_keys(block: &[u8], place: u64, records: &mut Vec<SampledRecord>) -> u64 {
+    let mut rest = block;
+    while let Some(header) = BatchHeader::decode(rest).filter(is_plausible)
+        && let Some((batch, after)) = usize::try_from(header.size()).ok().and_then(|size| rest.split_at_checked(size))
+        && crc_matches(batch)
+    {
+        rest = after;
+        let body = batch.get(HEADER_LEN..).unwrap_or_default();
+        let Ok(plain) = plain_records(&header, body, limits::WHOLE_BATCH.len()) else { continue };
+        if header.attributes.is_control() {
+            continue;
+        }
+        let bytes = float(header.size()) / f64::from(header.records_count.max(1));
+        let keys = Records::new(&header, &plain).map_while(Result::ok).filter_map(|record| record.key);
+        records.extend(keys.map(|key| SampledRecord { key_hash: hash(key), bytes, place }));
+    }
+    (block.len() - rest.len()) as u64
+}
+
+/// Returns a hash that is the same in each process, so that two commands take the same sample.
+fn hash(value: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
+}
+
+fn bytes_of(pieces: &[Piece]) -> u64 {
+    pieces.iter().map(|piece| piece.bytes).fold(0, u64::saturating_add)
 }
 
 /// Returns the piece that has the byte at `position` of all `pieces`, and the position within it.

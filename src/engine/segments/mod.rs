@@ -14,7 +14,9 @@ mod read_logs;
 mod sampler;
 mod segment_age;
 
-pub(crate) use cleaned_part::{TombstoneSearch, read_cleaner_checkpoint, read_kept_share, read_tombstones};
+pub(crate) use cleaned_part::{
+    TombstoneSearch, read_cleaner_checkpoint, read_kept_share, read_key_sample, read_tombstones,
+};
 pub(crate) use frontier::{EndNeed, Frontier, UNREAD_END, read_log_end, read_segment_time};
 pub(crate) use index_end::last_timed_offset;
 pub(in crate::engine) use index_end::{last_position_before, last_written_time};

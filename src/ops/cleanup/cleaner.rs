@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use crate::engine::{TombstoneSearch, read_tombstones};
 use crate::host::Host;
-use crate::ops::retention::compaction::sample_kept_shares;
+use crate::ops::retention::compaction::{TopicOnVolume, dir_of, sample_kept_shares, segment_sizes};
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::ops::{Context, OpError};
@@ -47,13 +47,11 @@ pub(super) fn read_compacted(
             log.facts = LogFacts { log_start_offset, high_watermark, ..facts };
         }
     }
-    sample_kept_shares(host, logs);
+    let is_here =
+        |topic: &TopicOnVolume<'_>| topic.logs.iter().any(|log| is_large(log) && pressure.holds(&log.facts.log_dir));
+    sample_kept_shares(host, logs, &is_here);
     let large = logs.iter().filter(|log| is_large(log));
     Ok(large.filter_map(|log| Some((dir_of(&log.facts), tombstones(host, log, context.now)?))).collect())
-}
-
-fn dir_of(facts: &LogFacts) -> PathBuf {
-    facts.log_dir.join(&facts.dir_name)
 }
 
 /// Returns `None` for a log whose cleaned part was not sampled.
@@ -61,6 +59,5 @@ fn tombstones(host: &Host, log: &RetainedLog, now: Timestamp) -> Option<Tombston
     let dirty = CompactionFacts { log: &log.facts, limits: &log.limits, now }.dirty_part()?;
     let search =
         TombstoneSearch { first_dirty: dirty.first_dirty, record_bytes: cleaned_record_bytes(log, &dirty)?, now };
-    let segments: Vec<_> = log.facts.segments.iter().map(|segment| (segment.base_offset, segment.bytes)).collect();
-    Some(read_tombstones(host.disk(), &dir_of(&log.facts), &segments, search))
+    Some(read_tombstones(host.disk(), &dir_of(&log.facts), &segment_sizes(&log.facts), search))
 }

@@ -69,7 +69,7 @@ fn shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64)
     let mut logs = read.host.logs;
     logs.retain(|log| volume.holds(&log.facts.log_dir) && FirstRuns::of(log, host.context().now).is_some());
     logs.order_by_cached_key(|log| Reverse(log.facts.bytes()));
-    sample_kept_shares(host, &mut logs);
+    sample_kept_shares(host, &mut logs, &|_| max_read > 0);
 
     let (largest, others) = logs.split_first()?;
     let copies = known_copies(host, &logs, room, max_read)?;

@@ -69,6 +69,7 @@ impl Advisor<'_> {
         let context = &self.context;
         Ok(match remedy.action {
             RemedyAction::Fit(_) => lasting_step(context, &action, request, "make_it_fit"),
+            RemedyAction::KeepCompacted { .. } => lasting_step(context, &action, request, "keep_compacted"),
             _ if remedy.is_lasting() => lasting_step(context, &action, request, "limit_topic"),
             _ => change_step(context, &action, request, "no_space"),
         }

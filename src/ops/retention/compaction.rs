@@ -2,64 +2,169 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::disk::{ReadOptions, ReadRateLimiter, RealStorage, Storage as _, VolumeSpace, pool_of};
-use crate::engine::{CompactionError, LogReader, read_kept_share, read_key_usage};
+use crate::engine::{CompactionError, LogReader, read_kept_share, read_key_sample, read_key_usage};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::host::Host;
 use crate::ops::Context;
+use crate::ops::volumes::pressure::pressure_on;
 use crate::plan::cleanup::{DeleteDelay, most_missing_for_copy};
 use crate::plan::retention::compacted_size::KeyBytes;
+use crate::plan::retention::kept_share::{KeptShare, cleaned_segments};
+use crate::plan::retention::key_sample::KeySample;
 use crate::plan::retention::{HostRetention, LogFacts, RetainedLog};
+use crate::plan::volumes::CleanerChange;
 use crate::present::text;
-use crate::terms::Order;
+use crate::terms::{Offset, Order};
 
 /// Each partition costs a few seeks, so only this many are sampled.
 const MAX_SAMPLED: usize = 100;
+/// The keys are sampled in the largest partition of this many topics.
+pub(crate) const MAX_KEY_SAMPLES: usize = 3;
+/// A sample is taken again once the part after the cleaned one has grown by one part in this many.
+const RESAMPLE_DIVISOR: u64 = 4;
+/// A topic may soon lack room if it is larger than one part in this many of the free space.
+const LARGE_DIVISOR: u64 = 4;
 /// The keys take one pass over a partition, and the sizes another. Millions of keys take more.
 const MIN_PASSES: u64 = 2;
 /// How often a partition is read if Kafka keeps replacing its segments.
 const MAX_READS: u32 = 3;
 
+/// The last sample of a partition's keys, and the state of the partition at that time.
+struct SampledKeys {
+    first_dirty: Offset,
+    uncleaned_bytes: u64,
+    sample: Option<KeySample>,
+}
+
+/// The samples by partition dir. The projection, the list of remedies and each check of the dashboard share them.
+static KEY_SAMPLES: Mutex<BTreeMap<PathBuf, SampledKeys>> = Mutex::new(BTreeMap::new());
+
 /// Notes in the compacted partitions what the log cleaner has kept so far, and whether it has room for another run.
 pub(crate) fn add_cleaner_facts(host: &Host, retention: &mut HostRetention) {
     if !host.skips_batches() {
-        sample_kept_shares(host, &mut retention.logs);
+        sample_kept_shares(host, &mut retention.logs, &TopicOnVolume::may_lack_room);
     }
-    let mut topics: BTreeMap<_, Vec<&mut RetainedLog>> = BTreeMap::new();
-    let mut pools = BTreeMap::new();
-    for log in retention.logs.iter_mut().filter(|log| log.limits.policy.compacts()) {
-        let pool = *pools.entry(log.facts.log_dir.clone()).or_insert_with_key(|dir| pool_of(dir));
-        topics.entry((pool, log.facts.topic_partition.topic.clone())).or_default().push(log);
-    }
-    for logs in topics.into_values() {
-        let Some(space) = logs.first().and_then(|log| VolumeSpace::of(&log.facts.log_dir).ok()) else {
-            continue;
-        };
-        let shared: Vec<&RetainedLog> = logs.iter().map(|log| &**log).collect();
-        let missing = |delay| most_missing_for_copy(&shared, delay, space.free_user, retention.now);
+    for topic in TopicOnVolume::all(&mut retention.logs) {
+        let change = topic.cleaner_change(host);
+        let shared: Vec<&RetainedLog> = topic.logs.iter().map(|log| &**log).collect();
+        let missing = |delay| most_missing_for_copy(&shared, delay, topic.free, retention.now);
         let (as_set, without_delay) = (missing(DeleteDelay::AsSet), missing(DeleteDelay::Zero));
-        for log in logs {
+        for log in topic.logs {
             log.limits.evidence.missing_for_copy = as_set;
             log.limits.evidence.missing_without_delay = without_delay;
+            log.limits.evidence.cleaner_change = change;
         }
     }
 }
 
-/// Notes in the largest compacted partitions how much of their cleaned part the log cleaner has kept.
-pub(crate) fn sample_kept_shares(host: &Host, logs: &mut [RetainedLog]) {
+/// Notes in the largest compacted partitions how much the log cleaner keeps.
+///
+/// It samples the keys of the topics that seem to get new ones, and of those for which `needs_keys` holds.
+pub(crate) fn sample_kept_shares<'a>(
+    host: &Host,
+    logs: &'a mut [RetainedLog],
+    needs_keys: &dyn Fn(&TopicOnVolume<'a>) -> bool,
+) {
     let is_cleaned = |log: &&mut RetainedLog| log.limits.policy.compacts() && log.facts.cleaner_offset.is_some();
     let mut cleaned: Vec<_> = logs.iter_mut().filter(is_cleaned).collect();
     cleaned.order_by_cached_key(|log| Reverse(log.facts.bytes()));
     for log in cleaned.into_iter().take(MAX_SAMPLED) {
-        let facts = &log.facts;
-        let dir = facts.log_dir.join(&facts.dir_name);
-        let segments: Vec<_> = facts.segments.iter().map(|segment| (segment.base_offset, segment.bytes)).collect();
+        let (dir, segments) = (dir_of(&log.facts), segment_sizes(&log.facts));
         log.limits.evidence.kept =
-            facts.cleaner_offset.and_then(|first_dirty| read_kept_share(host.disk(), &dir, &segments, first_dirty));
+            log.facts.cleaner_offset.and_then(|first_dirty| read_kept_share(host.disk(), &dir, &segments, first_dirty));
+    }
+    if host.presence.is_down() && host.skips_batches() {
+        return;
+    }
+    let has_new_keys = |log: &&mut RetainedLog| log.limits.evidence.kept.is_some_and(KeptShare::has_mostly_new_keys);
+    let mut topics = TopicOnVolume::all(logs);
+    topics.retain(|topic| needs_keys(topic) || topic.logs.iter().any(has_new_keys));
+    topics.order_by_cached_key(|topic| (!needs_keys(topic), Reverse(topic.bytes())));
+    for topic in topics.into_iter().take(MAX_KEY_SAMPLES) {
+        let largest = topic.logs.iter().map(|log| &log.facts).max_by_key(|facts| facts.bytes());
+        let sample = largest.and_then(|it| sample_keys(host, &dir_of(it), &segment_sizes(it), it.cleaner_offset));
+        let Some(sample) = sample else { continue };
+        for log in topic.logs {
+            log.limits.evidence.kept = sample.correct(log.limits.evidence.kept);
+        }
+    }
+}
+
+/// Samples the keys of the partition in `dir`, unless this process has a recent sample. `segments` has the base offset
+/// and the size of each segment. The reads are rate-limited unless the broker is known to be stopped.
+pub(crate) fn sample_keys(
+    host: &Host,
+    dir: &Path,
+    segments: &[(Offset, u64)],
+    first_dirty: Option<Offset>,
+) -> Option<KeySample> {
+    let first_dirty = first_dirty.unwrap_or(Offset(0));
+    let cleaned = cleaned_segments(segments.iter().map(|(base_offset, _)| *base_offset), first_dirty);
+    let uncleaned_bytes: u64 = segments.iter().skip(cleaned).map(|(_, bytes)| bytes).sum();
+    let mut samples = KEY_SAMPLES.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = samples.get(dir)
+        && known.first_dirty == first_dirty
+        && known.uncleaned_bytes.abs_diff(uncleaned_bytes) <= known.uncleaned_bytes / RESAMPLE_DIVISOR
+    {
+        return known.sample;
+    }
+    let rate = (!host.presence.is_down()).then_some(host.context().settings.live_read_rate.value);
+    let sample = read_key_sample(host.disk(), dir, segments, first_dirty, &ReadRateLimiter::limited(rate));
+    samples.insert(dir.to_owned(), SampledKeys { first_dirty, uncleaned_bytes, sample });
+    sample
+}
+
+pub(crate) fn dir_of(facts: &LogFacts) -> PathBuf {
+    facts.log_dir.join(&facts.dir_name)
+}
+
+/// Returns the base offset and the size of each segment.
+pub(crate) fn segment_sizes(facts: &LogFacts) -> Vec<(Offset, u64)> {
+    facts.segments.iter().map(|segment| (segment.base_offset, segment.bytes)).collect()
+}
+
+/// The partitions of one compacted topic on one volume.
+pub(crate) struct TopicOnVolume<'a> {
+    pub(crate) logs: Vec<&'a mut RetainedLog>,
+    /// The free bytes of the volume.
+    free: u64,
+}
+
+impl<'a> TopicOnVolume<'a> {
+    fn all(logs: &'a mut [RetainedLog]) -> Vec<Self> {
+        let mut topics: BTreeMap<_, Vec<&mut RetainedLog>> = BTreeMap::new();
+        let mut pools = BTreeMap::new();
+        for log in logs.iter_mut().filter(|log| log.limits.policy.compacts()) {
+            let pool = *pools.entry(log.facts.log_dir.clone()).or_insert_with_key(|dir| pool_of(dir));
+            topics.entry((pool, log.facts.topic_partition.topic.clone())).or_default().push(log);
+        }
+        let with_space = |logs: Vec<&'a mut RetainedLog>| {
+            let free = VolumeSpace::of(&logs.first()?.facts.log_dir).ok()?.free_user;
+            Some(Self { logs, free })
+        };
+        topics.into_values().filter_map(with_space).collect()
+    }
+
+    fn bytes(&self) -> u64 {
+        self.logs.iter().map(|log| log.facts.bytes()).sum()
+    }
+
+    fn may_lack_room(&self) -> bool {
+        self.bytes() > self.free / LARGE_DIVISOR
+    }
+
+    /// Returns the settings that keep the topic from filling the volume of a running broker, if it needs any.
+    fn cleaner_change(&self, host: &Host) -> Option<CleanerChange> {
+        if host.presence.is_down() || !self.may_lack_room() {
+            return None;
+        }
+        let facts = &self.logs.first()?.facts;
+        pressure_on(host.context(), host, &facts.log_dir)?.cleaner_change(&facts.topic_partition.topic)
     }
 }
 
@@ -78,7 +183,7 @@ impl KeyReader {
 
     /// Counts the bytes of a partition. `show` gets the progress in percent.
     pub(crate) fn read(&self, log: &LogFacts, show: &(dyn Fn(u64) + Sync)) -> Result<KeyBytes, CompactionError> {
-        let dir = log.log_dir.join(&log.dir_name);
+        let dir = dir_of(log);
         for _ in 0..MAX_READS {
             let before = segment_files(&dir)?;
             let keys = self.read_once(&dir, log.bytes(), show);

@@ -217,6 +217,7 @@ impl<'a> Sources<'a> {
             kept: None,
             missing_for_copy: 0,
             missing_without_delay: 0,
+            cleaner_change: None,
             from_other_brokers: self.is_live() && self.config.is_from_other_brokers(),
         }
     }

@@ -1,16 +1,21 @@
 //! Reads how far the log cleaner has compacted the busy replicas of a volume, and what it has kept.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::load::ListedVolume;
 use crate::disk::{Storage, map_while_waiting};
 use crate::engine::{read_cleaner_checkpoint, read_kept_share};
-use crate::plan::volumes::{Cause, CleanerProgress, ReplicaLoad};
-use crate::terms::Offset;
+use crate::host::Host;
+use crate::ops::retention::compaction::{MAX_KEY_SAMPLES, sample_keys};
+use crate::plan::volumes::{Cause, CleanerProgress, Projection, ReplicaLoad};
+use crate::terms::{Offset, Order};
 
 /// This many replicas of a topic are sampled, the busiest first. The others are taken to be like the last of them.
 const MAX_SAMPLED: usize = 4;
+/// The keys of a topic are worth a sample if it takes one part in this many of its volume.
+const NOTABLE_DIVISOR: u64 = 100;
 
 pub(super) fn add_cleaner_progress(volume: &mut ListedVolume, disk: &dyn Storage) {
     let is_compacted = |replica: &&mut ReplicaLoad| replica.limits.is_some_and(|limits| limits.is_compacted);
@@ -28,8 +33,7 @@ pub(super) fn add_cleaner_progress(volume: &mut ListedVolume, disk: &dyn Storage
     let topics: Vec<_> = topics.into_values().collect();
     let sampled = map_while_waiting(&topics, |replicas| {
         let read = |(replica, first_dirty): &(&mut ReplicaLoad, Offset)| {
-            let segments: Vec<_> = replica.segments.iter().map(|it| (Offset(it.base_offset), it.bytes)).collect();
-            read_kept_share(disk, &replica.path, &segments, *first_dirty)
+            read_kept_share(disk, &replica.path, &segment_sizes(replica), *first_dirty)
         };
         replicas.iter().take(MAX_SAMPLED).map(read).collect::<Vec<_>>()
     });
@@ -40,6 +44,37 @@ pub(super) fn add_cleaner_progress(volume: &mut ListedVolume, disk: &dyn Storage
             replica.cleaned = kept.map(|kept| CleanerProgress { first_dirty, kept });
         }
     }
+}
+
+/// Corrects the cleaner's history by a sample of the keys, if the largest compacted topics may fill the volume.
+pub(super) fn add_key_samples(volume: &mut ListedVolume, host: &Host) {
+    let load = &mut volume.load;
+    let least = load.space.total / NOTABLE_DIVISOR;
+    let mut sizes: BTreeMap<Cause, u64> = BTreeMap::new();
+    for replica in load.busiest().into_iter().filter(|replica| replica.limits.is_some_and(|it| it.is_compacted)) {
+        *sizes.entry(replica.cause.clone()).or_default() += replica.log_bytes();
+    }
+    let mut topics: Vec<_> = sizes.into_iter().filter(|(_, bytes)| *bytes >= least).collect();
+    if topics.is_empty() || !Projection::of(load).depends_on_cleaner() {
+        return;
+    }
+    topics.order_by_key(|(_, bytes)| Reverse(*bytes));
+    for (topic, _) in topics.into_iter().take(MAX_KEY_SAMPLES) {
+        let replicas: Vec<_> = load.replicas_mut().filter(|replica| replica.cause == topic).collect();
+        let largest = replicas.iter().max_by_key(|replica| replica.log_bytes());
+        let first_dirty = |replica: &ReplicaLoad| replica.cleaned.map(|cleaned| cleaned.first_dirty);
+        let sample = largest.and_then(|it| sample_keys(host, &it.path, &segment_sizes(it), first_dirty(it)));
+        let Some(sample) = sample else { continue };
+        for replica in replicas {
+            let first_dirty = first_dirty(replica).unwrap_or(Offset(0));
+            let kept = sample.correct(replica.cleaned.map(|cleaned| cleaned.kept));
+            replica.cleaned = kept.map(|kept| CleanerProgress { first_dirty, kept });
+        }
+    }
+}
+
+fn segment_sizes(replica: &ReplicaLoad) -> Vec<(Offset, u64)> {
+    replica.segments.iter().map(|segment| (Offset(segment.base_offset), segment.bytes)).collect()
 }
 
 /// Returns the first dirty offset of each partition dir.

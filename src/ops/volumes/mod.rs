@@ -3,6 +3,7 @@
 mod cleaned;
 pub(crate) mod cluster;
 pub(crate) mod growable;
+mod held;
 mod indexes;
 mod leaders;
 pub(crate) mod load;

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::cleaned::add_cleaner_progress;
+use super::cleaned::{add_cleaner_progress, add_key_samples};
+use super::held::held_files;
 use super::indexes::{add_earlier_samples, date_by_records, date_fetched_ends, date_the_rest};
 use super::leaders::{add_catch_ups, add_outage, add_replication};
 use super::load::ListedVolume;
@@ -101,6 +102,12 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
             if examine == Examine::UntilDecided || is_short(&volume.load) || Projection::of(&volume.load).may_fill() {
                 add_earlier_samples(&mut volume.load);
                 volume.load.cleaned_up.clone_from(&cleaned_up);
+                if may_wait && volume.load.is_served {
+                    volume.load.held = held_files(&volume.load, host);
+                }
+            }
+            if may_wait && (volume.load.is_served || !host.skips_batches()) {
+                add_key_samples(volume, host);
             }
         }
     }

@@ -8,13 +8,13 @@ use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::retention::kept_share::KeptShare;
 use crate::plan::retention::{CompactionFacts, DirtyPart, RetainedLog, RetentionReason, StaleSegmentKind, is_internal};
-use crate::plan::volumes::{CleanerSettings, float, is_proved_by, whole};
+use crate::plan::volumes::{CLEANER_BACKOFF_MS, CleanerSettings, float, is_proved_by, whole};
 use crate::terms::Timestamp;
 
 /// The copy is an estimate, and the producers keep writing. So the cleaner needs this many times its size.
 const COPY_MARGIN: f64 = 1.25;
-/// An idle cleaner looks for work this often by default, in ms.
-const BACKOFF_MS: u64 = 15_000;
+/// A sample misses rare keys, so a key set may be this many times as large as its estimate.
+const KEY_SET_MARGIN: u64 = 2;
 
 /// An estimate of the tombstones in some segments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -35,8 +35,9 @@ pub(crate) struct Tombstones {
 /// Why no setting makes the cleaner shrink a large compacted topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum CleanerObstacle {
-    /// Most of its records have new keys. `deletes` says whether its policy includes `delete`.
-    NewKeys { topic: String, deletes: bool },
+    /// The cleaner has kept most of its records. `deletes` says whether its policy includes `delete`, and
+    /// `is_confirmed` whether a sample shows that the keys are still new.
+    NewKeys { topic: String, deletes: bool, is_confirmed: bool },
     /// A volume lacks these bytes for the cleaner's copy, with this `delay`.
     NoRoom { topic: String, missing: u64, delay: DeleteDelay },
     /// The cleaner is disabled, has died, or has marked a partition as uncleanable.
@@ -122,7 +123,7 @@ pub(super) struct CleanerRun {
 }
 
 impl CleanerRun {
-    /// Returns the run that a short `max.compaction.lag.ms` causes. Without a history, it is not known to free anything.
+    /// Returns the run that a short `max.compaction.lag.ms` causes. It frees nothing unless a history or the keys show that.
     pub(super) fn of(log: &RetainedLog, tombstones: Tombstones, now: Timestamp) -> Self {
         let Some(dirty) = (CompactionFacts { log: &log.facts, limits: &log.limits, now }).dirty_part() else {
             return Self::default();
@@ -141,8 +142,10 @@ impl CleanerRun {
         let freed = |part: Part| freed_of_cleaned(part) + overwritten_of(log, part.value_bytes()).unwrap_or(0);
         let can_run = is_cleaner_running(log) && !dirty.is_passed_over;
         let share = most_kept(log, dirty.clean_bytes, all.bytes);
+        let key_set = log.limits.evidence.kept.map_or(0, |kept| kept.key_set_bytes.saturating_mul(KEY_SET_MARGIN));
         let kept = |part: Part| {
-            dirty.clean_bytes + (part.bytes - part.value_bytes()) + whole(share * float(part.value_bytes()))
+            let values = whole(share * float(part.value_bytes())).saturating_add(key_set).min(part.value_bytes());
+            dirty.clean_bytes + (part.bytes - part.value_bytes()) + values
         };
         let runs_twice = closed.bytes > 0 && active > 0;
         Self {
@@ -174,9 +177,10 @@ impl Part {
     }
 }
 
-/// Returns how many of `new_bytes` the cleaner is expected to remove. Only its earlier runs show that.
+/// Returns how many of `new_bytes` the cleaner is expected to remove. Its earlier runs or the keys show that.
 fn overwritten_of(log: &RetainedLog, new_bytes: u64) -> Option<u64> {
-    log.limits.evidence.kept.map(|kept| whole((1.0 - kept.lasting) * float(new_bytes)))
+    let kept = log.limits.evidence.kept?;
+    Some(whole((1.0 - kept.lasting) * float(new_bytes)).saturating_sub(kept.key_set_bytes))
 }
 
 /// Returns the bytes that the next run is expected to keep. An alarm needs these, and an all-clear the most it may keep.
@@ -197,7 +201,7 @@ fn most_kept(log: &RetainedLog, cleaned_bytes: u64, new_bytes: u64) -> f64 {
 /// Returns the average size of a record in the cleaned part, which is what a tombstone frees.
 pub(crate) fn cleaned_record_bytes(log: &RetainedLog, dirty: &DirtyPart) -> Option<f64> {
     let offsets = dirty.first_dirty.0.abs_diff(log.facts.segments.first()?.base_offset.0);
-    let records = log.limits.evidence.kept?.of_offsets * float(offsets);
+    let records = log.limits.evidence.kept?.of_offsets? * float(offsets);
     Some(float(dirty.clean_bytes) / records.max(1.0))
 }
 
@@ -227,7 +231,7 @@ pub(super) fn short_lag_ms(log: &RetainedLog) -> i64 {
 
 /// Returns the longest time until the cleaner begins with the closed segments of a log with this `max.compaction.lag.ms`.
 pub(crate) fn cleaner_wait_ms(lag_ms: u64) -> u64 {
-    lag_ms.saturating_add(BACKOFF_MS)
+    lag_ms.saturating_add(CLEANER_BACKOFF_MS)
 }
 
 pub(super) fn has_short_lag(log: &RetainedLog) -> bool {

@@ -10,7 +10,7 @@ use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::is_internal;
-use crate::plan::volumes::{Change, Fit, SizeLimit};
+use crate::plan::volumes::{Change, CleanerChange, Fit, SizeLimit};
 use crate::plan::{AdminRequest, ChangeRequest, RecordsTo};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -120,6 +120,11 @@ pub(crate) enum RemedyAction {
         /// It also sets `file.delete.delay.ms=0`, if the cleaner's copies fit only then.
         delay: DeleteDelay,
     },
+    /// Gives a compacted topic the settings with which it and the cleaner's copies fit the volume.
+    KeepCompacted {
+        topic: String,
+        change: CleanerChange,
+    },
     /// Shortens `retention.ms` of the large topics by the same share.
     Fit(Fit),
     /// Sets `retention.bytes`.
@@ -220,7 +225,7 @@ impl Remedy {
             | RemedyAction::Compact { .. }
             | RemedyAction::Replica { .. } => 1,
             RemedyAction::LocalRetention { .. } => 2,
-            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } => 3,
+            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. } => 3,
             RemedyAction::Fit(_) => 4,
             RemedyAction::Retention(_) => 5,
             RemedyAction::DeleteRecords { .. } => 6,
@@ -233,7 +238,15 @@ impl Remedy {
 
     /// Checks whether it only makes Kafka delete sooner what it would delete anyway.
     pub(crate) fn hastens_kafka(&self) -> bool {
-        matches!(self.action, RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. })
+        matches!(
+            self.action,
+            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. }
+        )
+    }
+
+    /// Checks whether it changes how its topic grows, so that what it frees now says little about its effect.
+    pub(crate) fn bounds_growth(&self) -> bool {
+        matches!(self.action, RemedyAction::KeepCompacted { .. })
     }
 
     /// Returns its request to a running broker. Files have none, because a cleanup deletes them.
@@ -267,6 +280,9 @@ impl Remedy {
                 }
                 AdminRequest::Configs { topic: topic.clone(), set, reset: Vec::new() }
             }
+            RemedyAction::KeepCompacted { topic, change } => {
+                AdminRequest::Configs { topic: topic.clone(), set: change.settings(), reset: Vec::new() }
+            }
             RemedyAction::Roll { topic, segment_bytes, .. } => {
                 configs(topic, "segment.ms", ROLL_MS.to_string(), *segment_bytes)
             }
@@ -287,7 +303,10 @@ impl Remedy {
             RemedyAction::Retention(SizeLimit { topic, bytes, .. }) | RemedyAction::LocalRetention { topic, bytes } => {
                 change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
             }
-            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::DeleteRecords { .. } => {
+            RemedyAction::Roll { .. }
+            | RemedyAction::CompactionLag { .. }
+            | RemedyAction::KeepCompacted { .. }
+            | RemedyAction::DeleteRecords { .. } => {
                 change.records += self.freed;
             }
             RemedyAction::Move { partition, .. } => {
@@ -312,7 +331,7 @@ impl Remedy {
     /// Checks whether it is a limit with which the volume fits for good, so that it must not be restored.
     pub(crate) fn is_lasting(&self) -> bool {
         match &self.action {
-            RemedyAction::Fit(_) => true,
+            RemedyAction::Fit(_) | RemedyAction::KeepCompacted { .. } => true,
             RemedyAction::Retention(limit) => limit.is_lasting,
             _ => false,
         }
@@ -336,6 +355,7 @@ impl Remedy {
             RemedyAction::LocalRetention { topic, .. }
             | RemedyAction::Roll { topic, .. }
             | RemedyAction::CompactionLag { topic, .. }
+            | RemedyAction::KeepCompacted { topic, .. }
             | RemedyAction::Retention(SizeLimit { topic, .. }) => Some(topic),
             _ => None,
         }

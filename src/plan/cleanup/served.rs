@@ -16,7 +16,7 @@ use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad, PlannedMove};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::segment_size::oversized_segments;
 use crate::plan::retention::{HostRetention, LogRole, RetainedLog, StaleSegmentKind, WhatIf, plan_retention};
-use crate::plan::volumes::{Pressure, SizeLimit};
+use crate::plan::volumes::{CLEANER_BACKOFF_MS, Pressure, SizeLimit};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 const MAX_MOVES: usize = 3;
@@ -82,9 +82,14 @@ impl ServedVolume<'_> {
         };
         ways.extend(rows(&|it| self.local_retention(it, amount)));
         let least = budget.least_step().min(amount).max(MIB);
-        let mut hastening = rows(&|it| self.roll(it, least, budget.topic() == Some(it.name)));
+        let mut hastening = rows(&|it| self.keep_compacted(it));
+        hastening.extend(rows(&|it| self.roll(it, least, budget.topic() == Some(it.name))));
         hastening.extend(rows(&|it| self.compaction_lag(it, least)));
-        let (with_room, without_room): (Vec<_>, Vec<_>) = hastening.into_iter().partition(|row| self.has_room_for(row));
+        let (mut with_room, without_room): (Vec<_>, Vec<_>) =
+            hastening.into_iter().partition(|row| self.has_room_for(row));
+        // The settings that last take the place of those for a single run.
+        let bounded: Vec<Remedy> = with_room.iter().filter(|row| row.bounds_growth()).cloned().collect();
+        with_room.retain(|row| row.bounds_growth() || bounded.iter().all(|other| other.topic() != row.topic()));
         let cleaner_obstacle = topics
             .iter()
             .filter(|topic| with_room.iter().all(|row| row.topic() != Some(topic.name)))
@@ -189,6 +194,26 @@ impl ServedVolume<'_> {
         row.topic().is_some_and(|topic| self.missing_for_copy(topic, delay_of(row)) == 0)
     }
 
+    /// Returns the row for a compacted topic that would fill the volume, or whose next copy would.
+    fn keep_compacted(&self, of: &TopicLogs<'_>) -> Option<Remedy> {
+        let change = self.pressure.cleaner_change(of.name)?;
+        let freed = |log: &&RetainedLog| {
+            let run = self.cleaner_run(log);
+            let active = log.facts.segments.last().map_or(0, |active| active.bytes);
+            if change.segment_bytes.is_some_and(|size| active > size) {
+                return run.freed_after_roll;
+            }
+            if run.is_due { run.freed_now } else { 0 }
+        };
+        let action = RemedyAction::KeepCompacted { topic: of.name.to_owned(), change };
+        let freed: u64 = of.logs.iter().map(freed).sum();
+        Some(Remedy {
+            within_ms: (freed > 0).then_some(CLEANER_BACKOFF_MS),
+            brokers: (self.holders)(of.name, None),
+            ..Remedy::new(action, freed)
+        })
+    }
+
     /// Returns the row that makes the cleaner compact the partitions that it would leave alone, and that no roll covers.
     fn compaction_lag(&self, of: &TopicLogs<'_>, least: u64) -> Option<Remedy> {
         let first = of.logs.first().filter(|log| !has_short_lag(log))?;
@@ -245,7 +270,8 @@ impl ServedVolume<'_> {
             return Some(CleanerObstacle::MinLag { topic });
         }
         let deletes = of.logs.iter().any(|log| log.limits.deletes());
-        is_most(&has_new_keys).then_some(CleanerObstacle::NewKeys { topic, deletes })
+        let is_confirmed = is_most(&|log| log.limits.evidence.kept.is_some_and(|kept| kept.is_confirmed));
+        is_most(&has_new_keys).then_some(CleanerObstacle::NewKeys { topic, deletes, is_confirmed })
     }
 
     fn unheld(&self, it: &RetainedLog) -> u64 {
@@ -458,6 +484,7 @@ fn is_past_segment_size(log: &RetainedLog) -> bool {
 fn delay_of(row: &Remedy) -> DeleteDelay {
     match row.action {
         RemedyAction::CompactionLag { delay, .. } => delay,
+        RemedyAction::KeepCompacted { .. } => DeleteDelay::Zero,
         _ => DeleteDelay::AsSet,
     }
 }

@@ -8,6 +8,7 @@ use super::kept_share::KeptShare;
 use super::surprise::LateWrite;
 use super::totals::RetentionTotals;
 use super::verdict::{LogRetention, RetentionReason, RetentionVerdict, SegmentRetention};
+use crate::plan::volumes::CleanerChange;
 use crate::terms::Offset;
 
 /// What is known about the retention settings of a log.
@@ -40,6 +41,8 @@ pub struct RetentionEvidence {
     pub(crate) missing_for_copy: u64,
     /// The same with `file.delete.delay.ms=0`.
     pub(crate) missing_without_delay: u64,
+    /// The settings that the topic needs, if it or the cleaner's copy is going to fill the log's volume.
+    pub(crate) cleaner_change: Option<CleanerChange>,
 }
 
 /// How the cleanup policy of a log is known.
@@ -69,6 +72,7 @@ impl RetentionEvidence {
         kept: None,
         missing_for_copy: 0,
         missing_without_delay: 0,
+        cleaner_change: None,
     };
 
     /// Checks whether the time limit may delete segments.

@@ -8,7 +8,7 @@ use crate::terms::Offset;
 /// Records differ in size, so an estimate from a few of them can be wrong by this factor.
 const SIZE_TOLERANCE: f64 = 2.0;
 /// The cleaner has kept "most" records from this share on.
-const MOST: f64 = 0.5;
+pub(super) const MOST: f64 = 0.5;
 
 /// The totals of a few consecutive batch headers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -71,13 +71,17 @@ pub(crate) struct CleanedPart {
 /// What the cleaner has kept of a log. Each share is an estimate from 0 to 1.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct KeptShare {
-    /// The share of all cleaned offsets that still have a record.
-    pub(crate) of_offsets: f64,
+    /// The share of all cleaned offsets that still have a record. `None` before the cleaner's first run.
+    pub(crate) of_offsets: Option<f64>,
     /// The share of the written bytes that stays for good, because their keys are new.
     pub(crate) lasting: f64,
     /// The share that may stay. It is higher if the newest cleaned segment is mostly intact: its keys are either new, or
     /// part of a large key set and not overwritten yet.
     pub(crate) at_most: f64,
+    /// The bytes that the next run adds to the cleaned part besides that share, because it has not seen all keys yet.
+    pub(crate) key_set_bytes: u64,
+    /// Whether a sample of the keys shows this, and not only the cleaner's history.
+    pub(crate) is_confirmed: bool,
 }
 
 // No share is NaN.
@@ -92,10 +96,15 @@ impl KeptShare {
         let lasting = older.kept_bytes(dirty).min(newer.kept_bytes(dirty));
         let recent = newest.kept_bytes(dirty);
         Self {
-            of_offsets: records / float(older.offsets.saturating_add(newer.offsets).max(1)),
-            lasting,
+            of_offsets: Some(records / float(older.offsets.saturating_add(newer.offsets).max(1))),
             at_most: if recent > MOST && lasting <= MOST { recent } else { lasting },
+            ..Self::of_share(lasting)
         }
+    }
+
+    /// Returns the history of a cleaner that has always kept this `share`.
+    pub(crate) fn of_share(share: f64) -> Self {
+        Self { of_offsets: Some(share), lasting: share, at_most: share, key_set_bytes: 0, is_confirmed: false }
     }
 
     /// Checks whether most records have new keys, so that compaction cannot shrink the log much.
@@ -135,7 +144,7 @@ mod tests {
     /// Returns the three shares in percent, for a log whose new records have 100 bytes.
     fn percents(older: CleanedRange, newer: CleanedRange, newest: CleanedRange) -> String {
         let kept = KeptShare::of(&CleanedPart { older, newer, newest, dirty: range(1, 100).sample });
-        format!("{:.0} {:.0} {:.0}", kept.of_offsets * 100.0, kept.lasting * 100.0, kept.at_most * 100.0)
+        format!("{:.0} {:.0} {:.0}", kept.of_offsets.unwrap() * 100.0, kept.lasting * 100.0, kept.at_most * 100.0)
     }
 
     #[test]

@@ -16,6 +16,7 @@ mod evidence;
 mod facts;
 mod host;
 pub(crate) mod kept_share;
+pub(crate) mod key_sample;
 mod limits;
 mod passes;
 pub(crate) mod segment_size;

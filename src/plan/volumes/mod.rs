@@ -8,6 +8,7 @@
 
 mod brokers;
 mod cleaner;
+mod cleaner_change;
 mod curve;
 mod facts;
 mod fit;
@@ -30,6 +31,7 @@ mod trace;
 
 pub(crate) use brokers::{BrokerSpace, ReportedDir};
 pub(crate) use cleaner::{CleanerProgress, CleanerSettings};
+pub(crate) use cleaner_change::{CLEANER_BACKOFF_MS, CleanerChange};
 pub(crate) use curve::Curve;
 pub use facts::VolumeFacts;
 pub(crate) use facts::{
@@ -41,7 +43,7 @@ pub(crate) use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_
 pub(crate) use heading::{Heading, SegmentSaving};
 pub(crate) use layout::{Layout, ReplicaMove, WEEK_SECONDS, move_limit};
 pub(crate) use past::Past;
-pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, SOON_SECONDS, Share};
+pub(crate) use pressure::{Cause, HeldFiles, NEARLY_FULL, Pressure, SOON_SECONDS, Share};
 pub(crate) use projection::{Change, Projection};
 pub(crate) use rate::is_proved_by;
 pub(crate) use replica_load::{MIN_WRITING_MS, Quota, RecordTimes, ReplicaLoad, Replication, SizeLimits, VolumeLoad};

@@ -36,7 +36,9 @@ pub(crate) enum Cause {
     Move,
     /// Kafka's files that belong to no live replica.
     StaleFiles,
-    /// Everything outside of the partition dirs. It has a size, and the next two have its growth.
+    /// Deleted files that the broker has not closed.
+    HeldFiles,
+    /// Everything else outside of the partition dirs. It has a size, and the next two have its growth.
     OtherFiles,
     /// A file or a folder that was seen to grow.
     File(PathBuf),
@@ -55,6 +57,14 @@ impl Cause {
             _ => None,
         }
     }
+}
+
+/// The deleted files that a running broker has kept open for longer than a healthy one does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct HeldFiles {
+    pub(crate) bytes: u64,
+    /// Whether the broker holds a segment that it still serves, because something else has deleted that.
+    pub(crate) has_served_segment: bool,
 }
 
 /// The part of a volume and of its growth that has one cause.
@@ -115,6 +125,7 @@ pub(crate) struct Pressure {
     pub(crate) has_new_limit: bool,
     /// Whether a quota from this host limits all producers.
     pub(crate) has_quota: bool,
+    pub(crate) held: Option<HeldFiles>,
     pub(crate) projection: Arc<Projection>,
     pub(crate) forecast: Arc<Forecast>,
 }
@@ -136,6 +147,7 @@ impl Pressure {
             restrained: load.cleaned_up.iter().cloned().chain(slowed.map(str::to_owned)).collect(),
             has_new_limit: load.replicas().filter_map(|it| it.cause.topic()).any(|topic| load.limited.contains(topic)),
             has_quota: load.quota.is_some(),
+            held: load.held,
             projection: Arc::new(projection),
             forecast: Arc::new(forecast),
         }
@@ -167,6 +179,12 @@ impl Pressure {
 
     pub(crate) fn is_nearly_full(&self) -> bool {
         self.space.used_percent() >= NEARLY_FULL
+    }
+
+    /// Returns the bytes that a restart of the broker frees, if that destroys no record.
+    pub(crate) fn freed_by_restart(&self) -> Option<u64> {
+        let held = self.held?;
+        (!held.has_served_segment).then_some(held.bytes)
     }
 
     /// Checks whether the log cleaner's copy, and not the writes, will take most of the free space.
@@ -281,8 +299,12 @@ fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> V
         share.has_jumped |= source.has_jumped;
         share.has_cleaner_runs |= source.has_cleaner_runs();
     }
-    let other = load.replicas.as_ref().map(|_| Share { bytes: load.other_bytes(), ..Share::new(Cause::OtherFiles) });
-    let mut shares: Vec<Share> = by_cause.into_values().chain(other).collect();
+    let mut shares: Vec<Share> = by_cause.into_values().collect();
+    if load.replicas.is_some() {
+        let held = load.held.map_or(0, |held| held.bytes).min(load.other_bytes());
+        shares.push(Share { bytes: held, ..Share::new(Cause::HeldFiles) });
+        shares.push(Share { bytes: load.other_bytes() - held, ..Share::new(Cause::OtherFiles) });
+    }
     shares.retain(|it| it.bytes > 0 || it.bytes_per_s > 0);
     shares.order_by_key(|it| Reverse((it.bytes_per_s, it.bytes)));
     shares

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::trace::{DAY, DETAILED_SPAN, MIN_PERIOD, Point, Trace, age, float};
-use super::{Cause, CleanerProgress, CleanerSettings, NEARLY_FULL, SegmentTimes, SpaceFacts};
+use super::{Cause, CleanerProgress, CleanerSettings, HeldFiles, NEARLY_FULL, SegmentTimes, SpaceFacts};
 use crate::plan::retention::kept_share::cleaned_segments;
 use crate::terms::{Offset, Order, Timestamp};
 
@@ -95,6 +95,7 @@ pub(crate) struct VolumeLoad {
     pub(crate) replicas: Option<Vec<ReplicaLoad>>,
     /// The growth outside of Kafka's files.
     pub(crate) others: Vec<(Cause, Trace)>,
+    pub(crate) held: Option<HeldFiles>,
     /// The topics whose history a cleanup has deleted. Their rates have held long enough to need it.
     pub(crate) cleaned_up: BTreeSet<String>,
     /// The topics that have got a new retention from this host in the last day.
@@ -111,6 +112,7 @@ impl VolumeLoad {
             quota: None,
             replicas: None,
             others: Vec::new(),
+            held: None,
             cleaned_up: BTreeSet::new(),
             limited: BTreeSet::new(),
         }
@@ -233,7 +235,7 @@ pub(crate) struct ReplicaLoad {
     pub(crate) new_limits: Option<SizeLimits>,
     /// Whether retention is known not to delete its oldest segment when that is due.
     pub(crate) is_blocked: bool,
-    /// `None` unless it is compacted, and the cleaner has finished a segment.
+    /// `None` unless it is compacted, and the cleaner has finished a segment or its keys are known to repeat.
     pub(crate) cleaned: Option<CleanerProgress>,
 }
 

@@ -125,15 +125,18 @@ impl Log {
         downtime: f64,
     ) {
         let last_cleaned = replica.cleaned_segments().checked_sub(1).and_then(|index| self.segments.get(index));
-        let (Some(progress), Some(last_cleaned)) = (replica.cleaned, last_cleaned) else { return };
-        if replica.is_copying() {
+        let Some(progress) = replica.cleaned else { return };
+        if replica.is_copying() || last_cleaned.is_none() && !progress.kept.is_confirmed {
             return;
         }
+        // The first record of each key stays like a cleaned one.
+        let cleaned_bytes = last_cleaned.map_or(0.0, |segment| segment.end) + float(progress.kept.key_set_bytes);
+        let cleaned_bytes = cleaned_bytes.min(self.bytes());
         let copied = float(replica.returning);
-        let compaction = Compaction { kept: progress.kept, cleaned_bytes: last_cleaned.end, copied, is_overdue: false };
+        let compaction = Compaction { kept: progress.kept, cleaned_bytes, copied, is_overdue: false };
         let waiting = downtime + CLEANER_TIMEOUT + float(limits.cleaner.min_lag_ms) / 1000.0;
         let closed = self.segments.split_last().map_or(&[][..], |(_, closed)| closed);
-        let waited = closed.iter().rfind(|it| it.age > waiting).map_or(0.0, |it| it.end - last_cleaned.end);
+        let waited = closed.iter().rfind(|it| it.age > waiting).map_or(0.0, |it| it.end - cleaned_bytes);
         let mut runs = self.cleaner_runs(compaction, 1.0, limits, self.share * bytes_per_s);
         runs.ends.closed = waited;
         let is_overdue = waited > 0.0 && runs.next_end() <= waited && copied == 0.0;

@@ -35,6 +35,9 @@ pub(crate) fn what(way: &Remedy) -> String {
             let also = if *delay == DeleteDelay::Zero { ", file.delete.delay.ms=0" } else { "" };
             format!("make the log cleaner compact {topic} (max.compaction.lag.ms={lag_ms}{also})")
         }
+        RemedyAction::KeepCompacted { topic, change } => {
+            format!("keep {topic} compacted ({})", change.assignments().join(", "))
+        }
         RemedyAction::Roll { topic, segment_bytes, .. } => {
             let size = segment_bytes.map(|it| format!(", and lower segment.bytes to {}", text::bytes(it)));
             format!("roll the active segments of {topic}{}", size.unwrap_or_default())
@@ -103,10 +106,15 @@ pub(crate) fn needed_size_text(fit: &Fit) -> String {
 /// Says why no setting makes the log cleaner shrink a topic, and what helps instead.
 pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
     match obstacle {
-        CleanerObstacle::NewKeys { topic, deletes } => {
+        CleanerObstacle::NewKeys { topic, deletes, is_confirmed } => {
+            let keys = if *is_confirmed {
+                "a sample shows that their keys are new"
+            } else {
+                "it is unknown whether newer records overwrite them"
+            };
             let cause = format!(
-                "Compaction is unlikely to shrink topic {topic}: the log cleaner has kept most of its records, because \
-                 their keys are new. To be sure, count them with segments --keys (K), which also names the setting \
+                "Compaction is unlikely to shrink topic {topic}: the log cleaner has kept most of its records, and \
+                 {keys}. To be sure, count the keys with segments --keys (K), which also names the setting \
                  that removes overwritten records."
             );
             if is_internal(topic) {
@@ -140,7 +148,10 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
 /// Returns the space that a row frees on this volume.
 pub(crate) fn frees(way: &Remedy) -> String {
     match way.action {
-        RemedyAction::CompactionLag { .. } => format!("about {}", text::bytes(way.freed)),
+        RemedyAction::KeepCompacted { .. } if way.freed == 0 => "space".to_owned(),
+        RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. } => {
+            format!("about {}", text::bytes(way.freed))
+        }
         RemedyAction::Roll { .. } => format!("up to {}", text::bytes(way.freed)),
         _ => text::bytes(way.freed),
     }
@@ -185,6 +196,9 @@ pub(crate) fn risk(way: &Remedy) -> (&'static str, Class) {
 pub(crate) fn action(way: &Remedy) -> String {
     if let Some(fit) = way.fit() {
         return fit_action(fit);
+    }
+    if way.bounds_growth() {
+        return format!("{}, so that the log cleaner runs in time and has room for its copy", what(way));
     }
     if way.is_lasting() && way.freed == 0 {
         return format!("{}, beyond which Kafka deletes its oldest records", what(way));

@@ -147,14 +147,18 @@ fn enlarge_text(dir: &Path, missing: u64, reserved: u64, obstacle: &CleanupObsta
 
 fn restart_text(dir: &Path, stop: Option<&str>, cause: RestartCause, options: &GlobalOptions) -> String {
     let stop = stop.map(|command| format!(" ({command})")).unwrap_or_default();
+    let dir = dir.display();
+    let offline = format!("only a restart brings {dir} back online.");
     let why = match cause {
-        RestartCause::HasRoom => "",
-        RestartCause::FilesAreOpen => " The broker still has files of it open.",
-        RestartCause::NeedsMoves => " It is full, and krescue can move its partitions to another volume only then.",
+        RestartCause::HasRoom => offline,
+        RestartCause::FilesAreOpen => format!("{offline} The broker still has files of it open."),
+        RestartCause::NeedsMoves => {
+            format!("{offline} It is full, and krescue can move its partitions to another volume only then.")
+        }
+        RestartCause::HoldsDeletedFiles(held) => format!(
+            "it keeps {} of deleted files open on the volume of {dir}. A restart frees that space, and loses no record.",
+            bytes(held)
+        ),
     };
-    format!(
-        "Stop the broker{stop}: only a restart brings {} back online.{why} Then run {}",
-        dir.display(),
-        CommandLine::preflight().with(options)
-    )
+    format!("Stop the broker{stop}: {why} Then run {}", CommandLine::preflight().with(options))
 }

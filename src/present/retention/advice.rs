@@ -221,7 +221,11 @@ pub(super) fn active_segment(log: &RetainedLog, judged: &LogRetention, now: Time
 }
 
 /// Returns `steps` that make the cleaner run, after the setting that its copy needs. Without room, it returns a warning.
-pub(super) fn with_room_for_copy(log: &RetainedLog, steps: Vec<Step>) -> Vec<Step> {
+pub(super) fn with_room_for_copy(log: &RetainedLog, mut steps: Vec<Step>) -> Vec<Step> {
+    // A topic that fills its volume has its settings in an advice of its own.
+    if log.limits.evidence.cleaner_change.is_some() && log.limits.evidence.missing_without_delay == 0 {
+        steps.retain(|step| !matches!(step.change, Change::Setting { .. }));
+    }
     if log.limits.evidence.missing_for_copy == 0
         || !steps.iter().any(|step| matches!(step.change, Change::Setting { .. }))
     {

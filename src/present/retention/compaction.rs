@@ -83,7 +83,7 @@ impl CompactedLog<'_> {
     /// Returns the causes, the most important first. A limit that Kafka ignores comes last.
     pub(crate) fn causes(&self) -> Vec<Advice> {
         let causes = self.size.causes.iter().map(|share| self.advice(share));
-        causes.chain(ignored_limits(self.log)).collect()
+        fills_volume(self.log).into_iter().chain(causes).chain(ignored_limits(self.log)).collect()
     }
 
     fn advice(&self, share: &CauseShare) -> Advice {
@@ -153,9 +153,9 @@ impl CompactedLog<'_> {
 
     fn new_keys(&self, size: &str) -> (String, Vec<Step>) {
         let mut cause = format!("Most records have a key of their own, so compaction leaves {size}.");
-        if let Some(kept) = self.log.limits.evidence.kept.filter(|kept| kept.has_mostly_new_keys()) {
-            let _ =
-                write!(cause, " The cleaned part still holds about {:.0}% of its offsets.", kept.of_offsets * 100.0);
+        let kept = self.log.limits.evidence.kept.filter(|kept| kept.has_mostly_new_keys());
+        if let Some(share) = kept.and_then(|kept| kept.of_offsets) {
+            let _ = write!(cause, " The cleaned part still holds about {:.0}% of its offsets.", share * 100.0);
         }
         let step = if is_internal(self.topic()) {
             "Nothing shrinks live keys without loss. Enlarge the volume, or move the partition."
@@ -221,6 +221,18 @@ impl CompactedLog<'_> {
         });
         (cause, abort.into_iter().collect())
     }
+}
+
+/// Returns the settings that the route sets too, if the topic is going to fill its volume.
+fn fills_volume(log: &RetainedLog) -> Option<Advice> {
+    let evidence = log.limits.evidence;
+    let assignments = evidence.cleaner_change.filter(|_| evidence.missing_without_delay == 0)?.assignments();
+    let step = Step {
+        text: format!("Set {}. Each key keeps its newest value.", assignments.join(", ")),
+        change: Change::Setting { topic: log.facts.topic_partition.topic.clone(), assignment: assignments.join(",") },
+    };
+    let cause = "At the current rate, this topic and the log cleaner's copy of it will fill the volume.".to_owned();
+    Some(Advice { name: "fills_volume", bytes: None, is_routine: false, cause, steps: vec![step] })
 }
 
 fn ignored_limits(log: &RetainedLog) -> Option<Advice> {

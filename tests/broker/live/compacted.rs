@@ -1,10 +1,11 @@
 //! A compacted topic fills the volume of a running broker. The volume is a tmpfs in the test's own mount namespace.
 
-use std::fs;
+use std::fs::{self, File};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
+use nix::fcntl::{FcntlArg, FdFlag, fcntl};
 use serde_json::Value;
 use test_support::namespace::{inside, mount, mount_tmpfs};
 use test_support::real_kafka::admin::Admin;
@@ -58,6 +59,21 @@ fn only_new_keys_raise_the_alarm_4_4_0() {
 #[test]
 fn a_minimum_lag_is_named_as_the_obstacle_4_4_0() {
     with_host("minimum-lag", "4.4.0", minimum_lag);
+}
+
+#[test]
+fn overwritten_keys_in_one_large_segment_never_fill_the_volume_4_4_0() {
+    with_host("large-segment", "4.4.0", large_segment);
+}
+
+#[test]
+fn overwritten_keys_after_an_initial_load_never_fill_the_volume_3_9_1() {
+    with_host("initial-load", "3.9.1", initial_load);
+}
+
+#[test]
+fn a_restart_frees_the_deleted_segments_that_the_broker_holds_4_4_0() {
+    with_host("held", "4.4.0", held_segments);
 }
 
 struct CompactingBroker {
@@ -137,6 +153,34 @@ impl CompactingBroker {
             checkpoint.lines().any(|line| line == entry) && self.bytes(topic, ".log.") == 0
         };
         eventually(is_done, |is_done| *is_done);
+    }
+
+    /// Overwrites the `keys` of `table` at 1 MB/s, and follows each next step until the topic has `records` offsets.
+    fn follow_while_overwriting(&mut self, keys: u64, records: u64) {
+        self.admin.run(&format!("overwrite table {keys} 1000"));
+        let mut applied = Vec::new();
+        let follow = || {
+            let status = self.status();
+            assert!(!status.to_string().contains("keys are new"), "{status}");
+            let command = &status["next_command"];
+            // The load, which is a burst, can cause a quota. The settings must be enough without one.
+            if command.to_string().contains("retention") {
+                eprintln!("{}", status["next_text"]);
+                self.apply(command);
+                applied.push(command.to_string());
+            }
+            self.admin.run("offset table 0 latest").parse::<u64>().unwrap()
+        };
+        eventually(follow, |written| *written >= records);
+
+        let status = self.status();
+        assert_eq!(status["health"], "healthy", "{status}");
+        assert_eq!(status["next_command"], Value::Null, "{status}");
+        assert_ne!(self.outlook(), "full");
+        assert!(self.ways("table").iter().all(|way| way["what"] != "keep_compacted"));
+        assert!(applied.iter().any(|command| command.contains("file.delete.delay.ms=0")), "{applied:?}");
+        assert_eq!(self.admin.run("end-overwrite table"), format!("{keys} 0"));
+        assert!(!self.broker.output().contains("No space left"));
     }
 
     /// Applies `command`, and returns what Kafka frees in percent of the `promised` bytes.
@@ -276,4 +320,47 @@ fn minimum_lag(host: &mut CompactingBroker) {
     host.leave_free(3 * MIB);
     assert_eq!(host.ways("recent"), [] as [Value; 0]);
     assert!(host.list().contains("lower its min.compaction.lag.ms"), "{}", host.list());
+}
+
+/// With the default `segment.bytes`, the volume is full before the cleaner's first run.
+fn large_segment(host: &mut CompactingBroker) {
+    host.leave_free(80 * MIB);
+    host.admin.run("create table 1 cleanup.policy=compact file.delete.delay.ms=60000");
+    host.follow_while_overwriting(3_000, 130_000);
+}
+
+/// The cleaner has kept every record so far. Its next run comes at 84 MB, and copies 42 MB.
+fn initial_load(host: &mut CompactingBroker) {
+    host.admin.run("create table 1 segment.bytes=8388608");
+    host.admin.run(&format!("produce-keys table {} 0 40000 40000 1000", now_ms() - HOUR_MS));
+    host.admin.run("set topic table cleanup.policy compact");
+    host.await_cleaner("table");
+    host.admin.run("set topic table file.delete.delay.ms 60000");
+    host.leave_free(75 * MIB);
+    host.follow_while_overwriting(40_000, 170_000);
+}
+
+/// The broker inherits an open segment, as if a plug-in had read it and never closed it.
+fn held_segments(host: &mut CompactingBroker) {
+    host.admin.run("create clicks 1");
+    host.admin.run("produce clicks 0 200 100000");
+    host.broker.stop();
+    let path = host.dir.join("held/00000000000000000000.log.deleted");
+    fs::create_dir(host.dir.join("held")).unwrap();
+    fs::write(&path, vec![7; 60 << 20]).unwrap();
+    let segment = File::open(&path).unwrap();
+    fs::remove_dir_all(host.dir.join("held")).unwrap();
+    fcntl(&segment, FcntlArg::F_SETFD(FdFlag::empty())).unwrap();
+    host.broker.start();
+    drop(segment);
+    host.leave_free(4 * MIB);
+
+    let status = eventually(|| host.status(), |status| status["health"] == "disk_filling");
+    assert_eq!(status["next_code"], "held_files", "{status}");
+    assert_eq!(lines(&host.krescue("volumes --json"), "volume")[0]["filled_by"], "held_files");
+
+    host.broker.stop();
+    host.broker.start();
+    eventually(|| host.status(), |status| status["health"] == "healthy");
+    assert_eq!(host.admin.run("offset clicks 0 earliest"), "0");
 }

@@ -1,5 +1,6 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -10,8 +11,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
@@ -45,6 +48,10 @@ public final class AdminShell {
     private final Admin admin;
     private final KafkaProducer<byte[], byte[]> producer;
     private final KafkaProducer<byte[], byte[]> careless;
+    private final Map<String, Long> lastValues = new ConcurrentHashMap<>();
+    private volatile boolean isOverwriting = true;
+    private volatile int failedOverwrites;
+    private Thread overwriter;
 
     private AdminShell(String bootstrap) {
         this.bootstrap = bootstrap;
@@ -191,6 +198,22 @@ public final class AdminShell {
                     one.get();
                 }
                 return "";
+            }
+            // overwrite TOPIC KEYS RECORDS_PER_S: keeps writing records of 1 kB to the keys of produce-keys, in turn
+            case "overwrite" -> {
+                overwriter = new Thread(() -> overwrite(words[1], Integer.parseInt(words[2]), Integer.parseInt(words[3])));
+                overwriter.start();
+                return "";
+            }
+            // end-overwrite TOPIC: the keys whose last acknowledged value a consumer reads, and the writes that failed
+            case "end-overwrite" -> {
+                isOverwriting = false;
+                overwriter.join();
+                producer.flush();
+                Map<String, Long> table = new HashMap<>();
+                consume(words[1], record -> table.put(new String(record.key()), ByteBuffer.wrap(record.value()).getLong()));
+                table.entrySet().retainAll(lastValues.entrySet());
+                return table.size() + " " + failedOverwrites;
             }
             // table TOPIC: the number of keys that have a value in partition 0
             case "table" -> {
@@ -392,6 +415,23 @@ public final class AdminShell {
     }
 
     /** Passes every record of partition 0 to {@code take}. */
+    private void overwrite(String topic, int keys, int recordsPerSecond) {
+        long begun = System.nanoTime();
+        for (long number = 1; isOverwriting; number++) {
+            long value = number;
+            String key = String.format("customer-%031d", (number - 1) % keys);
+            byte[] bytes = ByteBuffer.allocate(1000).putLong(value).array();
+            producer.send(new ProducerRecord<>(topic, 0, key.getBytes(), bytes), (written, error) -> {
+                if (error == null) {
+                    lastValues.put(key, value);
+                } else {
+                    failedOverwrites++;
+                }
+            });
+            LockSupport.parkNanos(begun + number * 1_000_000_000L / recordsPerSecond - System.nanoTime());
+        }
+    }
+
     private void consume(String topic, Consumer<ConsumerRecord<byte[], byte[]>> take) {
         List<TopicPartition> partition = List.of(new TopicPartition(topic, 0));
         Map<String, Object> properties = Map.of("bootstrap.servers", bootstrap, "fetch.max.wait.ms", "50");

@@ -68,6 +68,7 @@ fn kind(way: &Remedy) -> &'static str {
         RemedyAction::LocalRetention { .. } => "local_retention",
         RemedyAction::Roll { .. } => "roll",
         RemedyAction::CompactionLag { .. } => "compaction_lag",
+        RemedyAction::KeepCompacted { .. } => "keep_compacted",
         RemedyAction::Fit(_) => "fit",
         RemedyAction::Retention(_) => "retention",
         RemedyAction::DeleteRecords { .. } => "delete_records",

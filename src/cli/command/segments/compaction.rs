@@ -141,7 +141,7 @@ impl CompactionReport {
             cleaned_bytes: size.parts.cleaned,
             dirty_bytes: size.parts.dirty,
             active_bytes: size.parts.active,
-            kept_share: log.limits.evidence.kept.map(|kept| kept.of_offsets),
+            kept_share: log.limits.evidence.kept.and_then(|kept| kept.of_offsets),
             causes: compacted.causes().into_iter().map(|advice| Explanation::new(context, advice)).collect(),
             keys,
             parts: part_sections(size.parts),

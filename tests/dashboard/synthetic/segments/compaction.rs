@@ -36,7 +36,7 @@ fn open(change: impl FnOnce(&mut RetainedLog)) -> Session {
 }
 
 fn with_new_keys(log: &mut RetainedLog) {
-    log.limits.evidence.kept = Some(KeptShare { of_offsets: 0.97, lasting: 0.97, at_most: 0.97 });
+    log.limits.evidence.kept = Some(KeptShare::of_share(0.97));
 }
 
 /// Presses K, and returns the id of the read and whether it may ignore the rate limit.
