@@ -99,6 +99,7 @@ fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>, advice: &mut Option<Step>)
             return end_with(steps, NextStep::fix(lock));
         }
     }
+    restart_for_held_files(facts, steps)?;
     *advice = relieve_served_volumes(space, steps)?;
     match find_lost_records(report) {
         Some(step) => end_with_manual(facts, steps, step),
@@ -170,4 +171,21 @@ fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage<Opti
 
 fn remedies(steps: &[Step]) -> impl Iterator<Item = &Remedy> {
     steps.iter().filter_map(|step| if let Step::Relieve(change) = step { Some(&change.remedy) } else { None })
+}
+
+/// Restarts a broker whose deleted files make a volume tight. It would keep the segments that a limit deletes open too.
+fn restart_for_held_files(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+    let Facts { report, space, .. } = facts;
+    let must_await_peer = report.health.as_ref().is_some_and(|health| health.before_restart.is_some());
+    if must_await_peer && report.pressure.iter().any(Pressure::is_soon_full) {
+        // The volumes must last until the peer is back.
+        return ControlFlow::Continue(());
+    }
+    let mut tight = report.pressure.iter().filter(|pressure| pressure.is_tight());
+    let Some((dir, bytes)) = tight.find_map(|pressure| pressure.dirs.first().zip(pressure.freed_by_restart())) else {
+        return ControlFlow::Continue(());
+    };
+    let stop = space.broker.hold.clone();
+    steps.push(SpaceStep::Restart { dir: dir.clone(), stop, cause: RestartCause::HoldsDeletedFiles(bytes) }.into());
+    end_with(steps, StepKind::Start(space.broker.start.clone()))
 }
