@@ -24,7 +24,7 @@ fn watch(host: &mut SimulatedVolume, observer: &mut Observer, seconds: u32) -> V
 }
 
 #[test]
-fn a_flood_that_fills_in_ten_minutes_is_named_after_30_seconds_and_for_30_seconds_after_its_end() {
+fn a_flood_that_fills_in_ten_minutes_is_named_after_30_seconds_and_for_a_sixth_of_its_time_after_its_end() {
     let (mut host, mut observer) = (host(&[(1.0, WEEK), (5.0, WEEK)], 9.0), Observer::new(100.0 * GIB));
     watch(&mut host, &mut observer, 10);
     host.topics[0].extra = (100.0 * GIB - host.used()) / 600.0;
@@ -35,7 +35,52 @@ fn a_flood_that_fills_in_ten_minutes_is_named_after_30_seconds_and_for_30_second
     watch(&mut host, &mut observer, 60);
     host.topics[0].extra = 0.0;
     let alarms: Vec<bool> = watch(&mut host, &mut observer, 120).iter().map(Pressure::is_tight).collect();
-    assert!(alarms[..13].iter().all(|it| *it) && !alarms[18..].contains(&true), "{alarms:?}");
+    assert!(alarms[..7].iter().all(|it| *it) && !alarms[8..].contains(&true), "{alarms:?}");
+}
+
+#[test]
+fn a_long_flood_keeps_its_alarm_through_a_pause_of_30_seconds_and_is_known_to_pause() {
+    let (mut host, mut observer) = (host(&[(1.0, WEEK), (5.0, WEEK)], 9.0), Observer::new(100.0 * GIB));
+    watch(&mut host, &mut observer, 10);
+    host.topics[0].extra = (100.0 * GIB - host.used()) / 900.0;
+    assert!(watch(&mut host, &mut observer, 300).iter().all(|it| !it.projection.is_pausing("t0")));
+    host.topics[0].extra = 0.0;
+    let seen = watch(&mut host, &mut observer, 60);
+    assert!(seen[2..14].iter().all(|it| it.is_tight() && it.projection.is_pausing("t0")));
+    assert!(!seen[15..].iter().any(Pressure::is_tight));
+}
+
+#[test]
+fn a_large_burst_raises_no_alarm_from_6_seconds_after_its_end() {
+    for seconds in [4, 16, 30] {
+        let (mut host, mut observer) = (host(&[(0.1, WEEK), (1.0, WEEK)], 9.0), Observer::new(100.0 * GIB));
+        watch(&mut host, &mut observer, 10);
+        host.topics[0].extra = 30.0 * GIB / f64::from(seconds);
+        assert!(watch(&mut host, &mut observer, seconds).last().unwrap().is_soon_full());
+        host.topics[0].extra = 0.0;
+        assert_eq!(watch(&mut host, &mut observer, 300)[2..].iter().position(Pressure::is_tight), None, "{seconds}");
+    }
+}
+
+#[test]
+fn the_backlog_of_a_failover_raises_no_alarm_and_a_flood_after_it_does() {
+    // All partitions stall, or a third of them.
+    for (stalled, seconds) in [(1.0, 12), (1.0 / 3.0, 40)] {
+        let mut host = host(&[(4_000.0, Policy::Time(600.0))], 0.1);
+        let (rate, mut observer) = (host.topics[0].rate, Observer::new(host.peak(0.0) * 1.15));
+        let mut seen = watch(&mut host, &mut observer, 200);
+        host.topics[0].extra = -stalled * rate;
+        seen.extend(watch(&mut host, &mut observer, seconds));
+        host.topics[0].extra = stalled * rate * f64::from(seconds) / 4.0;
+        seen.extend(watch(&mut host, &mut observer, 4));
+        host.topics[0].extra = 0.0;
+        seen.extend(watch(&mut host, &mut observer, 20));
+        let highest = seen.iter().map(Pressure::bytes_per_s).max().unwrap();
+        assert!((highest as f64) < 1.1 * rate, "{highest} against {rate}");
+        assert_eq!(seen.iter().position(|it| it.time_left().is_some()), None, "{stalled}");
+        host.topics[0].extra = 9.0 * rate;
+        assert!(watch(&mut host, &mut observer, 8).last().unwrap().is_soon_full());
+    }
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::terms::{Offset, Timestamp};
 
 /// The growth within the active segment is read for this many replicas of a volume, from this size of the segment on.
 const MAX_REPLICAS: usize = 32;
-const MIN_ACTIVE_BYTES: u64 = 4 << 20;
+const MIN_ACTIVE_BYTES: u64 = 256 << 10;
 /// The records show when a segment was written if the newest is at most this many ms from the time of the file.
 const MAX_LAG_MS: u64 = 30_000;
 

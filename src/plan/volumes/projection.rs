@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::curve::Curve;
-use super::rate::{LOOK_AHEAD, MIN_PAUSE, Rate, Reach};
+use super::rate::{LOOK_AHEAD, Rate, Reach};
 use super::source::Source;
 use super::trace::{DAY, HOUR, float, whole};
 use super::{Cause, Forecast, NEARLY_FULL, ReplicaLoad, Replication, SizeLimits, VolumeLoad};
@@ -97,9 +97,9 @@ impl Projection {
         };
         let mut sources: Vec<Source> = groups.into_iter().map(source).collect();
         let (rest, files): (Vec<_>, Vec<_>) = load.others.iter().partition(|it| it.0 == Cause::Unexplained);
-        let files: Vec<_> = files.iter().map(|it| Source::new(it.0.clone(), Rate::of(&it.1, MIN_PAUSE))).collect();
+        let files: Vec<_> = files.iter().map(|it| Source::new(it.0.clone(), Rate::current(&it.1))).collect();
         let named: f64 = files.iter().map(|it| it.rate.bytes_per_s).sum();
-        let unexplained = rest.first().map(|it| Rate::of(&it.1, MIN_PAUSE));
+        let unexplained = rest.first().map(|it| Rate::current(&it.1));
         let new_rate =
             whole(sources.iter().map(|it| &it.rate).chain(&unexplained).map(|it| it.newer_than(NEW_WRITES)).sum());
         // The rest includes the named files, so only one of the two counts.

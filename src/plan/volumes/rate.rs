@@ -18,8 +18,15 @@ pub(super) const LOOK_AHEAD: f64 = 20.0;
 const MAX_DAILY_PEAK: f64 = 2.0;
 /// A rate has jumped if it is this many times the usual one.
 const JUMP: f64 = 3.0;
-/// Writes that were slower for fewer seconds than this have not ended.
+/// Writes have ended once they were slower for one part in this many of the time that they had lasted.
+const PAUSE_DIVISOR: f64 = 6.0;
+/// That time is at least the first, and at most the second of these numbers of seconds.
+pub(super) const BRIEF_PAUSE: f64 = 5.0;
 pub(super) const MIN_PAUSE: f64 = 30.0;
+/// A producer keeps its backlog for this many seconds, which is the default of `delivery.timeout.ms`.
+const MAX_BACKLOG: f64 = 120.0;
+/// It flushes that backlog within this many seconds.
+const MAX_FLUSH: f64 = 30.0;
 /// A long pause is usual if there were this many like it.
 const MIN_REPEATS: usize = 4;
 /// A rate of fewer seconds is a burst, which not even [`Reach::Sustained`] extends.
@@ -79,13 +86,23 @@ pub(super) struct Rate {
 }
 
 impl Rate {
-    /// Finds the rates that still hold. Any of them survives a pause of `min_pause` seconds.
+    /// Finds the rates that still hold. The shorter one has lasted, the sooner a pause ends it.
+    pub(super) fn current(trace: &Trace) -> Self {
+        Self::surviving(trace, |length| (length / PAUSE_DIVISOR).clamp(BRIEF_PAUSE, MIN_PAUSE))
+    }
+
+    /// Works like [`Self::current`], but any rate survives a pause of `min_pause` seconds.
     pub(super) fn of(trace: &Trace, min_pause: f64) -> Self {
+        Self::surviving(trace, |_| min_pause)
+    }
+
+    /// `pause_after` returns the seconds of a pause that a rate survives, given those for which it has lasted.
+    fn surviving(trace: &Trace, pause_after: impl Fn(f64) -> f64) -> Self {
         let (mut levels, mut current, mut since) = (Vec::new(), 0.0_f64, 0.0_f64);
         for ages in trace.periods() {
             let length = (ages.end - ages.start).max(MIN_PERIOD);
-            let own = trace.rate(ages.start..ages.start + length.min(DAY));
-            let bytes_per_s = if ages.start < min_pause || is_usual_pause(trace, &ages) {
+            let own = without_backlog(trace, ages.start..ages.start + length.min(DAY));
+            let bytes_per_s = if ages.start < pause_after(length) || is_usual_pause(trace, &ages) {
                 current = current.max(own);
                 own
             } else if ages.start < length {
@@ -148,10 +165,10 @@ impl Rate {
         rate
     }
 
-    /// Works like [`Self::of`], but counts only growth that persists.
+    /// Works like [`Self::current`], but counts only growth that persists.
     pub(super) fn persistent(trace: &Trace) -> Self {
         let mut rate = Self::default();
-        for layer in Self::of(trace, MIN_PAUSE).layers {
+        for layer in Self::current(trace).layers {
             let recent = trace.intervals().take_while(|(ages, _)| ages.start < trace.idle() + layer.held);
             let rises = recent.filter(|(_, rate)| *rate > layer.bytes_per_s / 2.0).count();
             if layer.held >= MIN_UNEXPLAINED && rises >= MIN_RISES {
@@ -237,6 +254,21 @@ impl Rate {
         let bytes = |layer: &Layer| layer.written(DAY, Reach::Proved);
         self.layers.iter().max_by(|a, b| bytes(a).total_cmp(&bytes(b))).map_or(0.0, |it| it.held.min(DAY))
     }
+}
+
+/// Returns the rate of the period `ages`, or the earlier rate if the period only makes up for a stall just before it.
+/// Producers flush their backlog like that after a failover.
+fn without_backlog(trace: &Trace, ages: Range<f64>) -> f64 {
+    let own = trace.rate(ages.clone());
+    let usual = trace.rate(ages.end..trace.span().min(ages.end + CURRENT_WINDOW));
+    if own <= usual || ages.end - ages.start > MAX_FLUSH {
+        return own;
+    }
+    let earlier = trace.intervals().map(|it| it.0.end - ages.end).take_while(|seconds| *seconds <= MAX_BACKLOG);
+    let missing = |seconds: f64| (usual - trace.rate(ages.end..ages.end + seconds)) * seconds;
+    let backlog = earlier.filter(|seconds| *seconds > 0.0).map(missing).fold(0.0, f64::max);
+    let risen = (own - usual) * (ages.end - ages.start);
+    if risen > 2.0 * backlog { own } else { usual }
 }
 
 /// Checks whether the time since the period `ages` may be a pause like those that it had.

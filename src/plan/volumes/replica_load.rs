@@ -14,6 +14,8 @@ pub(crate) const MIN_WRITING_MS: u64 = 5_000;
 const MAX_LAG: f64 = 600.0;
 /// A fetch has ended if nothing was written for this many seconds.
 const FETCH_PAUSE: f64 = 2.0;
+/// A restart or a failover stops the writes for at least this many seconds.
+const MIN_OUTAGE: f64 = 5.0;
 /// A catch-up writes at least this many times as fast as the producers.
 const CATCH_UP_SPEED: f64 = 4.0;
 /// A copy is dated by about this many of its segments.
@@ -403,7 +405,7 @@ impl ReplicaLoad {
             self.begun = self.begun.max(begun.map(|it| Timestamp(it.0.saturating_add(shift))));
             let is_ahead = head.newest.is_some_and(|it| age(first.written_at, it) > MAX_LAG);
             self.is_blocked |= is_ahead && self.is_overdue(self.written_at()?);
-            self.date_catch_up(read);
+            self.date_catch_ups(read);
             return Some(false);
         }
         // Old records that current ones have followed are no longer arriving, whoever wrote them.
@@ -432,34 +434,56 @@ impl ReplicaLoad {
     }
 
     /// Gives the segments that a catch-up of the last day has written the times of their records. By the times of
-    /// their files, they are a flood after a pause.
-    fn date_catch_up(&mut self, read: &impl Fn(&Self, i64) -> Option<RecordTimes>) -> Option<()> {
+    /// their files, they are a flood after a pause. That is done for the longest pause, and for the latest one.
+    fn date_catch_ups(&mut self, read: &impl Fn(&Self, i64) -> Option<RecordTimes>) -> Option<()> {
         let now = self.written_at()?;
-        let mut longest: Option<(f64, usize)> = None;
+        let mut pauses = Vec::new();
         for (index, three) in self.segments.windows(3).enumerate().rev() {
             let [before, first, next] = three else { continue };
             if age(first.written_at, now) > DAY {
                 break;
             }
             let pause = age(before.written_at, first.written_at);
-            let is_sudden = pause > MAX_LAG && pause > CATCH_UP_SPEED * age(first.written_at, next.written_at);
-            if is_sudden && longest.is_none_or(|(other, _)| pause > other) {
-                longest = Some((pause, index + 1));
+            if pause > MIN_OUTAGE && pause > CATCH_UP_SPEED * age(first.written_at, next.written_at) {
+                pauses.push((pause, index + 1));
             }
         }
-        let (_, first) = longest?;
+        let latest =
+            pauses.first().filter(|it| self.segments.get(it.1).is_some_and(|it| age(it.written_at, now) < MAX_LAG));
+        let longest =
+            pauses.iter().filter(|it| it.0 > MAX_LAG && Some(*it) != latest).max_by(|a, b| a.0.total_cmp(&b.0));
+        for &(pause, first) in latest.into_iter().chain(longest) {
+            self.date_catch_up(first, pause, read);
+        }
+        Some(())
+    }
+
+    /// Dates the segments from the index `first` on, which follow a `pause` of these seconds, while their records are old.
+    fn date_catch_up(
+        &mut self,
+        first: usize,
+        pause: f64,
+        read: &impl Fn(&Self, i64) -> Option<RecordTimes>,
+    ) -> Option<()> {
         let lagging_time = |segment: &SegmentTimes| {
             let newest = read(self, segment.base_offset)?.newest?;
-            (age(newest, segment.written_at) > MAX_LAG / 10.0).then_some(newest)
+            (age(newest, segment.written_at) > (pause / 10.0).clamp(MIN_PERIOD, MAX_LAG / 10.0)).then_some(newest)
         };
         let later = self.segments.get(first..)?;
         let start = lagging_time(later.first()?)?;
         let count = later.partition_point(|segment| lagging_time(segment).is_some()).max(1);
-        let end = lagging_time(later.get(count - 1)?)?;
+        let last = *later.get(count - 1)?;
+        let end = lagging_time(&last)?;
+        // A catch-up gains on the present. A flood of records that are all equally late does not.
+        let took = age(later.first()?.written_at, last.written_at);
+        if age(start, end) < 2.0 * took {
+            return None;
+        }
         let step = end.0.saturating_sub(start.0) / i64::try_from(count - 1).ok()?.max(1);
         for (number, segment) in (0..).zip(self.segments.iter_mut().skip(first).take(count)) {
             segment.written_at = Timestamp(start.0.saturating_add(step * number));
         }
+        self.samples.retain(|sample| sample.written_at < start || sample.base_offset > last.base_offset);
         Some(())
     }
 }
@@ -467,6 +491,32 @@ impl ReplicaLoad {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Returns the bytes per second of the last 12 s of a replica with a segment of 1,000 bytes a second, which got nothing
+    /// from second 300 to 400, and then ten segments a second. `record_time` dates those by their number.
+    fn rate_after_a_pause(record_time: impl Fn(i64) -> i64) -> f64 {
+        let file_time = |number: i64| if number < 300 { number * 1000 } else { 400_000 + (number - 300) * 100 };
+        let mut replica = ReplicaLoad::new(PathBuf::new(), Cause::Topic("events".to_owned()));
+        let segment =
+            |number| SegmentTimes { base_offset: number, bytes: 1000, written_at: Timestamp(file_time(number)) };
+        replica.segments = (1..=411).map(segment).collect();
+        let read = |_: &ReplicaLoad, number: i64| {
+            let newest = if number < 300 { file_time(number) } else { record_time(number) };
+            Some(RecordTimes { oldest: Timestamp(newest - 100), newest: (number < 411).then_some(Timestamp(newest)) })
+        };
+        replica.date_by_records(&read, false);
+        replica.trace(Timestamp(411_100)).rate(0.0..12.0)
+    }
+
+    #[test]
+    fn a_short_catch_up_has_the_rate_of_its_records_and_a_flood_of_late_records_that_of_its_files() {
+        let caught_up = rate_after_a_pause(|number| number * 1000);
+        assert!((900.0..1100.0).contains(&caught_up), "{caught_up}");
+        for lag_ms in [0, 60_000] {
+            let flood = rate_after_a_pause(|number| 400_000 + (number - 300) * 100 - lag_ms);
+            assert!(flood > 9000.0, "{flood} at a lag of {lag_ms} ms");
+        }
+    }
 
     #[test]
     fn only_an_ended_fetch_of_records_from_before_the_start_is_dated_back() {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::curve::Totals;
-use super::rate::{MIN_PAUSE, Rate, Reach};
+use super::rate::{BRIEF_PAUSE, MIN_PAUSE, Rate, Reach};
 use super::source_log::{Cleaning, Effects, Log, Moment, Segment};
 use super::trace::{DAY, HOUR, Trace, age, float, whole};
 use super::{Cause, ReplicaLoad, SizeLimits, VolumeLoad};
@@ -90,7 +90,7 @@ impl Source {
         let sum = sum_of(&mut traces, replicas);
         let is_current = load.is_served || replicas.iter().all(|it| it.leader.is_some());
         // A burst before a stop, such as the fetches of a startup that failed, does not go on after the next start.
-        let rate = if is_current { Rate::of(&sum, MIN_PAUSE) } else { Rate::of(&sum, OUTAGE_PAUSE).without_bursts() };
+        let rate = if is_current { Rate::current(&sum) } else { Rate::of(&sum, OUTAGE_PAUSE).without_bursts() };
         let basis = sum.idle() + rate.basis().max(MIN_PAUSE);
         let all = traces.iter().map(|it| it.within(basis)).sum::<f64>().max(1.0);
         let log = |(it, trace): (&&ReplicaLoad, &Trace)| {
@@ -404,9 +404,11 @@ impl Retention<'_> {
 
 /// Returns the recent rate of writes that have fallen far below `rate`, which counts on their return.
 fn rate_in_pause(trace: &Trace, rate: &Rate) -> Option<f64> {
-    let last_minute = trace.rate(0.0..COPY_WINDOW);
-    if last_minute < rate.sustained() / 4.0 {
-        return Some(last_minute);
+    // The average of a minute is also far below a flood that has just begun.
+    let last_minute = trace.rate(0.0..COPY_WINDOW).max(trace.rate(0.0..BRIEF_PAUSE));
+    let recent = last_minute.min(Rate::of(trace, BRIEF_PAUSE).newer_than(f64::MAX));
+    if recent < rate.sustained() / 4.0 {
+        return Some(recent);
     }
     let windows = [OUTAGE_PAUSE, HOUR].into_iter().filter(|window| *window < rate.basis() / 4.0);
     windows.map(|window| trace.rate(0.0..window)).find(|recent| *recent < rate.sustained() / 2.0)
