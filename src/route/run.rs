@@ -102,6 +102,10 @@ impl Run {
     /// Notes that the broker is still starting.
     pub(crate) fn on_startup(&mut self, now: Timestamp) {
         self.settles_at = Some(Timestamp(now.0 + SETTLE_MS));
+        // The producers come back only after the startup, and with them the need for the steps after it.
+        if self.consent.shown().after_start().next().is_some() {
+            self.watch_until = self.watch_until.max(self.settles_at);
+        }
     }
 
     pub(crate) fn has_just_started(&self, now: Timestamp) -> bool {
