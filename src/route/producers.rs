@@ -19,6 +19,8 @@ const MIN_QUOTA: u64 = 64 << 10;
 const BYSTANDER_FACTOR: u64 = 2;
 /// A quota is sized for this many times the flood that is known: a flood may have several client ids and leaders.
 const FLOOD_FACTOR: u64 = 4;
+/// It takes up to this many seconds to set a quota, to measure its effect and to lower it.
+const SECOND_TRY_SECONDS: u64 = 150;
 
 /// A volume that is full before its remedy has freed space.
 struct Shortfall<'a> {
@@ -44,9 +46,16 @@ impl Shortfall<'_> {
         let written = self.budget.bytes_per_second.max(1);
         // Under a quota, the writes show how many times Kafka grants it.
         let granted = current.map_or(1, |quota| written.div_ceil(quota.max(1)));
-        let bytes_per_s = rounded_bytes(self.allowed / granted / FLOOD_FACTOR).max(lowest);
+        let has_second_try = self.budget.free / written > SECOND_TRY_SECONDS || self.budget.startup > 0;
+        let wanted = if has_second_try { rounded_bytes(self.allowed / granted / FLOOD_FACTOR) } else { 0 };
+        let bytes_per_s = wanted.max(lowest);
         let is_slower = bytes_per_s < written.min(current.map_or(u64::MAX, |quota| quota - quota / 4));
         is_slower.then_some(Step::SlowProducers { bytes_per_s, lowest })
+    }
+
+    fn pause(&self) -> Step {
+        let dir = self.budget.dirs.first().cloned().unwrap_or_default();
+        SpaceStep::PauseProducers { topic: self.topic.to_owned(), dir }.into()
     }
 
     /// Works like [`Self::quota`] once the cluster has said what is written to its other brokers.
@@ -81,9 +90,11 @@ pub(super) fn before_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -
     }
 }
 
-/// Returns the quota that a flooded volume may need after the start. Clients that have waited then write faster.
+/// Returns the quota that a flooded volume may need after the start, or else the stop of the producers that it needs.
 pub(super) fn after_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -> Option<Step> {
-    at_start(budget, gain / 2)?.quota(space, None)
+    // Clients that have waited write faster at first.
+    let quota = at_start(budget, gain / 2)?.quota(space, None);
+    quota.or_else(|| Some(at_start(budget, gain)?.pause()))
 }
 
 /// Returns the `last` step of a stopped broker, after a stop of the producers if they would fill a volume at once.
@@ -112,7 +123,7 @@ pub(super) fn bridge(space: Space<'_>, remedies: &[Step], steps: &mut Vec<Step>)
         steps.insert(0, quota);
     } else {
         steps.truncate(first_wait);
-        steps.push(SpaceStep::PauseProducers { topic: late.topic.to_owned(), dir }.into());
+        steps.push(late.pause());
     }
     ControlFlow::Continue(())
 }
@@ -130,7 +141,10 @@ fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step
     let remedy_s = if let Some(seconds) = changes.map(Step::seconds).max() {
         seconds.max(budget.limit_seconds())
     } else if let Some(seconds) = budget.limit_due_in() {
-        // The forecast takes a limit to have been in effect at the last retention check.
+        // The forecast takes a limit to have been in effect at the last retention check, and knows no earlier one.
+        if pressure.first_limit_age > Some(budget.retention_delay_s()) {
+            return None;
+        }
         lasts_s = budget.free.checked_div(budget.bytes_per_second);
         seconds
     } else if remedies.iter().any(Step::is_wait) || has_newer_limit(space, pressure, topic) {

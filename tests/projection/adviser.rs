@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::actions::{Action, Adviser, LimitChange, OldestSegments, ReplicaMove};
 use super::cluster::{self, Cluster, Damage, State};
-use super::confirmations::Confirmations;
+use super::confirmations::{Confirmations, can_be_counted};
 use super::judge::MAX_WAIT;
 use super::log::KIB;
 use super::view::{Memory, View, dir, replica_of, size_limits, time, topic_name, topic_of, volume_of};
@@ -94,7 +94,8 @@ impl Planner {
                     Ok(action) => {
                         let actions = route.steps.iter().chain(&route.advice).filter_map(|step| driver.preview(step));
                         self.confirmations.show(cluster, broker, &actions.collect::<Vec<_>>());
-                        return action;
+                        // The run asks again once every partition has a leader.
+                        return if can_be_counted(cluster, broker, &action) { action } else { Action::Wait };
                     }
                     Err(outcome) => assert!(driver.attempts.insert(step.attempt().unwrap(), outcome).is_none()),
                 },
@@ -121,7 +122,9 @@ impl Planner {
             }
             Action::SetLimits(changes) => {
                 let topics = changes.iter().map(|change| topic_name(change.topic));
-                self.memory.limited.extend(topics.clone().map(|topic| (topic, now)));
+                for topic in topics.clone() {
+                    self.memory.limited.entry(topic).or_default().insert(now);
+                }
                 if deletes_now(cluster, changes) {
                     self.memory.cleaned_up.extend(topics);
                 }

@@ -76,6 +76,10 @@ impl Confirmations {
     }
 }
 
+pub(super) fn can_be_counted(cluster: &Cluster, broker: usize, action: &Action) -> bool {
+    step(cluster, broker, action).is_none_or(|step| step.uncounted().next().is_none())
+}
+
 fn ends(cluster: &Cluster) -> Vec<f64> {
     let mut ends = vec![0.0; cluster.topics.len()];
     for partition in &cluster.partitions {

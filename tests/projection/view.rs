@@ -71,7 +71,7 @@ pub(super) struct Memory {
     /// The topics that the audit log shows to have lost records.
     pub(super) cleaned_up: BTreeSet<String>,
     /// The topics that have got a retention from this host.
-    pub(super) limited: BTreeMap<String, Timestamp>,
+    pub(super) limited: BTreeMap<String, BTreeSet<Timestamp>>,
 }
 
 /// One broker at one moment.

@@ -1,6 +1,6 @@
 //! Gathers the facts from which each volume is projected. A volume whose writes are tiny costs only the listings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::cleaned::{add_cleaner_progress, add_key_samples};
@@ -134,14 +134,13 @@ fn active_changes(context: &Context, host: &Host) -> Vec<ActiveChange> {
 }
 
 /// Returns the topics that one of the `changes` has given a retention in the last day, and when.
-fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeMap<String, Timestamp> {
-    let mut topics = BTreeMap::new();
+fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeMap<String, BTreeSet<Timestamp>> {
+    let mut topics: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for change in changes.iter().filter(|change| now.0.saturating_sub(change.since) < NEW_LIMIT_MS) {
         if let LiveAction::TopicConfigs { topic, changes: keys } = &change.plan.act
             && keys.iter().any(|it| it.key.starts_with("retention."))
         {
-            let since = topics.entry(topic.clone()).or_insert(Timestamp(change.since));
-            *since = Timestamp(change.since).max(*since);
+            topics.entry(topic.clone()).or_default().insert(Timestamp(change.since));
         }
     }
     topics

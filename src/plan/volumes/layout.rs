@@ -309,6 +309,14 @@ impl Layout {
         whole(topics.map(|source| self.rate_of(source).written(seconds, Reach::Sustained)).sum())
     }
 
+    /// Returns how much more the floods write until that check if they keep the rate of their last minute.
+    pub(super) fn underestimate(&self, volume: usize) -> u64 {
+        let Some(volume) = self.volumes.get(volume) else { return 0 };
+        let floods = volume.sources.iter().filter(|source| self.is_flood(source));
+        let faster: f64 = floods.map(|source| source.recent_bytes_per_s - self.rate_of(source).sustained()).sum();
+        whole(faster * volume.first_check())
+    }
+
     /// Returns the seconds after which `volume` stays below `bytes`, or `None` if it does not.
     pub(crate) fn seconds_until_below(&self, volume: usize, bytes: u64) -> Option<u64> {
         let (times, _) = self.times(&Change::default());

@@ -122,6 +122,8 @@ pub(crate) struct Pressure {
     pub(crate) restrained: BTreeSet<String>,
     /// The seconds since a topic on it has got a new retention from this host, if that was in the last day.
     pub(crate) limit_age: Option<u64>,
+    /// The same for the first one, if there were several.
+    pub(crate) first_limit_age: Option<u64>,
     /// The seconds since this host has set or lowered a temporary quota for all producers.
     pub(crate) quota_age: Option<u64>,
     pub(crate) held: Option<HeldFiles>,
@@ -135,7 +137,7 @@ impl Pressure {
         let forecast = projection.forecast(&Change::default());
         let limits = load.replicas().filter_map(|it| it.limits?.bytes).fold(0, u64::saturating_add);
         let slowed = projection.sources.iter().filter(|it| it.before_quota.is_some()).filter_map(|it| it.cause.topic());
-        let limited_at = load.replicas().filter_map(|replica| load.limited.get(replica.cause.topic()?));
+        let limited_at = load.replicas().filter_map(|replica| load.limited.get(replica.cause.topic()?)).flatten();
         Self {
             dirs: load.dirs.clone(),
             space: load.space,
@@ -145,7 +147,8 @@ impl Pressure {
             excess_limits: (limits > load.space.total).then_some(limits),
             incoming: load.replicas().map(|it| it.incoming).sum(),
             restrained: load.cleaned_up.iter().cloned().chain(slowed.map(str::to_owned)).collect(),
-            limit_age: limited_at.max().map(|at| whole(age(*at, load.now))),
+            limit_age: limited_at.clone().max().map(|at| whole(age(*at, load.now))),
+            first_limit_age: limited_at.min().map(|at| whole(age(*at, load.now))),
             quota_age: load.quota.map(|quota| whole(age(quota.since, load.now))),
             held: load.held,
             projection: Arc::new(projection),

@@ -109,8 +109,8 @@ pub(crate) struct VolumeLoad {
     pub(crate) held: Option<HeldFiles>,
     /// The topics whose history a cleanup has deleted. Their rates have held long enough to need it.
     pub(crate) cleaned_up: BTreeSet<String>,
-    /// The topics that have got a new retention from this host in the last day, each with the time.
-    pub(crate) limited: BTreeMap<String, Timestamp>,
+    /// The topics that have got a new retention from this host in the last day, each with the times.
+    pub(crate) limited: BTreeMap<String, BTreeSet<Timestamp>>,
 }
 
 impl VolumeLoad {

@@ -115,7 +115,10 @@ impl Layout {
         let goal = self.part(volume, self.horizon.goal_percent());
         match self.horizon {
             Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
-            Horizon::Rescue(_) => (goal.saturating_sub(self.written_until_check(volume) / RATE_MARGIN_DIVISOR), goal),
+            Horizon::Rescue(_) => {
+                let goal = goal.saturating_sub(self.underestimate(volume));
+                (goal.saturating_sub(self.written_until_check(volume) / RATE_MARGIN_DIVISOR), goal)
+            }
         }
     }
 

@@ -32,6 +32,8 @@ pub(super) struct Source {
     pub(super) before_quota: Option<f64>,
     /// The lasting rate if a pause of its writes is their end. It is `None` while they do not pause.
     pub(super) if_ended: Option<Rate>,
+    /// The average rate of the last minute. Soon after an outage, it can be far above `rate`.
+    pub(super) recent_bytes_per_s: f64,
     /// The bytes that it has written above its usual rate, since that jumped.
     pub(super) jump_bytes: f64,
     /// Whether its rate is far above the usual one, and more than a burst.
@@ -52,6 +54,7 @@ impl Source {
             rate,
             before_quota: None,
             if_ended: None,
+            recent_bytes_per_s: 0.0,
             jump_bytes: 0.0,
             has_jumped: false,
             limits: SizeLimits::NONE,
@@ -119,6 +122,7 @@ impl Source {
         Self {
             lasting: Rate::lasting(history, &rate),
             if_ended: in_pause.map(|recent| Rate::lasting(history, &Rate::known(recent))),
+            recent_bytes_per_s: sum.rate(0.0..COPY_WINDOW),
             jump_bytes: rate.bytes_of_jump(&sum),
             before_quota,
             limits,

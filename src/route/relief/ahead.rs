@@ -19,7 +19,7 @@ const MAX_SAVINGS: usize = 2;
 
 /// Plans the rescue of a stopped broker's volumes for the time after `steps`, and passes the planner to `result`.
 fn rescue_after<T>(space: Space<'_>, steps: &[Step], result: impl FnOnce(Planner<'_>) -> T) -> Stage<Option<T>> {
-    if !space.budgets.iter().any(needs_rescue) {
+    if !space.budgets.iter().any(is_in_danger) {
         return ControlFlow::Continue(None);
     }
     need(space.cluster, || Unread::Cluster)?;
@@ -50,27 +50,27 @@ pub(in crate::route) fn least_deletion(
     ControlFlow::Continue(least.flatten())
 }
 
-/// Returns the quota and the limits that the running cluster should get now, if the broker starts after `steps`.
+/// Returns the limits and the quota that the running cluster should get now, if the broker starts after `steps`.
 ///
 /// The leaders then keep less for it to fetch, and they can count what a limit deletes.
 pub(in crate::route) fn steps_before_start(space: Space<'_>, steps: &[Step]) -> Stage<Vec<Step>> {
-    let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some() && needs_rescue(budget));
+    let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some() && is_in_danger(budget));
     let is_done = steps.iter().any(|step| matches!(step, Step::Relieve(_) | Step::SlowProducers { .. }));
     if !has_flood || is_done || !need(space.cluster, || Unread::Cluster)?.answers {
         return ControlFlow::Continue(Vec::new());
     }
     let Relief { harmless, losses, .. } = rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
-    let mut added = Vec::new();
     // The answer about a file may spare the records, and the check after a move knows where the flood goes.
     if !harmless.is_empty() || steps.iter().any(Step::moves_growth) {
-        return ControlFlow::Continue(added);
+        return ControlFlow::Continue(Vec::new());
     }
+    let mut added: Vec<Step> = losses.into_iter().map(Step::Relieve).collect();
     for budget in space.budgets {
-        if added.is_empty() {
-            added.extend(producers::before_start(space, budget, room::gain_of(budget, steps))?);
+        if let Some(quota) = producers::before_start(space, budget, room::gain_of(budget, steps))? {
+            added.push(quota);
+            break;
         }
     }
-    added.extend(losses.into_iter().map(Step::Relieve));
     ControlFlow::Continue(added)
 }
 
@@ -101,7 +101,7 @@ fn other_files(space: Space<'_>, steps: &[Step]) -> Stage<Vec<(PathBuf, Vec<Reme
     if space.cleanups.is_none() && (space.broker.is_running || space.failed_listing().is_some()) {
         return ControlFlow::Continue(Vec::new());
     }
-    let dirs = space.budgets.iter().filter(|budget| needs_rescue(budget)).filter_map(|budget| budget.dirs.first());
+    let dirs = space.budgets.iter().filter(|budget| is_in_danger(budget)).filter_map(|budget| budget.dirs.first());
     let goals = dirs.map(|dir| VolumeGoal { dir: dir.clone(), bytes: 0, topic: None });
     let cleanups = need(space.cleanups, || Unread::Cleanups(goals.collect()))?;
     let is_left = |way: &&Remedy| {
@@ -111,10 +111,6 @@ fn other_files(space: Space<'_>, steps: &[Step]) -> Stage<Vec<(PathBuf, Vec<Reme
     let of_volume =
         |part: &VolumePart| (part.goal.dir.clone(), part.others.ways.iter().filter(is_left).cloned().collect());
     ControlFlow::Continue(cleanups.volumes.iter().map(|volume| of_volume(&volume.part)).collect())
-}
-
-fn needs_rescue(budget: &VolumeBudget) -> bool {
-    is_in_danger(budget, RESCUE_SECONDS)
 }
 
 fn needs_look(budget: &VolumeBudget) -> bool {

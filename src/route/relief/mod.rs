@@ -35,7 +35,7 @@ pub(super) const QUESTION_DIVISOR: u64 = 5;
 
 /// Checks whether a volume needs a look: it raises the alarm, or its history shows that it will within a week.
 pub(crate) fn is_at_risk(pressure: &Pressure) -> bool {
-    pressure.is_tight() || reaches(pressure, NEARLY_FULL, WEEK_SECONDS)
+    pressure.is_tight() || reaches(pressure, NEARLY_FULL)
 }
 
 /// Returns the volumes that are at risk. If there is one, it adds those that fill at the lasting rates, which a pause
@@ -50,14 +50,14 @@ pub(super) fn volumes_to_fix(space: Space<'_>) -> Vec<&VolumeBudget> {
     volumes.into_iter().zip(layout.peaks()).filter(needs_fix).map(|(volume, _)| volume.budget).collect()
 }
 
-/// Checks whether a volume reaches `percent` within `seconds`. A flood whose rate has jumped is assumed to continue.
-fn reaches(pressure: &Pressure, percent: u64, seconds: u64) -> bool {
+/// Checks whether a volume reaches `percent` within a week. A flood whose rate has jumped is assumed to continue.
+fn reaches(pressure: &Pressure, percent: u64) -> bool {
     let forecast = &pressure.forecast;
     let is_flooded = pressure.flood().is_some_and(|(_, share)| share.has_jumped);
     let growth = if is_flooded {
-        forecast.sustained.need(pressure.projection.view_s().min(seconds))
+        forecast.sustained.need(pressure.projection.view_s().min(WEEK_SECONDS))
     } else {
-        forecast.proved.need(seconds)
+        forecast.proved.need(WEEK_SECONDS)
     };
     forecast.percent(forecast.used.saturating_add(growth)) >= percent
 }
@@ -160,11 +160,11 @@ impl<'a> Volume<'a> {
     }
 }
 
-/// Checks whether the state or the history of a volume is a reason to give up records within `seconds`.
-fn is_in_danger(budget: &VolumeBudget, seconds: u64) -> bool {
+/// Checks whether a volume raises the alarm, lacks space, or has room only because its flood was restrained.
+fn is_in_danger(budget: &VolumeBudget) -> bool {
     let Some(pressure) = &budget.pressure else { return false };
     let is_held_back = budget.growing_topic().is_some_and(|topic| pressure.is_restrained(topic));
-    pressure.is_tight() || budget.missing() > 0 || is_held_back || reaches(pressure, FILLS_PERCENT, seconds)
+    pressure.is_tight() || budget.missing() > 0 || is_held_back
 }
 
 struct Planner<'a> {
@@ -211,16 +211,18 @@ impl<'a> Planner<'a> {
     }
 
     fn plan(&mut self, mut volumes: Vec<Volume<'a>>) {
-        let seconds = if self.is_rescue() { RESCUE_SECONDS } else { WEEK_SECONDS };
-        let has_danger = volumes.iter().any(|volume| is_in_danger(volume.budget, seconds));
+        let is_rescue = self.is_rescue();
+        let justifies_loss =
+            |volume: &Volume<'_>| is_in_danger(volume.budget) || !is_rescue && reaches(volume.pressure, FILLS_PERCENT);
+        let has_danger = volumes.iter().any(justifies_loss);
         while !volumes.is_empty() {
             let peaks = self.layout.peaks();
             let peak = |volume: &Volume<'_>| peaks.get(volume.index).copied().unwrap_or(0);
             let percent = |volume: &Volume<'_>| volume.pressure.forecast.percent(peak(volume));
             let fullest = volumes.iter().enumerate().max_by_key(|(_, volume)| percent(volume));
             let volume = volumes.remove(fullest.map_or(0, |(at, _)| at));
-            let may_lose = is_in_danger(volume.budget, seconds) || has_danger && volume.fills_at(peak(&volume));
-            if self.is_rescue() {
+            let may_lose = justifies_loss(&volume) || has_danger && volume.fills_at(peak(&volume));
+            if is_rescue {
                 if may_lose && peak(&volume) > self.enough(volume) {
                     self.make_fit(volume, true);
                 }

@@ -94,16 +94,20 @@ fn the_flooding_topic_gets_its_limit_and_then_one_plan_frees_both_volumes() {
 }
 
 #[test]
-fn a_flood_that_is_faster_than_a_limit_gets_a_quota_in_its_place() {
+fn a_flood_that_is_faster_than_its_limit_gets_a_quota_unless_the_lowest_one_is_too_high() {
     if !inside() {
         return;
     }
-    let cluster = flooded();
-    cluster.script().settings.push(("file.delete.delay.ms", "86400000"));
-    let first = verdict(&cluster);
-    assert_eq!(first["next_code"], "slow_producers", "{first}");
-    follow(&cluster, &first);
-    frees_both_volumes(&cluster);
+    // The two volumes each get 112 KiB in these seconds.
+    for (seconds, has_quota) in [(1, true), (120, false)] {
+        let cluster = flooded_every(seconds);
+        cluster.script().settings.push(("file.delete.delay.ms", "86400000"));
+        let first = verdict(&cluster);
+        assert_eq!(first["next_code"], "limit_topic", "{first}");
+        let steps = first["route"]["steps"].as_array().unwrap();
+        let has_step = |field: &str, value: &str| steps.iter().any(|step| step[field] == value);
+        assert_eq!((has_step("task", "quota"), has_step("code", "stop_producers")), (has_quota, !has_quota), "{first}");
+    }
 }
 
 #[test]

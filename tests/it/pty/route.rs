@@ -93,7 +93,7 @@ fn a_limit_for_a_stopped_broker_is_sent_once_it_answers() {
     terminal.type_keys("t");
     terminal.see_wrapped("krescue will limit clicks to 2 days for good");
     confirm(&mut terminal);
-    terminal.see_wrapped("krescue sends the limit once the broker answers.");
+    terminal.see_wrapped("krescue sends the limit once the broker answers, and asks first if it deletes more.");
     terminal.see("press B");
     terminal.type_keys("B");
     terminal.see("w Enable changes");

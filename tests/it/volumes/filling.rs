@@ -336,7 +336,7 @@ fn a_flood_that_the_quota_has_paused_is_seen_in_its_only_segment() {
 }
 
 #[test]
-fn a_flood_with_hours_left_gets_a_limit_once_a_cleanup_took_its_records() {
+fn a_flood_with_hours_left_gets_a_limit_although_a_cleanup_has_made_room() {
     if !inside() {
         return;
     }
@@ -370,13 +370,8 @@ fn a_flood_with_hours_left_gets_a_limit_once_a_cleanup_took_its_records() {
         let status = run(&line).kind("status").remove(0);
         assert_eq!(status["next_code"], code, "{status}");
     };
-    apply("cleanup --on d1 --free 100KiB --from-topic u");
-    assert_next("no_space");
-    let cleanup = apply("cleanup --on d1 --free 100KiB --from-topic t");
     assert_next("limit_topic");
-    apply(&format!("undo {}", cleanup["plan"].as_str().unwrap()));
-    assert_next("no_space");
-    apply(&format!("--bootstrap {} delete-records t-0 --to-offset 100", cluster.address()));
+    apply("cleanup --on d1 --free 4MiB --from-topic t");
     assert_next("limit_topic");
 }
 
