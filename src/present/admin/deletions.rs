@@ -28,7 +28,11 @@ fn by_topic(plan: &CombinedPlan) -> impl Iterator<Item = (&str, &[LivePlan])> {
 }
 
 pub(super) fn action_text(plan: &CombinedPlan) -> String {
-    format!("delete the oldest records in {} of {}", partitions(plan), topic_list(by_topic(plan).map(|it| it.0)))
+    let topics = topic_list(by_topic(plan).map(|it| it.0));
+    if plan.cuts().is_empty() {
+        return format!("delete no record of {topics}");
+    }
+    format!("delete the oldest records in {} of {topics}", partitions(plan))
 }
 
 pub(super) fn confirmation(plan: &CombinedPlan) -> Confirmation {
