@@ -73,7 +73,7 @@ fn consumed_records_need_a_commit_of_every_reader(trio: &mut Trio) {
 }
 
 fn a_compacted_topic_refuses_the_whole_plan(trio: &mut Trio) {
-    trio.admin.run("set topic unread cleanup.policy=compact");
+    trio.admin.run("set topic unread cleanup.policy compact");
     becomes(trio, "config topic unread cleanup.policy", "DYNAMIC_TOPIC_CONFIG compact");
     let refused = run(trio, "delete-records unread:0=5 orders:2=5 --apply --yes-to-all", 4).pop().unwrap();
     assert_eq!(refused["error_code"], "request_rejected");
