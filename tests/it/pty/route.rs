@@ -81,7 +81,7 @@ fn a_run_waits_at_a_start_that_it_cannot_make_and_the_next_dashboard_continues()
 
 #[test]
 #[ignore = "slow"]
-fn a_limit_for_a_stopped_broker_is_sent_once_it_answers() {
+fn a_saved_limit_that_deletes_more_than_its_cleanup_needs_another_confirmation() {
     let (_temp, mut terminal) = demo(&["retention"], (120, 32));
     terminal.see("SAFE TO START");
     terminal.see("› clicks ");
@@ -93,9 +93,14 @@ fn a_limit_for_a_stopped_broker_is_sent_once_it_answers() {
     terminal.type_keys("t");
     terminal.see_wrapped("krescue will limit clicks to 2 days for good");
     confirm(&mut terminal);
-    terminal.see_wrapped("krescue sends the limit once the broker answers.");
+    terminal.see_wrapped("krescue sends the limit once the broker answers");
     terminal.see("press B");
     terminal.type_keys("B");
+    terminal.see("w Enable changes");
+    confirm(&mut terminal);
+    terminal.see_wrapped("it would delete more of clicks than you have confirmed");
+    terminal.type_keys("R");
+    terminal.see("Change the config of clicks");
     terminal.see("w Enable changes");
     confirm(&mut terminal);
     terminal.see_wrapped("Kafka checks retention within");

@@ -14,7 +14,6 @@ use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::world::ShownPlan;
 use crate::dashboard::verdict::HostVerdict;
 use crate::engine::JobOutcome;
-use crate::ops::ErrorCode;
 use crate::plan::{PendingLimit, RunRecord};
 use crate::present::facts::Presence;
 use crate::present::service::ServiceAction;
@@ -26,6 +25,8 @@ const RECHECK_MS: i64 = 3_000;
 const PAUSE_PER_CHECK: i64 = 3;
 /// The code of the step that sends the limits which have waited.
 const PENDING_LIMIT: &str = "pending_limit";
+/// The code of the step which says that a supervisor can start a stopped broker at any moment.
+const MAY_START: &str = "broker_running";
 
 /// Begins the run of the `outline` that the operator has just confirmed.
 pub(super) fn start(state: &mut State, outline: Arc<Outline>, effects: &mut Effects) {
@@ -130,7 +131,7 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
 
 /// Marks the start that the run waits for as done once a supervisor is about to make it. The check then names no start.
 fn follow_release(state: &mut State, effects: &mut Effects) {
-    let is_pending = |step: &NextStep| step.is_stop() || step.code.as_deref() == Some(ErrorCode::BrokerRunning.name());
+    let is_pending = |step: &NextStep| step.is_stop() || step.code.as_deref() == Some(MAY_START);
     let is_released = state.world.presence() == Some(&Presence::Down)
         && state.world.logs.advice().is_some_and(|advice| is_pending(&advice.step));
     let route = &mut state.view.route;
@@ -196,11 +197,7 @@ fn take(state: &mut State, step: &OutlineStep, effects: &mut Effects) {
     let Some(active) = &mut state.view.route.run else { return };
     let consent = Box::new(active.run.consent.clone());
     let limits = consent.limits_to_set(&step.cost.limits);
-    let change = match advised {
-        Some(request) if limits == step.cost.limits => Some(request),
-        _ if limits.is_empty() => None,
-        _ => Some(PendingLimit::request(&limits)),
-    };
+    let change = if limits.is_empty() { advised } else { Some(PendingLimit::request(&limits)) };
     let task = match (step.task, change) {
         (Task::Stop | Task::Start, _) if !can_run => {
             (active.phase, active.awaited) = (Phase::Waiting, Some(step.clone()));
