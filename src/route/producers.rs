@@ -128,7 +128,9 @@ fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step
     let moving_s = copy_seconds(space.budgets.iter().map(|other| other.incoming).max().unwrap_or(0));
     let changes = remedies.iter().filter(|step| matches!(step, Step::Relieve(_) | Step::SendLimits(_)));
     let remedy_s = if let Some(seconds) = changes.map(Step::seconds).max() {
-        seconds.max(budget.limit_seconds())
+        // The log cleaner waits for no retention check.
+        let is_cleaned = remedies.iter().any(|step| matches!(step, Step::Relieve(it) if it.remedy.bounds_growth()));
+        if is_cleaned { seconds } else { seconds.max(budget.limit_seconds()) }
     } else if let Some(seconds) = budget.limit_due_in() {
         // The forecast takes a limit to have been in effect at the last retention check.
         lasts_s = budget.free.checked_div(budget.bytes_per_second);

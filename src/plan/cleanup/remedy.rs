@@ -114,10 +114,7 @@ pub(crate) enum RemedyAction {
         delay: DeleteDelay,
     },
     /// Gives a compacted topic the settings with which it and the cleaner's copies fit the volume.
-    KeepCompacted {
-        topic: String,
-        change: CleanerChange,
-    },
+    KeepCompacted { topic: String, change: CleanerChange },
     /// Shortens `retention.ms` of the large topics by the same share.
     Fit(Fit),
     /// Sets `retention.bytes`.
@@ -292,7 +289,10 @@ impl Remedy {
             RemedyAction::Retention(SizeLimit { topic, bytes, .. }) | RemedyAction::LocalRetention { topic, bytes } => {
                 change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
             }
-            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. } | RemedyAction::DeleteRecords(_) => {
+            RemedyAction::Roll { .. }
+            | RemedyAction::CompactionLag { .. }
+            | RemedyAction::KeepCompacted { .. }
+            | RemedyAction::DeleteRecords(_) => {
                 change.records += self.freed;
             }
             RemedyAction::Move { partition, .. } => {

@@ -113,7 +113,7 @@ impl Pressure {
     /// Returns the settings that are worth a try, the mildest first.
     fn candidates(&self, source: &Source) -> Vec<CleanerChange> {
         let SizeLimits { segment_bytes, cleaner, .. } = source.limits;
-        let smaller = |bytes: &u64| smaller_segment_bytes(*bytes, None);
+        let smaller = |bytes: &u64| smaller_segment_bytes(*bytes, source.limits.min_segment_bytes);
         let largest = segment_bytes.min(self.projection.capacity / source.partitions().max(1));
         let sizes = successors(smaller(&largest), smaller).take(SEGMENT_STEPS);
         let sizes: Vec<_> = once(None).chain(sizes.map(Some)).collect();

@@ -163,9 +163,9 @@ impl CompactingBroker {
             let status = self.status();
             assert!(!status.to_string().contains("keys are new"), "{status}");
             let command = &status["next_command"];
-            // The load, which is a burst, can cause a quota. The settings must be enough without one.
-            if command.to_string().contains("retention") {
-                eprintln!("{}", status["next_text"]);
+            eprintln!("{} {}", status["health_text"], status["next_text"]);
+            let code = status["next_code"].as_str().unwrap_or_default();
+            if ["keep_compacted", "no_space", "slow_producers", "lift_quota"].contains(&code) && command.is_array() {
                 self.apply(command);
                 applied.push(command.to_string());
             }
@@ -344,7 +344,7 @@ fn initial_load(host: &mut CompactingBroker) {
 fn held_segments(host: &mut CompactingBroker) {
     host.admin.run("create clicks 1");
     host.admin.run("produce clicks 0 200 100000");
-    host.broker.stop();
+    host.broker.kill();
     let path = host.dir.join("held/00000000000000000000.log.deleted");
     fs::create_dir(host.dir.join("held")).unwrap();
     fs::write(&path, vec![7; 60 << 20]).unwrap();
@@ -359,7 +359,7 @@ fn held_segments(host: &mut CompactingBroker) {
     assert_eq!(status["next_code"], "held_files", "{status}");
     assert_eq!(lines(&host.krescue("volumes --json"), "volume")[0]["filled_by"], "held_files");
 
-    host.broker.stop();
+    host.broker.kill();
     host.broker.start();
     eventually(|| host.status(), |status| status["health"] == "healthy");
     assert_eq!(host.admin.run("offset clicks 0 earliest"), "0");
