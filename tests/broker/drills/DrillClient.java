@@ -28,6 +28,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.zip.CRC32;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ListTopicsOptions;
@@ -73,7 +74,9 @@ public final class DrillClient {
     /** The partitions in which each group has committed. */
     private final Map<String, Set<TopicPartition>> groups = new TreeMap<>();
     private final Map<String, KafkaProducer<byte[], byte[]>> producers = new ConcurrentHashMap<>();
-    private final Map<String, SteadyProducer> steady = new HashMap<>();
+    private final Map<String, List<SteadyProducer>> steady = new HashMap<>();
+    /** The records of "expiring" that Kafka has not acknowledged in time. */
+    private final AtomicLong timeouts = new AtomicLong();
     private Thread load;
     private CommitFlood commitFlood;
     private volatile boolean isStopping;
@@ -136,15 +139,23 @@ public final class DrillClient {
             // load RECORD_BYTES TOPIC_OR_PARTITION..: writes in the background, until a write fails or "stop" ends it.
             case "load" -> startLoad(Integer.parseInt(words[1]), partitionsOf(rest.subList(1, rest.size())));
             case "acknowledged" -> {
-                return "" + (rest.isEmpty() ? acknowledged : steady.get(words[1]).acknowledged);
+                return "" + (rest.isEmpty() ? acknowledged.get() : steady.get(words[1]).stream().mapToLong(it -> it.acknowledged.get()).sum());
             }
             // history TOPIC_OR_PARTITION BYTES_PER_SECOND BYTES
-            case "history" -> new SteadyProducer(this, words[1], words[2]).writeHistory(Long.parseLong(words[3]));
-            // steady TOPIC BYTES_PER_SECOND: writes until "end-steady TOPIC". "acknowledged TOPIC" counts its records.
-            case "steady" -> steady.computeIfAbsent(words[1], topic -> new SteadyProducer(this, topic, words[2]).start());
-            case "end-steady" -> steady.remove(words[1]).stop();
+            case "history" -> new SteadyProducer(this, words[1], words[2], 0).writeHistory(Long.parseLong(words[3]));
+            // steady TOPIC BYTES_PER_SECOND CLIENTS: each client writes that much until "end-steady TOPIC". "acknowledged TOPIC" counts its records.
+            case "steady" -> steady.computeIfAbsent(words[1], topic ->
+                IntStream.range(0, Integer.parseInt(words[3])).mapToObj(number -> new SteadyProducer(this, topic, words[2], number).start()).toList());
+            case "end-steady" -> {
+                for (SteadyProducer producer : steady.remove(words[1])) {
+                    producer.stop();
+                }
+            }
             // expiring TOPIC REPLICAS: keeps writing to a new topic whose records expire within seconds. They are not in the ledger.
             case "expiring" -> writeExpiring(words[1], words[2]);
+            case "timeouts" -> {
+                return "" + timeouts;
+            }
             case "retention-runs" -> ledger.println(words[0]);
             case "stop" -> stop();
             // commit GROUP PERCENT with-epoch|without-epoch TOPIC..: the group reads that part of each partition.
@@ -226,8 +237,11 @@ public final class DrillClient {
 
     Future<RecordMetadata> send(KafkaProducer<byte[], byte[]> producer, TopicPartition partition, int bytes, long timestamp, long transaction) {
         long id = ids.getAndIncrement();
-        // Half of the compacted topic's records replace an older one.
+        // Half of the records of "profiles" replace an older one, and so do all of "balances".
         String key = partition.topic().equals("profiles") && id % 2 == 0 ? "user" + id % 20 : "key" + id;
+        if (partition.topic().equals("balances")) {
+            key = "account" + id % 50;
+        }
         byte[] value = new byte[bytes];
         new Random(id).nextBytes(value);
         ByteBuffer.wrap(value).putLong(id);
@@ -245,8 +259,15 @@ public final class DrillClient {
 
     private void writeExpiring(String topic, String replicas) throws Exception {
         create(topic, replicas, List.of("retention.ms=10000", "segment.ms=5000"));
-        var producer = new KafkaProducer<>(properties(), new ByteArraySerializer(), new ByteArraySerializer());
-        Runnable write = () -> producer.send(new ProducerRecord<>(topic, new byte[10_000]));
+        Properties properties = properties();
+        properties.put("request.timeout.ms", "20000");
+        properties.put("delivery.timeout.ms", "30000");
+        var producer = new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer());
+        Runnable write = () -> producer.send(new ProducerRecord<>(topic, new byte[10_000]), (metadata, error) -> {
+            if (error != null) {
+                timeouts.incrementAndGet();
+            }
+        });
         Executors.newSingleThreadScheduledExecutor().scheduleAtFixedRate(write, 0, 1, TimeUnit.SECONDS);
     }
 

@@ -8,7 +8,7 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** An application that writes to one topic at a fixed rate, and retries through any outage. Its client id is the topic. */
+/** An application that writes to one topic at a fixed rate, and retries through any outage. Its client id begins with the topic. */
 final class SteadyProducer {
     private static final int RECORD_BYTES = 10_000;
 
@@ -20,12 +20,12 @@ final class SteadyProducer {
     private final Thread thread = new Thread(this::keepWriting);
     private volatile boolean isStopping;
 
-    SteadyProducer(DrillClient client, String topicOrPartition, String bytesPerSecond) {
+    SteadyProducer(DrillClient client, String topicOrPartition, String bytesPerSecond, int number) {
         this.client = client;
         this.bytesPerSecond = Long.parseLong(bytesPerSecond);
         partitions = client.partitionsOf(List.of(topicOrPartition));
         Properties properties = client.properties();
-        properties.put("client.id", partitions.get(0).topic());
+        properties.put("client.id", partitions.get(0).topic() + (number == 0 ? "" : number));
         properties.put("delivery.timeout.ms", "" + Integer.MAX_VALUE);
         properties.put("max.in.flight.requests.per.connection", "1");
         properties.put("batch.size", "65536");

@@ -104,7 +104,9 @@ impl Cluster {
     }
 
     pub(super) fn ledger(&self) -> Ledger {
-        Ledger::parse(&fs::read_to_string(self.folder.join("ledger")).unwrap())
+        let text = fs::read_to_string(self.folder.join("ledger")).unwrap();
+        // A running producer may have written half a line.
+        Ledger::parse(text.rsplit_once('\n').unwrap_or_default().0)
     }
 
     pub(super) fn intact(&self) -> Intact {

@@ -32,6 +32,10 @@ pub(super) enum Check {
     Lasts,
     /// Under load, a node that the fault left running is never stopped.
     NeverStops,
+    /// Once the brokers serve, no record of a producer that has nothing to do with the fault times out.
+    OthersGoOn,
+    /// A route loses at most the records that were confirmed, and as many of a limited topic as were written since.
+    LossIsConfirmed,
     /// The dashboard, `status` and `preflight` are true all through the drill.
     EveryMomentIsTrue,
     /// The plans against a filling disk are few, and follow its cause.

@@ -5,20 +5,14 @@ use std::fs;
 use test_support::real_kafka::tree;
 
 use super::copies::{krescue, shut_down, start};
+use super::faults::Scene;
 use super::intact::segments;
 
 // Someone frees space with `rm` on the preferred leader of orders-1.
 drill!(removed_oldest_segments, Three, Loss, [dashboard_4_4_0], |scene| {
     scene.cluster.start();
     shut_down(scene, 2);
-    let dir = scene.cluster.node(2).partition_dir("orders-1").unwrap();
-    for segment in &segments(&dir)[..2] {
-        for extension in ["log", "index", "timeindex"] {
-            fs::remove_file(segment.with_extension(extension)).unwrap();
-        }
-    }
-    scene.faults.push("node 2: two segments of orders-1 are removed".to_owned());
-    scene.rebalances_leaders = true;
+    remove_oldest_segments(scene, "orders-1");
 
     // Without the metadata log, only the controller can name the other brokers.
     let metadata = scene.cluster.node(2).metadata_log();
@@ -29,6 +23,18 @@ drill!(removed_oldest_segments, Three, Loss, [dashboard_4_4_0], |scene| {
     assert_eq!(found.unwrap()["severity"], "loss");
     fs::rename(aside, metadata).unwrap();
 });
+
+/// Removes two segments of a `partition` that the stopped broker 2 will lead again.
+pub(super) fn remove_oldest_segments(scene: &mut Scene, partition: &str) {
+    let dir = scene.cluster.node(2).partition_dir(partition).unwrap();
+    for segment in &segments(&dir)[..2] {
+        for extension in ["log", "index", "timeindex"] {
+            fs::remove_file(segment.with_extension(extension)).unwrap();
+        }
+    }
+    scene.faults.push(format!("node 2: two segments of {partition} are removed"));
+    scene.rebalances_leaders = true;
+}
 
 // The whole host of broker 2 goes back to before its last run, so only the cluster knows of that run.
 drill!(restored_snapshot, Three, Gap, [], |scene| {

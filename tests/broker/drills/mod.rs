@@ -61,6 +61,7 @@ mod supervisor;
 
 mod all_full;
 mod combined;
+mod confirmed_loss;
 mod copies;
 mod crashes;
 mod damage;

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use test_support::fixture::set_modified;
 use test_support::real_kafka::batches::batches;
+use test_support::real_kafka::broker::STARTUP_TIMEOUT;
 
 use super::files::filled_segments;
 use super::spill::Spill;
@@ -14,7 +15,6 @@ use super::volume::Volume;
 use super::{GROWING, Scene};
 use crate::drills::intact::{entries, segments};
 use crate::drills::judge::{Check, FLOOD, Failures, Unavoidable};
-use crate::drills::moments::space::ALERT_PERCENT;
 use crate::drills::moments::truth::{Cause, Truth};
 use crate::drills::node::{Node, POLL_INTERVAL};
 
@@ -37,10 +37,20 @@ pub(in crate::drills) struct Load {
     topics: Vec<&'static str>,
     /// The nodes that must never stop, with their process ids.
     serving: Vec<(u32, Option<u32>)>,
-    /// Whether the flood's topic has had a producer.
-    has_flood: bool,
+    /// The producers that fill the volume, even while they are stopped.
+    flood: Option<Flood>,
+    /// Whether a producer with a timeout writes to a topic that has nothing to do with the fault.
+    has_witness: bool,
     /// The victim's second volume, if the flood fills two.
     second_volume: Option<Volume>,
+}
+
+/// A topic with its number of client ids, and the bytes per second of each.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::drills) struct Flood {
+    pub(in crate::drills) topic: &'static str,
+    pub(in crate::drills) clients: u64,
+    pub(in crate::drills) rate: u64,
 }
 
 impl Scene {
@@ -115,6 +125,7 @@ impl Scene {
     pub(in crate::drills) fn grow_slowly(&mut self, name: &str, percent: u64) {
         self.write_history(name, USUAL_RATE, percent);
         self.start_producer(FLOOD, USUAL_RATE);
+        self.load.flood = Some(Flood { topic: FLOOD, clients: 1, rate: FLOOD_RATE });
         self.record(self.victim, Cause::FullDisk, &format!("{name} grew to {percent}% in days"));
     }
 
@@ -128,9 +139,32 @@ impl Scene {
     /// Floods like [`Scene::flood`], but adds the same bytes to each log dir.
     pub(in crate::drills) fn flood_evenly(&mut self, percent: u64) {
         self.write_history(FLOOD, FLOOD_RATE, percent);
-        self.start_producer(FLOOD, FLOOD_RATE);
+        self.start_flood(Flood { topic: FLOOD, clients: 1, rate: FLOOD_RATE });
         self.unavoidable = Unavoidable::OldestOfFlood;
         self.record(self.victim, Cause::FullDisk, &format!("{FLOOD} floods the volume, from {percent}%"));
+    }
+
+    /// Lets `flood` write until a volume is `percent` full.
+    pub(in crate::drills) fn flood_until(&mut self, flood: Flood, percent: u64) {
+        self.start_flood(flood);
+        let deadline = Instant::now() + 2 * STARTUP_TIMEOUT;
+        while self.room_below(percent) > 0 {
+            assert!(Instant::now() < deadline, "{flood:?} does not fill a volume");
+            std::thread::sleep(POLL_INTERVAL);
+        }
+        self.record(self.victim, Cause::FullDisk, &format!("{flood:?} has filled a volume to {percent}%"));
+    }
+
+    /// Starts the producer whose timeouts fail the drill, unless it runs.
+    pub(in crate::drills) fn start_witness(&mut self) {
+        if !std::mem::replace(&mut self.load.has_witness, true) {
+            let ids: Vec<_> = self.cluster.brokers().map(|it| it.id.to_string()).collect();
+            self.cluster.client().run(&format!("expiring metrics {}", ids.join(",")));
+        }
+    }
+
+    pub(in crate::drills) fn has_witness(&self) -> bool {
+        self.load.has_witness
     }
 
     /// Fills the victim's volume to `percent` with a heap dump beside its log dirs.
@@ -205,42 +239,49 @@ impl Scene {
 
     /// Returns the most records that a limit pushes out of a filling partition in `time`. Kafka deletes whole segments.
     pub(in crate::drills) fn records_pushed_out(&self, time: Duration) -> u64 {
-        let rate = if self.goals.growing_since.is_some() { GROWING[0].1 } else { FLOOD_RATE / 2 };
+        let rate = if self.goals.growing_since.is_some() { GROWING[0].1 } else { self.flood_rate() / 2 };
         (time.as_secs() * rate + (1 << 20)) / RECORD_BYTES
     }
 
     /// Stops the flood until the operator has finished. Returns false if it is not running.
     pub(in crate::drills) fn pause_flood(&mut self) -> bool {
-        let is_running = self.load.topics.pop_if(|it| *it == FLOOD).is_some();
-        if is_running {
-            self.cluster.client().run(&format!("end-steady {FLOOD}"));
-        }
-        is_running
+        let flood = self.load.flood.map(|it| it.topic);
+        let Some(topic) = self.load.topics.pop_if(|it| Some(*it) == flood) else { return false };
+        self.cluster.client().run(&format!("end-steady {topic}"));
+        true
+    }
+
+    fn flood_rate(&self) -> u64 {
+        self.load.flood.map_or(FLOOD_RATE, |it| it.clients * it.rate)
+    }
+
+    fn start_flood(&mut self, flood: Flood) {
+        self.load.flood = Some(flood);
+        self.start_clients(flood.topic, flood.rate, flood.clients);
     }
 
     /// Lets a stopped flood go on, and waits until its producer has reached the brokers.
     pub(in crate::drills) fn resume_flood(&mut self) {
-        if !self.load.has_flood {
-            return;
+        let Some(flood @ Flood { topic, .. }) = self.load.flood else { return };
+        if !self.load.topics.contains(&topic) {
+            self.start_flood(flood);
         }
-        if !self.load.topics.contains(&FLOOD) {
-            self.start_producer(FLOOD, FLOOD_RATE);
-        }
-        let before = self.acknowledged(FLOOD);
+        let before = self.acknowledged(topic);
         self.cluster
-            .wait_until("the flood continues", |it| it.client().run(&format!("acknowledged {FLOOD}")) != before);
+            .wait_until("the flood continues", |it| it.client().run(&format!("acknowledged {topic}")) != before);
     }
 
     pub(in crate::drills) fn has_flood(&self) -> bool {
-        self.load.has_flood
+        self.load.flood.is_some()
     }
 
     pub(in crate::drills) fn is_under_load(&self) -> bool {
         !self.load.topics.is_empty()
     }
 
-    /// Keeps the whole load up for this `time`. Returns how the fault has come back, if it has.
-    pub(in crate::drills) fn watch_load(&mut self, time: Duration) -> Result<(), String> {
+    /// Keeps the whole load up for this `time`, after which each volume must be below `percent`. Returns how the fault
+    /// has come back, if it has.
+    pub(in crate::drills) fn watch_load(&mut self, time: Duration, percent: u64) -> Result<(), String> {
         let mut topics = self.load.topics.clone();
         topics.retain(|it| BYSTANDERS.contains(it));
         let before: Vec<_> = topics.iter().map(|it| self.acknowledged(it)).collect();
@@ -249,11 +290,14 @@ impl Scene {
             if let Some(node) = self.cluster.nodes.iter().find(|it| it.has_failed()) {
                 return Err(format!("node {} has failed:\n{}", node.id, node.errors()));
             }
+            if self.room_below(100) == 0 {
+                return Err("a volume is full".to_owned());
+            }
             std::thread::sleep(POLL_INTERVAL);
         }
         eprintln!("after {time:?}, {} bytes are free", self.room_below(100));
-        if self.room_below(ALERT_PERCENT) == 0 {
-            return Err(format!("a volume is over {ALERT_PERCENT}% full"));
+        if self.room_below(percent) == 0 {
+            return Err(format!("a volume is over {percent}% full"));
         }
         for (topic, before) in topics.into_iter().zip(before) {
             if self.acknowledged(topic) == before {
@@ -265,7 +309,14 @@ impl Scene {
 
     /// Ends the producers, and checks that the nodes which the fault left running are still the same processes.
     pub(in crate::drills) fn end_load(&mut self, failures: &mut Failures) {
-        let Load { topics, serving, .. } = std::mem::take(&mut self.load);
+        let Load { topics, serving, has_witness, .. } = &mut self.load;
+        let (topics, serving) = (std::mem::take(topics), std::mem::take(serving));
+        if *has_witness {
+            let timeouts = self.cluster.client().run("timeouts");
+            if timeouts != "0" {
+                failures.add(Check::OthersGoOn, format!("{timeouts} records of another topic have timed out"));
+            }
+        }
         for topic in topics {
             self.cluster.client().run(&format!("end-steady {topic}"));
         }
@@ -299,7 +350,12 @@ impl Scene {
     }
 
     pub(in crate::drills) fn start_producer(&mut self, topic: &'static str, rate: u64) {
-        self.cluster.client().run(&format!("steady {topic} {rate}"));
+        self.start_clients(topic, rate, 1);
+    }
+
+    fn start_clients(&mut self, topic: &'static str, rate: u64, clients: u64) {
+        self.cluster.client().run(&format!("steady {topic} {rate} {clients}"));
+        let rate = rate * clients;
         let dirs = self.victims_entries().into_iter();
         let own = dirs.filter(|it| it.file_name().unwrap().to_str().unwrap().starts_with(&format!("{topic}-")));
         let history = own.flat_map(|it| segments(&it)).filter_map(|it| Some(it.metadata().ok()?.len())).sum();
@@ -307,16 +363,16 @@ impl Scene {
             observer.declare_producer(topic, rate + rate.div_ceil(RECORD_BYTES) * BATCH_OVERHEAD, history);
         }
         self.load.topics.push(topic);
-        self.load.has_flood |= topic == FLOOD;
     }
 
     /// Leaves the records and the file times of a producer that has filled the volumes at `rate`.
-    fn write_history(&mut self, name: &str, rate: u64, percent: u64) {
+    pub(in crate::drills) fn write_history(&mut self, name: &str, rate: u64, percent: u64) {
         self.cluster.declare(Truth::CHANGING);
         while let room @ 1.. = self.room_below(percent) {
             self.cluster.client().run(&format!("history {name} {rate} {room}"));
         }
-        self.date_by_records(&["bulk-0", "bulk-1"]);
+        let topic = name.split('-').next().unwrap();
+        self.date_by_records(&[&format!("{topic}-0"), &format!("{topic}-1")]);
     }
 
     /// Gives each segment of `partitions` the time of its last record.

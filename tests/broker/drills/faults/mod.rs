@@ -11,7 +11,7 @@ mod volume;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use test_support::real_kafka::process::Process;
 use test_support::real_kafka::random::Random;
@@ -21,6 +21,7 @@ use super::judge::Unavoidable;
 use super::moments::truth::Cause;
 pub(super) use files::Damage;
 pub(super) use growth::{COMPACTED, GROWING};
+pub(super) use load::Flood;
 use load::Load;
 pub(super) use volume::Volume;
 
@@ -44,6 +45,12 @@ pub(super) struct Goals {
     pub(super) has_commit_flood: bool,
     /// When [`GROWING`] began to grow. One plan must make the volume level off.
     pub(super) growing_since: Option<Instant>,
+    /// Whether a run may stop to ask for another confirmation.
+    pub(super) may_ask_again: bool,
+    /// The topic whose retention no step may change.
+    pub(super) keeps_retention: Option<&'static str>,
+    /// How long the load goes on after the operator's work, if not for that operator's usual time.
+    pub(super) load_time: Option<Duration>,
 }
 
 /// A cluster and what has happened to it.

@@ -52,6 +52,7 @@ impl Shift<'_> {
         if self.scene.goals.has_commit_flood {
             self.check_commits();
         }
+        self.check_retention();
         let goals = &self.scene.goals;
         for plan in self.plans.iter().filter(|it| it.iter().any(|word| goals.needless.contains(&word.as_str()))) {
             self.failures.add(Check::PlansFit, format!("a plan is needless: {}", plan.join(" ")));
@@ -79,6 +80,18 @@ impl Shift<'_> {
             && let Err(text) = self.check_shares(&mut admin).and_then(|it| self.check_level(&mut admin, since + it))
         {
             self.failures.add(Check::LevelsOff, text);
+        }
+    }
+
+    fn check_retention(&mut self) {
+        let Some(topic) = self.scene.goals.keeps_retention else { return };
+        let address = self.scene.cluster.node(1).address();
+        let mut admin = Admin::start(&self.scene.cluster.kafka, &address);
+        for key in ["retention.ms", "retention.bytes"] {
+            let value = admin.run(&format!("config topic {topic} {key}"));
+            if value.starts_with("DYNAMIC_TOPIC") {
+                self.failures.add(Check::PlansFit, format!("{key} of {topic} was set: {value}"));
+            }
         }
     }
 

@@ -41,7 +41,7 @@ pub(super) enum Operator {
     Late,
     /// Presses the key that the dashboard's `Next:` line names, on each broker that is stopped or under load.
     Dashboard,
-    /// Comes after three failed restarts, and confirms the whole route once. The load then goes on for ten minutes.
+    /// Comes after three failed restarts, and confirms the whole route. The load then goes on for ten minutes.
     Route,
     /// Starts the brokers like [`Self::Commands`], then runs the runbook for a partition without a leader.
     Runbook,
@@ -75,6 +75,8 @@ pub(super) struct Shift<'a> {
     limits: Vec<(usize, Instant)>,
     /// The most records of the flood that a route has shown as its loss.
     shown_records: usize,
+    /// What the operator has confirmed on the screens of routes.
+    confirmed: Option<route::Confirmed>,
     /// The command of each plan so far.
     plans: Vec<Vec<String>>,
     /// What `volumes` projected after the plan against ordinary growth, and when.
@@ -95,6 +97,7 @@ impl<'a> Shift<'a> {
             meters: BTreeMap::new(),
             limits: Vec::new(),
             shown_records: 0,
+            confirmed: None,
             plans: Vec::new(),
             projection: None,
         }

@@ -8,6 +8,7 @@ use test_support::real_kafka::broker::STARTUP_TIMEOUT;
 
 use super::{DeadEnd, Operator, Shift};
 use crate::drills::judge::{Check, FLOOD, Unavoidable};
+use crate::drills::moments::space::ALERT_PERCENT;
 use crate::drills::moments::truth::Truth;
 use crate::drills::node::POLL_INTERVAL;
 
@@ -59,10 +60,12 @@ impl Shift<'_> {
         if end.is_ok() {
             self.declare_cure();
         }
+        // A route only has to make the volumes last. The other operators also take the steps that follow it.
+        let (minutes, percent) = if self.operator == Operator::Route { (10, 100) } else { (1, ALERT_PERCENT) };
+        let time = self.scene.goals.load_time.unwrap_or(Duration::from_mins(minutes));
         if end.is_ok()
             && self.scene.is_under_load()
-            && let Err(text) =
-                self.scene.watch_load(Duration::from_mins(if self.operator == Operator::Route { 10 } else { 1 }))
+            && let Err(text) = self.scene.watch_load(time, percent)
         {
             self.failures.add(Check::Lasts, text);
             end = Err("the fault has come back".to_owned());
@@ -78,6 +81,9 @@ impl Shift<'_> {
         self.finish_observing();
         self.scene.end_load(&mut self.failures);
         self.end_expiry();
+        if end.is_ok() {
+            self.check_confirmed_loss();
+        }
         for (index, since) in &self.limits {
             let records = self.scene.records_pushed_out(since.elapsed());
             self.accounts[*index].roll_on(FLOOD, records.cast_signed());
