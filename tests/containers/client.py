@@ -1,7 +1,9 @@
 """A Kafka client on librdkafka. `kit.Oracle` runs it in a broker's network, with one JSON request on standard input."""
 
 import json
+import os
 import sys
+import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
@@ -39,6 +41,29 @@ def produce(settings, topic, partition, values, timeout):
         producer.produce(topic, value, partition=partition, on_delivery=delivered)
     producer.flush(timeout)
     return acknowledged
+
+
+def write_steadily(settings, topic, clients, records_per_s, flag):
+    """Each client id writes records of 10,000 bytes to partition 0, for as long as the file `flag` exists."""
+    acknowledged, failed = [], []
+
+    def delivered(error, message):
+        if error:
+            failed.append(error.str())
+        else:
+            acknowledged.append((message.offset(), time.time()))
+
+    producers = [Producer({**settings, "client.id": f"{topic}{it}", "message.timeout.ms": 30000, "batch.size": 65536}) for it in range(clients)]
+    begin, rounds = time.monotonic(), 0
+    while os.path.exists(flag):
+        for producer in producers:
+            producer.produce(topic, "x" * 10000, partition=0, on_delivery=delivered)
+            producer.poll(0)
+        rounds += 1
+        time.sleep(max(0, begin + rounds / records_per_s - time.monotonic()))
+    for producer in producers:
+        producer.poll(0)
+    return acknowledged, failed
 
 
 def consume(settings, topic, partition):

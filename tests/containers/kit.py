@@ -163,14 +163,14 @@ class Oracle:
         self.ledger = {}
         self.unacknowledged = set()
 
-    def _call(self, *request):
+    def _call(self, *request, timeout=300):
         command = [sys.executable, HERE / "client.py"]
         if self.container:
             pid, *files = run(CLIENT, "inspect", "-f", "{{.State.Pid}} {{.ResolvConfPath}} {{.HostsPath}}", self.container).stdout.split()
             script = 'mount --bind "$0" /etc/resolv.conf && mount --bind "$1" /etc/hosts && shift && exec "$@"'
             command = ["nsenter", f"--net=/proc/{pid}/ns/net", "unshare", "--mount", "sh", "-c", script, *files, *command]
         bootstrap = self.bootstrap() if callable(self.bootstrap) else self.bootstrap
-        return json.loads(run(*command, input=json.dumps([bootstrap, *request])).stdout)
+        return json.loads(run(*command, input=json.dumps([bootstrap, *request]), timeout=timeout).stdout)
 
     def cluster(self):
         """Returns the IDs of the `brokers`, and the `leader` and `isr` of the `partitions`."""
@@ -198,6 +198,11 @@ class Oracle:
         self.unacknowledged |= set(values) - set(acknowledged.values())
         assert may_fail or len(acknowledged) == count, f"Kafka acknowledged {len(acknowledged)} of {count} records"
         return len(acknowledged)
+
+    def write_steadily(self, topic: str, clients: int, records_per_s: int, flag: Path) -> tuple[dict[int, float], list[str]]:
+        """Writes records of 10,000 bytes while `flag` exists. Returns when each offset was acknowledged, and the errors."""
+        acknowledged, errors = self._call("write_steadily", topic, clients, records_per_s, str(flag), timeout=1200)
+        return dict(acknowledged), errors
 
     def consume(self, topic, partition=0):
         """Returns the value at each offset."""
