@@ -1,10 +1,12 @@
 //! Finds the consumer groups that have not read the records that a plan deletes.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::loss::DeletedRanges;
-use crate::client::{Client, ClientError, Committed, ListedGroup};
+use crate::client::{Client, ClientError, ClusterMetadata, Committed, ListedGroup};
 use crate::plan::GroupBelow;
 use crate::plan::cleanup::GroupCommits;
-use crate::terms::TopicPartition;
+use crate::terms::{Offset, TopicPartition};
 
 /// The most groups that are checked on one broker.
 const MAX_GROUPS: usize = 1000;
@@ -83,6 +85,54 @@ pub(crate) async fn group_commits(client: &Client, partitions: &[TopicPartition]
     }
     found.unread = listed.unread;
     Ok(found)
+}
+
+/// The consumer groups that read some topics, and how far.
+pub(super) struct Readers {
+    pub(super) commits: GroupCommits,
+    /// The groups that have a commit in each topic, or whose members may subscribe to it.
+    of_topic: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Readers {
+    /// Asks about all partitions in `metadata`, because a commit in any of them makes a group a reader of the topic.
+    pub(super) async fn ask(client: &Client, metadata: &ClusterMetadata) -> Result<Self, ClientError> {
+        let commits = group_commits(client, &Vec::from_iter(metadata.partitions.keys().cloned())).await?;
+        let mut of_topic: BTreeMap<String, BTreeSet<String>> =
+            metadata.partitions.keys().map(|it| (it.topic.clone(), BTreeSet::new())).collect();
+        for (partition, groups) in &commits.committed {
+            of_topic.entry(partition.topic.clone()).or_default().extend(groups.keys().cloned());
+        }
+        // A group may have just begun to read, or may keep its offsets outside of Kafka.
+        let subscriptions = if commits.unread.is_empty() { client.subscriptions().await? } else { BTreeMap::new() };
+        for (group, topics) in subscriptions {
+            for (topic, readers) in &mut of_topic {
+                if topics.as_ref().is_none_or(|topics| topics.contains(topic)) {
+                    readers.insert(group.clone());
+                }
+            }
+        }
+        Ok(Self { commits, of_topic })
+    }
+
+    /// Returns the offset before which every group has read `partition`, or a phrase that says why it is unknown.
+    pub(super) fn consumed(&self, partition: &TopicPartition, high_watermark: Offset) -> Result<Offset, String> {
+        if let Some(why) = self.commits.unread.first() {
+            return Err(format!("not all consumer groups are known: {why}"));
+        }
+        let mut offsets = Vec::new();
+        for group in self.of_topic.get(&partition.topic).into_iter().flatten() {
+            match self.commits.committed.get(partition).and_then(|groups| groups.get(group)) {
+                None => return Err(format!("group {group} may read the topic and has no commit in the partition")),
+                // The commit is of records that were truncated, so it says nothing about those that are there now.
+                Some(offset) if *offset > high_watermark => {
+                    return Err(format!("the commit of group {group} is after the end of the log"));
+                }
+                Some(offset) => offsets.push(*offset),
+            }
+        }
+        offsets.into_iter().min().ok_or_else(|| "no consumer group has committed an offset in the topic".to_owned())
+    }
 }
 
 /// The groups of all brokers.

@@ -8,9 +8,11 @@ use super::{Advisor, Proposal, moves};
 use crate::check::report::{BrokerState, HostReport};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::client::Client;
+use crate::cluster::min_segment_bytes;
 use crate::ops::admin::facts::{producer_quotas, quota_enforcer, retention_check_interval, topic_values};
-use crate::ops::admin::next_step::{change_step, lasting_step, trial};
+use crate::ops::admin::next_step::{change_step, lasting_step, trial, trial_of_pending};
 use crate::ops::admin::pending;
+use crate::ops::admin::rules::largest_fetch;
 use crate::ops::cleanup::{files_request, way_command};
 use crate::ops::cluster::of_host;
 use crate::ops::offline::repeated_options;
@@ -62,13 +64,11 @@ impl Advisor<'_> {
             let command = way_command(context, &change.dir, remedy);
             return Ok(NextStep::from(SpaceStep::ExplainRefusal { remedy: remedy.clone(), command }).into());
         };
-        if change.can_wait && plan.live().is_none_or(|plan| plan.loss.records != Some(0)) {
-            return Err(Failure::Unavailable);
-        }
         self.note_admin(&plan, &request, remedy.is_lasting());
         let context = &self.context;
         Ok(match remedy.action {
             RemedyAction::Fit(_) => lasting_step(context, &action, request, "make_it_fit"),
+            RemedyAction::KeepCompacted { .. } => lasting_step(context, &action, request, "keep_compacted"),
             _ if remedy.is_lasting() => lasting_step(context, &action, request, "limit_topic"),
             _ => change_step(context, &action, request, "no_space"),
         }
@@ -100,13 +100,13 @@ impl Advisor<'_> {
     }
 
     /// Makes the plan of a quota, unless it may miss the flood, a plug-in may ignore it, or the gate refuses it.
-    pub(super) fn prepare_quota(&mut self, budget: &VolumeBudget, bytes_per_s: u64) -> Prepared {
+    pub(super) fn prepare_quota(&mut self, bytes_per_s: u64) -> Prepared {
         // Kafka has no quota for a topic, so it is the default of all clients.
         let request = AdminRequest::Quota { client_id: None, cap: QuotaLimit::Rate(bytes_per_s) };
         let context = &self.context;
         let plan = self.ask(async |client| {
             let quotas = producer_quotas(client).await.ok()?;
-            if !quotas.lacks_only_a_default(|quota| budget.is_slowed_by(quota)) {
+            if !quotas.lacks_only_a_default(|quota| quota <= bytes_per_s) {
                 return None;
             }
             if matches!(quota_enforcer(client).await, QuotaEnforcer::Plugin { .. }) {
@@ -124,14 +124,15 @@ impl Advisor<'_> {
         let context = &self.context;
         let plan = self.ask(async |client| trial(context, client, &request).await).ok_or(Failure::Unavailable)?;
         self.note_admin(&plan, &request.clone().into(), false);
-        let action = "lift the quota, because the volumes fit with the new limit";
+        let action = "lift the quota, because the volumes no longer need it";
         Ok(change_step(&self.context, action, request, "lift_quota").into())
     }
 
     /// Makes the one plan that sends the limits which have waited for a broker.
     pub(super) fn prepare_limits(&mut self, limits: &[PendingLimit]) -> Prepared {
         let (context, request) = (&self.context, PendingLimit::request(limits));
-        let plan = self.ask(async |client| trial(context, client, &request).await).ok_or(Failure::Unavailable)?;
+        let plan =
+            self.ask(async |client| trial_of_pending(context, client, limits).await).ok_or(Failure::Unavailable)?;
         self.note_admin(&plan, &request, true);
         let action = format!("{}, which has waited for the broker", limits_title(limits));
         Ok(lasting_step(&self.context, &action, request, "pending_limit").into())
@@ -174,7 +175,8 @@ impl Advisor<'_> {
                     limits.insert(topic.to_owned(), known);
                 }
             }
-            Some(ClusterState { answers: true, quota, limits, brokers: of_host::broker_spaces(client, own).await })
+            let brokers = of_host::broker_spaces(client, own).await;
+            Some(ClusterState { answers: true, quota, limits, brokers, ..ClusterState::default() })
         });
         answer.unwrap_or_default()
     }
@@ -216,6 +218,7 @@ async fn limits_of(client: &Client, topic: &str) -> Option<SizeLimits> {
         is_compacted: policy.contains("compact"),
         is_tiered,
         segment_bytes: number("segment.bytes")?,
+        min_segment_bytes: min_segment_bytes(number("max.message.bytes"), largest_fetch(client).await),
         segment_ms: number("segment.ms").unwrap_or(SizeLimits::NONE.segment_ms),
         delay_ms: if delays.contains(&None) { known_delay.max(SizeLimits::NONE.delay_ms) } else { known_delay },
         cleaner: CleanerSettings {

@@ -18,13 +18,13 @@ mod transaction;
 
 pub(crate) use change::{AdminChange, AdminPlan, ChangeRequest, PlanFormat};
 pub(crate) use cluster::{ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment, ReplicaOrder};
-pub(crate) use combined::{Combination, CombinedPlan};
+pub(crate) use combined::{Combination, CombinedPlan, parse_cuts};
 pub(crate) use freed::{FALLBACK_TIMEOUT_MS, FreeingProgress, ReplicaSize, freed_by_broker};
 pub(crate) use groups::{GroupPosition, GroupPositions, SavedCommit};
 pub(crate) use mirrors::{LiveMirrors, MirrorBelow};
 pub(crate) use moves::{MOVE_THROTTLE, Pace, ReplicaMove, ReplicaMoves};
 pub(crate) use pending::PendingLimit;
-pub(crate) use plan::{CORDONED_LOG_DIRS, GroupBelow, KeyChange, LiveAction, LiveLoss, LivePlan};
+pub(crate) use plan::{CORDONED_LOG_DIRS, GroupBelow, KeyChange, LiveAction, LiveLoss, LivePlan, is_cordoned};
 pub(crate) use quotas::{ProducerQuotas, QUOTA_PLUGIN, QuotaChange, QuotaEnforcer, QuotaLevel};
 pub use request::{AdminRequest, QuotaLimit};
 pub(crate) use request::{RecordsTo, parse_topic_setting};

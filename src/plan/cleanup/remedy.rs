@@ -10,8 +10,8 @@ use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::{DEFAULT_TOLERANCE, PlannedMove};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::is_internal;
-use crate::plan::volumes::{Change, Fit, SizeLimit};
-use crate::plan::{AdminRequest, ChangeRequest, RecordsTo};
+use crate::plan::volumes::{Change, CleanerChange, Fit, SizeLimit};
+use crate::plan::{AdminRequest, ChangeRequest};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// The `segment.ms` that makes Kafka roll the active segments of a topic.
@@ -57,11 +57,7 @@ pub(crate) struct Remedy {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RemedyAction {
     /// Deletes the backup of an applied plan.
-    Backup {
-        plan: String,
-        dir: PathBuf,
-        at: Timestamp,
-    },
+    Backup { plan: String, dir: PathBuf, at: Timestamp },
     /// Deletes files that are not Kafka's, or moves them to the quarantine.
     Files {
         dir: PathBuf,
@@ -102,10 +98,7 @@ pub(crate) enum RemedyAction {
     /// Moves several partitions, where no single one frees enough.
     Balance(Vec<PlannedMove>),
     /// Sets `local.retention.bytes` of a tiered topic.
-    LocalRetention {
-        topic: String,
-        bytes: u64,
-    },
+    LocalRetention { topic: String, bytes: u64 },
     /// Closes the active segments, so that compaction and retention reach them.
     Roll {
         topic: String,
@@ -120,14 +113,14 @@ pub(crate) enum RemedyAction {
         /// It also sets `file.delete.delay.ms=0`, if the cleaner's copies fit only then.
         delay: DeleteDelay,
     },
+    /// Gives a compacted topic the settings with which it and the cleaner's copies fit the volume.
+    KeepCompacted { topic: String, change: CleanerChange },
     /// Shortens `retention.ms` of the large topics by the same share.
     Fit(Fit),
     /// Sets `retention.bytes`.
     Retention(SizeLimit),
-    DeleteRecords {
-        partition: TopicPartition,
-        before: Offset,
-    },
+    /// Deletes the records of each partition before its offset.
+    DeleteRecords(Vec<(TopicPartition, Offset)>),
 }
 
 /// What Kafka does with the segments that a roll has closed.
@@ -220,10 +213,10 @@ impl Remedy {
             | RemedyAction::Compact { .. }
             | RemedyAction::Replica { .. } => 1,
             RemedyAction::LocalRetention { .. } => 2,
-            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } => 3,
+            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. } => 3,
             RemedyAction::Fit(_) => 4,
             RemedyAction::Retention(_) => 5,
-            RemedyAction::DeleteRecords { .. } => 6,
+            RemedyAction::DeleteRecords(_) => 6,
         }
     }
 
@@ -233,7 +226,15 @@ impl Remedy {
 
     /// Checks whether it only makes Kafka delete sooner what it would delete anyway.
     pub(crate) fn hastens_kafka(&self) -> bool {
-        matches!(self.action, RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. })
+        matches!(
+            self.action,
+            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. }
+        )
+    }
+
+    /// Checks whether it changes how its topic grows, so that what it frees now says little about its effect.
+    pub(crate) fn bounds_growth(&self) -> bool {
+        matches!(self.action, RemedyAction::KeepCompacted { .. })
     }
 
     /// Returns its request to a running broker. Files have none, because a cleanup deletes them.
@@ -267,15 +268,16 @@ impl Remedy {
                 }
                 AdminRequest::Configs { topic: topic.clone(), set, reset: Vec::new() }
             }
+            RemedyAction::KeepCompacted { topic, change } => {
+                AdminRequest::Configs { topic: topic.clone(), set: change.settings(), reset: Vec::new() }
+            }
             RemedyAction::Roll { topic, segment_bytes, .. } => {
                 configs(topic, "segment.ms", ROLL_MS.to_string(), *segment_bytes)
             }
             RemedyAction::Retention(limit) => {
                 configs(&limit.topic, "retention.bytes", limit.bytes.to_string(), limit.segment_bytes)
             }
-            RemedyAction::DeleteRecords { partition, before } => {
-                AdminRequest::DeleteRecords { partition: partition.clone(), to: RecordsTo::Offset(*before) }
-            }
+            RemedyAction::DeleteRecords(cuts) => return Some(ChangeRequest::delete_records(cuts.clone())),
         };
         Some(request.into())
     }
@@ -287,7 +289,10 @@ impl Remedy {
             RemedyAction::Retention(SizeLimit { topic, bytes, .. }) | RemedyAction::LocalRetention { topic, bytes } => {
                 change.limits.entry(topic.clone()).or_default().retention_bytes = i64::try_from(*bytes).ok();
             }
-            RemedyAction::Roll { .. } | RemedyAction::CompactionLag { .. } | RemedyAction::DeleteRecords { .. } => {
+            RemedyAction::Roll { .. }
+            | RemedyAction::CompactionLag { .. }
+            | RemedyAction::KeepCompacted { .. }
+            | RemedyAction::DeleteRecords(_) => {
                 change.records += self.freed;
             }
             RemedyAction::Move { partition, .. } => {
@@ -312,7 +317,7 @@ impl Remedy {
     /// Checks whether it is a limit with which the volume fits for good, so that it must not be restored.
     pub(crate) fn is_lasting(&self) -> bool {
         match &self.action {
-            RemedyAction::Fit(_) => true,
+            RemedyAction::Fit(_) | RemedyAction::KeepCompacted { .. } => true,
             RemedyAction::Retention(limit) => limit.is_lasting,
             _ => false,
         }
@@ -323,7 +328,7 @@ impl Remedy {
     }
 
     pub(crate) fn loses_records(&self) -> bool {
-        matches!(self.action, RemedyAction::Fit(_) | RemedyAction::Retention(_) | RemedyAction::DeleteRecords { .. })
+        matches!(self.action, RemedyAction::Fit(_) | RemedyAction::Retention(_) | RemedyAction::DeleteRecords(_))
     }
 
     /// Returns the one topic that it changes.
@@ -331,11 +336,15 @@ impl Remedy {
         match &self.action {
             RemedyAction::Move { partition, .. }
             | RemedyAction::Compact { partition, .. }
-            | RemedyAction::Replica { partition, .. }
-            | RemedyAction::DeleteRecords { partition, .. } => Some(&partition.topic),
+            | RemedyAction::Replica { partition, .. } => Some(&partition.topic),
+            RemedyAction::DeleteRecords(cuts) => {
+                let (first, _) = cuts.first()?;
+                cuts.iter().all(|(other, _)| other.topic == first.topic).then_some(&first.topic)
+            }
             RemedyAction::LocalRetention { topic, .. }
             | RemedyAction::Roll { topic, .. }
             | RemedyAction::CompactionLag { topic, .. }
+            | RemedyAction::KeepCompacted { topic, .. }
             | RemedyAction::Retention(SizeLimit { topic, .. }) => Some(topic),
             _ => None,
         }
@@ -361,7 +370,8 @@ impl Fit {
     pub(crate) fn request(&self) -> Option<ChangeRequest> {
         let topics = self.shortened().map(|(topic, seconds)| {
             let mut set = vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
-            let smaller = self.segment_bytes.filter(|it| *it < topic.segment_bytes);
+            let smaller =
+                self.segment_bytes.map(|it| it.max(topic.min_segment_bytes)).filter(|it| *it < topic.segment_bytes);
             set.extend(smaller.map(|it| ("segment.bytes".to_owned(), it.to_string())));
             (topic.name.clone(), set)
         });

@@ -10,13 +10,14 @@ use super::cleaner::{
 };
 use super::remedy::ROLL_MS;
 use super::{
-    Choices, CleanerObstacle, Remedy, RemedyAction, RemedyList, RollEffect, Tombstones, can_shorten, freeable,
+    Choices, CleanerObstacle, FreeableLog, Remedy, RemedyAction, RemedyList, RollEffect, Tombstones, can_shorten,
+    freeable,
 };
 use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad, PlannedMove};
 use crate::plan::budget::VolumeBudget;
 use crate::plan::retention::segment_size::oversized_segments;
 use crate::plan::retention::{HostRetention, LogRole, RetainedLog, StaleSegmentKind, WhatIf, plan_retention};
-use crate::plan::volumes::{Pressure, SizeLimit};
+use crate::plan::volumes::{CLEANER_BACKOFF_MS, Pressure, SizeLimit};
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 const MAX_MOVES: usize = 3;
@@ -82,9 +83,14 @@ impl ServedVolume<'_> {
         };
         ways.extend(rows(&|it| self.local_retention(it, amount)));
         let least = budget.least_step().min(amount).max(MIB);
-        let mut hastening = rows(&|it| self.roll(it, least, budget.topic() == Some(it.name)));
+        let mut hastening = rows(&|it| self.keep_compacted(it));
+        hastening.extend(rows(&|it| self.roll(it, least, budget.topic() == Some(it.name))));
         hastening.extend(rows(&|it| self.compaction_lag(it, least)));
-        let (with_room, without_room): (Vec<_>, Vec<_>) = hastening.into_iter().partition(|row| self.has_room_for(row));
+        let (mut with_room, without_room): (Vec<_>, Vec<_>) =
+            hastening.into_iter().partition(|row| self.has_room_for(row));
+        // The settings that last take the place of those for a single run.
+        let bounded: Vec<Remedy> = with_room.iter().filter(|row| row.bounds_growth()).cloned().collect();
+        with_room.retain(|row| row.bounds_growth() || bounded.iter().all(|other| other.topic() != row.topic()));
         let cleaner_obstacle = topics
             .iter()
             .filter(|topic| with_room.iter().all(|row| row.topic() != Some(topic.name)))
@@ -118,6 +124,7 @@ impl ServedVolume<'_> {
             pending_ms,
             is_moving_away: !leaving.is_empty(),
             movable: movable.filter(|(_, freed)| *freed > 0).collect(),
+            deletable: staying.iter().filter_map(|log| self.deletable(log)).collect(),
             open_dirs: self.open_dirs.clone(),
             broker: self.broker,
             ..list
@@ -189,6 +196,26 @@ impl ServedVolume<'_> {
         row.topic().is_some_and(|topic| self.missing_for_copy(topic, delay_of(row)) == 0)
     }
 
+    /// Returns the row for a compacted topic that would fill the volume, or whose next copy would.
+    fn keep_compacted(&self, of: &TopicLogs<'_>) -> Option<Remedy> {
+        let change = self.pressure.cleaner_change(of.name)?;
+        let freed = |log: &&RetainedLog| {
+            let run = self.cleaner_run(log);
+            let active = log.facts.segments.last().map_or(0, |active| active.bytes);
+            if change.segment_bytes.is_some_and(|size| active > size) {
+                return run.freed_after_roll;
+            }
+            if run.is_due { run.freed_now } else { 0 }
+        };
+        let action = RemedyAction::KeepCompacted { topic: of.name.to_owned(), change };
+        let freed: u64 = of.logs.iter().map(freed).sum();
+        Some(Remedy {
+            within_ms: (freed > 0).then_some(CLEANER_BACKOFF_MS),
+            brokers: (self.holders)(of.name, None),
+            ..Remedy::new(action, freed)
+        })
+    }
+
     /// Returns the row that makes the cleaner compact the partitions that it would leave alone, and that no roll covers.
     fn compaction_lag(&self, of: &TopicLogs<'_>, least: u64) -> Option<Remedy> {
         let first = of.logs.first().filter(|log| !has_short_lag(log))?;
@@ -245,7 +272,8 @@ impl ServedVolume<'_> {
             return Some(CleanerObstacle::MinLag { topic });
         }
         let deletes = of.logs.iter().any(|log| log.limits.deletes());
-        is_most(&has_new_keys).then_some(CleanerObstacle::NewKeys { topic, deletes })
+        let is_confirmed = is_most(&|log| log.limits.evidence.kept.is_some_and(|kept| kept.is_confirmed));
+        is_most(&has_new_keys).then_some(CleanerObstacle::NewKeys { topic, deletes, is_confirmed })
     }
 
     fn unheld(&self, it: &RetainedLog) -> u64 {
@@ -321,12 +349,18 @@ impl ServedVolume<'_> {
         self.limited(of, bytes, RemedyAction::Retention(limit))
     }
 
+    fn deletable(&self, log: &RetainedLog) -> Option<FreeableLog> {
+        if !can_shorten(log, &self.pressure.dirs) {
+            return None;
+        }
+        freeable(&log.facts, &log.limits, &plan_retention(&log.facts, &log.limits, self.host.now))
+    }
+
     /// Returns the deletion of the oldest whole segments of the topic's largest replica.
     fn deleted_records(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
         let logs = of.logs.iter().filter(|it| can_shorten(it, &self.pressure.dirs));
         let log = logs.max_by_key(|it| it.facts.bytes())?;
-        let judged = plan_retention(&log.facts, &log.limits, self.host.now);
-        let closed = freeable(&log.facts, &log.limits, &judged)?;
+        let closed = self.deletable(log)?;
         let (mut freed, mut before) = (0, None);
         for segment in closed.segments.iter().filter(|it| !it.past_retention) {
             if freed >= amount {
@@ -339,7 +373,7 @@ impl ServedVolume<'_> {
         Some(Remedy {
             brokers: (self.holders)(of.name, Some(&partition)),
             within_ms: Some(delete_delay(log).saturating_add(self.check_interval())),
-            ..Remedy::new(RemedyAction::DeleteRecords { partition, before: before.filter(|_| freed > 0)? }, freed)
+            ..Remedy::new(RemedyAction::DeleteRecords(vec![(partition, before.filter(|_| freed > 0)?)]), freed)
         })
     }
 
@@ -458,6 +492,7 @@ fn is_past_segment_size(log: &RetainedLog) -> bool {
 fn delay_of(row: &Remedy) -> DeleteDelay {
     match row.action {
         RemedyAction::CompactionLag { delay, .. } => delay,
+        RemedyAction::KeepCompacted { .. } => DeleteDelay::Zero,
         _ => DeleteDelay::AsSet,
     }
 }

@@ -1,15 +1,17 @@
 //! The facts from which a volume's future is projected: its replicas, their limits, and the growth of other files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::trace::{DAY, DETAILED_SPAN, MIN_PERIOD, Point, Trace, age, float};
-use super::{Cause, CleanerProgress, CleanerSettings, NEARLY_FULL, SegmentTimes, SpaceFacts};
+use super::{Cause, CleanerProgress, CleanerSettings, HeldFiles, NEARLY_FULL, SegmentTimes, SpaceFacts};
 use crate::plan::retention::kept_share::cleaned_segments;
 use crate::terms::{Offset, Order, Timestamp};
 
 /// Files that were all written within this many ms, as by a restore, show no rate.
 pub(crate) const MIN_WRITING_MS: u64 = 5_000;
+/// The writes show the effect of a quota after this many seconds.
+pub(crate) const QUOTA_EFFECT_SECONDS: u64 = 15;
 /// A record is not current if its time is this many seconds from that of its file.
 const MAX_LAG: f64 = 600.0;
 /// A fetch has ended if nothing was written for this many seconds.
@@ -41,6 +43,8 @@ pub(crate) struct SizeLimits {
     pub(crate) is_compacted: bool,
     pub(crate) is_tiered: bool,
     pub(crate) segment_bytes: u64,
+    /// The lowest `segment.bytes` that is valid.
+    pub(crate) min_segment_bytes: u64,
     pub(crate) segment_ms: u64,
     /// The longest time from reaching a limit to the removal of the file.
     pub(crate) delay_ms: u64,
@@ -56,6 +60,7 @@ impl SizeLimits {
         is_compacted: false,
         is_tiered: false,
         segment_bytes: 1 << 30,
+        min_segment_bytes: crate::cluster::DEFAULT_MIN_SEGMENT_BYTES,
         segment_ms: 7 * 86_400_000,
         delay_ms: 360_000,
         cleaner: CleanerSettings::DEFAULT,
@@ -78,17 +83,21 @@ pub(crate) struct RecordTimes {
     pub(crate) newest: Option<Timestamp>,
 }
 
-/// The rate to which krescue has limited each producer.
+/// The rate to which krescue has limited each producer for the time being.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Quota {
     pub(crate) bytes_per_s: u64,
     pub(crate) since: Timestamp,
+    /// When the producers were first limited. That is before `since` if the quota was lowered.
+    pub(crate) first_set: Timestamp,
 }
 
 /// One volume at one moment.
 #[derive(Debug, Clone)]
 pub(crate) struct VolumeLoad {
     pub(crate) dirs: Vec<PathBuf>,
+    /// Those of `dirs` that take no new replica.
+    pub(crate) cordoned: Vec<PathBuf>,
     pub(crate) space: SpaceFacts,
     pub(crate) now: Timestamp,
     pub(crate) is_served: bool,
@@ -97,24 +106,27 @@ pub(crate) struct VolumeLoad {
     pub(crate) replicas: Option<Vec<ReplicaLoad>>,
     /// The growth outside of Kafka's files.
     pub(crate) others: Vec<(Cause, Trace)>,
+    pub(crate) held: Option<HeldFiles>,
     /// The topics whose history a cleanup has deleted. Their rates have held long enough to need it.
     pub(crate) cleaned_up: BTreeSet<String>,
-    /// The topics that have got a new retention from this host in the last day.
-    pub(crate) limited: BTreeSet<String>,
+    /// The topics that have got a new retention from this host in the last day, each with the time.
+    pub(crate) limited: BTreeMap<String, Timestamp>,
 }
 
 impl VolumeLoad {
     pub(crate) fn new(dirs: Vec<PathBuf>, space: SpaceFacts, now: Timestamp) -> Self {
         Self {
             dirs,
+            cordoned: Vec::new(),
             space,
             now,
             is_served: true,
             quota: None,
             replicas: None,
             others: Vec::new(),
+            held: None,
             cleaned_up: BTreeSet::new(),
-            limited: BTreeSet::new(),
+            limited: BTreeMap::new(),
         }
     }
 
@@ -235,7 +247,7 @@ pub(crate) struct ReplicaLoad {
     pub(crate) new_limits: Option<SizeLimits>,
     /// Whether retention is known not to delete its oldest segment when that is due.
     pub(crate) is_blocked: bool,
-    /// `None` unless it is compacted, and the cleaner has finished a segment.
+    /// `None` unless it is compacted, and the cleaner has finished a segment or its keys are known to repeat.
     pub(crate) cleaned: Option<CleanerProgress>,
 }
 

@@ -1,6 +1,9 @@
 //! The text of the ways to free a volume while its broker runs.
 
+use std::collections::BTreeSet;
+
 use super::list::Row;
+use crate::format::quantity::short_list;
 use crate::plan::Class;
 use crate::plan::cleanup::{CleanerObstacle, DeleteDelay, Remedy, RemedyAction};
 use crate::plan::retention::is_internal;
@@ -10,6 +13,7 @@ use crate::present::text::{self, duration, plural};
 
 /// Up to this many brokers are named.
 const MAX_BROKERS: usize = 3;
+const MAX_TOPICS: usize = 3;
 
 /// Returns what a row does, as a command in lower case.
 pub(crate) fn what(way: &Remedy) -> String {
@@ -35,6 +39,9 @@ pub(crate) fn what(way: &Remedy) -> String {
             let also = if *delay == DeleteDelay::Zero { ", file.delete.delay.ms=0" } else { "" };
             format!("make the log cleaner compact {topic} (max.compaction.lag.ms={lag_ms}{also})")
         }
+        RemedyAction::KeepCompacted { topic, change } => {
+            format!("keep {topic} compacted ({})", change.assignments().join(", "))
+        }
         RemedyAction::Roll { topic, segment_bytes, .. } => {
             let size = segment_bytes.map(|it| format!(", and lower segment.bytes to {}", text::bytes(it)));
             format!("roll the active segments of {topic}{}", size.unwrap_or_default())
@@ -43,9 +50,13 @@ pub(crate) fn what(way: &Remedy) -> String {
         RemedyAction::Retention(SizeLimit { topic, bytes, kept_s, .. }) => {
             format!("limit {topic} to {} per partition{}", text::bytes(*bytes), kept_remark(*kept_s))
         }
-        RemedyAction::DeleteRecords { partition, before } => {
-            format!("delete {partition} before offset {}", text::offset(*before))
-        }
+        RemedyAction::DeleteRecords(cuts) => match cuts.as_slice() {
+            [(partition, before)] => format!("delete {partition} before offset {}", text::offset(*before)),
+            _ => {
+                let topics: BTreeSet<&str> = cuts.iter().map(|(partition, _)| partition.topic.as_str()).collect();
+                format!("delete the oldest records of {}", short_list(topics, MAX_TOPICS))
+            }
+        },
     }
 }
 
@@ -103,10 +114,15 @@ pub(crate) fn needed_size_text(fit: &Fit) -> String {
 /// Says why no setting makes the log cleaner shrink a topic, and what helps instead.
 pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
     match obstacle {
-        CleanerObstacle::NewKeys { topic, deletes } => {
+        CleanerObstacle::NewKeys { topic, deletes, is_confirmed } => {
+            let keys = if *is_confirmed {
+                "a sample shows that their keys are new"
+            } else {
+                "it is unknown whether newer records overwrite them"
+            };
             let cause = format!(
-                "Compaction is unlikely to shrink topic {topic}: the log cleaner has kept most of its records, because \
-                 their keys are new. To be sure, count them with segments --keys (K), which also names the setting \
+                "Compaction is unlikely to shrink topic {topic}: the log cleaner has kept most of its records, and \
+                 {keys}. To be sure, count the keys with segments --keys (K), which also names the setting \
                  that removes overwritten records."
             );
             if is_internal(topic) {
@@ -140,7 +156,10 @@ pub(crate) fn cleaner_obstacle_text(obstacle: &CleanerObstacle) -> String {
 /// Returns the space that a row frees on this volume.
 pub(crate) fn frees(way: &Remedy) -> String {
     match way.action {
-        RemedyAction::CompactionLag { .. } => format!("about {}", text::bytes(way.freed)),
+        RemedyAction::KeepCompacted { .. } if way.freed == 0 => "space".to_owned(),
+        RemedyAction::CompactionLag { .. } | RemedyAction::KeepCompacted { .. } => {
+            format!("about {}", text::bytes(way.freed))
+        }
         RemedyAction::Roll { .. } => format!("up to {}", text::bytes(way.freed)),
         _ => text::bytes(way.freed),
     }
@@ -185,6 +204,9 @@ pub(crate) fn risk(way: &Remedy) -> (&'static str, Class) {
 pub(crate) fn action(way: &Remedy) -> String {
     if let Some(fit) = way.fit() {
         return fit_action(fit);
+    }
+    if way.bounds_growth() {
+        return format!("{}, so that the log cleaner runs in time and has room for its copy", what(way));
     }
     if way.is_lasting() && way.freed == 0 {
         return format!("{}, beyond which Kafka deletes its oldest records", what(way));

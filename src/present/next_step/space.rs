@@ -59,6 +59,11 @@ pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
             };
             format!("Stop {} first. {then}", producers(topic.as_deref()))
         }
+        SpaceStep::PauseProducers { topic, dir } => format!(
+            "Stop {} now. They fill the volume of {} before Kafka can free space, and no quota slows them enough.",
+            producers(Some(topic)),
+            dir.display()
+        ),
         SpaceStep::KeepQuota { topics, dir } => format!(
             "Keep the quota until the producers of {} have slowed down by themselves. At their earlier rate, they \
              would fill the volume of {} between two retention checks.",
@@ -94,9 +99,15 @@ pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
             dir.display(),
             duration(within_ms.div_ceil(1000))
         )),
-        SpaceStep::AwaitMove { dir } => {
-            wait(format!("Kafka is moving replicas to {}. Keep the quota until that has ended.", dir.display()))
-        }
+        SpaceStep::AwaitQuota { dir, seconds } => wait(format!(
+            "In {}, the writes to {} show whether the quota has slowed the producers enough.",
+            duration(*seconds),
+            dir.display()
+        )),
+        SpaceStep::AwaitMove { dir } => wait(format!(
+            "Kafka is still copying replicas. Until that has ended, the volume of {} needs the quota.",
+            dir.display()
+        )),
         SpaceStep::AwaitRoll { topic, dir, amount } => wait(format!(
             "Kafka rolls the active segments of {topic} when records arrive. If none do, `{}` lists other ways.",
             list(dir, amount)
@@ -147,14 +158,18 @@ fn enlarge_text(dir: &Path, missing: u64, reserved: u64, obstacle: &CleanupObsta
 
 fn restart_text(dir: &Path, stop: Option<&str>, cause: RestartCause, options: &GlobalOptions) -> String {
     let stop = stop.map(|command| format!(" ({command})")).unwrap_or_default();
+    let dir = dir.display();
+    let offline = format!("only a restart brings {dir} back online.");
     let why = match cause {
-        RestartCause::HasRoom => "",
-        RestartCause::FilesAreOpen => " The broker still has files of it open.",
-        RestartCause::NeedsMoves => " It is full, and krescue can move its partitions to another volume only then.",
+        RestartCause::HasRoom => offline,
+        RestartCause::FilesAreOpen => format!("{offline} The broker still has files of it open."),
+        RestartCause::NeedsMoves => {
+            format!("{offline} It is full, and krescue can move its partitions to another volume only then.")
+        }
+        RestartCause::HoldsDeletedFiles(held) => format!(
+            "it keeps {} of deleted files open on the volume of {dir}. A restart frees that space, and loses no record.",
+            bytes(held)
+        ),
     };
-    format!(
-        "Stop the broker{stop}: only a restart brings {} back online.{why} Then run {}",
-        dir.display(),
-        CommandLine::preflight().with(options)
-    )
+    format!("Stop the broker{stop}: {why} Then run {}", CommandLine::preflight().with(options))
 }

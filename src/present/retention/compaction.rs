@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 use super::advice::{Advice, Change, Step, active_segment, smaller_lag, with_room_for_copy};
 use super::limit_text::{size_limit_text, time_limit_text};
 use super::policy;
-use crate::cluster::SettingsTable;
 use crate::plan::cleanup::RowName;
 use crate::plan::retention::compacted_size::{
     CauseShare, CompactedSize, IgnoredLimits, KeyBytes, LogPart, PartBytes, SizeCause, advised_compaction_lag,
@@ -73,7 +72,6 @@ pub(crate) fn keys_summary(keys: KeyBytes) -> String {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CompactedLog<'a> {
     pub(crate) host: &'a HostRetention,
-    pub(crate) settings: &'a SettingsTable,
     pub(crate) log: &'a RetainedLog,
     pub(crate) judged: &'a LogRetention,
     pub(crate) size: &'a CompactedSize,
@@ -83,7 +81,7 @@ impl CompactedLog<'_> {
     /// Returns the causes, the most important first. A limit that Kafka ignores comes last.
     pub(crate) fn causes(&self) -> Vec<Advice> {
         let causes = self.size.causes.iter().map(|share| self.advice(share));
-        causes.chain(ignored_limits(self.log)).collect()
+        fills_volume(self.log).into_iter().chain(causes).chain(ignored_limits(self.log)).collect()
     }
 
     fn advice(&self, share: &CauseShare) -> Advice {
@@ -153,9 +151,9 @@ impl CompactedLog<'_> {
 
     fn new_keys(&self, size: &str) -> (String, Vec<Step>) {
         let mut cause = format!("Most records have a key of their own, so compaction leaves {size}.");
-        if let Some(kept) = self.log.limits.evidence.kept.filter(|kept| kept.has_mostly_new_keys()) {
-            let _ =
-                write!(cause, " The cleaned part still holds about {:.0}% of its offsets.", kept.of_offsets * 100.0);
+        let kept = self.log.limits.evidence.kept.filter(|kept| kept.has_mostly_new_keys());
+        if let Some(share) = kept.and_then(|kept| kept.of_offsets) {
+            let _ = write!(cause, " The cleaned part still holds about {:.0}% of its offsets.", share * 100.0);
         }
         let step = if is_internal(self.topic()) {
             "Nothing shrinks live keys without loss. Enlarge the volume, or move the partition."
@@ -172,7 +170,7 @@ impl CompactedLog<'_> {
         let (cause, roll) = active_segment(self.log, self.judged, self.host.now);
         // The active segments of Kafka's own topics matter only once they are large.
         let roll = roll.filter(|_| !is_internal(self.topic()));
-        let smaller = smaller_segment_bytes(bytes, self.settings.max_message_bytes(self.topic())).map(|smaller| {
+        let smaller = smaller_segment_bytes(bytes, self.log.config.min_segment_bytes).map(|smaller| {
             let size = size_limit_text(i64::try_from(smaller).unwrap_or(i64::MAX));
             Step {
                 text: format!("To keep at most {size} there, set segment.bytes={smaller}."),
@@ -221,6 +219,18 @@ impl CompactedLog<'_> {
         });
         (cause, abort.into_iter().collect())
     }
+}
+
+/// Returns the settings that the route sets too, if the topic is going to fill its volume.
+fn fills_volume(log: &RetainedLog) -> Option<Advice> {
+    let evidence = log.limits.evidence;
+    let assignments = evidence.cleaner_change.filter(|_| evidence.missing_without_delay == 0)?.assignments();
+    let step = Step {
+        text: format!("Set {}. Each key keeps its newest value.", assignments.join(", ")),
+        change: Change::Setting { topic: log.facts.topic_partition.topic.clone(), assignment: assignments.join(",") },
+    };
+    let cause = "At the current rate, this topic and the log cleaner's copy of it will fill the volume.".to_owned();
+    Some(Advice { name: "fills_volume", bytes: None, is_routine: false, cause, steps: vec![step] })
 }
 
 fn ignored_limits(log: &RetainedLog) -> Option<Advice> {

@@ -68,9 +68,10 @@ fn kind(way: &Remedy) -> &'static str {
         RemedyAction::LocalRetention { .. } => "local_retention",
         RemedyAction::Roll { .. } => "roll",
         RemedyAction::CompactionLag { .. } => "compaction_lag",
+        RemedyAction::KeepCompacted { .. } => "keep_compacted",
         RemedyAction::Fit(_) => "fit",
         RemedyAction::Retention(_) => "retention",
-        RemedyAction::DeleteRecords { .. } => "delete_records",
+        RemedyAction::DeleteRecords(_) => "delete_records",
     }
 }
 

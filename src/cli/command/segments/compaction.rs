@@ -136,12 +136,12 @@ impl CompactionReport {
     ) -> Option<Self> {
         let keys = keys.of(log);
         let size = CompactedSize::of(log, judged)?.with_keys(keys);
-        let compacted = CompactedLog { host: &read.host, settings: &read.settings, log, judged, size: &size };
+        let compacted = CompactedLog { host: &read.host, log, judged, size: &size };
         Some(Self {
             cleaned_bytes: size.parts.cleaned,
             dirty_bytes: size.parts.dirty,
             active_bytes: size.parts.active,
-            kept_share: log.limits.evidence.kept.map(|kept| kept.of_offsets),
+            kept_share: log.limits.evidence.kept.and_then(|kept| kept.of_offsets),
             causes: compacted.causes().into_iter().map(|advice| Explanation::new(context, advice)).collect(),
             keys,
             parts: part_sections(size.parts),
