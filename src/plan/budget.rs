@@ -20,6 +20,8 @@ pub(crate) const SHORT_SECONDS: u64 = 900;
 const STEP_SECONDS: u64 = 30;
 /// A stopped broker is expected to run this many seconds after its cleanup was planned.
 const REPAIR_SECONDS: u64 = 300;
+/// Records are deleted only for this many of them. The check before the start shows whether the repair took longer.
+const SHORT_REPAIR_SECONDS: u64 = 120;
 /// A move leaves its destination at most one part in this many of the volume for new records.
 const RESERVE_DIVISOR: u64 = 4;
 /// As far as it loses nothing, a cleanup frees one part in this many of the volume beyond what the broker needs.
@@ -126,20 +128,21 @@ impl VolumeBudget {
     /// Even an idle broker writes its metadata log. Producers that need more than the headroom must slow down.
     pub(crate) fn missing(&self) -> u64 {
         let lack = |growth: u64| self.startup.saturating_add(growth).max(self.idle_need()).saturating_sub(self.free);
-        if self.repairs == 0 && lack(self.curve.need(SHORT_SECONDS).min(self.headroom())) == 0 {
+        let seconds = if self.flood.is_some() { self.limit_seconds().min(SHORT_SECONDS) } else { SHORT_SECONDS };
+        if self.repairs == 0 && lack(self.curve.need(seconds).min(self.headroom())) == 0 {
             return 0;
         }
         // The cleanup deletes what retention would, and the leaders keep growing. Room for both avoids a second one.
         let rate = self.peak_bytes_per_second();
-        let writes = rate.saturating_mul(SHORT_SECONDS).max(self.curve.need(SHORT_SECONDS));
-        let backlog = rate.saturating_mul(REPAIR_SECONDS);
+        let writes = rate.saturating_mul(seconds).max(self.curve.need(seconds));
+        let backlog = rate.saturating_mul(SHORT_REPAIR_SECONDS);
         // A repair frees what it has replaced, so the two needs do not add up.
         lack(writes.min(self.headroom()) + backlog.min(self.headroom())).max(self.repairs)
     }
 
     /// Returns the bytes that are missing until a limit has acted, if it is set once the broker runs.
     pub(crate) fn missing_until_limit(&self) -> u64 {
-        let seconds = self.limit_seconds() + REPAIR_SECONDS;
+        let seconds = self.limit_seconds() + SHORT_REPAIR_SECONDS;
         self.startup.saturating_add(self.peak_bytes_per_second().saturating_mul(seconds)).saturating_sub(self.free)
     }
 

@@ -132,7 +132,9 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
         let is_bad = |(_, heading): &(_, Heading)| matches!(heading, Heading::Fills { .. });
         let tone = if outline.ends.iter().any(is_bad) { Tone::Danger } else { Tone::Plain };
         let all: Vec<String> = outline.ends.iter().map(|(dir, heading)| heading_text(dir, *heading)).collect();
-        lines.push(line("Ends", tone, format!("{}.", enumeration(&all))));
+        let needs_quota = tone == Tone::Danger && outline.has(Task::Quota);
+        let condition = if needs_quota { " if the flood goes on without the quota. Stop its producers" } else { "" };
+        lines.push(line("Ends", tone, format!("{}{condition}.", enumeration(&all))));
     }
     lines
 }
@@ -175,6 +177,10 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
     if !gone.is_empty() {
         let topics = short_list(gone.iter().map(topic_of).collect::<BTreeSet<_>>(), MAX_LOST_NAMES);
         sentences.push(format!("Already lost: {} of {topics}.", count_text(Count::total(&gone))));
+    }
+    let is_counted = outline.steps.iter().all(|step| step.uncounted().into_iter().next().is_none());
+    if by_topic.is_empty() && is_counted && outline.limits().any(PendingLimit::deletes_records) {
+        sentences.push("No stored record goes at once.".to_owned());
     }
     sentences.extend(limit_sentences(outline));
     let tone = match risk(outline) {

@@ -161,8 +161,9 @@ fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage<Opti
     if let Some(Step::Manual(step)) = rescue.first()
         && step.has_code(SpaceStep::STOP_PRODUCERS)
         && matches!(next, Some(Step::Relieve(_)))
+        && space.budgets.iter().all(|budget| budget.growing_topic().is_none())
     {
-        // The route has no plan of its own, and the sooner the lasting one is applied, the shorter the stop.
+        // The route has no plan for ordinary growth, and the sooner the lasting one is applied, the shorter the stop.
         rescue.clear();
     }
     steps.append(&mut rescue);

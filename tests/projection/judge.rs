@@ -317,8 +317,11 @@ pub(super) fn run_incident<A: Adviser>(seed: u64, new_adviser: impl Fn() -> A) -
     operators.settle(&[WATCH_SECONDS]);
     operators.judge_route(&incident);
     operators.outcome.timeline.push("(the route has ended)".to_owned());
-    // The lasting plan may lower the limit of a flood once more.
-    operators.outcome.effects.retain(|(_, effect)| !matches!(effect, Effect::LoweredRetention { .. }));
+    // The lasting plan may lower a limit once more, and place a replica elsewhere.
+    operators
+        .outcome
+        .effects
+        .retain(|(_, effect)| !matches!(effect, Effect::LoweredRetention { .. } | Effect::Moved(_)));
     operators.advisers.iter_mut().for_each(Adviser::turn_to_capacity);
     operators.settle(&RECHECKS);
     operators.judge_week();

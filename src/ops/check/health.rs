@@ -25,6 +25,7 @@ use crate::ops::startup::catch_up::of_image;
 use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
 use crate::ops::startup::probe::{StartupProbe, process_age_ms};
 use crate::ops::{OpError, clock};
+use crate::plan::LiveAction;
 use crate::plan::preflight::{self, LogDirFacts};
 use crate::plan::volumes::{DirState, Pressure};
 use crate::present::admin::report::readable_description;
@@ -64,7 +65,14 @@ impl ProcessSample {
         let cluster_id = host.identity.cluster_id.as_deref();
         let changes =
             host.context().settings.state_dir.iter().flat_map(|dir| LiveStore::new(&dir.value).temporary_changes());
-        let settings = changes.filter(|it| it.plan.restore_request().is_none() || !it.plan.is_for_another(cluster_id));
+        let mut settings: Vec<_> =
+            changes.filter(|it| it.plan.restore_request().is_none() || !it.plan.is_for_another(cluster_id)).collect();
+        // A quota that was lowered is one setting, with its newest rate.
+        settings.reverse();
+        settings.dedup_by(|older, newer| {
+            let is_quota = matches!(newer.plan.act, LiveAction::ProducerQuota { .. });
+            is_quota && older.plan.restore_request() == newer.plan.restore_request()
+        });
         let startup = host.startup();
         let unreadable = host.unreadable_dirs(&startup);
         let failing = host.failing_dirs();
@@ -86,6 +94,8 @@ impl ProcessSample {
             cluster: None,
             login_offer: host.login_offer(),
             emergency_settings: settings
+                .iter()
+                .rev()
                 .map(|it| EmergencySetting {
                     plan: it.hash.clone(),
                     since: Timestamp(it.since),

@@ -19,7 +19,7 @@ use crate::ops::offline::repeated_options;
 use crate::ops::volumes::pressure::pressures;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Remedy, RemedyAction, RemedyList};
-use crate::plan::volumes::{CleanerSettings, SizeLimits};
+use crate::plan::volumes::{CleanerSettings, RESCUE_SECONDS, SizeLimits};
 use crate::plan::{AdminPlan, AdminRequest, ChangeRequest, PendingLimit, QuotaEnforcer, QuotaLimit};
 use crate::present::cleanup::lasting::refill_remark;
 use crate::present::cleanup::{live, size};
@@ -190,6 +190,9 @@ impl Advisor<'_> {
 fn effect_text(remedy: &Remedy, list: &RemedyList) -> String {
     if !list.pressure.is_tight() && route::is_at_risk(&list.pressure) {
         return format!(". Otherwise {} is nearly full within a week", list.dir.display());
+    }
+    if remedy.is_limit() && list.pressure.full_in().is_none_or(|seconds| seconds >= RESCUE_SECONDS) {
+        return ". That is a lasting change, and the volume has room for the next 12 hours without it".to_owned();
     }
     if list.pressure.fastest().is_none() || remedy.is_limit() || remedy.is_move() {
         return String::new();

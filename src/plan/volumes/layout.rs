@@ -20,7 +20,7 @@ pub(crate) const WEEK_SECONDS: u64 = 7 * 86_400;
 /// A rescue lasts this many seconds, which is long enough for people to decide on a lasting fix.
 pub(crate) const RESCUE_SECONDS: u64 = 12 * 3_600;
 /// The moves and the limits of a rescue leave a volume this full, in percent.
-const RESCUE_PERCENT: u64 = 97;
+const RESCUE_PERCENT: u64 = 98;
 /// A rescue is sampled at this many times.
 const RESCUE_SAMPLES: i32 = 32;
 /// A flood goes on while it writes one part in this many of its last day's growth during a rescue.
@@ -478,6 +478,12 @@ impl Projection {
         self.sources.iter().any(|source| source.cause.topic() == Some(topic) && source.if_ended.is_some())
     }
 
+    /// Checks whether the files or the leaders show that `topic` is written to now, at about the rate of the forecast.
+    pub(crate) fn shows_writes_to(&self, topic: &str) -> bool {
+        let mut sources = self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
+        sources.any(|source| source.recent_bytes_per_s > source.rate.sustained() / 4.0)
+    }
+
     /// Returns the topics that have reached their size limits.
     pub(crate) fn topics_at_size_limit(&self) -> Vec<&str> {
         let is_at_limit = |source: &&Source| source.limits.bytes.is_some_and(|bytes| source.largest() >= float(bytes));
@@ -503,7 +509,9 @@ impl Projection {
     /// Checks whether the flood of `topic` goes on, or is only held back by a quota.
     pub(crate) fn is_flooded_by(&self, topic: &str) -> bool {
         let sources = || self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
-        let rate: f64 = sources().map(|source| source.rate.sustained().max(source.before_quota.unwrap_or(0.0))).sum();
+        let rate_of = |source: &Source| source.rate.sustained().max(source.before_quota.unwrap_or(0.0));
+        // Soon after an outage, only the last minute shows that it has come back.
+        let rate: f64 = sources().map(|source| rate_of(source).max(source.recent_bytes_per_s)).sum();
         let grown: f64 = sources().map(|source| source.grown).sum();
         !self.is_pausing(topic) && rate * float(RESCUE_SECONDS) > grown / ONGOING_DIVISOR
     }

@@ -12,7 +12,7 @@ pub(super) const MAX_SHARED_FACTOR: u32 = 2;
 /// A limit is lowered only by at least one part in this many, so that a little growth asks for no new one.
 const MIN_CUT_DIVISOR: u64 = 8;
 /// A rescue leaves room for one part in this many more than a flood writes between two retention checks.
-const RATE_MARGIN_DIVISOR: u64 = 8;
+const RATE_MARGIN_DIVISOR: u64 = 3;
 const KIB: u64 = 1024;
 
 /// A `retention.bytes` for a topic.

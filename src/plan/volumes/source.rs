@@ -32,7 +32,7 @@ pub(super) struct Source {
     pub(super) before_quota: Option<f64>,
     /// The lasting rate if a pause of its writes is their end. It is `None` while they do not pause.
     pub(super) if_ended: Option<Rate>,
-    /// The average rate of the last minute. Soon after an outage, it can be far above `rate`.
+    /// The average rate of the last minute, or 0 if nothing shows it. Soon after an outage, it can be far above `rate`.
     pub(super) recent_bytes_per_s: f64,
     /// The bytes that it has written above its usual rate, since that jumped.
     pub(super) jump_bytes: f64,
@@ -122,7 +122,7 @@ impl Source {
         Self {
             lasting: Rate::lasting(history, &rate),
             if_ended: in_pause.map(|recent| Rate::lasting(history, &Rate::known(recent))),
-            recent_bytes_per_s: sum.rate(0.0..COPY_WINDOW),
+            recent_bytes_per_s: if load.is_served || has_leader { sum.rate(0.0..COPY_WINDOW) } else { 0.0 },
             jump_bytes: rate.bytes_of_jump(&sum),
             before_quota,
             limits,

@@ -211,6 +211,7 @@ pub(crate) fn action(way: &Remedy) -> String {
     if way.is_lasting() && way.freed == 0 {
         return format!("{}, beyond which Kafka deletes its oldest records", what(way));
     }
-    let loss = if way.loses_records() { "deletes its oldest records and " } else { "" };
+    let hides_loss = way.loses_records() && !matches!(way.action, RemedyAction::DeleteRecords(_));
+    let loss = if hides_loss { "deletes its oldest records and " } else { "" };
     format!("{}, which {loss}frees {} {}", what(way), frees(way), when(way))
 }

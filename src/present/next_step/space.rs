@@ -65,7 +65,7 @@ pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
             dir.display()
         ),
         SpaceStep::KeepQuota { topics, dir } => format!(
-            "Keep the quota until the producers of {} have slowed down by themselves. At their earlier rate, they \
+            "Keep the quota until you have stopped or slowed the producers of {}. At their earlier rate, they \
              would fill the volume of {} between two retention checks.",
             names_text(&topics.iter().map(String::as_str).collect::<Vec<_>>()),
             dir.display()

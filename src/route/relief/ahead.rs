@@ -54,7 +54,12 @@ pub(in crate::route) fn least_deletion(
 ///
 /// The leaders then keep less for it to fetch, and they can count what a limit deletes.
 pub(in crate::route) fn steps_before_start(space: Space<'_>, steps: &[Step]) -> Stage<Vec<Step>> {
-    let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some() && is_in_danger(budget));
+    // A flood that was last seen before the stop may have ended, which only the start shows.
+    let is_flooded = |budget: &VolumeBudget| {
+        let flood = budget.growing_topic().zip(budget.pressure.as_ref());
+        flood.is_some_and(|(topic, pressure)| pressure.projection.shows_writes_to(topic))
+    };
+    let has_flood = space.budgets.iter().any(|budget| is_flooded(budget) && is_in_danger(budget));
     let is_done = steps.iter().any(|step| matches!(step, Step::Relieve(_) | Step::SlowProducers { .. }));
     if !has_flood || is_done || !need(space.cluster, || Unread::Cluster)?.answers {
         return ControlFlow::Continue(Vec::new());
@@ -86,6 +91,7 @@ pub(in crate::route) fn add_steps_after_start(space: Space<'_>, steps: &mut Vec<
         steps.push(Step::SendLimits(space.choices.pending.clone()));
     }
     steps.extend(relief.harmless);
+    steps.extend(space.budgets.iter().filter(|budget| is_in_danger(budget)).find_map(keep_compacted));
     let limited: BTreeSet<String> = steps.iter().flat_map(Step::limits).map(|limit| limit.topic).collect();
     let is_new = |step: &Step| step.limits().iter().all(|limit| !limited.contains(&limit.topic));
     steps.extend(relief.losses.into_iter().map(Step::Relieve).filter(is_new));
@@ -94,6 +100,14 @@ pub(in crate::route) fn add_steps_after_start(space: Space<'_>, steps: &mut Vec<
         steps.push(Step::LiftQuota);
     }
     ControlFlow::Continue(())
+}
+
+/// Returns the settings for a compacted topic that would fill the volume again.
+fn keep_compacted(budget: &VolumeBudget) -> Option<Step> {
+    let pressure = budget.pressure.as_ref().filter(|pressure| !pressure.is_served)?;
+    let topic = pressure.fastest()?.cause.topic()?;
+    let action = RemedyAction::KeepCompacted { topic: topic.to_owned(), change: pressure.cleaner_change(topic)? };
+    Some(Step::Relieve(ClusterChange { dir: budget.dirs.first()?.clone(), remedy: Remedy::new(action, 0) }))
 }
 
 /// Returns the files on each volume that are not Kafka's, and that `steps` leave. No topic pays for their space.

@@ -15,7 +15,7 @@ use crate::route::{Attempt, ClusterChange, amount, copy_seconds, room};
 use crate::terms::Order;
 
 /// A deletion is sized for this many seconds, because the writes of the next hours are only estimated.
-const DELETION_SECONDS: u64 = RESCUE_SECONDS + 1_800;
+const DELETION_SECONDS: u64 = RESCUE_SECONDS + 600;
 /// A rescue deletes at most one part in this many of a volume. Beyond that, a shorter retention loses less.
 const MAX_DELETED_DIVISOR: u64 = 2;
 /// The least deletion is found to within one part in this many.

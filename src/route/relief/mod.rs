@@ -23,7 +23,7 @@ use crate::plan::volumes::{
 };
 
 /// A volume with less than one part in this many free is taken to be full.
-const FULL_DIVISOR: u64 = 200;
+const FULL_DIVISOR: u64 = 400;
 /// A lasting fix is enough if the volume then peaks at this usage. That raises no alarm.
 const ENOUGH_PERCENT: u64 = NEARLY_FULL - 2;
 /// Before the alarm, only a volume that will reach this usage is a reason for a lasting loss.
@@ -388,16 +388,16 @@ impl<'a> Planner<'a> {
         self.relief.rest.push(step.into());
     }
 
-    /// A rescue has not ended before its limit or its move has freed the space, or while the rates are unknown.
+    /// A rescue has not ended before its limit, its deletion or its move has freed the space, or while the rates are unknown.
     fn await_rescue(&mut self, volume: Volume<'a>) {
         let Some(list) = volume.list.filter(|_| volume.pressure.is_tight()) else { return };
         let (dir, bytes) = (list.dir.clone(), list.pending);
-        let is_needed = bytes > 0 || self.peak(volume) > self.enough(volume);
+        let excess = self.peak(volume).saturating_sub(self.enough(volume));
         // Retention that only keeps up with the writes has less than this to delete.
         let is_unusual = bytes > volume.budget.headroom().max(2 * self.layout.written_until_check(volume.index));
-        if let Some(seconds) = volume.budget.limit_due_in().filter(|_| is_needed) {
+        if let Some(seconds) = volume.budget.limit_due_in().filter(|_| bytes > 0 || excess > 0) {
             self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: seconds * 1000 });
-        } else if list.is_moving_away || is_unusual {
+        } else if list.is_moving_away || is_unusual || (1..=bytes).contains(&excess) {
             self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: list.pending_ms });
         } else if volume.awaits_catch_up() {
             self.wait(SpaceStep::AwaitCatchUp { dir });

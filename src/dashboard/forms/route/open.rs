@@ -1,11 +1,14 @@
 //! Opens the route, and asks for its preview while the broker must be stopped first.
 
 use super::state::{Preview, RouteForm, RouteTask};
+use crate::check::label::Label;
+use crate::check::step::StepKind;
 use crate::dashboard::effect::{Effect, Effects};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::stack;
 use crate::dashboard::state::State;
 use crate::dashboard::update::common;
+use crate::dashboard::verdict::HostVerdict;
 
 /// The preview of a crash loop is made again if the dialog opens after this many ms.
 const PREVIEW_MS: i64 = 60_000;
@@ -15,7 +18,10 @@ pub(crate) fn is_worth_showing(state: &State) -> bool {
     let route = state.route();
     let is_known = state.world.logs.advice().is_some();
     let says_more = route.outline.as_ref().is_some_and(|it| it.has_several_steps() || !it.hints.is_empty());
-    state.route_run().is_some() || state.must_stop() || is_known && says_more
+    // The alarm comes from samples, and so before the check that finds its steps.
+    let awaits_steps = HostVerdict::of(state).is(Label::DiskFilling)
+        && state.world.logs.advice().is_none_or(|advice| advice.step.kind == StepKind::Nothing);
+    state.route_run().is_some() || state.must_stop() || is_known && says_more || awaits_steps
 }
 
 /// `first` is the dir name of the selected partition.
