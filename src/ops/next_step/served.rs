@@ -191,7 +191,7 @@ fn effect_text(remedy: &Remedy, list: &RemedyList) -> String {
     if !list.pressure.is_tight() && route::is_at_risk(&list.pressure) {
         return format!(". Otherwise {} is nearly full within a week", list.dir.display());
     }
-    if list.pressure.fastest().is_none() || remedy.is_limit() || remedy.is_move() {
+    if list.pressure.fastest().is_none() || remedy.is_limit() || remedy.is_move() || remedy.bounds_growth() {
         return String::new();
     }
     let files = if remedy.loses_records() { 0 } else { remedy.freed };

@@ -157,7 +157,11 @@ impl CompactingBroker {
 
     /// Overwrites the `keys` of `table` at 1 MB/s, and follows each next step until the topic has `records` offsets.
     fn follow_while_overwriting(&mut self, keys: u64, records: u64) {
+        let written = |admin: &mut Admin| admin.run("offset table 0 latest").parse::<u64>().unwrap();
+        let loaded = written(&mut self.admin);
         self.admin.run(&format!("overwrite table {keys} 1000"));
+        // A rate counts once it has held for ten seconds.
+        eventually(|| written(&mut self.admin), |offset| *offset >= loaded + 12_000);
         let mut applied = Vec::new();
         let follow = || {
             let status = self.status();
@@ -169,12 +173,12 @@ impl CompactingBroker {
                 self.apply(command);
                 applied.push(command.to_string());
             }
-            self.admin.run("offset table 0 latest").parse::<u64>().unwrap()
+            written(&mut self.admin)
         };
-        eventually(follow, |written| *written >= records);
+        eventually(follow, |offset| *offset >= records);
 
         let status = self.status();
-        assert_eq!(status["health"], "healthy", "{status}");
+        assert_eq!(status["health"], "running", "{status}");
         assert_eq!(status["next_command"], Value::Null, "{status}");
         assert_ne!(self.outlook(), "full");
         assert!(self.ways("table").iter().all(|way| way["what"] != "keep_compacted"));
@@ -326,6 +330,7 @@ fn minimum_lag(host: &mut CompactingBroker) {
 fn large_segment(host: &mut CompactingBroker) {
     host.leave_free(80 * MIB);
     host.admin.run("create table 1 cleanup.policy=compact file.delete.delay.ms=60000");
+    host.admin.run(&format!("produce-keys table {} 0 1 1 1000", now_ms()));
     host.follow_while_overwriting(3_000, 130_000);
 }
 
@@ -361,6 +366,6 @@ fn held_segments(host: &mut CompactingBroker) {
 
     host.broker.kill();
     host.broker.start();
-    eventually(|| host.status(), |status| status["health"] == "healthy");
+    eventually(|| host.status(), |status| status["health"] == "running");
     assert_eq!(host.admin.run("offset clicks 0 earliest"), "0");
 }
