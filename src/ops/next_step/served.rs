@@ -191,14 +191,16 @@ fn effect_text(remedy: &Remedy, list: &RemedyList) -> String {
     if !list.pressure.is_tight() && route::is_at_risk(&list.pressure) {
         return format!(". Otherwise {} is nearly full within a week", list.dir.display());
     }
-    if remedy.is_limit() && list.pressure.full_in().is_none_or(|seconds| seconds >= RESCUE_SECONDS) {
+    let budget = VolumeBudget::of(&list.pressure);
+    let has_time = list.pressure.full_in().is_none_or(|seconds| seconds >= RESCUE_SECONDS);
+    if remedy.is_limit() && has_time && budget.growing_topic().is_none() {
         return ". That is a lasting change, and the volume has room for the next 12 hours without it".to_owned();
     }
-    if list.pressure.fastest().is_none() || remedy.is_limit() || remedy.is_move() {
+    if list.pressure.fastest().is_none() || remedy.is_limit() || remedy.is_move() || remedy.bounds_growth() {
         return String::new();
     }
     let files = if remedy.loses_records() { 0 } else { remedy.freed };
-    refill_remark(&VolumeBudget::of(&list.pressure).without_files(files), remedy.freed - files).unwrap_or_default()
+    refill_remark(&budget.without_files(files), remedy.freed - files).unwrap_or_default()
 }
 
 async fn limits_of(client: &Client, topic: &str) -> Option<SizeLimits> {
