@@ -181,15 +181,18 @@ pub(super) fn settle_quota(space: Space<'_>) -> Option<Step> {
     let peaks = layout.peaks();
     for (index, (budget, pressure)) in volumes.into_iter().enumerate() {
         let dir = budget.dirs.first()?.clone();
-        let mut topics = pressure.projection.held_back_topics();
-        topics.extend(budget.growing_topic().map(str::to_owned));
+        let topics = match budget.growing_topic() {
+            Some(flood) => [flood.to_owned()].into(),
+            None if budget.is_short(0) && !budget.growers.is_empty() => budget.growers.iter().cloned().collect(),
+            None => pressure.projection.held_back_topics(),
+        };
         let step = if topics.is_empty() {
             continue;
         } else if age < QUOTA_EFFECT_SECONDS {
             SpaceStep::AwaitQuota { dir, seconds: QUOTA_EFFECT_SECONDS - age }
         } else if space.budgets.iter().any(|other| other.incoming > 0) {
             SpaceStep::AwaitMove { dir }
-        } else if peaks.get(index) > Some(&full_at(budget)) {
+        } else if peaks.get(index) > Some(&full_at(budget)) || budget.is_short(0) && budget.limit_due_in().is_none() {
             SpaceStep::KeepQuota { topics, dir }
         } else if let Some(seconds) = budget.limit_due_in()
             && 2 * layout.written_until_check(index) >= budget.free

@@ -211,7 +211,8 @@ async fn ask_leader(
 impl LocalLog {
     /// Counts in the files. `leader` is this broker's own answer, unless the partition has no leader.
     fn deletion(&self, leader: Option<&LeaderLog>, max_bytes: Option<u64>) -> Option<Deletion> {
-        let end = leader.map(|leader| leader.end).or(self.end)?;
+        // The end must be as old as the sizes, or the records in between would not count as written since.
+        let end = self.end.or(leader.map(|leader| leader.end))?;
         let bytes: u64 = self.segments.iter().map(|segment| segment.bytes).sum();
         let over = max_bytes.map_or(0, |max| bytes.saturating_sub(max));
         let by_size = if over == 0 { self.start } else { offset_after(&self.segments, over).unwrap_or(end) };

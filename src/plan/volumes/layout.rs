@@ -491,13 +491,14 @@ impl Projection {
     }
 
     /// Returns the largest topic if its size limit holds a flood, so that it keeps only a small part of its time.
-    pub(crate) fn limited_flood(&self) -> Option<&str> {
+    /// It comes with the seconds that it keeps.
+    pub(crate) fn limited_flood(&self) -> Option<(&str, f64)> {
         let largest = self.sources.iter().max_by(|a, b| a.bytes().total_cmp(&b.bytes()))?;
         let kept = largest.seconds_in(largest.limits.bytes?)?;
         if kept > float(largest.limits.ms?) / 1000.0 * LIMITED_FLOOD_SHARE {
             return None;
         }
-        largest.cause.topic()
+        Some((largest.cause.topic()?, kept))
     }
 
     /// Returns the topics whose producers a quota has slowed.

@@ -251,6 +251,12 @@ impl Pressure {
         grown.iter().filter_map(|it| Some(it.cause.topic()?.to_owned())).collect()
     }
 
+    /// Returns the topic whose size limit hides its flood: krescue has set that limit, or it keeps less than an hour.
+    pub(crate) fn limited_flood(&self) -> Option<&str> {
+        let (topic, kept_s) = self.projection.limited_flood()?;
+        (self.is_restrained(topic) || kept_s < HOUR).then_some(topic)
+    }
+
     /// Returns the user topic that floods the volume: it has most of the growth, and more than its size explains.
     ///
     /// The growth of the last day counts, so a flood remains the cause after its producers were slowed.

@@ -11,8 +11,9 @@ use crate::plan::retention::segment_size::fitting_segment_bytes;
 pub(super) const MAX_SHARED_FACTOR: u32 = 2;
 /// A limit is lowered only by at least one part in this many, so that a little growth asks for no new one.
 const MIN_CUT_DIVISOR: u64 = 8;
-/// A rescue leaves room for one part in this many more than a flood writes between two retention checks.
-const RATE_MARGIN_DIVISOR: u64 = 3;
+/// A rescue leaves room for more than a flood writes between two retention checks. It aims for the first of these
+/// percentages, and accepts the second.
+const RATE_MARGIN_PERCENTS: [u64; 2] = [75, 25];
 const KIB: u64 = 1024;
 
 /// A `retention.bytes` for a topic.
@@ -117,7 +118,8 @@ impl Layout {
             Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
             Horizon::Rescue(_) => {
                 let goal = goal.saturating_sub(self.underestimate(volume));
-                (goal.saturating_sub(self.written_until_check(volume) / RATE_MARGIN_DIVISOR), goal)
+                let written = self.written_until_check(volume);
+                RATE_MARGIN_PERCENTS.map(|percent| goal.saturating_sub(written / 100 * percent)).into()
             }
         }
     }

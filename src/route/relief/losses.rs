@@ -47,7 +47,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the topic that pays alone. A rescue limits it only while its flood goes on.
     fn flood_on(&self, volume: Volume<'a>) -> Option<String> {
-        let topic = self.layout.flood_on(volume.index).or_else(|| volume.projection().limited_flood())?;
+        let topic = self.layout.flood_on(volume.index).or_else(|| Some(volume.projection().limited_flood()?.0))?;
         let goes_on = self.space.budgets.iter().any(|budget| budget.growing_topic() == Some(topic));
         (goes_on || !self.is_rescue()).then(|| topic.to_owned())
     }
