@@ -10,7 +10,7 @@ from compose import SMALL_SEGMENTS, Broker
 from docker_recovery import READY
 from kit import APACHE, Oracle, Terminal, wait_for
 
-RETENTION = {"log.retention.check.interval.ms": 30000, "log.initial.task.delay.ms": 0, "log.segment.delete.delay.ms": 1000}
+RETENTION = {"log.retention.check.interval.ms": 60000, "log.initial.task.delay.ms": 0, "log.segment.delete.delay.ms": 1000}
 # The flood writes more than the whole volume in this many seconds.
 LOAD_SECONDS = 180
 
@@ -53,7 +53,7 @@ def confirm_route(terminal: Terminal) -> int:
 def run_route(flood: Application) -> tuple[int, float]:
     """Does what the run asks for until it has finished. Returns the confirmed records, and the time of the first confirmation."""
     with Terminal("krescue") as terminal:
-        terminal.expect("DISK FILLING")
+        terminal.expect("(?s)DISK FILLING.*press R")
         terminal.press("R")
         terminal.expect("w Run all")
         confirmed = confirm_route(terminal)
@@ -77,7 +77,8 @@ def drill_flood() -> None:
     oracle.create("metrics", config=SMALL_SEGMENTS | {"retention.ms": 10000})
     witness, flood = Application(oracle, "metrics", 1, 1), Application(oracle, "clicks", 8, 10)
     try:
-        wait_for("a volume that is half full", lambda: (usage := shutil.disk_usage(broker.volume)).used > usage.free)
+        # The volume would then be full before the next retention check, so a limit alone is not enough.
+        wait_for("a volume that is 60% full", lambda: (usage := shutil.disk_usage(broker.volume)).used > 1.5 * usage.free)
         confirmed, confirmed_at = run_route(flood)
         flood.start()
         end = time.monotonic() + LOAD_SECONDS

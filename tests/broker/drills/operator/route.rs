@@ -56,7 +56,7 @@ impl Shift<'_> {
         if down.is_empty() {
             self.scene.start_witness();
             let mut terminal = self.open_dashboard(self.scene.victim);
-            terminal.see("DISK FILLING");
+            terminal.wait_for("a route", |it| it.contains("DISK FILLING") && it.contains("press R"));
             hosts.push(self.confirm_route(self.scene.victim, terminal)?);
         }
         for id in down {
@@ -114,14 +114,19 @@ impl Shift<'_> {
             self.scene.cluster.node(id).freeze();
         }
         terminal.type_keys("R");
-        terminal.see("w Run all");
+        // A route of one step opens as that step's plan.
+        let screen = terminal.wait_for("a route", |it| it.contains("w Run all") || it.contains("w Enable changes"));
+        let is_one_step = !screen.contains("w Run all");
         self.confirm(id, &mut terminal)?;
+        if is_one_step {
+            terminal.see("Applied");
+        }
         Ok(FollowedRoute {
             id,
             terminal,
             is_stopped: !is_looping,
             is_started: false,
-            is_finished: false,
+            is_finished: is_one_step,
             rows: Vec::new(),
         })
     }
@@ -232,7 +237,7 @@ impl Shift<'_> {
             // The dashboard first works out the steps that are left.
             return if text.contains("w Continue") { self.confirm(host.id, &mut host.terminal) } else { Ok(()) };
         }
-        host.is_finished = text.contains("The run has finished.");
+        host.is_finished |= text.contains("The run has finished.");
         let Some((_, request)) = text.split_once(WAITS) else { return Ok(()) };
         if request.to_lowercase().contains("stop the producers") && self.scene.pause_flood() {
             self.count_step(host.id, "stop the flood".to_owned())?;
