@@ -12,7 +12,7 @@ const MIN_GAP: f64 = 0.15;
 /// A log that has not changed for this many seconds was idle, and not just between two batches.
 const IDLE: f64 = 10.0;
 /// A sample that is older than this many seconds says little about the current rate.
-const MAX_RECENT: f64 = 90.0;
+pub(super) const MAX_RECENT: f64 = 90.0;
 
 /// Sizes over time, oldest first. The older they are, the fewer are kept.
 #[derive(Debug, Clone, Default)]

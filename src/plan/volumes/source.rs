@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::curve::Totals;
 use super::rate::{BRIEF_PAUSE, MIN_PAUSE, Rate, Reach};
+use super::samples::MAX_RECENT;
 use super::source_log::{Cleaning, Effects, Log, Moment, Segment};
 use super::trace::{DAY, HOUR, Trace, age, float, whole};
 use super::{Cause, QUOTA_EFFECT_SECONDS, Quota, ReplicaLoad, SizeLimits, VolumeLoad};
@@ -409,7 +410,9 @@ impl Retention<'_> {
 fn rate_in_pause(trace: &Trace, rate: &Rate) -> Option<f64> {
     // The average of a minute is also far below a flood that has just begun.
     let last_minute = trace.rate(0.0..COPY_WINDOW).max(trace.rate(0.0..BRIEF_PAUSE));
-    let recent = last_minute.min(Rate::of(trace, BRIEF_PAUSE).newer_than(f64::MAX));
+    // Older samples are thinned out, and their gaps would pass for usual pauses.
+    let sampled = Trace::sum(std::slice::from_ref(trace), trace.span().min(MAX_RECENT));
+    let recent = last_minute.min(Rate::of(&sampled, BRIEF_PAUSE).newer_than(f64::MAX));
     if recent < rate.sustained() / 4.0 {
         return Some(recent);
     }
