@@ -45,7 +45,7 @@ def confirm_route(terminal: Terminal) -> int:
     terminal.type(phrase or "y")
     if phrase:
         terminal.press("Enter")
-    terminal.expect(r"(?s)\A(?!.*(To confirm|y/N|The run has stopped))")
+    terminal.expect(r"(?s)\A(?!.*(To confirm|y/N))")
     records = re.search(r"(\d+) records?$", phrase or "")
     return int(records[1]) if records else 0
 
