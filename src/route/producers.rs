@@ -11,7 +11,7 @@ use super::step::{Stage, copy_seconds, need};
 use super::{Attempt, Space, Step, Unread};
 use crate::check::step::{NextStep, SpaceStep};
 use crate::plan::budget::{SHORT_SECONDS, VolumeBudget};
-use crate::plan::volumes::{Horizon, Pressure, QUOTA_EFFECT_SECONDS, RESCUE_SECONDS, float, rounded_bytes};
+use crate::plan::volumes::{Cause, Horizon, Pressure, QUOTA_EFFECT_SECONDS, RESCUE_SECONDS, float, rounded_bytes};
 
 /// Below this many bytes per second, a request of Kafka's default size may be delayed until it times out.
 const MIN_QUOTA: u64 = 64 << 10;
@@ -130,7 +130,9 @@ pub(super) fn bridge(space: Space<'_>, remedies: &[Step], steps: &mut Vec<Step>)
 
 fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step]) -> Option<Shortfall<'a>> {
     let pressure = budget.pressure.as_ref().filter(|pressure| pressure.is_served)?;
-    let topic = pressure.fastest().map_or(budget.growing_topic(), |share| share.cause.topic())?;
+    // Deleted segments that wait for their removal can be the largest cause, but they do not grow.
+    let fastest = pressure.fastest().filter(|share| share.cause != Cause::StaleFiles);
+    let topic = fastest.map_or(budget.growing_topic(), |share| share.cause.topic())?;
     // A flood that pauses may have ended, and a quota would then slow only the others.
     if budget.topic() == Some(topic) && pressure.projection.is_pausing(topic) {
         return None;
@@ -183,7 +185,10 @@ pub(super) fn settle_quota(space: Space<'_>) -> Option<Step> {
         let dir = budget.dirs.first()?.clone();
         let topics = match budget.growing_topic() {
             Some(flood) => [flood.to_owned()].into(),
-            None if budget.is_short(0) && !budget.growers.is_empty() => budget.growers.iter().cloned().collect(),
+            None if budget.is_short(0) => {
+                let fastest = pressure.projection.topic_rates().into_iter().max_by_key(|(_, rate)| *rate);
+                fastest.map(|(topic, _)| topic.to_owned()).into_iter().collect()
+            }
             None => pressure.projection.held_back_topics(),
         };
         let step = if topics.is_empty() {

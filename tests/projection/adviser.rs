@@ -425,6 +425,8 @@ impl<'a> Driver<'a> {
             }
             RemedyAction::Fit(fit) => self.limit_changes(&fit.change()),
             RemedyAction::Retention(limit) => self.limit_changes(&limit.change()),
+            // The model's log cleaner needs no room, so these settings change nothing in it.
+            RemedyAction::KeepCompacted { .. } => Vec::new(),
             other => panic!("the list has no row like {other:?}"),
         };
         if limits.is_empty() {

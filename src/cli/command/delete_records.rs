@@ -21,13 +21,12 @@ pub(super) const HELP: &str = "\
 Asks the leaders to delete the records. This cannot be undone. The plan shows
 which groups have not read them. A whole topic takes --consumed or a time.
 Write a topic whose name ends like a partition with a colon: events-2026:
+Give each partition its own offset like this: orders:0=1500,7=1200
 
 Examples:
   krescue delete-records orders-7 --delete-before 1500
-  krescue delete-records orders-7 --free 20GiB --apply
   krescue delete-records orders --delete-before-time 2026-11-30T00:00:00Z
   krescue delete-records orders clicks --consumed
-  krescue delete-records orders:0=1500,7=1200 clicks:0=90
 
 {cluster}
 ";

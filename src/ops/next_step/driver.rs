@@ -6,15 +6,14 @@ use std::sync::Arc;
 use super::cleanup::ReadCleanups;
 use super::outline::Outliner;
 use super::repairs::Situation;
-use super::{Advisor, OutlineRequest, Proposal};
+use super::{Advisor, OutlineRequest, Proposal, limit_loss};
 use crate::check::report::{BrokerState, HostReport};
 use crate::check::step::{CleanupObstacle, NextStep, StepKind};
 use crate::disk::pool_of;
-use crate::engine::{CommitReach, Shortage};
+use crate::engine::Shortage;
 use crate::host::{Host, Presence};
 use crate::ops::cleanup::{budgets, remedies};
 use crate::ops::cluster::of_host;
-use crate::ops::offline::account::commits_within;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::repeated_options;
 use crate::ops::service;
@@ -257,7 +256,7 @@ impl Advisor<'_> {
             Unread::Commits => {
                 let logs = known.lists.iter().flatten().flat_map(|list| &list.deletable);
                 let partitions: Vec<_> = logs.map(|log| log.topic_partition.clone()).collect();
-                let (commits, _) = commits_within(&self.context, self.host, &partitions, CommitReach::Recent);
+                let (commits, _) = limit_loss::commits(&self.context, self.host, &partitions);
                 known.cluster.get_or_insert_default().commits = Some(commits);
             }
             Unread::OtherWrites(topic) => {

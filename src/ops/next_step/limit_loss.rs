@@ -13,10 +13,12 @@ use crate::host::Host;
 use crate::host::names::partitions_in;
 use crate::ops::Context;
 use crate::ops::admin::facts::sizes;
+use crate::ops::admin::groups_below::group_commits;
 use crate::ops::cluster::of_host;
 use crate::ops::offline::account::{CommitSource, commits_within};
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
+use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{Cause, Copies, LossEntry, RecordState, Unchecked};
 use crate::plan::retention::{SegmentFacts, WhatIf, WhatIfScope};
 use crate::plan::{PendingLimit, share_of};
@@ -59,11 +61,22 @@ pub(super) fn bound(context: &Context, host: &Host, limits: Vec<PendingLimit>) -
     let (mut cost, deletions) = count(context, host, limits, |deletion| deletion.at_most);
     if cost.lost().any(|entry| entry.count.number().is_some()) {
         let partitions: Vec<TopicPartition> = deletions.keys().cloned().collect();
-        let (commits, source) = commits_within(context, host, &partitions, CommitReach::Recent);
+        let (commits, source) = commits(context, host, &partitions);
         cost.loss.name_groups(&commits, source != CommitSource::Partial, |_| None);
     }
     cost.log_ends = deletions.into_iter().map(|(partition, deletion)| (partition, deletion.end)).collect();
     cost
+}
+
+/// Returns what the groups have read of `partitions`. Only the cluster knows that while the broker runs.
+pub(super) fn commits(context: &Context, host: &Host, partitions: &[TopicPartition]) -> (GroupCommits, CommitSource) {
+    if host.presence.is_running()
+        && let Some(asked) = of_host::ask(context, host, async |client| group_commits(client, partitions).await.ok())
+    {
+        let source = if asked.unread.is_empty() { CommitSource::Cluster } else { CommitSource::Partial };
+        return (asked, source);
+    }
+    commits_within(context, host, partitions, CommitReach::Recent)
 }
 
 /// Returns the cost of `limits` now, with the records that were written since the `shown` log ends.

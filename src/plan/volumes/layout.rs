@@ -478,27 +478,22 @@ impl Projection {
         self.sources.iter().any(|source| source.cause.topic() == Some(topic) && source.if_ended.is_some())
     }
 
-    /// Checks whether the files or the leaders show that `topic` is written to now, at about the rate of the forecast.
-    pub(crate) fn shows_writes_to(&self, topic: &str) -> bool {
-        let mut sources = self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
-        sources.any(|source| source.recent_bytes_per_s > source.rate.sustained() / 4.0)
-    }
-
     /// Returns the topics that have reached their size limits.
     pub(crate) fn topics_at_size_limit(&self) -> Vec<&str> {
         let is_at_limit = |source: &&Source| source.limits.bytes.is_some_and(|bytes| source.largest() >= float(bytes));
         self.sources.iter().filter(is_at_limit).filter_map(|source| source.cause.topic()).collect()
     }
 
-    /// Returns the largest topic if its size limit holds a flood, so that it keeps only a small part of its time.
+    /// Returns the fastest topic if its size limit holds a flood, so that it keeps only a small part of its time.
     /// It comes with the seconds that it keeps.
     pub(crate) fn limited_flood(&self) -> Option<(&str, f64)> {
-        let largest = self.sources.iter().max_by(|a, b| a.bytes().total_cmp(&b.bytes()))?;
-        let kept = largest.seconds_in(largest.limits.bytes?)?;
-        if kept > float(largest.limits.ms?) / 1000.0 * LIMITED_FLOOD_SHARE {
+        let topics = self.sources.iter().filter(|source| source.cause.topic().is_some());
+        let fastest = topics.max_by(|a, b| a.rate.sustained().total_cmp(&b.rate.sustained()))?;
+        let kept = fastest.seconds_in(fastest.limits.bytes?)?;
+        if kept > float(fastest.limits.ms?) / 1000.0 * LIMITED_FLOOD_SHARE {
             return None;
         }
-        Some((largest.cause.topic()?, kept))
+        Some((fastest.cause.topic()?, kept))
     }
 
     /// Returns the topics whose producers a quota has slowed.

@@ -88,7 +88,8 @@ impl Layout {
         let shared = match self.horizon {
             Horizon::Lasting => self.shared_size_limit(topic, segment, bytes, fits),
             Horizon::Rescue(_) => {
-                let unchecked = self.written_until_check(volume) / partitions.max(1);
+                let written = self.written_until_check(volume) / partitions.max(1);
+                let unchecked = written + written / 100 * RATE_MARGIN_PERCENTS[0];
                 self.fullest_broker_limit(topic, segment + unchecked).filter(|shared| *shared <= bytes || fits(*shared))
             }
         };

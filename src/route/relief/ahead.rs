@@ -54,12 +54,7 @@ pub(in crate::route) fn least_deletion(
 ///
 /// The leaders then keep less for it to fetch, and they can count what a limit deletes.
 pub(in crate::route) fn steps_before_start(space: Space<'_>, steps: &[Step]) -> Stage<Vec<Step>> {
-    // A flood that was last seen before the stop may have ended, which only the start shows.
-    let is_flooded = |budget: &VolumeBudget| {
-        let flood = budget.growing_topic().zip(budget.pressure.as_ref());
-        flood.is_some_and(|(topic, pressure)| pressure.projection.shows_writes_to(topic))
-    };
-    let has_flood = space.budgets.iter().any(|budget| is_flooded(budget) && is_in_danger(budget));
+    let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some() && is_in_danger(budget));
     let is_done = steps.iter().any(|step| matches!(step, Step::Relieve(_) | Step::SlowProducers { .. }));
     if !has_flood || is_done || !need(space.cluster, || Unread::Cluster)?.answers {
         return ControlFlow::Continue(Vec::new());
