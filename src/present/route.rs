@@ -178,7 +178,7 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
         let topics = short_list(gone.iter().map(topic_of).collect::<BTreeSet<_>>(), MAX_LOST_NAMES);
         sentences.push(format!("Already lost: {} of {topics}.", count_text(Count::total(&gone))));
     }
-    let is_counted = outline.steps.iter().all(|step| step.uncounted().into_iter().next().is_none());
+    let is_counted = outline.steps.iter().all(|step| step.uncounted().next().is_none());
     if by_topic.is_empty() && is_counted && outline.limits().any(PendingLimit::deletes_records) {
         sentences.push("No stored record goes at once.".to_owned());
     }

@@ -75,15 +75,18 @@ fn is_flood(budget: &VolumeBudget, topic: &str) -> bool {
 }
 
 /// Returns the shortfall of a flooded volume that gains `gain` bytes before the start.
-fn at_start(budget: &VolumeBudget, gain: u64) -> Option<Shortfall<'_>> {
-    let topic = budget.growing_topic().filter(|_| budget.is_short(gain))?;
+fn at_start<'a>(space: Space<'_>, budget: &'a VolumeBudget, gain: u64) -> Option<Shortfall<'a>> {
+    let topic = budget.growing_topic()?;
+    // The metadata log of a stopped broker may lack the topic's newest settings.
+    let reported = space.cluster.and_then(|cluster| cluster.limits.get(topic));
+    let seconds = budget.limit_seconds().max(reported.map_or(0, |limits| limits.delay_ms / 1000));
     let free = budget.free.saturating_add(gain).saturating_sub(budget.startup);
-    Some(Shortfall { budget, topic, allowed: free / budget.limit_seconds() })
+    (budget.lasts(gain)? < seconds).then_some(Shortfall { budget, topic, allowed: free / seconds })
 }
 
 /// Returns the quota that the running cluster should get before this broker starts, if one is needed and possible.
 pub(super) fn before_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -> Stage<Option<Step>> {
-    match at_start(budget, gain) {
+    match at_start(space, budget, gain) {
         // The writes under an earlier quota are judged once the broker runs.
         Some(late) if space.cluster.is_none_or(|cluster| cluster.quota.is_none()) => late.measured_quota(space),
         _ => ControlFlow::Continue(None),
@@ -93,8 +96,8 @@ pub(super) fn before_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -
 /// Returns the quota that a flooded volume may need after the start, or else the stop of the producers that it needs.
 pub(super) fn after_start(space: Space<'_>, budget: &VolumeBudget, gain: u64) -> Option<Step> {
     // Clients that have waited write faster at first.
-    let quota = at_start(budget, gain / 2)?.quota(space, None);
-    quota.or_else(|| Some(at_start(budget, gain)?.pause()))
+    let quota = at_start(space, budget, gain / 2)?.quota(space, None);
+    quota.or_else(|| Some(at_start(space, budget, gain)?.pause()))
 }
 
 /// Returns the `last` step of a stopped broker, after a stop of the producers if they would fill a volume at once.

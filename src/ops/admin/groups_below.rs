@@ -97,7 +97,7 @@ pub(super) struct Readers {
 impl Readers {
     /// Asks about all partitions in `metadata`, because a commit in any of them makes a group a reader of the topic.
     pub(super) async fn ask(client: &Client, metadata: &ClusterMetadata) -> Result<Self, ClientError> {
-        let commits = group_commits(client, &Vec::from_iter(metadata.partitions.keys().cloned())).await?;
+        let commits = group_commits(client, &metadata.partitions.keys().cloned().collect::<Vec<_>>()).await?;
         let mut of_topic: BTreeMap<String, BTreeSet<String>> =
             metadata.partitions.keys().map(|it| (it.topic.clone(), BTreeSet::new())).collect();
         for (partition, groups) in &commits.committed {

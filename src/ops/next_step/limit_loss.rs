@@ -134,7 +134,7 @@ fn deletions(context: &Context, host: &Host, limit: &PendingLimit) -> Option<BTr
         for (broker, partitions) in metadata.by_leader() {
             leaders.extend(ask_leader(client, &metadata, broker, &partitions, since).await?);
         }
-        Some((Vec::from_iter(metadata.partitions.into_keys()), leaders))
+        Some((metadata.partitions.into_keys().collect::<Vec<_>>(), leaders))
     });
     let (partitions, leaders) = match answer {
         Some((partitions, leaders)) if !partitions.is_empty() => (partitions, leaders),

@@ -634,9 +634,9 @@ mod tests {
     fn a_flood_gives_up_its_own_records_even_if_that_is_not_enough() {
         let mut volume = Volume { logs: vec![log("orders", 0, 0), log("bulk", 50, 0)], ..Volume::default() };
         volume.others.budget = VolumeBudget {
-            // The writes until a limit acts take 10 bytes more than are free.
+            // The writes until a limit acts take 15 bytes more than are free.
             total: 200,
-            free: 140,
+            free: 135,
             bytes_per_second: 1,
             curve: crate::plan::volumes::Curve::steady(1),
             flood: Some(Flood { topic: "bulk".to_owned(), has_ended: false }),

@@ -52,9 +52,9 @@ pub(super) fn changes(plan: &CombinedPlan) -> Vec<PlanLine> {
         let size: Option<u64> = parts.iter().map(|it| it.loss.bytes).sum();
         let size = size.map(|size| format!(" ({})", bytes(size))).unwrap_or_default();
         let text = match losing {
-            0 => format!("{topic} loses no record."),
+            0 => format!("Topic {topic} loses no record."),
             _ => format!(
-                "{topic} loses up to {}{size} in {}.",
+                "Topic {topic} loses up to {}{size} in {}.",
                 records(parts),
                 plural(losing, "partition", "partitions")
             ),

@@ -50,13 +50,13 @@ pub(crate) fn what(way: &Remedy) -> String {
         RemedyAction::Retention(SizeLimit { topic, bytes, kept_s, .. }) => {
             format!("limit {topic} to {} per partition{}", text::bytes(*bytes), kept_remark(*kept_s))
         }
-        RemedyAction::DeleteRecords(cuts) => match cuts.as_slice() {
-            [(partition, before)] => format!("delete {partition} before offset {}", text::offset(*before)),
-            _ => {
-                let topics: BTreeSet<&str> = cuts.iter().map(|(partition, _)| partition.topic.as_str()).collect();
-                format!("delete the oldest records of {}", short_list(topics, MAX_TOPICS))
+        RemedyAction::DeleteRecords(cuts) => {
+            if let [(partition, before)] = cuts.as_slice() {
+                return format!("delete {partition} before offset {}", text::offset(*before));
             }
-        },
+            let topics: BTreeSet<&str> = cuts.iter().map(|(partition, _)| partition.topic.as_str()).collect();
+            format!("delete the oldest records of {}", short_list(topics, MAX_TOPICS))
+        }
     }
 }
 

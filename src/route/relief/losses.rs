@@ -112,8 +112,8 @@ impl<'a> Planner<'a> {
         let mut cuts = Vec::new();
         for (log, (count, cost)) in selection.plan.segments() {
             if let Some(log) = logs.get(log).filter(|_| cost == DeletionCost::Records) {
-                let last = log.segments.iter().take(count).next_back();
-                cuts.extend(last.map(|segment| (log.topic_partition.clone(), segment.next_offset)));
+                let newest = log.segments.iter().take(count).next_back();
+                cuts.extend(newest.map(|segment| (log.topic_partition.clone(), segment.next_offset)));
             }
         }
         if cuts.is_empty() {

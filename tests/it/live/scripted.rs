@@ -122,6 +122,8 @@ pub(crate) struct Script {
     pub(crate) replica_bytes: i64,
     /// What retention leaves of them after the next report of the sizes.
     pub(crate) later_bytes: Option<i64>,
+    /// The version of `ListOffsets` that it offers. Versions 6 and 7 have the same fields.
+    pub(crate) list_offsets_version: i16,
     /// The topic's own `retention.ms`.
     pub(crate) retention: Option<&'static str>,
     /// The topic's other settings.
@@ -185,6 +187,7 @@ impl Scripted {
             offset_requests: 0,
             replica_bytes: 500_000,
             later_bytes: None,
+            list_offsets_version: 7,
             retention: None,
             settings: Vec::new(),
             quota: None,
@@ -282,6 +285,7 @@ fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<(
                 });
                 let apis = spoken.chain(more).map(|&(key, it)| {
                     let has_space = key == LOG_DIRS && script.space.is_some();
+                    let it = if key == LIST_OFFSETS { script.list_offsets_version } else { it };
                     let version = short(if has_space { 4 } else { it });
                     fields![short(key), version, version]
                 });

@@ -21,6 +21,7 @@ fn replicas_needs_no_describe_topic_partitions() {
 #[tokio::test]
 async fn the_largest_timestamp_is_not_requested_with_version_6_of_list_offsets() {
     let cluster = Scripted::start();
+    cluster.script().list_offsets_version = 6;
     let address = Address::parse(&cluster.address()).unwrap();
     let client =
         Client::of_properties(vec![address], &Properties::parse(b"").unwrap(), Duration::from_mins(1)).unwrap();

@@ -119,7 +119,7 @@ fn a_large_active_segment_gets_a_size_that_still_holds_the_largest_batch() {
     let tree = broker(&[(0, (0..17).flat_map(large).collect())], 0, 17);
     let first_step = |config: &str| compaction(&tree, config, &[])["causes"][0]["steps"][0]["command"].to_string();
     assert!(first_step(COMPACT).contains("segment.bytes=4194304"));
-    assert!(first_step(&format!("{COMPACT}t max.message.bytes=5000000\n")).contains("segment.bytes=8388608"));
+    assert!(first_step(&format!("{COMPACT}t max.message.bytes=5000000\n")).contains("segment.bytes=5242880"));
     assert!(!first_step(&format!("{COMPACT}t max.message.bytes=50000000\n")).contains("segment.bytes"));
 }
 
