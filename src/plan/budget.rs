@@ -126,13 +126,12 @@ impl VolumeBudget {
     /// Even an idle broker writes its metadata log. Producers that need more than the headroom must slow down.
     pub(crate) fn missing(&self) -> u64 {
         let lack = |growth: u64| self.startup.saturating_add(growth).max(self.idle_need()).saturating_sub(self.free);
-        let seconds = if self.flood.is_some() { self.limit_seconds().min(SHORT_SECONDS) } else { SHORT_SECONDS };
-        if self.repairs == 0 && lack(self.curve.need(seconds).min(self.headroom())) == 0 {
+        if self.repairs == 0 && lack(self.curve.need(SHORT_SECONDS).min(self.headroom())) == 0 {
             return 0;
         }
         // The cleanup deletes what retention would, and the leaders keep growing. Room for both avoids a second one.
         let rate = self.peak_bytes_per_second();
-        let writes = rate.saturating_mul(seconds).max(self.curve.need(seconds));
+        let writes = rate.saturating_mul(SHORT_SECONDS).max(self.curve.need(SHORT_SECONDS));
         let backlog = rate.saturating_mul(SHORT_REPAIR_SECONDS);
         // A repair frees what it has replaced, so the two needs do not add up.
         lack(writes.min(self.headroom()) + backlog.min(self.headroom())).max(self.repairs)

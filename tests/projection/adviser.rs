@@ -118,7 +118,7 @@ impl Planner {
                 self.memory.cleaned_up.extend(segments.iter().map(|oldest| topic_name(oldest.replica.topic)));
             }
             Action::DeleteRecords(cuts) => {
-                self.memory.cleaned_up.extend(cuts.iter().map(|(id, _)| topic_name(id.topic)))
+                self.memory.cleaned_up.extend(cuts.iter().map(|(id, _)| topic_name(id.topic)));
             }
             Action::SetLimits(changes) => {
                 let topics = changes.iter().map(|change| topic_name(change.topic));

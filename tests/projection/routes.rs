@@ -38,8 +38,8 @@ fn the_route_rescues_with_the_least_loss_and_the_capacity_advice_lasts() {
         let judged = report.judged(goal);
         assert!(judged * 5 >= report.outcomes.len(), "{goal:?} applies to only {judged} incidents");
         let is_known = |seed: u64| KNOWN_MISSES.iter().any(|(missed, seeds)| *missed == goal && seeds.contains(&seed));
-        let misses = report.misses(goal).iter().filter(|outcome| !is_known(outcome.seed)).count();
-        if (judged - misses) * 100 < judged * percent {
+        let new_misses = report.misses(goal).iter().filter(|outcome| !is_known(outcome.seed)).count();
+        if (judged - new_misses) * 100 < judged * percent {
             missed.push(goal);
         }
     }

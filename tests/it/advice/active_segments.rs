@@ -119,7 +119,7 @@ fn segments_names_the_size_for_the_consumer_offsets() {
     let command = finding["next"].as_str().unwrap();
     assert!(command.ends_with("__consumer_offsets --add-config segment.bytes=2097152"), "{finding}");
     let settings = "cleanup.policy=compact,internal.segment.bytes=104857600,max.message.bytes=10485760";
-    broker.write("../topics", &format!("__consumer_offsets {settings}\n"));
+    broker.write("../topics", format!("__consumer_offsets {settings}\n"));
     let finding = broker.run("--topic-config topics segments --json").finding("volume");
     assert!(finding["next"].as_str().unwrap().ends_with("segment.bytes=10485760"), "{finding}");
 }

@@ -8,6 +8,8 @@ use super::controller::Controller;
 use super::loss::only_entry;
 use super::scripted::{Script, Scripted};
 
+type ScriptChange = fn(&mut Script);
+
 const POLICY_VIOLATION: i16 = 44;
 const HOUR_MS: i64 = 3_600_000;
 const ALL_CLEAR: &str = "No data loss";
@@ -208,7 +210,7 @@ fn an_empty_search_by_time_deletes_only_if_the_newest_record_is_older() {
 
 #[test]
 fn only_what_every_group_is_known_to_have_read_counts_as_consumed() {
-    let causes: [(fn(&mut Script), i64); 5] = [
+    let causes: [(ScriptChange, i64); 5] = [
         (|_| {}, 1000),
         (|it| it.commits.clear(), 0),
         (|it| it.commits.push(("stale", 5001)), 0),

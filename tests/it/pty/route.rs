@@ -33,8 +33,8 @@ fn one_confirmation_takes_the_full_disk_to_healthy() {
     for text in ["CRASH LOOP", "1  Stop the restart loop", "Limit clicks", "records of clicks", "levels off at"] {
         assert!(first.contains(text), "{text}\n{first}");
     }
-    // A move counts on the room that the steps before it make.
-    assert!(first.contains("fills to ") && !first.contains("fills to 10"), "{first}");
+    // The limit is enough for both volumes, so the moves are left to the capacity advice.
+    assert!(!first.contains("Move") && !first.contains("is full again"), "{first}");
     terminal.wait_for("the start", |screen| steps(screen, '✓').len() >= 4);
     terminal.see_wrapped("Kafka checks retention within");
     let last = terminal.see("The run has finished.");
