@@ -20,9 +20,9 @@ const GOALS: [(Goal, usize); 8] = [
 /// The incidents that are known to miss a goal which all must reach. A miss of any other one fails the test.
 const KNOWN_MISSES: [(Goal, &[u64]); 2] = [
     // A volume fills during a long move or soon after the start, or a step is needed a second time.
-    (Goal::NoWastedStep, &[182, 268, 500, 576, 653, 675, 770, 991]),
+    (Goal::NoWastedStep, &[500, 576, 653, 770, 991]),
     // Writes that have just ended are taken to go on.
-    (Goal::NoNeedlessLoss, &[304, 435, 776, 809]),
+    (Goal::NoNeedlessLoss, &[304, 435, 809]),
 ];
 
 #[test]

@@ -37,6 +37,10 @@ fn one_confirmation_takes_the_full_disk_to_healthy() {
     assert!(!first.contains("Move") && !first.contains("is full again"), "{first}");
     terminal.wait_for("the start", |screen| steps(screen, '✓').len() >= 4);
     terminal.see_wrapped("Kafka checks retention within");
+    // The run watches the volumes for a minute after the start.
+    terminal.wait_for("the second half of the watch", |screen| {
+        (1..=30).any(|seconds| screen.contains(&format!("for {seconds} s more")))
+    });
     let last = terminal.see("The run has finished.");
     terminal.see("HEALTHY");
     let taken = steps(&last, '✓');
