@@ -34,7 +34,7 @@ fn starts(trio: &mut Trio, topic: &str) -> [i64; 3] {
 }
 
 fn run(trio: &Trio, line: &str, exit: i32) -> Vec<Value> {
-    trio.krescue(&Vec::from_iter(line.split(' ').chain(["--json"]))).exits(exit).lines
+    trio.krescue(&line.split(' ').chain(["--json"]).collect::<Vec<_>>()).exits(exit).lines
 }
 
 fn listed_offsets_have_one_account(trio: &mut Trio) {

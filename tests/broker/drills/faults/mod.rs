@@ -34,6 +34,7 @@ pub(super) struct Remedy {
 
 /// What a drill demands beyond the checks of every drill.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent demands")]
 pub(super) struct Goals {
     /// The contents of the log dirs of a victim whose volumes are all full. It must be back in three plans, without a move.
     pub(super) on_full_volumes: Option<Vec<PathBuf>>,
