@@ -33,7 +33,7 @@ pub enum AdminRequest {
     /// Delete records from the start of every partition of a topic.
     DeleteTopicRecords {
         topic: String,
-        /// A time, or [`RecordsTo::Consumed`].
+        /// A time, or what every group has read.
         to: RecordsTo,
     },
     /// Move a replica to another log dir of its broker.
