@@ -133,7 +133,7 @@ pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
         let tone = if outline.ends.iter().any(is_bad) { Tone::Danger } else { Tone::Plain };
         let all: Vec<String> = outline.ends.iter().map(|(dir, heading)| heading_text(dir, *heading)).collect();
         let needs_quota = tone == Tone::Danger && outline.has(Task::Quota);
-        let condition = if needs_quota { " if the flood goes on without the quota. Stop its producers" } else { "" };
+        let condition = if needs_quota { " if the flood continues without the quota. Stop its producers" } else { "" };
         lines.push(line("Ends", tone, format!("{}{condition}.", enumeration(&all))));
     }
     lines

@@ -106,7 +106,7 @@ impl Consent {
     /// Returns what `step` would do beyond the outline if its plan has this `cost`.
     pub(crate) fn excess(&self, step: &OutlineStep, cost: &StepCost) -> Option<Excess> {
         let found = self.unconfirmed(step).or_else(|| match step.task {
-            // Kafka goes on deleting by a limit, so it can overtake any group.
+            // Kafka keeps deleting by a limit, so it can overtake any group.
             Task::Limit if !cost.limits.is_empty() => {
                 self.lower_limit(&cost.limits).or_else(|| self.more_records(step.task, cost))
             }

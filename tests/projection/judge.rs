@@ -251,7 +251,7 @@ impl<A: Adviser> Operators<A> {
         }
     }
 
-    /// Judges a copy of the cluster, which nobody attends to for 12 hours after the route.
+    /// Judges a copy of the cluster, which runs unattended for 12 hours after the route.
     fn judge_route(&mut self, incident: &Incident) {
         let mut cluster = self.cluster.clone();
         for seconds in [0.0, RETENTION_DELAY, RESCUE - RETENTION_DELAY] {

@@ -1,6 +1,6 @@
 //! Finds the least loss with which no volume of an incident fills in the next hours. It knows the future.
 //!
-//! The other files are deleted, and the best moves and the loss apply at the first look. A flood that goes on gets a
+//! The other files are deleted, and the best moves and the loss apply at the first look. A continuing flood gets a
 //! size limit. Otherwise, the partitions of the overfull volumes lose their oldest records once: those of a flood that
 //! has ended, or else the same share of each topic's time. A topic whose loss would not help loses nothing.
 

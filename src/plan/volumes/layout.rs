@@ -23,7 +23,7 @@ pub(crate) const RESCUE_SECONDS: u64 = 12 * 3_600;
 const RESCUE_PERCENT: u64 = 98;
 /// A rescue is sampled at this many times.
 const RESCUE_SAMPLES: i32 = 32;
-/// A flood goes on while it writes one part in this many of its last day's growth during a rescue.
+/// A flood continues while it writes one part in this many of its last day's growth during a rescue.
 const ONGOING_DIVISOR: f64 = 3.0;
 /// A size limit holds a flood if its topic keeps less than this share of its time limit.
 const LIMITED_FLOOD_SHARE: f64 = 0.3;
@@ -502,7 +502,7 @@ impl Projection {
         slowed.filter_map(|source| source.cause.topic()).map(str::to_owned).collect()
     }
 
-    /// Checks whether the flood of `topic` goes on, or is only held back by a quota.
+    /// Checks whether the flood of `topic` continues, or is only held back by a quota.
     pub(crate) fn is_flooded_by(&self, topic: &str) -> bool {
         let sources = || self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
         let rate_of = |source: &Source| source.rate.sustained().max(source.before_quota.unwrap_or(0.0));

@@ -45,11 +45,11 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Returns the topic that pays alone. A rescue limits it only while its flood goes on.
+    /// Returns the only topic that may lose records. A rescue limits it only while its flood continues.
     fn flood_on(&self, volume: Volume<'a>) -> Option<String> {
         let topic = self.layout.flood_on(volume.index).or_else(|| Some(volume.projection().limited_flood()?.0))?;
-        let goes_on = self.space.budgets.iter().any(|budget| budget.growing_topic() == Some(topic));
-        (goes_on || !self.is_rescue()).then(|| topic.to_owned())
+        let continues = self.space.budgets.iter().any(|budget| budget.growing_topic() == Some(topic));
+        (continues || !self.is_rescue()).then(|| topic.to_owned())
     }
 
     /// Returns whether the flood has a size limit afterwards.

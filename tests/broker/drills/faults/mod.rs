@@ -50,7 +50,7 @@ pub(super) struct Goals {
     pub(super) may_ask_again: bool,
     /// The topic whose retention no step may change.
     pub(super) keeps_retention: Option<&'static str>,
-    /// How long the load goes on after the operator's work, if not for that operator's usual time.
+    /// How long the load continues after the operator's work, if not for that operator's usual time.
     pub(super) load_time: Option<Duration>,
 }
 

@@ -41,7 +41,7 @@ pub(super) enum Operator {
     Late,
     /// Presses the key that the dashboard's `Next:` line names, on each broker that is stopped or under load.
     Dashboard,
-    /// Comes after three failed restarts, and confirms the whole route. The load then goes on for ten minutes.
+    /// Comes after three failed restarts, and confirms the whole route. The load then continues for ten minutes.
     Route,
     /// Starts the brokers like [`Self::Commands`], then runs the runbook for a partition without a leader.
     Runbook,
