@@ -84,6 +84,25 @@ fn the_backlog_of_a_failover_raises_no_alarm_and_a_flood_after_it_does() {
 }
 
 #[test]
+fn a_flood_has_its_whole_rate_right_after_an_outage() {
+    for (flooded, outage) in [(20.0, 90.0), (60.0, 300.0), (300.0, 120.0), (600.0, 3_600.0)] {
+        let mut host = host(&[(0.0, WEEK)], 0.0);
+        let rate = GIB / 4.0;
+        host.topics[0].extra = rate;
+        host.run(flooded);
+        host.topics[0].extra = 0.0;
+        host.run(outage);
+        let mut observer = Observer::new(1_000.0 * GIB);
+        observer.started = Some(host.now - 10.0);
+        host.topics[0].extra = rate;
+        for seen in &watch(&mut host, &mut observer, 120)[3..] {
+            let share = seen.bytes_per_s() as f64 / rate;
+            assert!((0.9..1.15).contains(&share), "{share} after {flooded} s of flood and {outage} s of outage");
+        }
+    }
+}
+
+#[test]
 fn a_burst_of_under_5_percent_of_the_free_space_never_raises_the_alarm() {
     for seconds in [2, 10, 120] {
         let (mut host, mut observer) = (host(&[(0.1, Policy::ForEver)], 10.0), Observer::new(100.0 * GIB));

@@ -23,11 +23,13 @@ pub(super) struct Observer {
     samples: VolumeSamples,
     /// Whether the file that is not Kafka's can be found.
     pub(super) finds_files: bool,
+    /// When the broker was started.
+    pub(super) started: Option<f64>,
 }
 
 impl Observer {
     pub(super) fn new(capacity: f64) -> Self {
-        Self { capacity, samples: VolumeSamples::default(), finds_files: true }
+        Self { capacity, samples: VolumeSamples::default(), finds_files: true, started: None }
     }
 
     /// Takes a sample, and projects the volume.
@@ -44,6 +46,7 @@ impl Observer {
         let free = (self.capacity - host.used()) as u64;
         let space = SpaceFacts { total: self.capacity as u64, free, free_root: free, inodes: None, free_inodes: None };
         let mut load = VolumeLoad { replicas: Some(replicas), ..VolumeLoad::new(Vec::new(), space, time(host.now)) };
+        load.started = self.started.map(time);
         let is_found = self.samples.folders().next().is_some() || self.samples.has_unnamed_growth(free);
         let bytes = host.file_bytes as u64;
         let folder =

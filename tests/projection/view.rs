@@ -134,6 +134,7 @@ impl View<'_> {
         VolumeLoad {
             replicas: Some(replicas),
             is_served: self.broker.serves(volume),
+            started: self.broker.serves(volume).then(|| time(self.broker.since)),
             quota: self.memory.quota.filter(|_| self.broker.is_running()),
             limited: self.memory.limited.clone(),
             cleaned_up: self.memory.cleaned_up.clone(),

@@ -65,7 +65,9 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
     let changes = active_changes(context, host);
     let mut volumes =
         ListedVolume::all(host, context.now, quota(context, &changes).filter(|_| !host.presence.is_down()));
+    let started = process_start(host);
     for volume in &mut volumes {
+        volume.load.started = started.filter(|_| volume.load.is_served);
         volume.load.limited = limited_topics(&changes, context.now);
         volume.load.cordoned = super::usage::cordoned(host, host.topics().image.as_deref(), &volume.load.dirs);
     }
@@ -97,7 +99,8 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
             } else if let Some(image) = topics.image.as_ref().filter(|_| may_wait) {
                 add_catch_ups(volume, context, host, image);
             }
-            if let Some(started) = follower_start(host, topics) {
+            let has_peers = topics.image.as_ref().is_some_and(|image| image.brokers().nth(1).is_some());
+            if let Some(started) = started.filter(|_| has_peers) {
                 date_fetched_ends(&mut volume.load, started);
             }
             date_by_records(&mut volume.load);
@@ -116,9 +119,8 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
     volumes
 }
 
-/// Returns when the running broker started, if it has peers to fetch from.
-fn follower_start(host: &Host, topics: &TopicSettings) -> Option<Timestamp> {
-    topics.image.as_ref()?.brokers().nth(1)?;
+/// Returns when the running broker started.
+fn process_start(host: &Host) -> Option<Timestamp> {
     let proc = Path::new("/proc");
     ProcessIdentity::of(proc, host.presence.pid()?)?.began_ms(proc).map(Timestamp)
 }

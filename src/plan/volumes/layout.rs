@@ -309,14 +309,6 @@ impl Layout {
         whole(topics.map(|source| self.rate_of(source).written(seconds, Reach::Sustained)).sum())
     }
 
-    /// Returns how much more the floods write until that check if they keep the rate of their last minute.
-    pub(super) fn underestimate(&self, volume: usize) -> u64 {
-        let Some(volume) = self.volumes.get(volume) else { return 0 };
-        let floods = volume.sources.iter().filter(|source| self.is_flood(source));
-        let faster: f64 = floods.map(|source| source.recent_bytes_per_s - self.rate_of(source).sustained()).sum();
-        whole(faster * volume.first_check())
-    }
-
     /// Returns the seconds after which `volume` stays below `bytes`, or `None` if it does not.
     pub(crate) fn seconds_until_below(&self, volume: usize, bytes: u64) -> Option<u64> {
         let (times, _) = self.times(&Change::default());
@@ -506,8 +498,7 @@ impl Projection {
     pub(crate) fn is_flooded_by(&self, topic: &str) -> bool {
         let sources = || self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
         let rate_of = |source: &Source| source.rate.sustained().max(source.before_quota.unwrap_or(0.0));
-        // Soon after an outage, only the last minute shows that it has come back.
-        let rate: f64 = sources().map(|source| rate_of(source).max(source.recent_bytes_per_s)).sum();
+        let rate: f64 = sources().map(rate_of).sum();
         let grown: f64 = sources().map(|source| source.grown).sum();
         !self.is_pausing(topic) && rate * float(RESCUE_SECONDS) > grown / ONGOING_DIVISOR
     }

@@ -101,6 +101,8 @@ pub(crate) struct VolumeLoad {
     pub(crate) space: SpaceFacts,
     pub(crate) now: Timestamp,
     pub(crate) is_served: bool,
+    /// When the process that serves it was started.
+    pub(crate) started: Option<Timestamp>,
     pub(crate) quota: Option<Quota>,
     /// `None` if some cannot be listed. The unread part may be the cause, so none is named.
     pub(crate) replicas: Option<Vec<ReplicaLoad>>,
@@ -121,6 +123,7 @@ impl VolumeLoad {
             space,
             now,
             is_served: true,
+            started: None,
             quota: None,
             replicas: None,
             others: Vec::new(),

@@ -118,7 +118,6 @@ impl Layout {
         match self.horizon {
             Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
             Horizon::Rescue(_) => {
-                let goal = goal.saturating_sub(self.underestimate(volume));
                 let written = self.written_until_check(volume);
                 RATE_MARGIN_PERCENTS.map(|percent| goal.saturating_sub(written / 100 * percent)).into()
             }

@@ -33,8 +33,6 @@ pub(super) struct Source {
     pub(super) before_quota: Option<f64>,
     /// The lasting rate if a pause of its writes is their end. It is `None` while they do not pause.
     pub(super) if_ended: Option<Rate>,
-    /// The average rate of the last minute, or 0 if nothing shows it. Soon after an outage, it can be far above `rate`.
-    pub(super) recent_bytes_per_s: f64,
     /// The bytes that it has written above its usual rate, since that jumped.
     pub(super) jump_bytes: f64,
     /// Whether its rate is far above the usual one, and more than a burst.
@@ -55,7 +53,6 @@ impl Source {
             rate,
             before_quota: None,
             if_ended: None,
-            recent_bytes_per_s: 0.0,
             jump_bytes: 0.0,
             has_jumped: false,
             limits: SizeLimits::NONE,
@@ -80,6 +77,9 @@ impl Source {
         let limits = limits_of(replicas, until);
         let grown = replicas.iter().zip(&traces).map(|(replica, trace)| grown(replica, trace, limits, until)).sum();
         let limits = replicas.iter().find_map(|it| it.new_limits).unwrap_or(limits);
+        if let Some(started) = load.started {
+            traces.iter_mut().for_each(|trace| trace.fill_outage(age(started, until)));
+        }
         // The leaders show the rate now, and the files show that of the last days.
         let has_leader = replicas.iter().any(|it| it.leader.is_some());
         let of_files = has_leader.then(|| sum_of(&mut traces.clone(), replicas)).filter(|sum| sum.span() > 0.0);
@@ -123,7 +123,6 @@ impl Source {
         Self {
             lasting: Rate::lasting(history, &rate),
             if_ended: in_pause.map(|recent| Rate::lasting(history, &Rate::known(recent))),
-            recent_bytes_per_s: if load.is_served || has_leader { sum.rate(0.0..COPY_WINDOW) } else { 0.0 },
             jump_bytes: rate.bytes_of_jump(&sum),
             before_quota,
             limits,

@@ -20,6 +20,8 @@ const SLICES: u32 = 24;
 const TICK: f64 = 0.001;
 /// Writes have paused if they are below this share of their usual rate.
 const SLOW_SHARE: f64 = 0.75;
+/// Producers that have waited for a broker write within this many seconds after its start.
+const MAX_RETURN: f64 = 600.0;
 
 /// The bytes that were added in the last `age` seconds.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -83,6 +85,27 @@ impl Trace {
     pub(super) fn extend_to(&mut self, span: f64) {
         if span > self.span() {
             self.0.push(Point { age: span, bytes: self.rate(0.0..self.span()) * span });
+        }
+    }
+
+    /// Adds what the producers could not write during an outage, which ended with a start at the age `started`.
+    ///
+    /// They are taken to have been as fast as before the outage and after it. Without that, the outage would pass for
+    /// the pause of a bursty producer, and halve the rate of a flood that continues.
+    pub(super) fn fill_outage(&mut self, started: f64) {
+        let (idle, span) = (self.idle(), self.span());
+        let Some((outage, own)) = self.intervals().find(|(ages, _)| ages.contains(&started)) else { return };
+        if outage.start < idle + MIN_PERIOD || started - outage.start > MAX_RETURN {
+            return;
+        }
+        let since = (outage.start - idle).min(NOISY_PERIOD);
+        let after = self.rate(outage.start - since..outage.start);
+        let before = self.rate(outage.end..span.min(outage.end + NOISY_PERIOD));
+        // What they have flushed since then is not missing.
+        let flushed = (after - before).max(0.0) * since;
+        let missing = (before.min(after) - own) * (outage.end - outage.start) - flushed;
+        for point in self.0.iter_mut().filter(|point| point.age >= outage.end) {
+            point.bytes += missing.max(0.0);
         }
     }
 
