@@ -117,11 +117,10 @@ pub(crate) fn risk(outline: &Outline) -> (&'static str, Tone) {
 pub(crate) fn totals(outline: &Outline) -> Vec<PlanLine> {
     let mut lines = Vec::from_iter(loss_line(outline));
     if let Some(quota) = outline.costs().find_map(|cost| cost.quota) {
-        let text = format!(
-            "Each client id that has no quota of its own, on all topics, to {}. If that is not enough, the run may go down to {}.",
-            rate(quota.rate),
-            rate(quota.lowest)
-        );
+        let mut text = format!("Each client id that has no quota of its own, on all topics, to {}.", rate(quota.rate));
+        if quota.lowest < quota.rate {
+            text = format!("{text} If that is not enough, the run may go down to {}.", rate(quota.lowest));
+        }
         lines.push(line("Slows", Tone::Warn, text));
     }
     if !outline.spared.is_empty() {

@@ -85,7 +85,8 @@ fn the_backlog_of_a_failover_raises_no_alarm_and_a_flood_after_it_does() {
 
 #[test]
 fn a_flood_has_its_whole_rate_right_after_an_outage() {
-    for (flooded, outage) in [(20.0, 90.0), (60.0, 300.0), (300.0, 120.0), (600.0, 3_600.0)] {
+    // In the `slow` seconds after the start, only a few clients are back.
+    for (flooded, outage, slow) in [(20.0, 90.0, 0), (60.0, 300.0, 20), (300.0, 30.0, 14), (600.0, 3_600.0, 0)] {
         let mut host = host(&[(0.0, WEEK)], 0.0);
         let rate = GIB / 4.0;
         host.topics[0].extra = rate;
@@ -94,6 +95,8 @@ fn a_flood_has_its_whole_rate_right_after_an_outage() {
         host.run(outage);
         let mut observer = Observer::new(1_000.0 * GIB);
         observer.started = Some(host.now - 10.0);
+        host.topics[0].extra = rate / 20.0;
+        watch(&mut host, &mut observer, slow);
         host.topics[0].extra = rate;
         for seen in &watch(&mut host, &mut observer, 120)[3..] {
             let share = seen.bytes_per_s() as f64 / rate;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::facts::sizes;
-use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, FirstSince, OffsetResult, OffsetSpec};
+use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, OffsetResult, OffsetSpec};
 use crate::plan::loss::DeletedHead;
 use crate::plan::{KeyChange, LiveLoss, share_of};
 use crate::terms::{Offset, Timestamp, TopicPartition};
@@ -234,11 +234,9 @@ pub(crate) async fn loss_of(
         // A negative timestamp has another meaning in a request.
         let since = time.map(|ms| now.0.saturating_sub(ms).max(0));
         for (leader, partitions) in metadata.by_leader() {
-            let answers = LeaderOffsets::ask(client, leader, &partitions, since, settings.is_tiered());
-            let answers = answers.await?;
-            for partition in &partitions {
-                if let Some(deletion) = deletions.get_mut(partition) {
-                    *deletion = answers.deletion(partition, since, size);
+            for (partition, log) in leader_logs(client, leader, &partitions, since, settings.is_tiered()).await? {
+                if let Some(deletion) = deletions.get_mut(&partition) {
+                    *deletion = Some(log.deletion(size.and_then(|max| u64::try_from(max).ok()), settings.is_tiered()));
                 }
             }
         }
@@ -271,14 +269,14 @@ pub(crate) async fn loss_of(
     Ok(found)
 }
 
-/// The offsets and sizes that one leader reported.
-struct LeaderOffsets {
-    ends: BTreeMap<TopicPartition, OffsetResult>,
-    starts: BTreeMap<TopicPartition, OffsetResult>,
-    /// The first offset of each partition that is within the time limit.
-    firsts: BTreeMap<TopicPartition, FirstSince>,
-    sizes: BTreeMap<TopicPartition, u64>,
-    is_tiered: bool,
+/// What the leader of a partition reports.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LeaderLog {
+    pub(crate) start: Offset,
+    pub(crate) end: Offset,
+    pub(crate) bytes: u64,
+    /// No record from this offset on is past the time limit.
+    pub(crate) first_kept: Offset,
 }
 
 /// What is deleted from one partition.
@@ -302,53 +300,57 @@ impl Deletion {
     }
 }
 
-impl LeaderOffsets {
-    async fn ask(
-        client: &Client,
-        leader: i32,
-        partitions: &[TopicPartition],
-        since: Option<i64>,
-        is_tiered: bool,
-    ) -> Result<Self, ClientError> {
-        let start = if is_tiered { OffsetSpec::LogStart } else { OffsetSpec::LocalLogStart };
-        let firsts = match since {
-            Some(since) => client.first_since(leader, Timestamp(since), partitions).await?,
-            None => BTreeMap::new(),
-        };
-        Ok(Self {
-            ends: client.offsets(leader, OffsetSpec::LogEnd, partitions).await?,
-            starts: client.offsets(leader, start, partitions).await?,
-            firsts,
-            sizes: sizes(client, leader).await?,
-            is_tiered,
-        })
+/// Asks `leader` about its `partitions`, for a time limit that keeps the records from the timestamp `since`. It leaves
+/// out those of which the leader does not report enough.
+///
+/// # Errors
+///
+/// The leader does not answer.
+pub(crate) async fn leader_logs(
+    client: &Client,
+    leader: i32,
+    partitions: &[TopicPartition],
+    since: Option<i64>,
+    is_tiered: bool,
+) -> Result<BTreeMap<TopicPartition, LeaderLog>, ClientError> {
+    let firsts = match since {
+        Some(since) => client.first_since(leader, Timestamp(since), partitions).await?,
+        None => BTreeMap::new(),
+    };
+    let ends = client.offsets(leader, OffsetSpec::LogEnd, partitions).await?;
+    let start = if is_tiered { OffsetSpec::LogStart } else { OffsetSpec::LocalLogStart };
+    let starts = client.offsets(leader, start, partitions).await?;
+    let sizes = sizes(client, leader).await?;
+    let log = |partition: &TopicPartition| {
+        let offset = |answers: &BTreeMap<TopicPartition, OffsetResult>| answers.get(partition)?.ok()?;
+        let (start, end) = (offset(&starts)?, offset(&ends)?);
+        // The count is an upper bound, so it is all records unless the search has shown less.
+        let first_kept = if since.is_some() { firsts.get(partition)?.latest(end).unwrap_or(end) } else { start };
+        Some((partition.clone(), LeaderLog { start, end, bytes: *sizes.get(partition)?, first_kept }))
+    };
+    Ok(partitions.iter().filter_map(log).collect())
+}
+
+impl LeaderLog {
+    /// Returns the bytes beyond a size limit.
+    pub(crate) fn excess(&self, max_bytes: Option<u64>) -> u64 {
+        max_bytes.map_or(0, |max| self.bytes.saturating_sub(max))
     }
 
-    /// Returns what is deleted if only records from the timestamp `since` and at most `max_bytes` are kept, or `None`
-    /// if the leader did not report enough.
-    fn deletion(&self, partition: &TopicPartition, since: Option<i64>, max_bytes: Option<i64>) -> Option<Deletion> {
-        let offset = |answers: &BTreeMap<TopicPartition, OffsetResult>| {
-            let answer = answers.get(partition)?;
-            answer.ok().flatten()
-        };
-        let (end, start) = (offset(&self.ends)?, offset(&self.starts)?);
-        let records = u64::try_from(end.0 - start.0).unwrap_or(0);
-        let bytes = *self.sizes.get(partition)?;
-        let by_time = match since {
-            Some(_) => {
-                // The count is an upper bound, so it is all records unless the search has shown less.
-                let first = self.firsts.get(partition)?.latest(end).unwrap_or(end);
-                u64::try_from(first.0 - start.0).unwrap_or(0)
-            }
-            None => 0,
-        };
-        let over = max_bytes.map_or(0, |max| bytes.saturating_sub(u64::try_from(max).unwrap_or(0)));
-        let on_disk = share_of(bytes, by_time, records).max(over);
-        Some(Deletion {
-            start,
-            records: by_time.max(share_of(records, over, bytes)),
-            bytes: (!self.is_tiered).then_some(on_disk),
-        })
+    /// Returns the number of records in `bytes` of it, if all are equally large.
+    pub(crate) fn records_in(&self, bytes: u64) -> u64 {
+        share_of(self.records_before(self.end), bytes, self.bytes)
+    }
+
+    fn records_before(&self, offset: Offset) -> u64 {
+        u64::try_from(offset.0 - self.start.0).unwrap_or(0)
+    }
+
+    fn deletion(&self, max_bytes: Option<u64>, is_tiered: bool) -> Deletion {
+        let (expired, excess) = (self.records_before(self.first_kept), self.excess(max_bytes));
+        let on_disk = share_of(self.bytes, expired, self.records_before(self.end)).max(excess);
+        let records = expired.max(self.records_in(excess));
+        Deletion { start: self.start, records, bytes: (!is_tiered).then_some(on_disk) }
     }
 }
 

@@ -7,21 +7,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::outline::{CountedEnd, StepCost};
-use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetResult, OffsetSpec};
+use crate::client::{Client, ClusterMetadata, EpochRequest};
 use crate::engine::{CommitReach, EndNeed};
 use crate::host::Host;
 use crate::host::names::partitions_in;
 use crate::ops::Context;
-use crate::ops::admin::facts::sizes;
 use crate::ops::admin::groups_below::group_commits;
+use crate::ops::admin::loss::{LeaderLog, leader_logs};
 use crate::ops::cluster::of_host;
 use crate::ops::offline::account::{CommitSource, commits_within};
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
+use crate::plan::PendingLimit;
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{Cause, Copies, LossEntry, RecordState, Unchecked};
 use crate::plan::retention::{SegmentFacts, WhatIf, WhatIfScope};
-use crate::plan::{PendingLimit, share_of};
 use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 
 /// What a limit deletes from one partition. Each range is from `start` to an exclusive offset.
@@ -45,14 +45,9 @@ struct LocalLog {
     is_only_replica: bool,
 }
 
-/// What the leader of a partition reports.
-struct LeaderLog {
+struct Leader {
     broker: i32,
-    start: Offset,
-    end: Offset,
-    bytes: u64,
-    /// No record from this offset on is past the time limit.
-    first_kept: Offset,
+    log: LeaderLog,
     epoch_start: Option<Offset>,
 }
 
@@ -190,48 +185,32 @@ async fn ask_leader(
     broker: i32,
     partitions: &[TopicPartition],
     since: Option<i64>,
-) -> Option<BTreeMap<TopicPartition, LeaderLog>> {
-    let starts = client.offsets(broker, OffsetSpec::LogStart, partitions).await.ok()?;
-    let ends = client.offsets(broker, OffsetSpec::LogEnd, partitions).await.ok()?;
-    let firsts_kept = match since {
-        Some(since) => client.offsets(broker, OffsetSpec::Since(since), partitions).await.ok()?,
-        None => starts.clone(),
-    };
-    let sizes = sizes(client, broker).await.ok()?;
+) -> Option<Vec<(TopicPartition, Leader)>> {
+    let logs = leader_logs(client, broker, partitions, since, false).await.ok()?;
     let previous_epoch = |partition: &TopicPartition| {
         let epoch = metadata.partitions.get(partition)?.leader_epoch.filter(|epoch| epoch.0 > 0)?;
         Some(EpochRequest { partition: partition.clone(), epoch: LeaderEpoch(epoch.0 - 1) })
     };
     let questions: Vec<EpochRequest> = partitions.iter().filter_map(previous_epoch).collect();
     let epoch_ends = client.epoch_ends(broker, &questions).await.unwrap_or_default();
-    let log = |partition: &TopicPartition| {
-        let offset = |answers: &BTreeMap<TopicPartition, OffsetResult>| answers.get(partition)?.ok()?;
-        let end = offset(&ends)?;
-        let log = LeaderLog {
-            broker,
-            start: offset(&starts)?,
-            end,
-            bytes: *sizes.get(partition)?,
-            // A search that finds nothing shows no record to be safe.
-            first_kept: offset(&firsts_kept).unwrap_or(end),
-            epoch_start: epoch_ends.get(partition).and_then(|answer| answer.ok()?.end),
-        };
-        Some((partition.clone(), log))
+    let leader = |partition: &TopicPartition| {
+        let epoch_start = epoch_ends.get(partition).and_then(|answer| answer.ok()?.end);
+        Some((partition.clone(), Leader { broker, log: *logs.get(partition)?, epoch_start }))
     };
-    partitions.iter().map(log).collect()
+    partitions.iter().map(leader).collect()
 }
 
 impl LocalLog {
     /// Counts in the files. `leader` is this broker's own answer, unless the partition has no leader.
-    fn deletion(&self, leader: Option<&LeaderLog>, max_bytes: Option<u64>) -> Option<Deletion> {
+    fn deletion(&self, leader: Option<&Leader>, max_bytes: Option<u64>) -> Option<Deletion> {
         // The end must be as old as the sizes, or the records in between would not count as written since.
-        let end = self.end.or(leader.map(|leader| leader.end))?;
+        let end = self.end.or(leader.map(|leader| leader.log.end))?;
         let bytes: u64 = self.segments.iter().map(|segment| segment.bytes).sum();
         let over = max_bytes.map_or(0, |max| bytes.saturating_sub(max));
         let by_size = if over == 0 { self.start } else { offset_after(&self.segments, over).unwrap_or(end) };
         Some(Deletion {
             // The checkpoint of a running broker can be a minute old.
-            start: leader.map_or(self.start, |leader| leader.start.max(self.start)),
+            start: leader.map_or(self.start, |leader| leader.log.start.max(self.start)),
             likely: self.new_start,
             at_most: self.new_start.max(by_size),
             end: CountedEnd { offset: end, may_lag: leader.is_none() && !self.is_only_replica },
@@ -240,22 +219,20 @@ impl LocalLog {
     }
 }
 
-impl LeaderLog {
+impl Leader {
     /// Counts on another broker. The `segments` of this host's replica show how large the oldest records are.
     fn deletion(&self, segments: &[SegmentFacts], max_bytes: Option<u64>) -> Deletion {
-        let over = max_bytes.map_or(0, |max| self.bytes.saturating_sub(max));
-        let shared = segments.get(segments.partition_point(|segment| segment.base_offset < self.start)..);
-        let by_size = match shared.and_then(|segments| offset_after(segments, over)) {
-            _ if over == 0 => self.start,
-            offset => offset.map_or(self.end, |offset| offset.min(self.end)),
-        };
-        let average =
-            Offset(self.start.0.saturating_add_unsigned(share_of(span(self.start, self.end), over, self.bytes)));
+        let LeaderLog { start, end, first_kept, .. } = self.log;
+        let excess = self.log.excess(max_bytes);
+        let shared = segments.get(segments.partition_point(|segment| segment.base_offset < start)..);
+        let bound = shared.and_then(|segments| offset_after(segments, excess)).map_or(end, |offset| offset.min(end));
+        let by_size = if excess == 0 { start } else { bound };
+        let average = Offset(start.0.saturating_add_unsigned(self.log.records_in(excess)));
         Deletion {
-            start: self.start,
-            likely: self.first_kept.max(average.min(by_size)),
-            at_most: self.first_kept.max(by_size),
-            end: CountedEnd { offset: self.end, may_lag: false },
+            start,
+            likely: first_kept.max(average.min(by_size)),
+            at_most: first_kept.max(by_size),
+            end: CountedEnd { offset: end, may_lag: false },
             epoch_start: self.epoch_start,
         }
     }
@@ -299,14 +276,8 @@ mod tests {
     #[test]
     fn the_bound_on_another_leader_holds_if_the_oldest_records_are_small() {
         // The first of four segments has 900 of the 930 records.
-        let leader = LeaderLog {
-            broker: 2,
-            start: Offset(0),
-            end: Offset(930),
-            bytes: 4000,
-            first_kept: Offset(0),
-            epoch_start: None,
-        };
+        let log = LeaderLog { start: Offset(0), end: Offset(930), bytes: 4000, first_kept: Offset(0) };
+        let leader = Leader { broker: 2, log, epoch_start: None };
         let at_most = |bases: &[i64], max_bytes| leader.deletion(&segments(bases), Some(max_bytes)).at_most.0;
         assert_eq!(at_most(&[0, 900, 910, 920], 3000), 900);
         assert_eq!(at_most(&[0, 900, 910, 920], 2999), 910);

@@ -137,7 +137,9 @@ impl Outliner<'_, '_> {
     }
 
     fn finish(&self, mut outline: Outline, planned: &[Step]) -> Outline {
-        if outline.has(Task::Quota) && outline.has(Task::Limit) && !outline.has(Task::LiftQuota) {
+        let mut pressures = self.known.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
+        let has_quota = outline.has(Task::Quota) || pressures.any(|pressure| pressure.quota_age.is_some());
+        if has_quota && outline.has(Task::Limit) && !outline.has(Task::LiftQuota) {
             outline.steps.extend(self.unplanned(&Step::LiftQuota));
         }
         settle_start_loss(&mut outline);

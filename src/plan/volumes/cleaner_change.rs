@@ -52,7 +52,7 @@ impl CleanerChange {
         self.settings().iter().map(|(key, value)| format!("{key}={value}")).collect()
     }
 
-    fn applied_to(self, limits: SizeLimits) -> SizeLimits {
+    pub(super) fn applied_to(self, limits: SizeLimits) -> SizeLimits {
         let max_lag_ms = self.lag_ms.unwrap_or(limits.cleaner.max_lag_ms);
         SizeLimits {
             segment_bytes: self.segment_bytes.unwrap_or(limits.segment_bytes),

@@ -10,7 +10,7 @@ use super::projection::partition_at;
 use super::rate::{Rate, Reach};
 use super::source::Source;
 use super::trace::{HOUR, float, whole};
-use super::{BrokerSpace, Cause, Change, GOAL_PERCENT, Heading, Projection, SizeLimits};
+use super::{BrokerSpace, Cause, Change, CleanerChange, GOAL_PERCENT, Heading, Projection, SizeLimits};
 use crate::terms::{Order, TopicPartition};
 
 /// No move leaves its destination fuller than this, in percent.
@@ -232,6 +232,12 @@ impl Layout {
     pub(crate) fn set_limits(&mut self, change: &Change) {
         for source in self.sources_mut() {
             source.limits = change.applied_to(source);
+        }
+    }
+
+    pub(crate) fn set_cleaner(&mut self, topic: &str, change: CleanerChange) {
+        for source in self.sources_mut().filter(|source| source.cause.topic() == Some(topic)) {
+            source.limits = change.applied_to(source.limits);
         }
     }
 

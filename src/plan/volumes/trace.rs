@@ -93,20 +93,32 @@ impl Trace {
     /// They are taken to have been as fast as before the outage and after it. Without that, the outage would pass for
     /// the pause of a bursty producer, and halve the rate of a flood that continues.
     pub(super) fn fill_outage(&mut self, started: f64) {
-        let (idle, span) = (self.idle(), self.span());
-        let Some((outage, own)) = self.intervals().find(|(ages, _)| ages.contains(&started)) else { return };
-        if outage.start < idle + MIN_PERIOD || started - outage.start > MAX_RETURN {
+        let Some((gap, _)) = self.intervals().find(|(ages, _)| ages.contains(&started)) else { return };
+        let returns = (started - MAX_RETURN).max(self.idle() + MIN_PERIOD)..=gap.start;
+        if started > HOUR || returns.is_empty() {
             return;
         }
-        let since = (outage.start - idle).min(NOISY_PERIOD);
+        let before = self.rate_until(gap.end);
+        // The clients come back one by one.
+        let fast = self.intervals().filter(|(ages, rate)| returns.contains(&ages.end) && *rate > SLOW_SHARE * before);
+        let outage = fast.last().map_or(gap.start, |(ages, _)| ages.end)..gap.end;
+        let since = (outage.start - self.idle()).min(NOISY_PERIOD);
         let after = self.rate(outage.start - since..outage.start);
-        let before = self.rate(outage.end..span.min(outage.end + NOISY_PERIOD));
         // What they have flushed since then is not missing.
         let flushed = (after - before).max(0.0) * since;
-        let missing = (before.min(after) - own) * (outage.end - outage.start) - flushed;
-        for point in self.0.iter_mut().filter(|point| point.age >= outage.end) {
-            point.bytes += missing.max(0.0);
+        let missing = (before.min(after) - self.rate(outage.clone())) * (outage.end - outage.start) - flushed;
+        if missing > 0.0 {
+            self.0.retain(|point| point.age <= outage.start || point.age >= outage.end);
+            self.0.iter_mut().filter(|point| point.age >= outage.end).for_each(|point| point.bytes += missing);
         }
+    }
+
+    /// Returns the rate of the period that was the newest one `age` seconds ago.
+    fn rate_until(&self, age: f64) -> f64 {
+        let since = self.within(age);
+        let earlier = self.0.iter().filter(|point| point.age > age);
+        let earlier = Self::new(earlier.map(|point| Point { age: point.age - age, bytes: point.bytes - since }));
+        earlier.periods().first().map_or(0.0, |newest| earlier.rate(newest.clone()))
     }
 
     pub(super) fn span(&self) -> f64 {

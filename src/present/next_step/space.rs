@@ -60,7 +60,8 @@ pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
             format!("Stop {} first. {then}", producers(topic.as_deref()))
         }
         SpaceStep::PauseProducers { topic, dir } => format!(
-            "Stop {} now. They fill the volume of {} before Kafka can free space, and no quota slows them enough.",
+            "Stop {} now. They fill the volume of {} before Kafka can free space, and no quota slows them enough. \
+             They can write again once the space is free.",
             producers(Some(topic)),
             dir.display()
         ),

@@ -198,6 +198,7 @@ impl<'a> Planner<'a> {
         let moves = match &remedy.action {
             RemedyAction::Fit(fit) => return self.layout.set_limits(&fit.change()),
             RemedyAction::Retention(limit) => return self.layout.set_limits(&limit.change()),
+            RemedyAction::KeepCompacted { topic, change } => return self.layout.set_cleaner(topic, *change),
             RemedyAction::DeleteRecords(cuts) => return self.delete_before(volume, cuts),
             // Kafka fetches it again.
             RemedyAction::Replica { .. } => return,

@@ -47,10 +47,10 @@ drill!(@tests removed_segments, Three, Loss, [route_4_4_0], |scene| {
     scene.goals.load_time = Some(Duration::from_mins(1));
 });
 
-// The topic has 50 keys. With Kafka's default of 1 GiB segments, the log cleaner has never seen them.
+// The topic has 50 keys. With Kafka's default sizes of a segment and its index, the log cleaner has never seen them.
 drill!(@tests overwritten_keys, Three, FullDisk, [route_4_4_0], |scene| {
     start(scene);
-    scene.cluster.client().run("create balances 1,2,3/2,3,1 cleanup.policy=compact");
+    scene.cluster.client().run("create balances 1,2,3/2,3,1 cleanup.policy=compact segment.index.bytes=10485760");
     scene.flood_until(Flood { topic: "balances", clients: 2, rate: 250_000 }, 50);
     scene.goals.keeps_retention = Some("balances");
 });

@@ -339,7 +339,8 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, e
 /// Moves `step` from the outline to the steps that were taken.
 fn add_taken(state: &mut State, step: &OutlineStep, running_plan: Option<String>, effects: &mut Effects) {
     let route = &mut state.view.route;
-    route.taken.push(TakenStep { title: step.title.clone(), effect: step.effect.clone(), running_plan });
+    let (title, effect) = (step.title.clone(), step.effect.clone());
+    route.taken.push(TakenStep { task: step.task, title, effect, running_plan });
     if let Some(outline) = &mut route.outline
         && let Some(at) = outline.steps.iter().position(|listed| listed.task == step.task)
     {

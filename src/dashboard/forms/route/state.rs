@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::check::outline::{Outline, OutlineStep, StepCost};
+use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
 use crate::dashboard::forms::plan::admin_state::CheckedPlan;
 use crate::dashboard::kit::Prompt;
 use crate::dashboard::state::advice::PlanFacts;
@@ -30,6 +30,7 @@ pub(crate) struct RouteView {
 
 #[derive(Debug, Clone)]
 pub(crate) struct TakenStep {
+    pub(crate) task: Task,
     pub(crate) title: String,
     pub(crate) effect: String,
     /// The hash of its plan, while its job is running.

@@ -67,7 +67,7 @@ fn title(state: &State, outline: Option<&Outline>) -> String {
     let confirmed = state.route_run().map(|active| active.run.consent.shown());
     let is_serving = matches!(state.world.presence(), Some(Presence::Running { .. }))
         && !state.must_stop()
-        && state.route().end.is_none()
+        && state.route().taken.iter().all(|step| step.task != Task::Start)
         && confirmed.or(outline).is_none_or(|outline| !outline.has(Task::Start));
     if is_serving { format!("Make room on {broker}") } else { format!("Bring {broker} back") }
 }
@@ -250,7 +250,8 @@ fn run_text(active: &ActiveRun, state: &State, theme: &Theme) -> (String, Style)
         (Phase::Applying(..), _) => "Applying the plan.".to_owned(),
         (Phase::Watching(until), _) => {
             let left = u64::try_from(until.0 - state.now.0).unwrap_or(0).div_ceil(1000);
-            format!("The broker is back. krescue watches the volumes for {} more.", duration(left))
+            let back = if active.run.has_started() { "The broker is back. " } else { "" };
+            format!("{back}krescue watches the volumes for {} more.", duration(left))
         }
         _ if state.world.presence() == Some(&Presence::Down) && active.run.has_started() => {
             "Waiting for the broker's process.".to_owned()
