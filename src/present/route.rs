@@ -36,7 +36,7 @@ pub(crate) fn manual_title(step: &NextStep) -> String {
         (Task::Check, ..) => "Check the batches, and recover if needed".to_owned(),
         (_, StepKind::FollowStartup, _) => "Wait for the startup".to_owned(),
         (Task::Wait, StepKind::SeeReplicas(_), _) => "Wait until the replicas are in sync".to_owned(),
-        (_, _, Some(SpaceStep::AwaitFreeing { bytes: pending, .. })) => {
+        (_, _, Some(SpaceStep::AwaitFreeing { bytes: pending @ 1.., .. })) => {
             format!("Wait until Kafka has freed {}", bytes(*pending))
         }
         (Task::Wait, ..) => "Wait for Kafka".to_owned(),

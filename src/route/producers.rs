@@ -143,11 +143,14 @@ fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step
     let mut lasts_s = pressure.full_in();
     let moving_s = copy_seconds(space.budgets.iter().map(|other| other.incoming).max().unwrap_or(0));
     let changes = remedies.iter().filter(|step| matches!(step, Step::Relieve(_) | Step::SendLimits(_)));
+    let is_freeing = |step: &Step| matches!(step, Step::Manual(it) if matches!(it.on_volume(), Some(SpaceStep::AwaitFreeing { bytes: 1.., .. })));
     let remedy_s = if let Some(seconds) = changes.map(Step::seconds).max() {
         // The log cleaner waits for no retention check.
         let is_cleaned = remedies.iter().any(|step| matches!(step, Step::Relieve(it) if it.remedy.bounds_growth()));
         if is_cleaned { seconds } else { seconds.max(budget.limit_seconds()) }
-    } else if let Some(seconds) = budget.limit_due_in() {
+    } else if let Some(seconds) = budget.limit_due_in()
+        && remedies.iter().any(is_freeing)
+    {
         // The forecast takes a limit to have been in effect at the last retention check, and knows no earlier one.
         if pressure.first_limit_age > Some(budget.retention_delay_s()) {
             return None;

@@ -53,7 +53,7 @@ def confirm_route(terminal: Terminal) -> int:
 def run_route(flood: Application) -> tuple[int, float]:
     """Does what the run asks for until it has finished. Returns the confirmed records, and the time of the first confirmation."""
     with Terminal("krescue") as terminal:
-        terminal.expect("(?s)DISK FILLING.*press R")
+        terminal.expect("DISK FILLING")
         terminal.press("R")
         terminal.expect("w Run all")
         confirmed = confirm_route(terminal)

@@ -37,6 +37,7 @@ pub(super) struct LimitChange {
     pub(super) seconds: Option<f64>,
     pub(super) bytes: Option<f64>,
     pub(super) segment_bytes: Option<f64>,
+    pub(super) skips_delete_delay: bool,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -108,6 +109,9 @@ pub(super) enum Effect {
     LoweredRetention {
         topic: usize,
     },
+    SkippedDeleteDelay {
+        topic: usize,
+    },
     LoweredSegmentSize {
         topic: usize,
     },
@@ -171,7 +175,7 @@ impl Cluster {
 
     fn set_limits(&mut self, changes: &[LimitChange]) -> Applied {
         let mut effects = Vec::new();
-        for &LimitChange { topic, seconds, bytes, segment_bytes } in changes {
+        for &LimitChange { topic, seconds, bytes, segment_bytes, skips_delete_delay } in changes {
             let limits = &mut self.topics.get_mut(topic).ok_or("the topic does not exist")?.limits;
             require(limits.keys.is_none() || seconds.or(bytes).is_none(), "a compacted topic has no retention")?;
             require(segment_bytes.is_none_or(|bytes| bytes >= 1_048_576.0), "a segment has at least 1 MiB")?;
@@ -179,6 +183,9 @@ impl Cluster {
             limits.seconds = seconds.or(old.seconds);
             limits.bytes = bytes.or(old.bytes);
             limits.segment_bytes = segment_bytes.unwrap_or(old.segment_bytes);
+            if skips_delete_delay && std::mem::take(&mut limits.delete_delay) > 0.0 {
+                effects.push(Effect::SkippedDeleteDelay { topic });
+            }
             for (new, old, lowered) in [
                 (seconds, old.seconds, Effect::LoweredRetention { topic }),
                 (bytes, old.bytes, Effect::LoweredRetention { topic }),

@@ -445,6 +445,7 @@ impl<'a> Driver<'a> {
                 bytes: limit.retention_bytes.map(|bytes| bytes as f64),
                 segment_bytes: segment_bytes
                     .filter(|bytes| *bytes < self.view.cluster.topics[topic].limits.segment_bytes),
+                skips_delete_delay: change.skips_delete_delay,
             }
         });
         limits.collect()

@@ -365,7 +365,9 @@ impl Cluster {
         let mut first_full = None;
         while self.now < end {
             let step = self.step(self.next_load_change(end.min(self.now + seconds)));
-            let delayed_share = RETENTION_DELAY / (step.end - self.now);
+            // Only a flood gets a shorter delay, and it has nearly all of the writes.
+            let delay = self.topics.iter().map(|topic| topic.limits.delete_delay).fold(DELETE_DELAY, f64::min);
+            let delayed_share = (CHECK_SECONDS + delay) / (step.end - self.now);
             self.write(&step);
             for (index, writes) in step.brokers.iter().enumerate() {
                 self.brokers[index].finish_move(self.now);
@@ -573,9 +575,10 @@ impl Cluster {
             let leader_start = self.leader_start(replica);
             let broker = &mut self.brokers[index];
             let replica = &mut broker.replicas[number];
-            let bytes = replica.log.clean(&self.topics[replica.id.topic].limits, leader_start, self.now);
+            let limits = &self.topics[replica.id.topic].limits;
+            let bytes = replica.log.clean(limits, leader_start, self.now);
             if bytes > 0.0 {
-                broker.volumes[replica.volume].deleted.push(Deleted { bytes, due: self.now + DELETE_DELAY });
+                broker.volumes[replica.volume].deleted.push(Deleted { bytes, due: self.now + limits.delete_delay });
                 if let Some(future) = &mut replica.future {
                     future.bytes = future.bytes.min(replica.log.bytes);
                 }

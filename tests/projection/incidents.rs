@@ -13,7 +13,8 @@ use super::random::Random;
 const MIN_CAPACITY: f64 = 8.0 * GIB;
 const MAX_CAPACITY: f64 = 16_384.0 * GIB;
 const MAX_FLOOD_RATE: f64 = 200.0 * MIB;
-const FOR_EVER: Limits = Limits { seconds: None, bytes: None, segment_bytes: GIB, keys: None };
+const FOR_EVER: Limits =
+    Limits { seconds: None, bytes: None, segment_bytes: GIB, delete_delay: super::host::DELETE_DELAY, keys: None };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cause {

@@ -13,6 +13,8 @@ pub(super) struct Limits {
     pub(super) seconds: Option<f64>,
     pub(super) bytes: Option<f64>,
     pub(super) segment_bytes: f64,
+    /// The seconds for which a deleted segment stays on the volume.
+    pub(super) delete_delay: f64,
     /// The bytes that the keys of a partition need, if the topic is compacted.
     pub(super) keys: Option<f64>,
 }

@@ -118,7 +118,13 @@ impl Scene {
 }
 
 fn add_topic(cluster: &mut Cluster, volume: usize, size: f64) {
-    let limits = Limits { seconds: Some(7.0 * DAY), bytes: None, segment_bytes: GIB, keys: None };
+    let limits = Limits {
+        seconds: Some(7.0 * DAY),
+        bytes: None,
+        segment_bytes: GIB,
+        delete_delay: super::host::DELETE_DELAY,
+        keys: None,
+    };
     let rate = size * GIB / (7.0 * DAY);
     let index = cluster.topics.len();
     let id = ReplicaId { topic: index, partition: 0 };

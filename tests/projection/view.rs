@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::cluster::{Broker, Cluster, FileKind, OtherFile, RETENTION_DELAY, Replica, ReplicaId};
-use super::host::Keys;
+use super::host::{CHECK_SECONDS, Keys};
 use super::log::{KIB, Limits, Log};
 use super::observer::sampled_share;
 use crate::format::other_file::OtherFileKind;
@@ -17,8 +17,8 @@ use crate::plan::cleanup::{
     VolumeRemedies,
 };
 use crate::plan::volumes::{
-    Cause, CleanerProgress, FolderSample, Pressure, Quota, RecordTimes, ReplicaLoad, Replication, SegmentTimes,
-    SizeLimits, SpaceFacts, Trace, VolumeLoad, VolumeSamples,
+    Cause, CleanerProgress, CleanerSettings, FolderSample, Pressure, Quota, RecordTimes, ReplicaLoad, Replication,
+    SegmentTimes, SizeLimits, SpaceFacts, Trace, VolumeLoad, VolumeSamples,
 };
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -57,6 +57,8 @@ pub(super) fn size_limits(limits: Limits) -> SizeLimits {
         deletes: limits.keys.is_none(),
         is_compacted: limits.keys.is_some(),
         segment_bytes: limits.segment_bytes as u64,
+        delay_ms: ((CHECK_SECONDS + limits.delete_delay) * 1000.0) as u64,
+        cleaner: CleanerSettings { delete_delay_ms: (limits.delete_delay * 1000.0) as u64, ..CleanerSettings::DEFAULT },
         ..SizeLimits::NONE
     }
 }

@@ -64,7 +64,7 @@ impl<'a> Route<'a> {
     }
 
     /// Returns the plan without the figures that only its review needs.
-    pub(super) async fn draft(self, request: &ChangeRequest) -> Result<AdminPlan, OpError> {
+    pub(crate) async fn draft(self, request: &ChangeRequest) -> Result<AdminPlan, OpError> {
         Ok(match &in_broker_paths(request) {
             ChangeRequest::Live(request) if request.deletion_parts().is_some() => {
                 plan_deletions(self.client, std::slice::from_ref(request)).await?

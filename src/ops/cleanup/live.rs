@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 use super::cleaner::read_compacted;
 use super::dirs_of_volume;
 use super::other_files::{backups, files};
-use crate::disk::Storage as _;
-use crate::engine::EndNeed;
-use crate::engine::HeldSpace;
+use crate::disk::{ReadRateLimiter, Storage as _};
+use crate::engine::{EndNeed, HeldSpace, read_segment_time};
 use crate::format::file_name::DirName;
 use crate::host::{Host, Presence};
 use crate::log::UsageKind;
@@ -22,8 +21,8 @@ use crate::ops::volumes::pressure::pressures;
 use crate::ops::volumes::usage::cordoned;
 use crate::ops::{Context, OpError};
 use crate::plan::budget::VolumeBudget;
-use crate::plan::cleanup::{Choices, Remedy, RemedyList, RowName, ServedVolume};
-use crate::plan::retention::WhatIf;
+use crate::plan::cleanup::{Choices, Remedy, RemedyList, RowName, ServedVolume, can_shorten};
+use crate::plan::retention::{RetainedLog, WhatIf};
 use crate::present::cleanup::live::cleaner_obstacle_text;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::text::capitalized;
@@ -133,6 +132,9 @@ fn read_ways(
         pressure.ok_or_else(|| OpError::failed(format!("cannot read the free space of {}", dir.display())))?;
     let mut read = ask_and_read(context, host, None, Extent::Cleanup(&[], WhatIf::default(), EndNeed::Now))?;
     let tombstones = read_compacted(context, host, pressure, &mut read.host.logs)?;
+    if pressure.is_tight() && VolumeBudget::of(pressure).growing_topic().is_none() {
+        read_ages(host, &on, &mut read.host.logs);
+    }
     let image = &host.all_topics().image;
     let holders = |topic: &str, only: Option<&TopicPartition>| {
         let Some(image) = image.as_deref() else {
@@ -169,6 +171,16 @@ fn read_ways(
         ways.best = route::best_for_amount(&ways, choices);
     }
     Ok(ways)
+}
+
+/// Reads when each closed segment in the log dirs `on` ends. That decides which topic loses its oldest records first.
+fn read_ages(host: &Host, on: &[PathBuf], logs: &mut [RetainedLog]) {
+    let rate = ReadRateLimiter::limited(Some(host.context().settings.live_read_rate.value));
+    for log in logs.iter_mut().filter(|log| can_shorten(log, on)) {
+        for index in 0..log.facts.segments.len().saturating_sub(1) {
+            read_segment_time(host.disk(), Some(&rate), &mut log.facts, index);
+        }
+    }
 }
 
 /// Returns the size of each `-delete` dir, and when it was renamed. Kafka may remove one at any moment.

@@ -12,6 +12,7 @@ use crate::cluster::min_segment_bytes;
 use crate::ops::admin::facts::{producer_quotas, quota_enforcer, retention_check_interval, topic_values};
 use crate::ops::admin::next_step::{change_step, lasting_step, trial, trial_of_pending};
 use crate::ops::admin::pending;
+use crate::ops::admin::route::Route;
 use crate::ops::admin::rules::largest_fetch;
 use crate::ops::cleanup::{files_request, way_command};
 use crate::ops::cluster::of_host;
@@ -60,7 +61,13 @@ impl Advisor<'_> {
         let request = remedy.request().ok_or(Failure::Unavailable)?;
         let context = &self.context;
         let Some(plan) = self.ask(async |client| trial(context, client, &request).await) else {
-            list.ok_or(Failure::Unavailable)?;
+            let list = list.ok_or(Failure::Unavailable)?;
+            // The files show a new log start offset only after Kafka's next checkpoint.
+            let draft = self.ask(async |client| Route::new(context, client).draft(&request).await.ok());
+            if remedy.loses_records() && draft.is_some_and(|plan| plan.changes_nothing()) {
+                let (dir, within_ms) = (list.dir.clone(), remedy.within_ms.unwrap_or(list.pending_ms));
+                return Ok(NextStep::from(SpaceStep::AwaitFreeing { dir, bytes: remedy.freed, within_ms }).into());
+            }
             let command = way_command(context, &change.dir, remedy);
             return Ok(NextStep::from(SpaceStep::ExplainRefusal { remedy: remedy.clone(), command }).into());
         };

@@ -9,7 +9,7 @@ use super::indexes::{add_earlier_samples, date_by_records, date_fetched_ends, da
 use super::leaders::{add_catch_ups, add_outage, add_replication};
 use super::load::ListedVolume;
 pub(crate) use super::watch::Examine;
-use super::watch::{has_history, watch};
+use super::watch::{WRITING_MS, has_history, watch};
 use crate::cluster::ConfigSource;
 use crate::engine::{ActiveChange, LiveStore};
 use crate::host::{Host, TopicSettings};
@@ -22,7 +22,7 @@ use crate::ops::{Context, DataOrigin};
 use crate::plan::LiveAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 use crate::plan::volumes::{
-    Cause, CleanerSettings, NEARLY_FULL, Past, Pressure, Projection, Quota, SizeLimits, VolumeLoad,
+    Cause, CleanerSettings, NEARLY_FULL, Past, Pressure, Projection, Quota, SizeLimits, VolumeLoad, is_proved_by,
 };
 use crate::terms::{Order, Timestamp};
 
@@ -88,8 +88,7 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
         }
         // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.
         let may_wait = starting_process(host).is_err();
-        let may_fill = |it: &ListedVolume| it.load.is_served && Projection::of(&it.load).may_fill();
-        if is_live(context) && (is_wanted || volumes.iter().any(may_fill)) {
+        if is_live(context) && (is_wanted || volumes.iter().any(|it| it.load.is_served && may_fill(&it.load))) {
             watch(&mut volumes, if may_wait || examine == Examine::UntilDecided { examine } else { Examine::Once });
         }
         let cleaned_up = std::cell::LazyCell::new(|| cleaned_up_topics(context, host));
@@ -104,7 +103,7 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
                 date_fetched_ends(&mut volume.load, started);
             }
             date_by_records(&mut volume.load);
-            if examine == Examine::UntilDecided || is_short(&volume.load) || Projection::of(&volume.load).may_fill() {
+            if examine == Examine::UntilDecided || is_short(&volume.load) || may_fill(&volume.load) {
                 add_earlier_samples(&mut volume.load);
                 volume.load.cleaned_up.clone_from(&cleaned_up);
                 if may_wait && volume.load.is_served {
@@ -117,6 +116,14 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
         }
     }
     volumes
+}
+
+/// The time of a file shows only the average rate of its segment, so a large active one can hide a flood.
+fn may_fill(load: &VolumeLoad) -> bool {
+    let active = load.replicas().filter_map(|replica| replica.segments.last());
+    let written = active.filter(|segment| load.is_served && load.now.0 - segment.written_at.0 < WRITING_MS);
+    let bytes: u64 = written.map(|segment| segment.bytes).sum();
+    is_proved_by(bytes, load.space.free) || Projection::of(load).may_fill()
 }
 
 /// Returns when the running broker started.

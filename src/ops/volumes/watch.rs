@@ -21,7 +21,7 @@ const FLOOD_SECONDS: u128 = 3600;
 const URGENT_SECONDS: u64 = 600;
 const MAX_WATCH: Duration = Duration::from_secs(35);
 /// A file is being written if it changed in the last this many ms.
-const WRITING_MS: i64 = 60_000;
+pub(super) const WRITING_MS: i64 = 60_000;
 /// A search for growing files can cost 50,000 `stat` calls, so the next one waits this many times as long as it took.
 const PAUSE_PER_SEARCH: u32 = 100;
 const MAX_FOLDERS: usize = 8;

@@ -72,6 +72,7 @@ impl PendingLimit {
         Change {
             limits: [(self.topic.clone(), self.what_if())].into(),
             segment_bytes: self.value("segment.bytes").and_then(|bytes| bytes.try_into().ok()),
+            skips_delete_delay: self.value("file.delete.delay.ms") == Some(0),
             ..Change::default()
         }
     }

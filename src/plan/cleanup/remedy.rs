@@ -275,7 +275,7 @@ impl Remedy {
                 configs(topic, "segment.ms", ROLL_MS.to_string(), *segment_bytes)
             }
             RemedyAction::Retention(limit) => {
-                configs(&limit.topic, "retention.bytes", limit.bytes.to_string(), limit.segment_bytes)
+                AdminRequest::Configs { topic: limit.topic.clone(), set: limit.settings(), reset: Vec::new() }
             }
             RemedyAction::DeleteRecords(cuts) => return Some(ChangeRequest::delete_records(cuts.clone())),
         };

@@ -345,7 +345,14 @@ impl ServedVolume<'_> {
         of.logs.first().filter(|it| can_shorten(it, &self.pressure.dirs))?;
         let bytes = self.limit_for(&of.logs, amount);
         let kept_s = self.pressure.projection.seconds_in(of.name, bytes);
-        let limit = SizeLimit { topic: of.name.to_owned(), bytes, kept_s, segment_bytes: None, is_lasting: false };
+        let limit = SizeLimit {
+            topic: of.name.to_owned(),
+            bytes,
+            kept_s,
+            segment_bytes: None,
+            skips_delete_delay: false,
+            is_lasting: false,
+        };
         self.limited(of, bytes, RemedyAction::Retention(limit))
     }
 

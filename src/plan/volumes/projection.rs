@@ -34,6 +34,8 @@ pub(crate) struct Change {
     pub(crate) limits: BTreeMap<String, WhatIf>,
     /// The highest `segment.bytes` of those topics.
     pub(crate) segment_bytes: Option<u64>,
+    /// Whether those topics get `file.delete.delay.ms=0`.
+    pub(crate) skips_delete_delay: bool,
     /// The bytes of the oldest records that are deleted now.
     pub(crate) records: u64,
     /// The other bytes that are freed.
@@ -51,7 +53,11 @@ impl Change {
             return source.limits;
         };
         let segment_bytes = source.limits.segment_bytes.min(self.segment_bytes.unwrap_or(u64::MAX));
-        SizeLimits { segment_bytes, ..changed(source.limits, *new) }
+        let mut limits = SizeLimits { segment_bytes, ..changed(source.limits, *new) };
+        if self.skips_delete_delay {
+            limits.delay_ms = limits.delay_ms.saturating_sub(std::mem::take(&mut limits.cleaner.delete_delay_ms));
+        }
+        limits
     }
 }
 

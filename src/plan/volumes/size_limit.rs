@@ -3,7 +3,7 @@
 use super::brokers::MIN_KEPT_DIVISOR;
 use super::source::Source;
 use super::trace::whole;
-use super::{BrokerSpace, Cause, Change, Horizon, Layout, move_limit};
+use super::{BrokerSpace, Cause, Change, Horizon, Layout, SizeLimits, move_limit};
 use crate::plan::retention::WhatIf;
 use crate::plan::retention::segment_size::fitting_segment_bytes;
 
@@ -18,6 +18,7 @@ const KIB: u64 = 1024;
 
 /// A `retention.bytes` for a topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct SizeLimit {
     pub(crate) topic: String,
     pub(crate) bytes: u64,
@@ -25,6 +26,8 @@ pub(crate) struct SizeLimit {
     pub(crate) kept_s: Option<u64>,
     /// A lower `segment.bytes`, because retention deletes no active segment.
     pub(crate) segment_bytes: Option<u64>,
+    /// Whether the topic gets `file.delete.delay.ms=0`, because the volume has no room for its deleted segments.
+    pub(crate) skips_delete_delay: bool,
     /// Whether it is sized for the volume, and not for an amount that the operator wants now.
     pub(crate) is_lasting: bool,
 }
@@ -32,7 +35,18 @@ pub(crate) struct SizeLimit {
 impl SizeLimit {
     pub(crate) fn change(&self) -> Change {
         let limit = WhatIf { retention_ms: None, retention_bytes: i64::try_from(self.bytes).ok() };
-        Change { limits: [(self.topic.clone(), limit)].into(), segment_bytes: self.segment_bytes, ..Change::default() }
+        let Self { segment_bytes, skips_delete_delay, .. } = *self;
+        Change { limits: [(self.topic.clone(), limit)].into(), segment_bytes, skips_delete_delay, ..Change::default() }
+    }
+
+    /// Returns the names and the values of the topic's settings.
+    pub(crate) fn settings(&self) -> Vec<(String, String)> {
+        let all = [
+            ("retention.bytes", Some(self.bytes)),
+            ("segment.bytes", self.segment_bytes),
+            ("file.delete.delay.ms", self.skips_delete_delay.then_some(0)),
+        ];
+        all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.to_string()))).collect()
     }
 }
 
@@ -60,13 +74,29 @@ impl Layout {
                 current.min_segment_bytes,
             ))
             .min();
-        let limit = |bytes| SizeLimit { topic: topic.to_owned(), bytes, kept_s: None, segment_bytes, is_lasting: true };
-        let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
+        let segment = segment_bytes.unwrap_or(current.segment_bytes);
+        let is_rescue = self.horizon != Horizon::Lasting;
+        let mut usable = projection.capacity.saturating_sub(projection.used).saturating_add(projection.returning);
+        // Kafka deletes a large segment only once the newer ones have reached the limit, and those need free space.
+        let smaller = SizeLimits { segment_bytes: segment, ..current };
+        if !is_rescue || !sources.iter().any(|source| source.has_oversized_segment(smaller)) {
+            usable = usable.saturating_add(whole(sources.iter().map(|source| source.bytes()).sum()));
+        }
+        let mut enough = (usable / MIN_KEPT_DIVISOR / partitions.max(1)).max(KIB);
 
         let (goal, tolerated) = self.limit_goals(volume);
-        let size = whole(sources.iter().map(|source| source.bytes()).sum());
-        let usable = projection.capacity.saturating_sub(projection.used).saturating_add(size);
-        let mut enough = (usable / MIN_KEPT_DIVISOR / partitions.max(1)).max(KIB);
+        let mut lowest = SizeLimit {
+            topic: topic.to_owned(),
+            bytes: enough,
+            kept_s: None,
+            segment_bytes,
+            skips_delete_delay: false,
+            is_lasting: true,
+        };
+        lowest.skips_delete_delay =
+            is_rescue && current.cleaner.delete_delay_ms > 0 && self.relief(volume, &lowest.change()).peak > goal;
+        let limit = |bytes| SizeLimit { bytes, ..lowest.clone() };
+        let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
         let mut too_high = self.volumes.iter().map(|it| it.capacity).max()?;
         while too_high > enough + enough / 64 {
             let middle = (u128::from(enough) * u128::from(too_high)).isqrt().try_into().ok()?;
@@ -83,7 +113,6 @@ impl Layout {
         if bytes < largest && peak(largest) <= tolerated {
             bytes = largest.next_multiple_of(unit_of(largest));
         }
-        let segment = segment_bytes.unwrap_or(current.segment_bytes);
         let fits = |tried| peak(tried) <= tolerated;
         let shared = match self.horizon {
             Horizon::Lasting => self.shared_size_limit(topic, segment, bytes, fits),
@@ -96,7 +125,8 @@ impl Layout {
         bytes = shared.unwrap_or(bytes);
         if let Some(old) = current.bytes {
             let makes_it_fit = bytes < old && peak(bytes) <= tolerated;
-            if old <= bytes + bytes / MIN_CUT_DIVISOR && segment_bytes.is_none() && !makes_it_fit {
+            let changes_more = segment_bytes.is_some() || lowest.skips_delete_delay;
+            if old <= bytes + bytes / MIN_CUT_DIVISOR && !changes_more && !makes_it_fit {
                 return None;
             }
             bytes = bytes.min(old);

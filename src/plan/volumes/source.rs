@@ -190,9 +190,10 @@ impl Source {
         self.logs.iter().map(|it| it.age).fold(0.0, f64::max)
     }
 
-    /// Returns the seconds of records that its busiest replica holds in `bytes`, at the current rate.
+    /// Returns the seconds of records that its busiest replica holds in `bytes`, at its rate without a quota.
     pub(super) fn seconds_in(&self, bytes: u64) -> Option<f64> {
-        let rate = self.rate.sustained() * self.logs.iter().map(|it| it.share).fold(0.0, f64::max);
+        let rate = self.rate_without_quota().unwrap_or(self.rate.sustained())
+            * self.logs.iter().map(|it| it.share).fold(0.0, f64::max);
         (rate > 0.0).then(|| float(bytes) / rate)
     }
 

@@ -206,7 +206,7 @@ pub(crate) fn action(way: &Remedy) -> String {
         return fit_action(fit);
     }
     if way.bounds_growth() {
-        return format!("{}, so that the log cleaner runs in time and has room for its copy", what(way));
+        return format!("{}. The log cleaner then runs in time, and has room for its copy", what(way));
     }
     if way.is_lasting() && way.freed == 0 {
         return format!("{}, beyond which Kafka deletes its oldest records", what(way));

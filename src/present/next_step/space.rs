@@ -94,6 +94,11 @@ pub(super) fn text(step: &SpaceStep, options: &GlobalOptions) -> String {
             "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: {}",
             CommandLine::text_of(arguments)
         ),
+        SpaceStep::AwaitFreeing { dir, bytes: 0, within_ms } => wait(format!(
+            "Nothing in {} is due for deletion yet. Kafka checks the retention again within {}.",
+            dir.display(),
+            duration(within_ms.div_ceil(1000))
+        )),
         SpaceStep::AwaitFreeing { dir, bytes: pending, within_ms } => wait(format!(
             "Kafka is freeing {} in {}, which takes up to {} plus the time of any move.",
             bytes(*pending),

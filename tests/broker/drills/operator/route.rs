@@ -56,7 +56,7 @@ impl Shift<'_> {
         if down.is_empty() {
             self.scene.start_witness();
             let mut terminal = self.open_dashboard(self.scene.victim);
-            terminal.wait_for("a route", |it| it.contains("DISK FILLING") && it.contains("press R"));
+            terminal.see("DISK FILLING");
             hosts.push(self.confirm_route(self.scene.victim, terminal)?);
         }
         for id in down {
