@@ -104,10 +104,9 @@ impl Trace {
         let outage = fast.last().map_or(gap.start, |(ages, _)| ages.end)..gap.end;
         let since = (outage.start - self.idle()).min(NOISY_PERIOD);
         let after = self.rate(outage.start - since..outage.start);
-        // What they have flushed since then is not missing.
-        let flushed = (after - before).max(0.0) * since;
-        let missing = (before.min(after) - self.rate(outage.clone())) * (outage.end - outage.start) - flushed;
-        if missing > 0.0 {
+        let missing = (before.min(after) - self.rate(outage.clone())) * (outage.end - outage.start);
+        // Much faster writes are a backlog or a batch, which the pause explains.
+        if missing > 0.0 && after * SLOW_SHARE < before {
             self.0.retain(|point| point.age <= outage.start || point.age >= outage.end);
             self.0.iter_mut().filter(|point| point.age >= outage.end).for_each(|point| point.bytes += missing);
         }

@@ -1,20 +1,14 @@
-//! A compacted topic fills the volume of a running broker. The volume is a tmpfs in the test's own mount namespace.
+//! A compacted topic fills the volume of a running broker.
 
 use std::fs::{self, File};
-use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use nix::fcntl::{FcntlArg, FdFlag, fcntl};
 use serde_json::Value;
-use test_support::namespace::{inside, mount, mount_tmpfs};
 use test_support::real_kafka::admin::Admin;
-use test_support::real_kafka::broker::Broker;
-use test_support::real_kafka::kafka::Kafka;
-use test_support::real_kafka::trio::RunOutput;
 
-use crate::broker_operations::{eventually, krescue, lines};
-use crate::reference_loader::work_folder;
+use super::small_broker::{SmallBroker, with_host};
+use crate::broker_operations::{eventually, lines};
 
 const MIB: u64 = 1 << 20;
 const HOUR_MS: u128 = 3_600_000;
@@ -76,38 +70,7 @@ fn a_restart_frees_the_deleted_segments_that_the_broker_holds_4_4_0() {
     with_host("held", "4.4.0", held_segments);
 }
 
-struct CompactingBroker {
-    kafka: Arc<Kafka>,
-    broker: Broker,
-    admin: Admin,
-    dir: PathBuf,
-}
-
-fn with_host(name: &str, version: &str, scenario: fn(&mut CompactingBroker)) {
-    let kafka = Kafka::resolve(version);
-    if !inside() {
-        return;
-    }
-    let folder = work_folder(&format!("live-compacted-{name}-{version}"));
-    let dir = folder.join("data1");
-    mount_tmpfs(&dir, "size=400m");
-    let log_dirs = format!("log.dirs={}", dir.display());
-    let settings = [log_dirs.as_str(), "log.segment.delete.delay.ms=500", "log.cleaner.backoff.ms=500"];
-    let mut broker = Broker::create(Arc::clone(&kafka), &folder, &settings);
-    broker.start();
-    let admin = Admin::start(&kafka, &broker.bootstrap());
-    scenario(&mut CompactingBroker { kafka, broker, admin, dir });
-}
-
-impl CompactingBroker {
-    fn krescue(&self, line: &str) -> RunOutput {
-        krescue(&self.kafka, &self.broker, line)
-    }
-
-    fn status(&self) -> Value {
-        lines(&self.krescue("status --json"), "status")[0].clone()
-    }
-
+impl SmallBroker {
     fn outlook(&self) -> Value {
         lines(&self.krescue("volumes --json"), "volume")[0]["projection"]["outlook"].clone()
     }
@@ -121,19 +84,6 @@ impl CompactingBroker {
     fn ways(&self, topic: &str) -> Vec<Value> {
         let ran = self.krescue(&format!("{CLEANUP} --json"));
         lines(&ran, "live_way").into_iter().filter(|way| way["topic"] == topic).cloned().collect()
-    }
-
-    fn apply(&self, command: &Value) {
-        let words: Vec<String> = serde_json::from_value(command.clone()).unwrap();
-        // The first four words are the options that `krescue` adds.
-        self.krescue(&format!("{} --apply --yes-to-all", words[4..].join(" "))).exits(0);
-    }
-
-    /// Resizes the volume, so that it has this much free space.
-    fn leave_free(&self, bytes: u64) {
-        let stat = nix::sys::statvfs::statvfs(&self.dir).unwrap();
-        let size = (stat.blocks() - stat.blocks_free()) * stat.fragment_size() + bytes;
-        mount(&["-t", "tmpfs", "-o", &format!("remount,size={size}"), "tmpfs"], &self.dir);
     }
 
     /// Returns the bytes of the files of partition 0 whose names contain `part`.
@@ -203,7 +153,7 @@ fn now_ms() -> u128 {
 }
 
 /// 150,000 keys are deleted, and 10 stay. The tombstones are too small to make the partition due.
-fn tombstones(host: &mut CompactingBroker) {
+fn tombstones(host: &mut SmallBroker) {
     let at = now_ms() - HOUR_MS;
     host.admin.run("create audit 1 retention.ms=-1");
     host.admin.run("produce audit 0 1200 100000");
@@ -239,7 +189,7 @@ fn tombstones(host: &mut CompactingBroker) {
 }
 
 /// The tombstones delete nothing, so the cleaner copies all 40 MB. The next write makes it copy them again.
-fn two_runs(host: &mut CompactingBroker) {
+fn two_runs(host: &mut SmallBroker) {
     let at = now_ms() - HOUR_MS;
     host.admin.run("create table 1 segment.bytes=1048576");
     host.admin.run(&format!("produce-keys table {at} 0 40000 40000 1000"));
@@ -249,7 +199,7 @@ fn two_runs(host: &mut CompactingBroker) {
     host.admin.run("set topic table file.delete.delay.ms 60000");
     host.admin.wait_for("config topic table file.delete.delay.ms", "DYNAMIC_TOPIC_CONFIG 60000");
 
-    let command_with = |host: &CompactingBroker, free: u64| {
+    let command_with = |host: &SmallBroker, free: u64| {
         host.leave_free(free);
         eventually(|| host.ways("table"), |ways| !ways.is_empty())[0]["command"].clone()
     };
@@ -265,7 +215,7 @@ fn two_runs(host: &mut CompactingBroker) {
 }
 
 /// The cleaner is slowed down, so that the restore arrives during a run whose whole copy does not fit.
-fn early_restore(host: &mut CompactingBroker) {
+fn early_restore(host: &mut SmallBroker) {
     const RATE: &str = "log.cleaner.io.max.bytes.per.second";
     const RESTORE: &str = "retention table --restore --apply --yes-to-all";
     let at = now_ms() - HOUR_MS;
@@ -289,7 +239,7 @@ fn early_restore(host: &mut CompactingBroker) {
 }
 
 /// Two topics get the same writes, one after the other. The first has 100 keys, and the second only new ones.
-fn new_keys(host: &mut CompactingBroker) {
+fn new_keys(host: &mut SmallBroker) {
     host.leave_free(24 * MIB);
     host.admin.run(&format!("create prices 1 {COMPACTED}"));
     for _ in 0..15 {
@@ -318,7 +268,7 @@ fn new_keys(host: &mut CompactingBroker) {
 }
 
 /// All but 100 records are overwritten, but the topic keeps every value for a day.
-fn minimum_lag(host: &mut CompactingBroker) {
+fn minimum_lag(host: &mut SmallBroker) {
     host.admin.run(&format!("create recent 1 {COMPACTED} min.compaction.lag.ms=86400000"));
     host.admin.run(&format!("produce-keys recent {} 0 10000 100 1000", now_ms()));
     host.leave_free(3 * MIB);
@@ -327,7 +277,7 @@ fn minimum_lag(host: &mut CompactingBroker) {
 }
 
 /// With the default `segment.bytes`, the volume is full before the cleaner's first run.
-fn large_segment(host: &mut CompactingBroker) {
+fn large_segment(host: &mut SmallBroker) {
     host.leave_free(80 * MIB);
     host.admin.run("create table 1 cleanup.policy=compact file.delete.delay.ms=60000");
     host.admin.run(&format!("produce-keys table {} 0 1 1 1000", now_ms()));
@@ -335,7 +285,7 @@ fn large_segment(host: &mut CompactingBroker) {
 }
 
 /// The cleaner has kept every record so far. Its next run comes at 84 MB, and copies 42 MB.
-fn initial_load(host: &mut CompactingBroker) {
+fn initial_load(host: &mut SmallBroker) {
     host.admin.run("create table 1 segment.bytes=8388608");
     host.admin.run(&format!("produce-keys table {} 0 40000 40000 1000", now_ms() - HOUR_MS));
     host.admin.run("set topic table cleanup.policy compact");
@@ -346,7 +296,7 @@ fn initial_load(host: &mut CompactingBroker) {
 }
 
 /// The broker inherits an open segment, as if a plug-in had read it and never closed it.
-fn held_segments(host: &mut CompactingBroker) {
+fn held_segments(host: &mut SmallBroker) {
     host.admin.run("create clicks 1");
     host.admin.run("produce clicks 0 200 100000");
     host.broker.kill();

@@ -24,10 +24,12 @@ mod deletions;
 mod forecast;
 mod load;
 mod replicas;
+mod rescue;
 mod runbooks;
 mod scale;
 mod security;
 mod segments;
+mod small_broker;
 mod space;
 
 use std::fs;

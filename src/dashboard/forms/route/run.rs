@@ -25,6 +25,8 @@ const RECHECK_MS: i64 = 3_000;
 const PAUSE_PER_CHECK: i64 = 3;
 /// The code of the step that sends the limits which have waited.
 const PENDING_LIMIT: &str = "pending_limit";
+/// The code of the step that gives a compacted topic the settings which keep it small.
+const KEEP_COMPACTED: &str = "keep_compacted";
 /// The code of the step which says that a supervisor can start a stopped broker at any moment.
 const MAY_START: &str = "broker_running";
 
@@ -243,8 +245,9 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
         }
         RouteEvent::ChangeReady { checked, cost } => {
             let (hash, format) = (checked.plan.hash.clone(), checked.plan.format());
-            let is_lasting = cost.limits.iter().any(PendingLimit::deletes_records);
             if let Some(step) = begin(state, cost, &hash) {
+                let is_lasting = step.cost.limits.iter().any(PendingLimit::deletes_records)
+                    || matches!(step.code.as_deref(), Some(PENDING_LIMIT | KEEP_COMPACTED));
                 state.view.dialogs.checked_plans.insert(hash.clone(), checked);
                 state.world.live_work = Some(LiveWork { what: step.title, since: state.now });
                 effects.push(Effect::ApplyChange { hash, format, is_lasting });

@@ -85,6 +85,11 @@ impl Shift<'_> {
 
     fn check_retention(&mut self) {
         let Some(topic) = self.scene.goals.keeps_retention else { return };
+        // A restore of what the run has set would bring the problem back.
+        let status = Command::new(binary()).args(self.options(self.scene.victim)).arg("status").output().unwrap();
+        if String::from_utf8_lossy(&status.stdout).contains("emergency setting") {
+            self.failures.add(Check::PlansFit, "the run has left a temporary setting".to_owned());
+        }
         let address = self.scene.cluster.node(1).address();
         let mut admin = Admin::start(&self.scene.cluster.kafka, &address);
         for key in ["retention.ms", "retention.bytes"] {
