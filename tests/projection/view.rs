@@ -355,15 +355,15 @@ impl View<'_> {
 
 /// Adds the sizes of the active segment that its time index shows.
 fn add_earlier_samples(replica: &mut ReplicaLoad, log: &Log) {
-    let active = replica.segments[replica.segments.len() - 1];
-    let first = replica.samples.first().copied().unwrap_or(active);
-    if replica.replication == Replication::CatchingUp || first.base_offset != active.base_offset {
+    if replica.replication == Replication::CatchingUp {
         return;
     }
-    let start = log.end() - active.bytes as f64;
-    let earlier = log.index.iter().filter(|(at, end)| time(*at) < first.written_at && *end > start);
-    let earlier =
-        earlier.map(|(at, end)| SegmentTimes { bytes: (end - start) as u64, written_at: time(*at), ..active });
+    let earlier = replica.earlier_samples(|segment| {
+        let from_here = replica.segments.iter().filter(|it| it.base_offset >= segment.base_offset);
+        let start = log.end() - from_here.map(|it| it.bytes as f64).sum::<f64>();
+        let within = log.index.iter().rev().filter(|(_, end)| *end > start && *end <= start + segment.bytes as f64);
+        within.map(|(at, end)| (time(*at), (end - start) as u64)).collect()
+    });
     replica.samples.splice(..0, earlier);
 }
 

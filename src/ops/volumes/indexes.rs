@@ -10,9 +10,9 @@ use crate::format::{offset_index, time_index};
 use crate::plan::volumes::{RecordTimes, ReplicaLoad, SegmentTimes, VolumeLoad};
 use crate::terms::{Offset, Timestamp};
 
-/// The growth within the active segment is read for this many replicas of a volume, from this size of the segment on.
+/// The growth within a segment is read for this many replicas of a volume, from this size of the segment on.
 const MAX_REPLICAS: usize = 32;
-const MIN_ACTIVE_BYTES: u64 = 256 << 10;
+const MIN_SEGMENT_BYTES: u64 = 256 << 10;
 /// The records show when a segment was written if the newest is at most this many ms from the time of the file.
 const MAX_LAG_MS: u64 = 30_000;
 
@@ -108,26 +108,23 @@ pub(super) fn date_fetched_ends(load: &mut VolumeLoad, started: Timestamp) {
     }
 }
 
-/// Adds how the large active segments grew before they were first sampled. Their files show only the average.
+/// Adds how the newest segments grew before they were first sampled. Their files show only the average.
 pub(super) fn add_earlier_samples(load: &mut VolumeLoad) {
     let mut replicas = load.busiest();
     replicas.truncate(MAX_REPLICAS);
-    let found = map_while_waiting(&replicas, |replica| earlier_samples(replica));
+    let found = map_while_waiting(&replicas, |replica| {
+        replica.earlier_samples(|segment| indexed_sizes(replica, segment).unwrap_or_default())
+    });
     for (replica, earlier) in replicas.into_iter().zip(found) {
-        replica.samples.splice(..0, earlier.unwrap_or_default());
+        replica.samples.splice(..0, earlier);
     }
-}
-
-fn earlier_samples(replica: &ReplicaLoad) -> Option<Vec<SegmentTimes>> {
-    let active = replica.segments.last().copied().filter(|it| it.bytes >= MIN_ACTIVE_BYTES)?;
-    let first = replica.samples.first().copied().unwrap_or(active);
-    let earlier = (first.base_offset == active.base_offset).then(|| indexed_sizes(replica, active))??.into_iter().rev();
-    let earlier = earlier.filter(|(at, bytes)| *at < first.written_at && *bytes < first.bytes);
-    Some(earlier.map(|(written_at, bytes)| SegmentTimes { bytes, written_at, ..active }).collect())
 }
 
 /// Returns earlier sizes of a segment, newest first and ever further apart.
 fn indexed_sizes(replica: &ReplicaLoad, segment: SegmentTimes) -> Option<Vec<(Timestamp, u64)>> {
+    if segment.bytes < MIN_SEGMENT_BYTES {
+        return None;
+    }
     let (times, read_time) =
         open::<{ time_index::ENTRY_LEN }>(&replica.path, segment.base_offset, FileKind::TimeIndex)?;
     let (mut offsets, read_offset) =

@@ -22,7 +22,8 @@ use crate::ops::{Context, DataOrigin};
 use crate::plan::LiveAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 use crate::plan::volumes::{
-    Cause, CleanerSettings, NEARLY_FULL, Past, Pressure, Projection, Quota, SizeLimits, VolumeLoad, is_proved_by,
+    Cause, CleanerSettings, NEARLY_FULL, Past, Pressure, Projection, Quota, SegmentTimes, SizeLimits, VolumeLoad,
+    is_proved_by,
 };
 use crate::terms::{Order, Timestamp};
 
@@ -118,10 +119,10 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
     volumes
 }
 
-/// The time of a file shows only the average rate of its segment, so a large active one can hide a flood.
+/// The time of a file shows only the average rate of its segment, so a large one that was just written can hide a flood.
 fn may_fill(load: &VolumeLoad) -> bool {
-    let active = load.replicas().filter_map(|replica| replica.segments.last());
-    let written = active.filter(|segment| load.is_served && load.now.0 - segment.written_at.0 < WRITING_MS);
+    let is_new = |segment: &&SegmentTimes| load.is_served && load.now.0 - segment.written_at.0 < WRITING_MS;
+    let written = load.replicas().flat_map(|replica| replica.segments.iter().rev().take_while(is_new));
     let bytes: u64 = written.map(|segment| segment.bytes).sum();
     is_proved_by(bytes, load.space.free) || Projection::of(load).may_fill()
 }

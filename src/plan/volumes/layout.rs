@@ -20,7 +20,7 @@ pub(crate) const WEEK_SECONDS: u64 = 7 * 86_400;
 /// A rescue lasts this many seconds, which is long enough for people to decide on a lasting fix.
 pub(crate) const RESCUE_SECONDS: u64 = 12 * 3_600;
 /// The moves and the limits of a rescue leave a volume this full, in percent.
-const RESCUE_PERCENT: u64 = 98;
+const RESCUE_PERCENT: u64 = 99;
 /// A rescue is sampled at this many times.
 const RESCUE_SAMPLES: i32 = 32;
 /// A flood continues while it writes one part in this many of its last day's growth during a rescue.
@@ -258,12 +258,13 @@ impl Layout {
         }
     }
 
-    /// Takes the floods that pause where they were fastest to have ended.
+    /// Gives the floods their lasting rates if they have ended, or if they pause where they were fastest.
     pub(crate) fn end_paused_floods(&mut self) {
         for topic in self.floods.clone() {
+            let continues = self.volumes.iter().any(|volume| volume.is_flooded_by(&topic));
             let mut sources: Vec<_> = self.sources_mut().filter(|it| it.cause.topic() == Some(&topic)).collect();
             sources.order_by(|a, b| b.rate.sustained().total_cmp(&a.rate.sustained()));
-            if sources.first().is_none_or(|fastest| fastest.if_ended.is_none()) {
+            if continues && sources.first().is_none_or(|fastest| fastest.if_ended.is_none()) {
                 continue;
             }
             for source in sources {

@@ -154,8 +154,14 @@ impl Rate {
             periods.iter().find(|ages| ages.end <= flood_end && ages.end - ages.start >= long_enough).unwrap_or(usual);
         let usual_rate = rate_of(usual);
         let backlog = trace.backlog_at(newest.end, usual_rate) / (newest.end - newest.start);
-        let recent_rate = (rate_of(newest) - backlog).min(current.sustained());
-        if recent_rate > MAX_DAILY_PEAK * usual_rate {
+        let mut recent_rate = (rate_of(newest) - backlog).min(current.sustained());
+        let previous = periods.iter().find(|ages| ages.end > newest.end);
+        if previous.is_some_and(|ages| rate_of(ages) > JUMP * rate_of(newest)) {
+            // The segment in which a flood has ended spreads its last bytes over the time after it.
+            recent_rate = recent_rate.min(trace.rate(newest.start..newest.start + (newest.end - newest.start) / 4.0));
+        }
+        let still_holds = JUMP * current.sustained() > rate_of(newest);
+        if still_holds && recent_rate > MAX_DAILY_PEAK * usual_rate {
             rate.add(Layer { bytes_per_s: recent_rate, held: trace.span(), cycle: None });
             return rate;
         }

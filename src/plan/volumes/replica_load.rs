@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::trace::{DAY, DETAILED_SPAN, MIN_PERIOD, Point, Trace, age, float};
+use super::trace::{DAY, DETAILED_SPAN, HOUR, MIN_PERIOD, Point, Trace, age, float};
 use super::{Cause, CleanerProgress, CleanerSettings, HeldFiles, NEARLY_FULL, SegmentTimes, SpaceFacts};
 use crate::plan::retention::kept_share::cleaned_segments;
 use crate::terms::{Offset, Order, Timestamp};
@@ -347,6 +347,25 @@ impl ReplicaLoad {
         }
         points.extend(self.begun.map(|at| Point { age: age(at, until), bytes: after }));
         Trace::new(points)
+    }
+
+    /// Returns the samples before its first one. `sizes` returns the earlier sizes of a segment, newest first.
+    ///
+    /// They cover the active segment, and the one before it if that was just closed: a flood may have begun in there.
+    pub(crate) fn earlier_samples(&self, sizes: impl Fn(SegmentTimes) -> Vec<(Timestamp, u64)>) -> Vec<SegmentTimes> {
+        let Some((active, closed)) = self.segments.split_last() else { return Vec::new() };
+        let first = self.samples.first().unwrap_or(active);
+        let is_compacted = self.limits.is_some_and(|limits| limits.is_compacted);
+        let previous = closed.last().filter(|it| !is_compacted && age(it.written_at, active.written_at) < HOUR);
+        let mut samples = Vec::new();
+        for segment in previous.into_iter().chain([active]).filter(|it| it.base_offset <= first.base_offset) {
+            let earlier = sizes(*segment).into_iter().rev();
+            samples.extend(earlier.map(|(written_at, bytes)| SegmentTimes { bytes, written_at, ..*segment }));
+        }
+        samples.retain(|it| {
+            it.written_at < first.written_at && (it.base_offset, it.bytes) < (first.base_offset, first.bytes)
+        });
+        samples
     }
 
     /// Gives the active segment the time of its `newest` record, if its last write was a fetch of older records just

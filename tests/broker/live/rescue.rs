@@ -22,6 +22,11 @@ fn a_flood_into_an_old_active_segment_is_seen_and_survived_4_4_0() {
     with_host("old-segment", "4.4.0", old_active_segment);
 }
 
+#[test]
+fn a_flood_that_has_just_rolled_an_old_segment_has_its_whole_rate_4_4_0() {
+    with_host("just-rolled", "4.4.0", just_rolled);
+}
+
 /// Writes 36 MB that span five days, and gives the files the times of their records.
 fn write_history(host: &mut SmallBroker, topic: &str) {
     for age in (0..HOURS).rev() {
@@ -57,6 +62,24 @@ fn read_first(host: &mut SmallBroker) {
     assert_eq!(offset(host, "orders", "earliest"), 0, "{status}");
     let after = host.status();
     assert!(!after["next_text"].to_string().contains("oldest records of"), "{after}");
+}
+
+/// The flood closes the segment after about 20 seconds. The times of the files then spread those writes over days.
+fn just_rolled(host: &mut SmallBroker) {
+    host.admin.run("create events 1 segment.bytes=58000000");
+    write_history(host, "events");
+    host.leave_free(120 * MIB);
+    host.admin.run("overwrite events 1000 1000");
+    let dir = host.dir.join("events-0");
+    let is_log = |file: &fs::DirEntry| file.path().extension().is_some_and(|it| it == "log");
+    eventually(|| fs::read_dir(&dir).unwrap().flatten().filter(is_log).count(), |count| *count > 1);
+
+    let status = host.status();
+    let steps = status["route"]["steps"].as_array().unwrap_or_else(|| panic!("{status}"));
+    let limit = steps.iter().find(|step| step["task"] == "limit").unwrap_or_else(|| panic!("{status}"));
+    // No limit on this volume keeps an hour of the flood.
+    let effect = limit["effect"].as_str().unwrap();
+    assert!(effect.ends_with(" s") || effect.ends_with(" min"), "{status}");
 }
 
 /// The time of the segment's file shows only its average rate. Kafka deletes it once newer ones have reached the limit.
