@@ -93,7 +93,7 @@ fn a_flood_has_its_whole_rate_right_after_an_outage() {
         host.run(flooded);
         host.topics[0].extra = 0.0;
         host.run(outage);
-        let mut observer = Observer::new(1_000.0 * GIB);
+        let mut observer = Observer::new(300.0 * GIB);
         observer.started = Some(host.now - 10.0);
         host.topics[0].extra = rate / 20.0;
         watch(&mut host, &mut observer, slow);

@@ -1,6 +1,6 @@
 //! Follows the planner's advice through simulated incidents. It prints each incident that misses a goal, with its steps.
 //!
-//! The planner was tuned on the seeds below 1,000. `KRESCUE_SEEDS=FIRST..END` runs others.
+//! The planner was tuned on the seeds below 2,000. `KRESCUE_SEEDS=FIRST..END` runs others.
 
 use super::adviser::Planner;
 use super::judge::{Goal, Report};
@@ -19,10 +19,10 @@ const GOALS: [(Goal, usize); 8] = [
 
 /// The incidents that are known to miss a goal which all must reach. A miss of any other one fails the test.
 const KNOWN_MISSES: [(Goal, &[u64]); 2] = [
-    // A volume fills during a long move or soon after the start, or a step is needed a second time.
-    (Goal::NoWastedStep, &[500, 576, 653, 770, 991]),
-    // Writes that have just ended are taken to go on.
-    (Goal::NoNeedlessLoss, &[304, 435, 809]),
+    // A volume fills during a long move, or a step is needed a second time.
+    (Goal::NoWastedStep, &[500, 576, 770, 991]),
+    // The burst of a batch producer is taken for a flood.
+    (Goal::NoNeedlessLoss, &[304]),
 ];
 
 #[test]

@@ -20,7 +20,7 @@ pub(crate) const WEEK_SECONDS: u64 = 7 * 86_400;
 /// A rescue lasts this many seconds, which is long enough for people to decide on a lasting fix.
 pub(crate) const RESCUE_SECONDS: u64 = 12 * 3_600;
 /// The moves and the limits of a rescue leave a volume this full, in percent.
-const RESCUE_PERCENT: u64 = 99;
+const RESCUE_PERCENT: u64 = 98;
 /// A rescue is sampled at this many times.
 const RESCUE_SAMPLES: i32 = 32;
 /// A flood continues while it writes one part in this many of its last day's growth during a rescue.

@@ -23,7 +23,7 @@ const MAX_VIEW: f64 = 120.0 * DAY;
 /// A source with less than this share of the writes and of the data does not decide how far that is.
 const MINOR_SHARE: f64 = 0.05;
 /// A jump may be a burst until it has written one part in this many of the volume.
-const BURST_DIVISOR: u64 = 100;
+pub(super) const BURST_DIVISOR: u64 = 100;
 /// A rate has jumped if it is this many times the average of the whole log. Bursty producers stay below that.
 const JUMP_BY_SIZE: f64 = 10.0;
 

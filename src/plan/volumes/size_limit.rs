@@ -148,6 +148,11 @@ impl Layout {
         match self.horizon {
             Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
             Horizon::Rescue(_) => {
+                // It can use another percent if the settings, and so the growth, of all topics are known.
+                let mut sources = self.volumes.iter().flat_map(|it| &it.sources);
+                let is_unknown =
+                    |it: &Source| it.cause.topic().is_some() && !it.limits.deletes && !it.limits.is_compacted;
+                let goal = if sources.any(is_unknown) { goal } else { goal + self.part(volume, 1) };
                 let written = self.written_until_check(volume);
                 RATE_MARGIN_PERCENTS.map(|percent| goal.saturating_sub(written / 100 * percent)).into()
             }

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::curve::Totals;
+use super::projection::BURST_DIVISOR;
 use super::rate::{BRIEF_PAUSE, MIN_PAUSE, Rate, Reach};
 use super::samples::MAX_RECENT;
 use super::source_log::{Cleaning, Effects, Log, Moment, Segment};
@@ -78,7 +79,10 @@ impl Source {
         let grown = replicas.iter().zip(&traces).map(|(replica, trace)| grown(replica, trace, limits, until)).sum();
         let limits = replicas.iter().find_map(|it| it.new_limits).unwrap_or(limits);
         if let Some(started) = load.started {
-            traces.iter_mut().for_each(|trace| trace.fill_outage(age(started, until)));
+            let min_bytes = float(load.space.total / BURST_DIVISOR / replicas.len().max(1) as u64);
+            for trace in &mut traces {
+                trace.fill_outage(age(started, until), min_bytes);
+            }
         }
         // The leaders show the rate now, and the files show that of the last days.
         let has_leader = replicas.iter().any(|it| it.leader.is_some());

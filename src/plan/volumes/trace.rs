@@ -92,13 +92,14 @@ impl Trace {
     ///
     /// They are taken to have been as fast as before the outage and after it. Without that, the outage would pass for
     /// the pause of a bursty producer, and halve the rate of a flood that continues.
-    pub(super) fn fill_outage(&mut self, started: f64) {
+    /// Writes of fewer than `min_bytes` before it may have been a burst, and then nothing is added.
+    pub(super) fn fill_outage(&mut self, started: f64, min_bytes: f64) {
         let Some((gap, _)) = self.intervals().find(|(ages, _)| ages.contains(&started)) else { return };
         let returns = (started - MAX_RETURN).max(self.idle() + MIN_PERIOD)..=gap.start;
         if started > HOUR || returns.is_empty() {
             return;
         }
-        let before = self.rate_until(gap.end);
+        let Some(before) = self.rate_until(gap.end, min_bytes) else { return };
         // The clients come back one by one.
         let fast = self.intervals().filter(|(ages, rate)| returns.contains(&ages.end) && *rate > SLOW_SHARE * before);
         let outage = fast.last().map_or(gap.start, |(ages, _)| ages.end)..gap.end;
@@ -112,12 +113,13 @@ impl Trace {
         }
     }
 
-    /// Returns the rate of the period that was the newest one `age` seconds ago.
-    fn rate_until(&self, age: f64) -> f64 {
+    /// Returns the rate of the period that was the newest one `age` seconds ago, if it has `min_bytes`.
+    fn rate_until(&self, age: f64, min_bytes: f64) -> Option<f64> {
         let since = self.within(age);
         let earlier = self.0.iter().filter(|point| point.age > age);
         let earlier = Self::new(earlier.map(|point| Point { age: point.age - age, bytes: point.bytes - since }));
-        earlier.periods().first().map_or(0.0, |newest| earlier.rate(newest.clone()))
+        let newest = earlier.periods().into_iter().next()?;
+        (earlier.within(newest.end) >= min_bytes).then(|| earlier.rate(newest))
     }
 
     pub(super) fn span(&self) -> f64 {
