@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::outline::{CountedEnd, StepCost};
 use crate::client::{Client, ClusterMetadata, EpochRequest};
-use crate::engine::{CommitReach, EndNeed};
+use crate::engine::{CommitReach, EndNeed, read_log_end};
 use crate::host::Host;
 use crate::host::names::partitions_in;
 use crate::ops::Context;
@@ -166,11 +166,17 @@ fn local_logs(context: &Context, host: &Host, limit: &PendingLimit) -> BTreeMap<
     for ((log, before), after) in read.logs.iter().zip(before).zip(after) {
         // The copy that a move is making is not the log that Kafka serves.
         if log.facts.dir_name == log.facts.topic_partition.to_string() {
+            // A check that reads no batch takes the active segment to be empty. A running broker is asked instead.
+            let end = match (host.skips_batches(), host.presence.is_down()) {
+                (false, _) => log.facts.log_end_offset,
+                (true, true) => read_log_end(host.disk(), &log.facts).or(log.facts.log_end_offset),
+                (true, false) => None,
+            };
             let local = LocalLog {
                 segments: log.facts.segments.iter().skip(before.deleted()).copied().collect(),
                 start: before.log_start_offset,
                 new_start: after.log_start_offset,
-                end: log.facts.log_end_offset,
+                end,
                 is_only_replica: log.placement.is_some_and(|placement| placement.replicas == 1),
             };
             logs.insert(log.facts.topic_partition.clone(), local);

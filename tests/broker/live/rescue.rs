@@ -89,7 +89,10 @@ fn old_active_segment(host: &mut SmallBroker) {
     host.leave_free(90 * MIB);
     host.admin.run("overwrite events 1000 1000");
     eventually(|| offset(host, "events", "latest"), |end| *end > HOURS * RECORDS_PER_HOUR + 20_000);
-    assert_eq!(host.status()["health"], "disk_filling");
+    let status = host.status();
+    assert_eq!(status["health"], "disk_filling");
+    // The limit costs the whole segment.
+    assert!(status["route"]["loss_account"]["entries"][0]["records"].as_u64() > Some(56_000), "{status}");
 
     // The flood writes more than the whole volume.
     for end in [100_000, 160_000, 220_000] {
