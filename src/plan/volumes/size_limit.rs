@@ -76,13 +76,18 @@ impl Layout {
             .min();
         let segment = segment_bytes.unwrap_or(current.segment_bytes);
         let is_rescue = self.horizon != Horizon::Lasting;
-        let mut usable = projection.capacity.saturating_sub(projection.used).saturating_add(projection.returning);
+        let free = projection.capacity.saturating_sub(projection.used).saturating_add(projection.returning);
+        let lowest_for = |usable: u64| (usable / MIN_KEPT_DIVISOR / partitions.max(1)).max(KIB);
+        let mut enough = lowest_for(free.saturating_add(whole(sources.iter().map(|source| source.bytes()).sum())));
         // Kafka deletes a large segment only once the newer ones have reached the limit, and those need free space.
         let smaller = SizeLimits { segment_bytes: segment, ..current };
-        if !is_rescue || !sources.iter().any(|source| source.has_oversized_segment(smaller)) {
-            usable = usable.saturating_add(whole(sources.iter().map(|source| source.bytes()).sum()));
+        let mut highest = u64::MAX;
+        if is_rescue && sources.iter().any(|source| source.has_oversized_segment(smaller)) {
+            let newer = whole(sources.iter().map(|source| source.most_after_oldest()).fold(0.0, f64::max));
+            let room = free.saturating_sub(self.written_until_check(volume)) / partitions.max(1);
+            highest = self.rounded(newer.saturating_add(room).max(lowest_for(free)));
+            enough = enough.min(highest);
         }
-        let mut enough = (usable / MIN_KEPT_DIVISOR / partitions.max(1)).max(KIB);
 
         let (goal, tolerated) = self.limit_goals(volume);
         let mut lowest = SizeLimit {
@@ -122,7 +127,7 @@ impl Layout {
                 self.fullest_broker_limit(topic, segment + unchecked).filter(|shared| *shared <= bytes || fits(*shared))
             }
         };
-        bytes = shared.unwrap_or(bytes);
+        bytes = shared.unwrap_or(bytes).min(highest);
         if let Some(old) = current.bytes {
             let makes_it_fit = bytes < old && peak(bytes) <= tolerated;
             let changes_more = segment_bytes.is_some() || lowest.skips_delete_delay;

@@ -172,6 +172,12 @@ impl Source {
         self.logs.iter().map(Log::bytes).fold(0.0, f64::max)
     }
 
+    /// Returns the most bytes that one of its replicas has after its oldest segment.
+    pub(super) fn most_after_oldest(&self) -> f64 {
+        let newer = |log: &Log| log.bytes() - log.segments.first().map_or(0.0, |oldest| oldest.end);
+        self.logs.iter().map(newer).fold(0.0, f64::max)
+    }
+
     /// Checks whether a segment on disk is clearly larger than `limits` allow a new one to become.
     pub(super) fn has_oversized_segment(&self, limits: SizeLimits) -> bool {
         let most = 1.5 * float(limits.segment_bytes);
