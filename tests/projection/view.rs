@@ -182,10 +182,8 @@ impl View<'_> {
         let leader = self.cluster.leader_log(replica);
         if !self.broker.serves(replica.volume) {
             let stop = segments[segments.len() - 1].last_record;
-            let mut of_topic = self.cluster.partitions.iter().filter(|it| it.id.topic == replica.id.topic);
-            let takes_writes = self.cluster.now - stop > 60.0 && of_topic.all(|it| it.leader.is_some());
-            let shows_rate = |log: &&Log| takes_writes || log.bytes_since(stop.max(self.cluster.now - 3_600.0)) > 0.0;
-            load.leader = leader.filter(shows_rate).map(|log| self.growth(log, &[3_600.0, 300.0, 60.0, 15.0, 0.0]));
+            let has_grown = |log: &&Log| log.bytes_since(stop.max(self.cluster.now - 3_600.0)) > 0.0;
+            load.leader = leader.filter(has_grown).map(|log| self.growth(log, &[3_600.0, 300.0, 60.0, 15.0, 0.0]));
             load.new_limits = self.answers().then(|| size_limits(self.cluster.topics[replica.id.topic].limits));
         } else if self.is_catching_up(replica) {
             load.replication = Replication::CatchingUp;

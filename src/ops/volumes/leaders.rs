@@ -21,9 +21,7 @@ const CATCH_UP_WINDOWS: [i64; 3] = [120, 60, 15];
 const OUTAGE_WINDOWS: [i64; 4] = [3_600, 300, 60, 15];
 /// A search by time reads from the leader's disk, so only this many replicas of a volume are asked about.
 const MAX_REPLICAS: usize = 200;
-const SETTINGS: [&str; 5] = ["retention.ms", "retention.bytes", "segment.bytes", "segment.ms", "min.insync.replicas"];
-/// Producers find the new leaders within this many ms after a broker has failed.
-const FAILOVER_MS: i64 = 60_000;
+const LIMITS: [&str; 4] = ["retention.ms", "retention.bytes", "segment.bytes", "segment.ms"];
 
 /// What a leader has answered about one log.
 struct LeaderAnswer {
@@ -97,7 +95,7 @@ pub(super) fn add_outage(volume: &mut ListedVolume, host: &Host) {
     let answer = cluster.ask_again(|client| async move {
         let (mut sizes, mut settings) = (LeaderSizes::new(), BTreeMap::new());
         let requests = async {
-            settings = client.configs(Recipient::Any, &Vec::from_iter(topics), &SETTINGS).await.unwrap_or_default();
+            settings = client.configs(Recipient::Any, &Vec::from_iter(topics), &LIMITS).await.unwrap_or_default();
             read_sizes(&client, &wanted, &OUTAGE_WINDOWS, &mut sizes).await;
         };
         // Without an answer, the last writes and the metadata on this host count.
@@ -105,27 +103,19 @@ pub(super) fn add_outage(volume: &mut ListedVolume, host: &Host) {
         (sizes, settings)
     });
     let ((sizes, settings), stop) = (answer.unwrap_or_default(), volume.load.measured_at());
-    let has_failed_over = volume.load.now.0 - stop.0 > FAILOVER_MS;
-    let mut smallest_isr: BTreeMap<&str, usize> = BTreeMap::new();
-    for (partition, known) in &cluster.metadata.partitions {
-        let in_sync = if known.leader.is_some() { known.isr.len() } else { 0 };
-        smallest_isr.entry(&partition.topic).and_modify(|least| *least = in_sync.min(*least)).or_insert(in_sync);
-    }
     for (partition, replica) in volume.replicas() {
-        let values = settings.get(&ConfigResource::Topic(partition.topic.clone())).and_then(|it| it.as_ref().ok());
-        // A negative value is no limit.
-        let [ms, bytes, segment_bytes, segment_ms, min_isr] =
-            SETTINGS.map(|key| values?.get(key)?.value.as_deref()?.parse::<i64>().ok().map(u64::try_from));
-        let in_sync = smallest_isr.get(partition.topic.as_str()).map_or(0, |count| *count as u64);
-        let takes_writes = has_failed_over && matches!(min_isr, Some(Ok(needed)) if needed <= in_sync);
-        // Otherwise, a leader without a write since the stop may only be waiting for this replica.
-        let shows_rate = |sizes: &&Vec<(Timestamp, u64)>| {
+        // A leader that has had no write since the stop, or in the shortest window, may only be waiting for this replica.
+        let has_grown = |sizes: &&Vec<(Timestamp, u64)>| {
             let since =
                 sizes.iter().position(|it| it.0 > stop).unwrap_or(usize::MAX).min(sizes.len().saturating_sub(2));
-            takes_writes || sizes.get(since).map(|it| it.1) < sizes.last().map(|it| it.1)
+            sizes.get(since).map(|it| it.1) < sizes.last().map(|it| it.1)
         };
         replica.leader =
-            sizes.get(partition).map(|answer| &answer.sizes).filter(shows_rate).map(|it| Trace::of_sizes(it));
+            sizes.get(partition).map(|answer| &answer.sizes).filter(has_grown).map(|it| Trace::of_sizes(it));
+        let values = settings.get(&ConfigResource::Topic(partition.topic.clone())).and_then(|it| it.as_ref().ok());
+        // A negative value is no limit.
+        let [ms, bytes, segment_bytes, segment_ms] =
+            LIMITS.map(|key| values?.get(key)?.value.as_deref()?.parse::<i64>().ok().map(u64::try_from));
         replica.new_limits = replica.limits.filter(|it| it.deletes && !it.is_tiered);
         if let Some(limits) = &mut replica.new_limits {
             (limits.ms, limits.bytes) = (ms.map_or(limits.ms, Result::ok), bytes.map_or(limits.bytes, Result::ok));

@@ -1,7 +1,7 @@
 //! An operator follows the next steps of `status` on a broker whose volume fills.
 
 use std::fs::{self, File};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, UNIX_EPOCH};
 
 use test_support::real_kafka::source::now_ms;
 
@@ -37,9 +37,10 @@ fn write_history(host: &mut SmallBroker, topic: &str) {
     let names = fs::read_dir(&dir).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
     let mut bases: Vec<u64> = names.filter_map(|name| name.strip_suffix(".log")?.parse().ok()).collect();
     bases.sort_unstable();
+    let now = UNIX_EPOCH + Duration::from_millis(now_ms().unsigned_abs());
     for (base, next) in bases.iter().zip(&bases[1..]) {
         let age = Duration::from_hours(HOURS - 1 - (next - 1) / RECORDS_PER_HOUR);
-        File::open(dir.join(format!("{base:020}.log"))).unwrap().set_modified(SystemTime::now() - age).unwrap();
+        File::open(dir.join(format!("{base:020}.log"))).unwrap().set_modified(now - age).unwrap();
     }
 }
 

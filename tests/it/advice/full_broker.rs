@@ -94,29 +94,6 @@ fn the_flooding_topic_gets_its_limit_and_then_one_plan_frees_both_volumes() {
 }
 
 #[test]
-fn a_flood_gets_no_limit_once_its_leaders_take_writes_and_get_none() {
-    if !inside() {
-        return;
-    }
-    for (min_isr, code) in [("1", "no_space"), ("3", "limit_topic")] {
-        let cluster = flooded();
-        cluster.script().settings.push(("min.insync.replicas", min_isr));
-        cluster.script().first_since = Some(40_000);
-        let produced = |dir: &str, segment: i64, seconds_ago: u64| {
-            let at = SystemTime::from(jiff::Timestamp::now()) - Duration::from_secs(seconds_ago);
-            set_produced(&cluster.tree.path(dir).join(file_name(segment * 1000, "log")), at);
-        };
-        produced("d1/t-0", 39, 90);
-        // The leader answers only for the first partition, so the other one is idle.
-        (0..40).for_each(|segment| produced("d2/t-1", segment, 30 * 86_400));
-        let first = verdict(&cluster);
-        assert_eq!(first["next_code"], code, "{first}");
-        let steps = first["route"]["steps"].as_array().unwrap();
-        assert_eq!(steps.iter().any(|step| step["task"] == "limit"), code == "limit_topic", "{first}");
-    }
-}
-
-#[test]
 fn a_flood_that_is_faster_than_its_limit_gets_a_quota_unless_the_lowest_one_is_too_high() {
     if !inside() {
         return;
