@@ -90,14 +90,14 @@ impl VolumeBudget {
     /// Returns the budget of a volume whose broker needs no start.
     pub(crate) fn of(pressure: &Pressure) -> Self {
         let topics = pressure.shares.iter().filter(|share| share.cause.topic().is_some());
-        let flood = pressure.flood().map(|(topic, _)| topic).or_else(|| pressure.limited_flood());
         Self {
             dirs: pressure.dirs.clone(),
             incoming: pressure.incoming,
             bytes_per_second: topics.map(|share| share.bytes_per_s).sum(),
             curve: pressure.forecast.sustained.clone(),
             growers: pressure.growers(),
-            flood: flood
+            flood: pressure
+                .flooding_topic()
                 .map(|topic| Flood { topic: topic.to_owned(), has_ended: !pressure.projection.is_flooded_by(topic) }),
             pressure: Some(pressure.clone()),
             ..Self::of_space(pressure.space)

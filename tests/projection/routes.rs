@@ -22,7 +22,7 @@ const KNOWN_MISSES: [(Goal, &[u64]); 2] = [
     // A volume fills during a long move, or a step is needed a second time.
     (Goal::NoWastedStep, &[500, 576, 770, 991]),
     // A burst, or a flood that has just ended, is taken to continue.
-    (Goal::NoNeedlessLoss, &[304, 435, 809]),
+    (Goal::NoNeedlessLoss, &[304, 809]),
 ];
 
 #[test]

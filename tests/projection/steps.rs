@@ -11,6 +11,7 @@ use super::cluster::{
 use super::host::{DAY, GIB, HOUR, Shape};
 use super::log::{KIB, Limits, Log};
 use super::view::partition;
+use crate::check::step::SpaceStep;
 use crate::plan::PendingLimit;
 use crate::route::{self, RouteChoices, Step};
 use crate::terms::Offset;
@@ -210,6 +211,40 @@ fn a_flood_pays_alone_and_gets_a_quota_only_if_its_limit_would_be_late() {
     assert_eq!(early.follow(), "SetLimits");
     assert_eq!(early.cluster.topics[1].limits, early.cluster.topics[1].original_limits);
     assert_eq!(flooded(5_800.0).follow(), "SetQuota SetLimits LiftQuota");
+}
+
+#[test]
+fn a_flood_is_cut_again_only_once_the_forecast_fills_the_volume_within_twelve_hours() {
+    let mut scene = Scene::new(&[(1000.0, &[100.0, 300.0])]).surge(300.0, 1_500.0);
+    assert_eq!(scene.follow(), "SetLimits");
+    // The new topic takes 43 GiB in 12 hours.
+    add_topic(&mut scene.cluster, 0, 600.0);
+    scene.cluster.elect();
+    scene.cluster.run(60.0);
+    let mut steps = Vec::new();
+    for _ in 0..48 {
+        scene.cluster.run(HOUR / 2.0);
+        steps.push(scene.follow());
+    }
+    assert_eq!(steps[..4], ["", "", "", ""]);
+    assert!(steps.contains(&"SetLimits".to_owned()), "{steps:?}");
+    assert_eq!(scene.cluster.brokers[0].failures, 0);
+}
+
+#[test]
+fn a_flood_remains_the_cause_while_its_limit_and_a_quota_hold_it() {
+    let mut scene = Scene::new(&[(200.0, &[20.0, 60.0])]).surge(600.0, 100.0);
+    // Only this small topic still grows afterwards.
+    add_topic(&mut scene.cluster, 0, 400.0);
+    scene.cluster.elect();
+    scene.cluster.brokers[0].timer = scene.cluster.now + 300.0;
+    assert!(matches!((scene.step(), scene.step()), (Action::SetQuota(_), Action::SetLimits(_))));
+    scene.cluster.run(600.0);
+    assert_eq!(scene.step(), Action::KeepQuota);
+    let first = scene.planner.ask(&scene.cluster, &RouteChoices::default(), route::choose).steps.remove(0);
+    let Step::Manual(step) = first else { panic!("{first:?}") };
+    let Some(SpaceStep::KeepQuota { topics, .. }) = step.on_volume() else { panic!("{step:?}") };
+    assert_eq!(*topics, ["t0".to_owned()].into());
 }
 
 #[test]

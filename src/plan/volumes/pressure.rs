@@ -251,8 +251,18 @@ impl Pressure {
         grown.iter().filter_map(|it| Some(it.cause.topic()?.to_owned())).collect()
     }
 
+    /// Works like [`Self::flood`], but also finds a flood that its size limit hides.
+    pub(crate) fn flooding_topic(&self) -> Option<&str> {
+        let growing = self.flood().map(|(topic, _)| topic);
+        // Beside a flood that a limit and a quota hold, any small topic has most of the growth.
+        if self.limit_age.is_some() && self.quota_age.is_some() {
+            return self.limited_flood().or(growing);
+        }
+        growing.or_else(|| self.limited_flood())
+    }
+
     /// Returns the topic whose size limit hides its flood: krescue has set that limit, or it keeps less than an hour.
-    pub(crate) fn limited_flood(&self) -> Option<&str> {
+    fn limited_flood(&self) -> Option<&str> {
         let (topic, kept_s) = self.projection.limited_flood()?;
         (self.is_restrained(topic) || kept_s < HOUR).then_some(topic)
     }
