@@ -148,20 +148,22 @@ fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage<Opti
     if !deletes_file {
         producers::bridge(space, &[rescue.as_slice(), &advice].concat(), &mut rescue)?;
     }
+    let has_flood = space.budgets.iter().any(|budget| budget.growing_topic().is_some());
     if rescue.iter().all(Step::is_wait) {
-        // Only the lasting fix can end a quota that must stay.
-        let step = producers::settle_quota(space).filter(|step| {
-            let is_kept =
-                matches!(step, Step::Manual(it) if matches!(it.on_volume(), Some(SpaceStep::KeepQuota { .. })));
-            !is_kept || rescue.is_empty() && remedies(&advice).next().is_none()
-        });
-        rescue.splice(0..0, step);
+        // Without a flood that the operator could stop, only the lasting fix can end a quota that must stay.
+        let awaits_advice = !has_flood && remedies(&advice).next().is_some();
+        let quota = producers::settle_quota(space);
+        let is_kept =
+            matches!(&quota, Some(Step::Manual(step)) if matches!(step.on_volume(), Some(SpaceStep::KeepQuota { .. })));
+        if !is_kept || rescue.is_empty() && !awaits_advice {
+            rescue.splice(0..0, quota);
+        }
     }
     let next = advice.into_iter().next();
     if let Some(Step::Manual(step)) = rescue.first()
         && step.has_code(SpaceStep::STOP_PRODUCERS)
         && matches!(next, Some(Step::Relieve(_)))
-        && space.budgets.iter().all(|budget| budget.growing_topic().is_none())
+        && !has_flood
     {
         // The route has no plan for ordinary growth, and the sooner the lasting one is applied, the shorter the stop.
         rescue.clear();

@@ -245,6 +245,9 @@ fn a_flood_remains_the_cause_while_its_limit_and_a_quota_hold_it() {
     let Step::Manual(step) = first else { panic!("{first:?}") };
     let Some(SpaceStep::KeepQuota { topics, .. }) = step.on_volume() else { panic!("{step:?}") };
     assert_eq!(*topics, ["t0".to_owned()].into());
+    scene.cluster.topics[0].surge.until = scene.cluster.now;
+    scene.cluster.run(120.0);
+    assert_eq!(scene.step(), Action::LiftQuota);
 }
 
 #[test]
