@@ -2,6 +2,7 @@
 //!
 //! A budget answers two questions for every caller: how much is missing, and how much may a move add?
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::plan::preflight::{SpaceNeed, freed_threshold};
@@ -41,6 +42,8 @@ pub(crate) struct VolumeBudget {
     pub(crate) reserved: u64,
     /// The bytes that a startup and its catch-up write before any new record. It is 0 for a served volume.
     pub(crate) startup: u64,
+    /// The part of that which each topic's followers fetch.
+    pub(crate) catch_ups: BTreeMap<String, u64>,
     /// The part of the catch-up that may be records which the leaders have deleted.
     pub(crate) doubtful: Option<DoubtfulCatchUp>,
     /// The bytes that the repairs before the start lack.
@@ -108,7 +111,7 @@ impl VolumeBudget {
     pub(crate) fn before_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Self {
         let budget = Self::of(pressure);
         match needs.iter().find(|need| need.dirs.iter().any(|dir| pressure.holds(dir))) {
-            Some(need) => Self { startup: need.needed(), free: need.free, ..budget },
+            Some(need) => Self { startup: need.needed(), catch_ups: need.catch_ups.clone(), free: need.free, ..budget },
             None => budget,
         }
     }
@@ -141,6 +144,12 @@ impl VolumeBudget {
     pub(crate) fn missing_until_limit(&self) -> u64 {
         let seconds = self.limit_seconds() + SHORT_REPAIR_SECONDS;
         self.startup.saturating_add(self.peak_bytes_per_second().saturating_mul(seconds)).saturating_sub(self.free)
+    }
+
+    /// Returns the bytes that a startup adds for good. A flood's limit deletes what that topic fetches.
+    pub(crate) fn lasting_startup(&self) -> u64 {
+        let Some(flood) = self.growing_topic() else { return self.startup };
+        self.catch_ups.iter().filter(|(topic, _)| *topic != flood).map(|(_, bytes)| bytes).sum()
     }
 
     fn peak_bytes_per_second(&self) -> u64 {

@@ -179,7 +179,7 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
     }
     let is_counted = outline.steps.iter().all(|step| step.uncounted().next().is_none());
     if by_topic.is_empty() && is_counted && outline.limits().any(PendingLimit::deletes_records) {
-        sentences.push("No stored record goes at once.".to_owned());
+        sentences.push("No record is deleted at once.".to_owned());
     }
     sentences.extend(limit_sentences(outline));
     let tone = match risk(outline) {
@@ -208,8 +208,10 @@ fn limit_sentences(outline: &Outline) -> Vec<String> {
         outline.limits().filter(|it| it.deletes_records()).map(|it| it.topic.clone()).collect();
     let shortest = outline.costs().flat_map(|cost| &cost.kept_seconds).min_by_key(|(_, seconds)| **seconds);
     if let Some((topic, seconds)) = shortest {
-        sentences
-            .push(format!("With its new limit, {topic} keeps only about {} of records.", rough_duration(*seconds)));
+        sentences.push(format!(
+            "With its new limit, {topic} keeps only about {}, and loses all older records.",
+            rough_duration(*seconds)
+        ));
     }
     if limited.len() > usize::from(shortest.is_some()) {
         sentences.push(format!("From then on, Kafka deletes what exceeds the new limit of {}.", names(&limited)));

@@ -197,6 +197,9 @@ pub(super) fn settle_quota(space: Space<'_>) -> Option<Step> {
             }
             None => pressure.projection.held_back_topics(),
         };
+        let delayed = pressure.projection.delayed_deletion(&topics);
+        // Without the quota, the producers first flush their backlog.
+        let may_overflow = delayed.after_writes + 2 * layout.written_until_check(index) >= budget.free;
         let step = if topics.is_empty() {
             continue;
         } else if age < QUOTA_EFFECT_SECONDS {
@@ -205,10 +208,11 @@ pub(super) fn settle_quota(space: Space<'_>) -> Option<Step> {
             SpaceStep::AwaitMove { dir }
         } else if peaks.get(index) > Some(&full_at(budget)) || budget.is_short(0) && budget.limit_due_in().is_none() {
             SpaceStep::KeepQuota { topics, dir }
-        } else if let Some(seconds) = budget.limit_due_in()
-            && 2 * layout.written_until_check(index) >= budget.free
-        {
-            SpaceStep::AwaitFreeing { dir, bytes: pressure.projection.deleted_at_check(), within_ms: seconds * 1000 }
+        } else if may_overflow && (budget.limit_due_in().is_some() || delayed.bytes > budget.headroom()) {
+            let writing_s = delayed.after_writes / budget.bytes_per_second.max(1);
+            let seconds = budget.limit_due_in().unwrap_or(budget.retention_delay_s()) + writing_s;
+            let bytes = pressure.projection.deleted_at_check().max(delayed.bytes);
+            SpaceStep::AwaitFreeing { dir, bytes, within_ms: seconds * 1000 }
         } else {
             continue;
         };

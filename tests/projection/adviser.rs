@@ -162,7 +162,11 @@ fn budget(view: View<'_>, pressure: &Pressure) -> VolumeBudget {
     if view.broker.volumes[volume].offline_since.is_some() {
         startup = startup.max(freed_threshold(pressure.space.total));
     }
-    VolumeBudget { startup, ..VolumeBudget::of(pressure) }
+    let mut budget = VolumeBudget { startup, ..VolumeBudget::of(pressure) };
+    for replica in view.replicas(volume) {
+        *budget.catch_ups.entry(topic_name(replica.id.topic)).or_default() += view.cluster.backlog(replica) as u64;
+    }
+    budget
 }
 
 fn problems(view: View<'_>, budgets: &[VolumeBudget]) -> Vec<Problem> {

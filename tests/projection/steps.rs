@@ -260,6 +260,19 @@ fn a_quota_stays_until_the_new_limit_has_freed_space() {
 }
 
 #[test]
+fn a_quota_stays_until_an_oversized_segment_is_gone() {
+    // The flood has written 600 MiB to its active segment, which only the smaller ones after it can push out.
+    let mut scene = Scene::new(&[(1.0, &[0.001, 0.001])]).surge(1.0, 600.0);
+    scene.cluster.brokers[0].timer = scene.cluster.now + 300.0;
+    assert!(matches!((scene.step(), scene.step()), (Action::SetQuota(_), Action::SetLimits(_))));
+    assert!(std::iter::repeat_with(|| scene.step()).take(500).any(|action| action == Action::LiftQuota));
+    assert!(scene.percent(0) < 50.0, "{}", scene.percent(0));
+    assert_eq!(scene.follow(), "");
+    scene.cluster.run(12.0 * HOUR);
+    assert_eq!(scene.cluster.brokers[0].failures, 0);
+}
+
+#[test]
 fn other_files_go_before_any_record() {
     for (kind, mib_per_s, steps) in [
         (FileKind::HeapDump, 0.0, "DeleteFile Start"),
@@ -330,6 +343,20 @@ fn a_limit_that_has_waited_follows_a_quota_if_it_would_be_late() {
     assert!(matches!(first_step(3_000.0, true), Step::SendLimits(_)));
     assert!(matches!(first_step(5_800.0, true), Step::SlowProducers { .. }));
     assert!(matches!(first_step(5_800.0, false), Step::SendLimits(_)));
+}
+
+#[test]
+fn a_limit_before_the_start_leaves_room_for_what_other_topics_fetch_again() {
+    let scene = Scene::new(&[(1000.0, &[100.0, 300.0])]).with_peer(3000.0).surge(30.0, 18_000.0);
+    let mut scene = scene.full(0.0, State::Stopped, &[]);
+    // A failed startup has emptied the quiet topic, and another program has taken that space.
+    let broker = &mut scene.cluster.brokers[0];
+    broker.replicas[1].log = Log::default();
+    broker.volumes[0].capacity = broker.used()[0];
+    let steps = scene.follow();
+    assert_eq!(steps.matches("SetLimits").count(), 1, "{steps}");
+    scene.cluster.run(12.0 * HOUR);
+    assert_eq!(scene.cluster.brokers[0].failures, 0, "{steps}");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use crate::check::report::{HostReport, Stage};
 use crate::check::verdict::{Impact, StartVerdict};
 use crate::dashboard::action::Action;
 use crate::dashboard::effect::{Effect, Effects, Target};
-use crate::dashboard::forms::next_step;
+use crate::dashboard::forms::{next_step, route};
 use crate::dashboard::panes::{segments, volumes};
 use crate::dashboard::state::State;
 use crate::dashboard::state::advice::Advice;
@@ -154,6 +154,7 @@ pub(super) fn on_report(
     let is_in_step = state.route_run().is_some_and(|active| active.phase.step().is_some());
     if outline.is_some() && !state.must_stop() && !is_in_step {
         state.view.route.outline = outline;
+        route::run::finish_if_settled(state, effects);
     }
     state.view.table.touch();
     next_step::update::on_advised(state, effects);

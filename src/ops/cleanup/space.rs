@@ -51,17 +51,22 @@ pub(super) fn followers(host: &Host, facts: &StartupFacts) -> Followers {
 /// Returns the space that each volume has, and needs for the startup and for catching up with the leaders that answered.
 pub(crate) fn space_needs(host: &Host, facts: &StartupFacts) -> Vec<SpaceNeed> {
     let followers = followers(host, facts);
-    let mut needs = SpaceNeed::of(facts, &|dir| {
-        let here = dir.logs().filter_map(|log| match &log.parsed {
-            DirName::Normal(partition) => followers.get(partition),
-            _ => None,
-        });
-        here.map(|it| it.catch_up).sum()
-    });
+    let mut needs = SpaceNeed::of(facts);
+    for dir in &facts.dirs {
+        let Some(need) = needs.iter_mut().find(|need| need.dirs.contains(&dir.path)) else { continue };
+        for log in dir.logs() {
+            if let DirName::Normal(partition) = &log.parsed
+                && let Some(follower) = followers.get(partition)
+            {
+                need.add_catch_up(&partition.topic, follower.catch_up);
+            }
+        }
+    }
     // With several volumes, it is unknown where Kafka creates a replica that is not on disk.
     if let ([only], Some(cluster)) = (needs.as_mut_slice(), host.cluster()) {
-        let absent = (cluster.leaders.iter()).filter(|(it, _)| !followers.contains_key(it));
-        only.catch_up += absent.map(|(_, it)| it.bytes).sum::<u64>();
+        for (partition, leader) in cluster.leaders.iter().filter(|(partition, _)| !followers.contains_key(partition)) {
+            only.add_catch_up(&partition.topic, leader.bytes);
+        }
     }
     for need in &mut needs {
         need.after_failures = need_after_failures(host, need).unwrap_or(0);

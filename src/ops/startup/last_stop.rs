@@ -247,7 +247,7 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
                 it.finding.severity > Severity::Routine
                     && matches!(it.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
             };
-            let volumes = SpaceNeed::of(facts, &|_| 0);
+            let volumes = SpaceNeed::of(facts);
             let is_full = volumes.iter().any(|it| is_still_full(host, it, since));
             // Some errors of a full volume name neither the volume nor the lack of space. A cleanup since then shows both.
             let is_unnamed = paths.is_empty() && has_room_for_logs(host);

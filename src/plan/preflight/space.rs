@@ -1,5 +1,6 @@
 //! Checks that each volume has the free inodes and blocks that startup needs.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::facts::{LogDirFacts, PartitionFacts, StartupFacts, VolumeFacts};
@@ -233,6 +234,8 @@ pub(crate) struct SpaceNeed {
     pub(crate) startup: u64,
     /// The bytes that the followers write until they have caught up, as far as their leaders have answered.
     pub(crate) catch_up: u64,
+    /// The same for each topic.
+    pub(crate) catch_ups: BTreeMap<String, u64>,
     /// The bytes that must be free, because Kafka has failed with less.
     pub(crate) after_failures: u64,
     /// The least that Kafka's own startup needs.
@@ -242,8 +245,8 @@ pub(crate) struct SpaceNeed {
 }
 
 impl SpaceNeed {
-    /// Returns the need of each writable volume. `catch_up` estimates that of one log dir.
-    pub(crate) fn of(facts: &StartupFacts, catch_up: &dyn Fn(&LogDirFacts) -> u64) -> Vec<Self> {
+    /// Returns the need of each writable volume, without any catch-up.
+    pub(crate) fn of(facts: &StartupFacts) -> Vec<Self> {
         let is_root = facts.user.as_ref().is_some_and(|user| user.uid == 0);
         let need = |of: OnVolume<'_>| {
             let (volume, dirs) = (of.volume, || of.dirs.iter().copied());
@@ -260,13 +263,19 @@ impl SpaceNeed {
                 mount_point: volume.mount_point.clone(),
                 free,
                 startup: logs.saturating_sub(unused).max(minimum) + SPARE_BLOCKS * volume.block,
-                catch_up: dirs().map(catch_up).sum(),
+                catch_up: 0,
+                catch_ups: BTreeMap::new(),
                 after_failures: 0,
                 minimum: if logs == 0 { 0 } else { minimum },
                 reserved: volume.free.saturating_sub(free),
             }
         };
         by_volume(facts).into_iter().map(need).collect()
+    }
+
+    pub(crate) fn add_catch_up(&mut self, topic: &str, bytes: u64) {
+        self.catch_up += bytes;
+        *self.catch_ups.entry(topic.to_owned()).or_default() += bytes;
     }
 
     pub(crate) fn needed(&self) -> u64 {
@@ -339,6 +348,6 @@ impl SpaceNeed {
 
 /// Compares the free blocks with the bytes that startup writes.
 pub(super) fn blocks(facts: &StartupFacts) -> Vec<Problem> {
-    let needs = SpaceNeed::of(facts, &|_| 0);
+    let needs = SpaceNeed::of(facts);
     needs.iter().filter_map(|it| it.problem(facts)).collect()
 }

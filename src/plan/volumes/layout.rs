@@ -185,13 +185,11 @@ impl Layout {
         }
     }
 
-    /// Adds the `bytes` that a startup and its catch-up write. A limit deletes the part that belongs to a flood.
-    pub(crate) fn add_startup(&mut self, volume: usize, bytes: u64, flood: Option<&str>) {
-        let Some(volume) = self.volumes.get_mut(volume) else { return };
-        let rates = volume.topic_rates();
-        let of_flood = flood.and_then(|topic| rates.get(topic)).copied().unwrap_or(0);
-        let flood_share = float(of_flood) / float(rates.values().sum::<u64>().max(1));
-        volume.used = volume.used.saturating_add(whole(float(bytes) * (1.0 - flood_share)));
+    /// Takes `bytes` for good.
+    pub(crate) fn occupy(&mut self, volume: usize, bytes: u64) {
+        if let Some(volume) = self.volumes.get_mut(volume) {
+            volume.used = volume.used.saturating_add(bytes);
+        }
     }
 
     /// Deletes stale files. The layout has already counted on Kafka to delete some of them.

@@ -1,6 +1,6 @@
 //! Projects the usage of a volume. The verdict, the time left, the amount to free and every preview read this curve.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::curve::Curve;
@@ -84,6 +84,14 @@ pub(crate) struct Projection {
 
 // No rate or age is NaN.
 impl Eq for Projection {}
+
+/// Space that a size limit frees late. Kafka deletes a segment only once the newer ones have reached the limit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct DelayedDeletion {
+    pub(crate) bytes: u64,
+    /// The bytes that the producers must write first.
+    pub(crate) after_writes: u64,
+}
 
 impl Projection {
     pub(crate) fn of(load: &VolumeLoad) -> Self {
@@ -223,6 +231,17 @@ impl Projection {
     /// Returns the bytes that the next retention check frees under the present limits.
     pub(crate) fn deleted_at_check(&self) -> u64 {
         whole(self.curve(&Change::default(), Reach::Proved).at(self.first_check()).deleted)
+    }
+
+    /// Returns what is still on disk of the deleted segments, and of the oversized ones of `topics`.
+    pub(crate) fn delayed_deletion(&self, topics: &BTreeSet<String>) -> DelayedDeletion {
+        let is_named = |source: &&Source| source.cause.topic().is_some_and(|topic| topics.contains(topic));
+        let mut all = DelayedDeletion { bytes: self.returning, after_writes: 0 };
+        for deletion in self.sources.iter().filter(is_named).flat_map(Source::delayed_deletions) {
+            all.bytes += deletion.bytes;
+            all.after_writes += deletion.after_writes;
+        }
+        all
     }
 
     /// Returns a time by which a curve shows the effect of new limits.

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::curve::Totals;
-use super::projection::BURST_DIVISOR;
+use super::projection::{BURST_DIVISOR, DelayedDeletion};
 use super::rate::{BRIEF_PAUSE, MIN_PAUSE, Rate, Reach};
 use super::samples::MAX_RECENT;
 use super::source_log::{Cleaning, Effects, Log, Moment, Segment};
@@ -178,12 +178,16 @@ impl Source {
         self.logs.iter().map(newer).fold(0.0, f64::max)
     }
 
-    /// Checks whether a segment on disk is clearly larger than `limits` allow a new one to become.
     pub(super) fn has_oversized_segment(&self, limits: SizeLimits) -> bool {
-        let most = 1.5 * float(limits.segment_bytes);
-        self.logs.iter().any(|log| {
-            let starts = std::iter::once(0.0).chain(log.segments.iter().map(|it| it.end));
-            log.segments.iter().zip(starts).any(|(segment, start)| segment.end - start > most)
+        self.logs.iter().any(|log| log.oversized_end(limits).is_some())
+    }
+
+    /// Returns what its size limit has yet to delete of oversized segments, in the logs that are being written.
+    pub(super) fn delayed_deletions(&self) -> impl Iterator<Item = DelayedDeletion> {
+        self.logs.iter().filter(|log| log.share > 0.0 && !log.is_blocked).filter_map(|log| {
+            let end = log.oversized_end(self.limits)?;
+            let after_writes = self.limits.bytes?.saturating_sub(whole(log.bytes() - end));
+            Some(DelayedDeletion { bytes: whole(end), after_writes })
         })
     }
 

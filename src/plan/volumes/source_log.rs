@@ -85,6 +85,14 @@ pub(super) struct Cleaning {
 }
 
 impl Log {
+    /// Returns the end of the newest segment that is clearly larger than `limits` allow a new one to become.
+    pub(super) fn oversized_end(&self, limits: SizeLimits) -> Option<f64> {
+        let most = 1.5 * float(limits.segment_bytes);
+        let starts = std::iter::once(0.0).chain(self.segments.iter().map(|segment| segment.end));
+        let oversized = self.segments.iter().zip(starts).filter(|(segment, start)| segment.end - start > most);
+        oversized.map(|(segment, _)| segment.end).last()
+    }
+
     pub(super) fn of(replica: &ReplicaLoad, limits: SizeLimits, share: f64, load: &VolumeLoad) -> Self {
         let mut last = Segment { end: 0.0, age: f64::MAX };
         let mut segments = Vec::with_capacity(replica.segments.len());

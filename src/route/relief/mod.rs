@@ -192,7 +192,7 @@ impl<'a> Planner<'a> {
             .collect();
         let mut layout = layout(space, horizon);
         for volume in &volumes {
-            layout.add_startup(volume.index, volume.budget.startup, volume.budget.growing_topic());
+            layout.occupy(volume.index, volume.budget.lasting_startup());
         }
         // A flood that pauses may come back. A lasting limit is worth that doubt only if there would then be no time.
         if horizon != Horizon::Lasting || !volumes.iter().any(|volume| volume.pressure.is_soon_full()) {

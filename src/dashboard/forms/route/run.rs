@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::open::{follow_preview, open};
 use super::state::{ActiveRun, Phase, Preview, RouteEvent, RouteTask, RunEnd, TakenStep};
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
+use crate::check::report::{BrokerState, Stage};
 use crate::check::step::NextStep;
 use crate::dashboard::effect::{Effect, Effects, Target};
 use crate::dashboard::forms::overlay::Overlay;
@@ -17,8 +18,8 @@ use crate::engine::JobOutcome;
 use crate::plan::{PendingLimit, RunRecord};
 use crate::present::facts::Presence;
 use crate::present::service::ServiceAction;
-use crate::route::consent::Consent;
-use crate::route::run::{Decision, Run, next_step};
+use crate::route::consent::{Consent, Excess};
+use crate::route::run::{Decision, Halt, Run, next_step};
 
 /// A running broker is checked again after this many ms, or after this many times what its last check took.
 const RECHECK_MS: i64 = 3_000;
@@ -67,6 +68,19 @@ pub(super) fn stop(state: &mut State, effects: &mut Effects) {
     let proposed: Vec<String> = limits.filter(|it| it.is_proposed).map(|it| it.topic.clone()).collect();
     effects.push(Effect::Route(RouteTask::ForgetLimits(proposed)));
     end(state, RunEnd::Stopped, effects);
+}
+
+/// Finishes a run that has stopped at its last limit, once another host has set that.
+pub(crate) fn finish_if_settled(state: &mut State, effects: &mut Effects) {
+    let report = state.world.logs.report();
+    let is_serving =
+        report.is_some_and(|report| report.broker == BrokerState::Running && report.stage == Stage::Complete);
+    let route = &mut state.view.route;
+    let awaits_limit = matches!(route.end, Some(RunEnd::Halted(Halt::Beyond(Excess::NotCounted(_)))));
+    if is_serving && awaits_limit && route.current().is_some_and(|outline| outline.steps.is_empty()) {
+        route.end = Some(RunEnd::Finished);
+        effects.push(Effect::Route(RouteTask::Save(None)));
+    }
 }
 
 /// Takes the next step if the run is between two.
