@@ -40,7 +40,7 @@ prepare_machine() {
   if [ "$(id -u)" != 0 ]; then
     echo "ci: some tests act for other users and fail without root. Run this script as root, or run cargo test." >&2
   fi
-  [ -x "${JAVA_HOME:-/nowhere}/bin/javac" ] || need javac default-jdk-headless
+  [ -x "${JAVA_HOME:-/nowhere}/bin/javac" ] || need javac openjdk-25-jdk-headless
   need mvn maven
   need unshare util-linux
   need ip iproute2

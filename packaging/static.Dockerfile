@@ -1,6 +1,6 @@
 # Builds the static binary and the kubectl plugin on any system that has Docker. The build context is the repository:
 #   docker build --file packaging/static.Dockerfile --output target/release-files .
-ARG BASE=docker.io/library/rust:1.95-bookworm
+ARG BASE=docker.io/library/rust:1.100-bookworm
 
 # The compiler runs natively, and cross-compiles if ARCH is not the workstation's architecture.
 FROM --platform=$BUILDPLATFORM ${BASE} AS build

@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: 90
     # The tests run as root, and make namespaces, loop devices and mounts. /tmp must not be the container's overlay.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-trixie
       options: --privileged --init
       volumes:
         - /dev:/dev
@@ -27,6 +27,10 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: astral-sh/setup-uv@v7
+        with:
+          python-version: "3.15"
+          activate-environment: true
       - uses: Swatinem/rust-cache@v2
       - run: .ci/run
 

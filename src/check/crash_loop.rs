@@ -317,7 +317,7 @@ fn advice(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
     if !lacks_memory(prospect.history) {
         return advice;
     }
-    let advice = advice.map(|advice| format!(". Otherwise, {advice}")).unwrap_or_default();
+    let advice = advice.map_or_default(|advice| format!(". Otherwise, {advice}"));
     Some(format!(
         "memory: the kernel killed a Java process for lack of memory. If that was this broker, raise {MORE_MEMORY}{advice}"
     ))

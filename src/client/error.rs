@@ -68,7 +68,7 @@ pub enum ClientError {
         ours: String,
     },
     /// The broker responded with an error code.
-    #[error("{what}: {code}{}", message.as_ref().map(|text| format!(": {text}")).unwrap_or_default())]
+    #[error("{what}: {code}{}", message.as_ref().map_or_default(|text| format!(": {text}")))]
     Refused {
         /// The operation and its subject, such as "deleting records of orders-0".
         what: String,

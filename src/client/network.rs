@@ -124,7 +124,7 @@ pub(crate) fn connect_blocking(host: &str, port: u16, timeout: Duration) -> io::
 
 /// Returns the socket addresses of a host and a port, or none if the name cannot be resolved.
 pub(crate) fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
-    path_to(host, port).map(|it| it.addresses).unwrap_or_default()
+    path_to(host, port).map_or_default(|it| it.addresses)
 }
 
 /// Connects to `host` without blocking the thread.

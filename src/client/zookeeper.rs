@@ -68,7 +68,7 @@ impl Ensemble {
         let reachable = self.reachable()?;
         // The client opens its own sockets, so its thread joins the network of the servers.
         let path = reachable.first().and_then(|it| network::path_to(&it.ip().to_string(), it.port()).ok());
-        let namespace = path.map(|it| it.namespace).unwrap_or_default();
+        let namespace = path.map_or_default(|it| it.namespace);
         let servers = reachable.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
         let read = || {
             let runtime = tokio::runtime::Builder::new_current_thread()

@@ -129,7 +129,7 @@ impl ImageFold {
 
     /// Returns the events since the last call, each with the offset of its record.
     pub(super) fn take_events(&mut self) -> Vec<(Offset, ReplayEvent)> {
-        self.trace.as_mut().map(ReplayTrace::take).unwrap_or_default()
+        self.trace.as_mut().map_or_default(ReplayTrace::take)
     }
 
     /// Returns whether a metadata transaction is open.

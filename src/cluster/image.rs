@@ -392,7 +392,7 @@ fn some_broker(id: i32) -> Option<i32> {
 }
 
 fn broker_resource(id: Option<i32>) -> String {
-    id.map(|id| id.to_string()).unwrap_or_default()
+    id.map_or_default(|id| id.to_string())
 }
 
 /// Returns an image of single-partition topics, given each topic's name and ISR.

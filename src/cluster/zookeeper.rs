@@ -44,7 +44,7 @@ impl MetadataImage {
             }
         }
         for (id, config) in &znodes.broker_configs {
-            let name = id.map(|id| id.to_string()).unwrap_or_default();
+            let name = id.map_or_default(|id| id.to_string());
             image.apply_znode(ResourceType::Broker, &name, config);
         }
         for (id, broker) in &znodes.brokers {

@@ -70,7 +70,7 @@ impl Volume {
             fs_type: mount.map_or("?", |mount| &mount.fs_type).to_owned(),
             read_only: mount.is_some_and(|mount| mount.read_only),
             rotational: rotational(&numbers).or_else(|| rotational_source(&source)),
-            options: mount.map(|mount| mount.options.clone()).unwrap_or_default(),
+            options: mount.map_or_default(|mount| mount.options.clone()),
             device_bytes: device_bytes(&numbers),
             source,
         })

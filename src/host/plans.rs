@@ -151,7 +151,7 @@ impl Host {
 
     /// Returns the part of the latest check's scan that a recovery need not repeat.
     pub(crate) fn stored_scan(&self) -> StoredScan {
-        lock(&self.reads.checked_with).as_deref().map(ScanStore::stored).unwrap_or_default()
+        lock(&self.reads.checked_with).as_deref().map_or_default(ScanStore::stored)
     }
 
     /// Starts a plan that is only reported, and never stored. It uses no stored scan.

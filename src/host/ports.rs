@@ -302,8 +302,7 @@ impl OwnController {
         }
         // Only an address of this host can be bound. Port 0 keeps the controller's port free.
         let is_local = |ip| network::try_bind((ip, 0)).is_ok();
-        let resolve =
-            |text: &str| Address::parse(text).map(|it| network::resolve(&it.host, it.port)).unwrap_or_default();
+        let resolve = |text: &str| Address::parse(text).map_or_default(|it| network::resolve(&it.host, it.port));
         self.bound.iter().any(|bound| {
             let wildcard = parse(bound).filter(|(ip, _)| ip.is_unspecified());
             resolve(address).iter().any(|it| match wildcard {

@@ -46,7 +46,7 @@ impl DiskReads {
     /// Works like [`Self::remembering`], and keeps `topics` if they include the metadata log.
     pub(super) fn starting_with(topics: &Arc<TopicSettings>) -> Self {
         let known = topics.inspected.as_ref().map(|_| Arc::clone(topics));
-        Self { topics: known.map(OnceLock::from).unwrap_or_default(), ..Self::remembering() }
+        Self { topics: known.map_or_default(OnceLock::from), ..Self::remembering() }
     }
 }
 

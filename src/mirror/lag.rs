@@ -237,7 +237,7 @@ fn partitions(facts: &Facts, flow: &Flow, topics: &[(String, TopicVerdict)]) -> 
 
 fn positions<'a>(facts: &'a Facts, flow: &Flow) -> Positions<'a> {
     let target = facts.clusters.get(&flow.name.target);
-    target.map(|it| it.positions_of(&flow.name.source)).unwrap_or_default()
+    target.map_or_default(|it| it.positions_of(&flow.name.source))
 }
 
 fn lag(facts: &Facts, flow: &Flow, positions: &Positions<'_>, topic: &str, partition: i32) -> PartitionLag {

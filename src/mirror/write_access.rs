@@ -38,7 +38,7 @@ pub(super) fn write_rights(facts: &Facts, flow: &Flow) -> WriteAccess {
         None => return WriteAccess::Unknown(source.clone()),
         Some(Acls::Rules(rules)) => rules,
     };
-    let topics = facts.clusters.get(source).map(ClusterFacts::topics).unwrap_or_default();
+    let topics = facts.clusters.get(source).map_or_default(ClusterFacts::topics);
     let mut missing: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for topic in topics {
         if flow.topic(topic).is_copied() != Some(true) || flow.policy.is_heartbeats(topic) {

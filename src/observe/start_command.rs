@@ -63,7 +63,7 @@ impl StartCommand {
         let class_path = (before.iter())
             .position(|it| matches!(it.as_str(), "-cp" | "-classpath" | "--class-path"))
             .and_then(|at| before.get(at + 1));
-        let mut jar_dirs = home.as_deref().map(jar_dirs_in).unwrap_or_default();
+        let mut jar_dirs = home.as_deref().map_or_default(jar_dirs_in);
         if let Some(class_path) = class_path.or(variables.get("CLASSPATH")) {
             jar_dirs.extend(dirs_of_class_path(class_path, &absolute));
         }

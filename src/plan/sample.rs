@@ -72,7 +72,7 @@ impl PartitionSample {
         if let Some(tail) = self.tail {
             (log.log_end_offset, log.active_since) = (Some(tail.log_end), tail.active_since);
         } else {
-            let least = self.segments.last().map(base).unwrap_or_default();
+            let least = self.segments.last().map_or_default(base);
             log.log_end_offset = log.log_end_offset.map(|known| known.max(least));
         }
         let Some(end) = log.log_end_offset else { return };

@@ -160,7 +160,7 @@ pub(crate) fn leader_text(sample: &ControllerSample) -> String {
 
 /// Returns the facts of the metadata log, each with its label, most important first.
 pub(crate) fn log_rows(log: &MetadataLogSample, now: Timestamp) -> Vec<(&'static str, String)> {
-    let written = log.last_record_at.map(|at| format!(", written {}", recent_age(at, now))).unwrap_or_default();
+    let written = log.last_record_at.map_or_default(|at| format!(", written {}", recent_age(at, now)));
     let files = |total: FileTotal, one, many| format!("{} in {}", bytes(total.bytes), plural(total.files, one, many));
     let snapshot = match log.snapshot_offset {
         // The storage tool writes the first one.

@@ -194,7 +194,7 @@ fn loss_line(outline: &Outline) -> Option<PlanLine> {
     } else if sentences.is_empty() {
         sentences.push("No step deletes a valid record.".to_owned());
     }
-    Some(line("Loses", tone, sentences.join(" "))).filter(|_| !outline.steps.is_empty())
+    (!outline.steps.is_empty()).then(|| line("Loses", tone, sentences.join(" ")))
 }
 
 /// Says how little the limited topics keep, and which limits the confirmation leaves open.

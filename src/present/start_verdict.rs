@@ -69,7 +69,7 @@ pub(crate) fn cause_statements(assessment: &Assessment) -> Vec<String> {
     let problem = assessment.problem.as_ref();
     let place = problem.and_then(subject).unwrap_or_default();
     let statement = match &assessment.cause {
-        StartCause::Failure => problem.map(failure_reason).unwrap_or_default(),
+        StartCause::Failure => problem.map_or_default(failure_reason),
         StartCause::Loss { places, has_valid_records } => loss_reason(places, *has_valid_records),
         StartCause::Unreadable => "the outcome is unknown, because krescue could not read some files".to_owned(),
         StartCause::Damage { more } => {

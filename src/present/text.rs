@@ -89,7 +89,7 @@ pub(crate) fn progress(percent: Option<u64>, seconds_left: Option<u64>) -> Strin
 /// Returns the time of day in `zone`: `14:02:31`.
 pub(crate) fn clock(at: Timestamp, zone: &TimeZone) -> String {
     jiff::Timestamp::from_millisecond(at.0)
-        .map_or_else(|_| UNKNOWN.to_owned(), |at| at.to_zoned(zone.clone()).strftime("%H:%M:%S").to_string())
+        .map_or_else(|_| UNKNOWN.to_owned(), |at| at.to_zoned_datetime(zone.clone()).strftime("%H:%M:%S").to_string())
 }
 
 /// A year of the Gregorian calendar in ms, on average.
@@ -103,7 +103,7 @@ pub(crate) fn date_time(at: Timestamp, zone: &TimeZone) -> String {
     }
     jiff::Timestamp::from_millisecond(at.0).map_or_else(
         |_| format!("year {}", 1970 + at.0 / YEAR_MS),
-        |at| at.to_zoned(zone.clone()).strftime("%Y-%m-%d %H:%M:%S").to_string(),
+        |at| at.to_zoned_datetime(zone.clone()).strftime("%Y-%m-%d %H:%M:%S").to_string(),
     )
 }
 

@@ -43,7 +43,7 @@ pub(crate) fn step() -> Option<&'static str> {
 
 /// Returns the next step for a topic that the cluster does not list. It is empty if the broker has no login to offer.
 pub(crate) fn step_for_hidden_topic() -> String {
-    step().map(|step| format!("ACLs may hide the topic from the anonymous user. {step}")).unwrap_or_default()
+    step().map_or_default(|step| format!("ACLs may hide the topic from the anonymous user. {step}"))
 }
 
 /// Returns the next step for a report, which may be stored and so must not repeat this run's arguments.

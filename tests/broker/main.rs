@@ -1,7 +1,7 @@
 //! Tests against real Kafka brokers. Kafka and krescue recover the same log dirs, and the results must be equal.
 //!
 //! Run them with `cargo test --test broker`. Kafka's jars are downloaded from Maven Central into
-//! `target/kafka/VERSION`. Java 17 and `mvn` are required; without them every test fails with a message that says so.
+//! `target/kafka/VERSION`. Java 25 and `mvn` are required; without them every test fails with a message that says so.
 //!
 //! | Variable | Meaning |
 //! |---|---|
@@ -13,14 +13,6 @@
 //! | `KRESCUE_FRESH` | If set, `partial_plans` and `kills` crash a new broker instead of using `tests/golden/crashed`. |
 //! | `KRESCUE_BINARY` | The binary for `recovery_equivalence`, `compaction`, the drills and the tests with systemd, such as an installed one. |
 //! | `KRESCUE_KEEP` | If set, the files of a successful run are kept too. |
-
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::print_stderr,
-    reason = "a test fails by panicking, and tells what it counted"
-)]
 
 mod active_segments;
 mod announced;

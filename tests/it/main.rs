@@ -1,5 +1,4 @@
 //! The integration tests, in one binary.
-#![expect(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
 mod advice;
 mod architecture;

@@ -162,6 +162,6 @@ pub(crate) fn aborted(batches: &[Batch]) -> BTreeMap<i64, Option<bool>> {
 
 /// Returns the producer, the first and the last offset of each entry of a `.txnindex`.
 pub(crate) fn txn_entries(bytes: &[u8]) -> impl Iterator<Item = [i64; 3]> {
-    let entries = bytes.chunks_exact(34);
+    let entries = bytes.as_chunks::<34>().0.iter();
     entries.map(|it| [2, 10, 18].map(|at| number(it, at, 8)))
 }

@@ -2,7 +2,6 @@
 //!
 //! The judge knows each log before its damage, and reads logs with code of its own. `KRESCUE_ROUNDS` is the number of
 //! damages, and `KRESCUE_SEED` the first seed.
-#![expect(clippy::unwrap_used, clippy::panic, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
 mod checks;
 mod corpus;

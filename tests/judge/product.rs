@@ -72,8 +72,8 @@ impl Choices {
             let batches = &partition.batches;
             // The cleaner can have dropped the first batch, which a snapshot still names.
             let snapshots = log::of_kind(&partition.files, "snapshot");
-            let mut entries = snapshots.iter().flat_map(|it| it.1[10..].chunks_exact(46));
-            let listed = entries.find(|it| log::number(it, 38, 8) == *first);
+            let mut entries = snapshots.iter().flat_map(|it| it.1[10..].as_chunks::<46>().0);
+            let listed = entries.find(|it| log::number(*it, 38, 8) == *first);
             let batch = batches.iter().find(|it| it.base == *first);
             let Some(producer) = (batch.map(|it| it.producer)).or(listed.map(|it| log::number(it, 0, 8))) else {
                 return false;

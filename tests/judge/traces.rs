@@ -96,9 +96,9 @@ fn offsets(partition: &Partition, files: &Files, batches: &[Batch], check: Check
 
 fn indexes(files: &Files, batches: &[Batch], check: Check<'_>) {
     let ending = |segment: i64, last: i64| batches.iter().find(|it| (it.segment, it.last) == (segment, last));
-    let is_used = |entry: &&[u8]| entry.iter().any(|it| *it != 0);
+    let is_used = |entry: &[u8]| entry.iter().any(|it| *it != 0);
     for (base, bytes) in of_kind(files, "index") {
-        for entry in bytes.chunks_exact(8).filter(is_used) {
+        for entry in bytes.as_chunks::<8>().0.iter().filter(|it| is_used(*it)) {
             let (last, position) = (base + number(entry, 0, 4), number(entry, 4, 4));
             let position = usize::try_from(position).unwrap();
             let starts = batches.iter().any(|it| (it.segment, it.position) == (base, position));
@@ -107,7 +107,7 @@ fn indexes(files: &Files, batches: &[Batch], check: Check<'_>) {
         }
     }
     for (base, bytes) in of_kind(files, "timeindex") {
-        for entry in bytes.chunks_exact(12).filter(is_used) {
+        for entry in bytes.as_chunks::<12>().0.iter().filter(|it| is_used(*it)) {
             let last = base + number(entry, 8, 4);
             let is_named = ending(base, last).is_some_and(|it| it.max_time == number(entry, 0, 8));
             check(is_named, "the time index", last);
@@ -134,7 +134,7 @@ fn producers(partition: &Partition, files: &Files, batches: &[Batch], check: Che
         check(outcome.is_some(), "a transaction without an end", base);
     }
     for (end, bytes) in of_kind(files, "snapshot") {
-        for entry in bytes[10..].chunks_exact(46) {
+        for entry in bytes[10..].as_chunks::<46>().0 {
             let (producer, last) = (number(entry, 0, 8), number(entry, 14, 8));
             let own = || batches.iter().filter(|it| it.producer == producer);
             let state = (number(entry, 8, 2), number(entry, 10, 4));

@@ -43,7 +43,7 @@ pub(super) fn without_problems(facts: &HealthFacts<'_>) -> HealthCause {
     if let Some(gap) = host_gap(facts) {
         return gap;
     }
-    let out_of_reach = facts.sources.as_ref().map(CheckSources::out_of_reach).unwrap_or_default();
+    let out_of_reach = facts.sources.as_ref().map_or_default(CheckSources::out_of_reach);
     HealthCause::InSync { partitions, only_here: Some(answer.sums.only_here), out_of_reach }
 }
 

@@ -151,7 +151,7 @@ fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
     }
     if !positionals.is_empty() {
         let end = escaped.iter().position(|word| word.prefix.is_empty() && word.text == "--");
-        let after = end.map(|end| escaped.split_off(end)).unwrap_or_default();
+        let after = end.map_or_default(|end| escaped.split_off(end));
         escaped.push(Word { prefix: OsString::new(), text: "--".into(), value_of: None, command: "", depth: 0 });
         escaped.extend(positionals.into_iter().chain(after.into_iter().skip(1)));
     }

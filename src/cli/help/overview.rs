@@ -80,7 +80,7 @@ pub(super) fn global_options(root: &Command) -> StyledStr {
 }
 
 fn plain(text: Option<&StyledStr>) -> String {
-    text.map(ToString::to_string).unwrap_or_default()
+    text.map_or_default(ToString::to_string)
 }
 
 fn row(name: &str, width: usize, text: &str) -> String {

@@ -168,7 +168,7 @@ fn unbreakable_pieces(line: &str) -> Vec<String> {
                 last.push_str(word);
             }
             _ => {
-                let following = words.peek().map(|word| plain(word)).unwrap_or_default();
+                let following = words.peek().map_or_default(|word| plain(word));
                 in_command = starts_command(&text, &following);
                 pieces.push(word.to_owned());
             }

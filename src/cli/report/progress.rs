@@ -118,20 +118,15 @@ fn line_of(progress: &Progress, elapsed: Duration) -> ProgressLine {
 fn text_of(progress: &Progress, line: &ProgressLine, now: Timestamp, zone: &TimeZone) -> String {
     match progress.phase {
         Phase::Scanning if line.bytes_total > 0 => {
-            let rate_text = line
-                .bytes_per_s
-                .zip(seconds_left(line))
-                .map(|(per_second, left)| {
-                    let end =
-                        i64::try_from(left).map_or(i64::MAX, |left| left.saturating_mul(1000)).saturating_add(now.0);
-                    format!(
-                        ", about {} left (until {}), {}",
-                        duration(left),
-                        clock_text(Timestamp(end), zone),
-                        rate(per_second)
-                    )
-                })
-                .unwrap_or_default();
+            let rate_text = line.bytes_per_s.zip(seconds_left(line)).map_or_default(|(per_second, left)| {
+                let end = i64::try_from(left).map_or(i64::MAX, |left| left.saturating_mul(1000)).saturating_add(now.0);
+                format!(
+                    ", about {} left (until {}), {}",
+                    duration(left),
+                    clock_text(Timestamp(end), zone),
+                    rate(per_second)
+                )
+            });
             format!(
                 "Reading {}{rate_text}, {} of {}",
                 bytes_of(line.bytes_done, line.bytes_total),

@@ -134,7 +134,7 @@ impl StartupText {
                     continue;
                 }
             }
-            let partition = event.partition.map(|name| format!("{name}: ")).unwrap_or_default();
+            let partition = event.partition.map_or_default(|name| format!("{name}: "));
             let code = dim(format!("[{}]", event.code));
             labelled(out, style.paint(label), format!("{partition}{} {code}", sentence(&event.text)))?;
             let is_due = (trouble.is_loss() || urgent.is_some()) && !event.next.is_empty();
@@ -153,7 +153,7 @@ impl StartupText {
     /// Prints the crash loop, the predicted kill and the advice when they first appear or change.
     fn forecast(&mut self, out: &mut dyn Write, report: &BootReport) -> io::Result<()> {
         let history = self.history.as_ref();
-        let now = history.map(|it| forecast_report(report, it, None)).unwrap_or_default();
+        let now = history.map_or_default(|it| forecast_report(report, it, None));
         let before = &self.forecast;
         if let (Some(text), None, None) = (&now.crash_loop, &before.crash_loop, self.has_step) {
             labelled(out, output::danger("Warning"), sentence(text))?;

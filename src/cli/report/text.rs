@@ -28,7 +28,7 @@ impl<'a> TextReport<'a> {
 impl Report for TextReport<'_> {
     fn run(&mut self, run: &RunLine) -> io::Result<()> {
         let broker = run.node_id.map_or_else(|| "unknown id".to_owned(), |id| id.to_string());
-        let process = run.pid.map(|pid| format!(" (process {pid})")).unwrap_or_default();
+        let process = run.pid.map_or_default(|pid| format!(" (process {pid})"));
         detail(self.out, format!("Broker: {broker} on {}, state {}{process}", run.host, run.broker))?;
         detail(self.out, format!("Kafka version: {} ({})", run.kafka_version, run.version_source))?;
         let config = match &run.config {

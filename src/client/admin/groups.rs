@@ -158,7 +158,7 @@ impl Client {
         let ids: Vec<_> = groups.keys().map(|id| GroupId(text(id))).collect();
         let classic =
             self.ask(Recipient::Broker(broker), |_| DescribeGroupsRequest::default().with_groups(ids.clone()));
-        for group in classic.await.map(|(response, _)| response.groups).unwrap_or_default() {
+        for group in classic.await.map_or_default(|(response, _)| response.groups) {
             // During a rebalance, the members have no metadata.
             let topics: Option<Vec<_>> =
                 group.members.iter().map(|it| subscribed_topics(&it.member_metadata)).collect();

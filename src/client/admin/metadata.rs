@@ -167,7 +167,7 @@ impl Client {
             let (response, _) = self.ask(Recipient::Any, build).await?;
             let before = found.len();
             for topic in response.topics {
-                let name = topic.name.map(|name| name.to_string()).unwrap_or_default();
+                let name = topic.name.map_or_default(|name| name.to_string());
                 for partition in topic.partitions {
                     let eligible = partition.eligible_leader_replicas.unwrap_or_default();
                     let key = TopicPartition::new(name.clone(), partition.partition_index);
@@ -209,7 +209,7 @@ fn convert(response: MetadataResponse) -> ClusterMetadata {
         ..ClusterMetadata::default()
     };
     for topic in response.topics {
-        let name = topic.name.map(|name| name.to_string()).unwrap_or_default();
+        let name = topic.name.map_or_default(|name| name.to_string());
         let id = Uuid(topic.topic_id.into_bytes());
         if id != Uuid::ZERO {
             metadata.topic_ids.insert(name.clone(), id);

@@ -97,7 +97,7 @@ impl Client {
             });
         };
         check_error_code(partition.error_code, partition.error_message.as_deref(), what)?;
-        let time = |ms: i64| Some(Timestamp(ms)).filter(|_| version >= 1 && ms >= 0);
+        let time = |ms: i64| (version >= 1 && ms >= 0).then_some(Timestamp(ms));
         let replicas = |list: Vec<kafka_protocol::messages::describe_quorum_response::ReplicaState>| {
             let replica = |state: kafka_protocol::messages::describe_quorum_response::ReplicaState| QuorumReplica {
                 id: state.replica_id.0,

@@ -185,7 +185,7 @@ fn time(element: Element<'_>) -> Option<Timestamp> {
     };
     let time = jiff::civil::DateTime::strptime("%Y%m%d%H%M%SZ", format!("{century}{digits}")).ok()?;
     // The last day of the year 9999 means "never expires", and is past the largest timestamp.
-    Some(Offset::UTC.to_timestamp(time).unwrap_or(Timestamp::MAX)).filter(|_| time.year() >= 0)
+    (time.year() >= 0).then(|| Offset::UTC.to_timestamp(time).unwrap_or(Timestamp::MAX))
 }
 
 #[cfg(test)]

@@ -156,7 +156,7 @@ impl Kerberos {
             }
         }
         let user = self.principal.as_deref().map(shown);
-        let user = user.map(|name| format!(" as {name}")).unwrap_or_default();
+        let user = user.map_or_default(|name| format!(" as {name}"));
         Err(format!("cannot get a ticket for {}{user} {}", shown(&target), causes.join("; ")))
     }
 }

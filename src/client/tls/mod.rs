@@ -11,7 +11,6 @@ mod verify;
 use std::io;
 use std::sync::Arc;
 
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::{self, AlertDescription, CertificateError};
 
@@ -31,7 +30,8 @@ pub(super) fn rustls_config(
     config: &TlsConfig,
     options: &TlsOptions,
 ) -> Result<(Arc<rustls::ClientConfig>, Option<String>), ClientError> {
-    let provider = Arc::new(default_provider());
+    #[expect(deprecated, reason = "ring has no post-quantum key exchange, and neither has a broker on Java 25")]
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
     let source = config.trust.as_ref().map(|content| StoreSource {
         prefix: TRUST_STORE,
         content,

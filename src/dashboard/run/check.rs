@@ -106,7 +106,7 @@ impl Dashboard {
         let is_for_route = !is_wanted && self.has_route_left(&host);
         // The problems of the next startup are listed only on request.
         (self.check.listing, self.check.listed_problems) = (if is_for_route { Vec::new() } else { listing }, None);
-        self.check.due = Some(host).filter(|_| (is_wanted || is_for_route) && !self.is_check_scanning());
+        self.check.due = ((is_wanted || is_for_route) && !self.is_check_scanning()).then_some(host);
         self.start_due_check();
     }
 

@@ -425,7 +425,7 @@ impl Dashboard {
         self.poll_sampling();
         workers::log_view::flush();
         self.poll_scan();
-        for event in self.job.as_mut().map(WatchedJob::poll).unwrap_or_default() {
+        for event in self.job.as_mut().map_or_default(WatchedJob::poll) {
             self.update(event);
         }
         self.start_due_check();

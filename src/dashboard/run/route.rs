@@ -101,7 +101,7 @@ impl Dashboard {
     }
 
     fn run_dirs(&self) -> Vec<PathBuf> {
-        self.candidates.get(self.chosen).map(|it| it.broker.log_dirs.value.clone()).unwrap_or_default()
+        self.candidates.get(self.chosen).map_or_default(|it| it.broker.log_dirs.value.clone())
     }
 
     /// A session may have left a full state dir. The next dashboard looks there first, so the record goes to both.

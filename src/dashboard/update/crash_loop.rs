@@ -120,7 +120,7 @@ fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
     if world.presence() == Some(&Presence::Down) {
         let is_cured = known.is_forbidden && logs.start_verdict().is_some_and(|it| it != StartVerdict::DoNotStart);
         let has_step = logs.advice().is_some();
-        return Some(known).filter(|_| !(has_step && (is_quiet || is_cured)));
+        return if has_step && (is_quiet || is_cured) { None } else { Some(known) };
     }
     let may_succeed = known.is_forbidden && logs.startup_check().is_some_and(|check| check.hazards.is_empty());
     if world.booting().is_some() && may_succeed {
@@ -129,5 +129,5 @@ fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
     if crate::dashboard::verdict::host::is_before_serving(state) {
         return Some(CrashLoop { seen_at: state.now, ..known });
     }
-    Some(known).filter(|_| !is_quiet)
+    (!is_quiet).then_some(known)
 }

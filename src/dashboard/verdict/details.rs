@@ -25,7 +25,7 @@ pub(crate) fn details(state: &State) -> Overlay {
             lines.extend([String::new(), "# Problems".to_owned()]);
         }
         lines.extend(problems.into_iter().map(|it| {
-            let place = subject(it).map(|name| format!("{name}: ")).unwrap_or_default();
+            let place = subject(it).map_or_default(|name| format!("{name}: "));
             format!("{place}{}", finding_sentence(it.finding.statement()))
         }));
     }

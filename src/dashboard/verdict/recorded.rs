@@ -70,6 +70,6 @@ fn of_rows(state: &State) -> HostVerdict {
 /// Without the preflight rules, the measured space decides.
 fn full_volume(world: &World) -> Option<String> {
     let row = world.volumes.as_ref()?.report.rows.iter().find(|row| row.is_exhausted())?;
-    let free = row.facts.space.map(|space| format!(" ({} free)", bytes(space.free))).unwrap_or_default();
+    let free = row.facts.space.map_or_default(|space| format!(" ({} free)", bytes(space.free)));
     Some(format!("{} is full{free}. Kafka needs free space to start.", dir_label(world, &row.facts.dir)))
 }

@@ -255,7 +255,7 @@ impl<'a> PartitionApply<'a> {
             let (action, before, after) = action_lengths(&step.action);
             let kept = self.backups.remove(&number);
             tracing::debug!(target: "engine", number, action, file = ?step.file, before, after, "Applied a step");
-            let (sha256, backup) = kept.map(|kept| (kept.sha256, kept.path)).unwrap_or_default();
+            let (sha256, backup) = kept.map_or_default(|kept| (kept.sha256, kept.path));
             self.audit_record.add(step, sha256, backup);
             shared.context.count_step();
             shared.context.emit(JobEvent::Step {

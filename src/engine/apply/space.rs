@@ -308,7 +308,7 @@ fn copies(log: &PartitionPlan) -> impl Iterator<Item = (PathBuf, u64)> {
         StepAction::CopyOut { to, allocated, .. } => {
             let copy = to.join(&step.file);
             let is_there = copy.exists() || with_suffix(&copy, TEMP_SUFFIX).exists();
-            Some((to.parent()?.to_owned(), *allocated)).filter(|_| !is_there)
+            (!is_there).then_some((to.parent()?.to_owned(), *allocated))
         }
         _ => None,
     })

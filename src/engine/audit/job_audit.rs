@@ -64,7 +64,7 @@ impl<'a> Audit<'a> {
 
     /// Records the steps applied to a partition, which may be only some of its plan.
     pub(in crate::engine) fn log(&self, act: &PartitionAudit<'_>) -> Result<(), DiskError> {
-        let lost = act.plan.verdict.salvage().map(Salvage::lost_offsets).unwrap_or_default();
+        let lost = act.plan.verdict.salvage().map_or_default(Salvage::lost_offsets);
         self.append(AuditAction::Log {
             dir: act.dir.to_owned(),
             partition: act.plan.dir_name.clone(),

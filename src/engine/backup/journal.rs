@@ -354,11 +354,11 @@ pub(in crate::engine) fn journal_path(state_dir: &Path, hash: &str) -> PathBuf {
 pub(in crate::engine) fn end_torn_line(file: &mut File) -> std::io::Result<()> {
     use std::os::unix::fs::FileExt as _;
     let len = file.metadata()?.len();
-    let mut last = [b'\n'];
+    let mut last = *b"\n";
     if len > 0 {
         file.read_exact_at(&mut last, len - 1)?;
     }
-    if last != [b'\n'] {
+    if last != *b"\n" {
         file.write_all(b" \n")?;
     }
     Ok(())

@@ -73,8 +73,7 @@ impl ExportCheckpoints {
         let [log_start, high_watermark, recovery_point, cleaner] =
             [LOG_START_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT, CLEANER_CHECKPOINT].map(read);
         let superseded = LogDirListing::read(storage, log_dir)
-            .map(|it| superseded_watermarks(storage, &it, &recovery_point, &BTreeMap::new()))
-            .unwrap_or_default();
+            .map_or_default(|it| superseded_watermarks(storage, &it, &recovery_point, &BTreeMap::new()));
         Self { log_start, high_watermark, recovery_point, cleaner, superseded }
     }
 }

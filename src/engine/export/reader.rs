@@ -348,7 +348,7 @@ impl<'a> Reader<'a> {
                 && !range.starts_foreign()
                 && (!range.is_dense || range.resume_offset.is_none_or(|at| at == it.next_offset()))
         });
-        let first_offset = Some(range.first_offset).filter(|_| piece.has_start() || range.position > 0);
+        let first_offset = (piece.has_start() || range.position > 0).then_some(range.first_offset);
         self.next_offset = range.resume_offset;
         let reason = if is_torn && is_readable { SkipReason::TornTail } else { SkipReason::Corrupt };
         let has_intact = range.doubt.is_some() || range.last_intact.is_some() || range.defect != Defect::Invalid;

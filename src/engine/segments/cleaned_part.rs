@@ -81,7 +81,7 @@ pub(crate) fn read_kept_share(
         older: files.range(&older, start, middle)?,
         newer: files.range(&newer, middle, end)?,
         newest: files.range(&[newest], newest.base_offset, end)?,
-        dirty: files.range(dirty, end, end).map(|range| range.sample).unwrap_or_default(),
+        dirty: files.range(dirty, end, end).map_or_default(|range| range.sample),
     }))
 }
 

@@ -30,7 +30,7 @@ fn facts_of(dir: &Path, volume: Option<&Volume>, held: &[DeletedOpenFile]) -> Vo
         mount_point: volume.map(|volume| volume.mount_point.clone()),
         fs_type: volume.map(|volume| volume.fs_type.clone()),
         source: volume.map(|volume| volume.source.clone()),
-        options: volume.map(|volume| volume.options.clone()).unwrap_or_default(),
+        options: volume.map_or_default(|volume| volume.options.clone()),
         space: VolumeSpace::of(dir).ok().map(|space| SpaceFacts {
             total: space.total,
             free: space.free_user,

@@ -9,9 +9,9 @@ use crate::format::metadata_record::frame::MetadataRecord;
 use crate::terms::{LeaderEpoch, Uuid};
 
 /// A list of broker ids. Up to four are stored inline, because a metadata image can have millions of partitions.
-pub(crate) type BrokerIds = SmallVec<[i32; 4]>;
+pub(crate) type BrokerIds = SmallVec<i32, 4>;
 /// The ids of the log dirs of a partition's replicas.
-pub(crate) type DirectoryIds = SmallVec<[Uuid; 3]>;
+pub(crate) type DirectoryIds = SmallVec<Uuid, 3>;
 
 /// The type of resource that a config belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

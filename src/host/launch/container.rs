@@ -170,8 +170,7 @@ impl Launch {
 
     /// Keeps root from following the links in the volumes that have the log dirs of `broker`.
     pub(super) fn distrust_links(&self, broker: &BrokerConfig) {
-        let places =
-            self.container.as_ref().filter(|_| self.pod.is_none()).map(ContainerFiles::places).unwrap_or_default();
+        let places = self.container.as_ref().filter(|_| self.pod.is_none()).map_or_default(ContainerFiles::places);
         let is_volume =
             |dir: &Path| dir.ends_with("_data") && dir.ancestors().nth(2).is_some_and(|it| it.ends_with("volumes"));
         let dirs = broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|it| &it.value));

@@ -182,7 +182,7 @@ impl Launch {
     /// Returns how the broker sees this host.
     pub(crate) fn view(&self) -> BrokerView {
         BrokerView {
-            mounts: self.own_files().map(ContainerFiles::places).unwrap_or_default(),
+            mounts: self.own_files().map_or_default(ContainerFiles::places),
             settings_prefix: self.settings_prefix(),
         }
     }

@@ -88,7 +88,9 @@ impl Pod {
         }
         let log = self.server_log();
         let written = last_output_time(&log).and_then(|it| jiff::Timestamp::from_millisecond(it.0).ok());
-        if let Some(Err(error)) = written.map(|it| files::edit(&log)?.set_modified(it.into())) {
+        if let Some(time) = written.and_then(|it| it.try_into().ok())
+            && let Err(error) = files::edit(&log).and_then(|file| file.set_modified(time))
+        {
             tracing::debug!(target: "process", %error, "Cannot set the time of the log's copy.");
         }
     }

@@ -74,7 +74,7 @@ pub(crate) fn text<'a>(json: &'a Value, pointer: &str) -> Option<&'a str> {
 /// Returns the array at a JSON pointer. A missing array is empty.
 pub(crate) fn items<'a>(json: &'a Value, pointer: &str) -> &'a [Value] {
     let array = json.pointer(pointer).and_then(Value::as_array);
-    array.map(Vec::as_slice).unwrap_or_default()
+    array.map_or_default(Vec::as_slice)
 }
 
 pub(crate) fn mount_path(mount: &Value) -> &Path {

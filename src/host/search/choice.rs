@@ -74,7 +74,7 @@ pub(super) fn choices(candidates: &[Candidate]) -> Vec<String> {
             (None, None) => format!("--log-dirs {}", shell::quote(candidate.label())),
         };
         let role = node_noun(&candidate.broker);
-        let node = own.id.map(|id| format!("{role} {id}, ")).unwrap_or_default();
+        let node = own.id.map_or_default(|id| format!("{role} {id}, "));
         let state = if candidate.was_used() { "" } else { ", new or not mounted" };
         lines.push(format!("{option}  ({node}{}; log dirs: {}{state})", candidate.found_by, candidate.log_dirs_text()));
     }

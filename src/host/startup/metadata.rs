@@ -32,7 +32,7 @@ pub(crate) fn metadata_log_facts(host: &Host, facts: &StartupFacts, while_runnin
         quorum: quorum_config(&host.candidate.broker),
         is_release_certain: is_release_certain(host),
         installed: installed(host),
-        bootstrap: home.map(|home| read_bootstrap_file(host.disk(), home)).unwrap_or_default(),
+        bootstrap: home.map_or_default(|home| read_bootstrap_file(host.disk(), home)),
         contents: home.map_or(LogContents::Absent, |home| contents(host, &home.join(METADATA_LOG_DIR), while_running)),
     }
 }

@@ -16,7 +16,7 @@ pub(super) fn find_failures(node: &Node, depth: usize, found: &mut Vec<(usize, S
         }
         return;
     };
-    let tasks = node.get("tasks").map(Node::children).unwrap_or_default();
+    let tasks = node.get("tasks").map_or_default(Node::children);
     for part in [connector].into_iter().chain(tasks) {
         if part.text_of("state") == Some("FAILED") {
             let status = StatusFact {

@@ -23,7 +23,7 @@ pub(super) fn mirror_maker(spec: &Node, found: &mut Found) -> Result<(), Connect
     found.is_complete = true;
     found.has_worker_settings = true;
     found.version = spec.text_of("version").and_then(|text| text.parse().ok());
-    for mirror in spec.get("mirrors").map(Node::children).unwrap_or_default() {
+    for mirror in spec.get("mirrors").map_or_default(Node::children) {
         let mut common = Config::new();
         for (role, inline) in [("source", mirror.get("source")), ("target", spec.get("target"))] {
             let cluster = inline.map_or_else(|| named_cluster(spec, mirror, role), Ok)?;
@@ -50,7 +50,7 @@ pub(super) fn mirror_maker(spec: &Node, found: &mut Found) -> Result<(), Connect
 
 /// Returns the settings of a `KafkaConnector` or of a connector in a mirror.
 pub(super) fn connector_settings(spec: &Node) -> Config {
-    let mut config = spec.get("config").map(config_of).unwrap_or_default();
+    let mut config = spec.get("config").map_or_default(config_of);
     put(&mut config, "tasks.max", spec.get("tasksMax"));
     put(&mut config, "connector.class", spec.get("class"));
     config
@@ -60,7 +60,7 @@ fn named_cluster<'a>(spec: &'a Node, mirror: &Node, role: &str) -> Result<&'a No
     let field = format!("{role}Cluster");
     let alias = mirror.text_of(&field);
     let alias = alias.ok_or_else(|| ConnectFileError::new(mirror.line, format!("this mirror has no {field}")))?;
-    let mut clusters = spec.get("clusters").map(Node::children).unwrap_or_default().into_iter();
+    let mut clusters = spec.get("clusters").map_or_default(Node::children).into_iter();
     clusters.find(|cluster| cluster.text_of("alias") == Some(alias)).ok_or_else(|| {
         let line = mirror.get(&field).map_or(mirror.line, |node| node.line);
         ConnectFileError::new(line, format!("spec.clusters has no cluster with the alias {alias:?}"))
@@ -85,6 +85,6 @@ fn cluster_settings(cluster: &Node) -> Config {
     };
     config.insert("security.protocol".to_owned(), (protocol.to_owned(), cluster.line));
     config.extend(mechanism.map(|name| ("sasl.mechanism".to_owned(), (name, cluster.line))));
-    config.extend(cluster.get("config").map(config_of).unwrap_or_default());
+    config.extend(cluster.get("config").map_or_default(config_of));
     config
 }

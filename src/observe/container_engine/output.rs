@@ -105,6 +105,6 @@ impl OutputCopy {
         }
         self.file.write_all(new.as_bytes()).ok()?;
         // Readers take the mtime for the time of the last line.
-        self.file.set_modified(self.last_line?.into()).ok()
+        self.file.set_modified(self.last_line?.try_into().ok()?).ok()
     }
 }

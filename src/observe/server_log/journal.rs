@@ -23,7 +23,7 @@ pub(crate) fn entries(filters: &[&str]) -> Vec<Value> {
         .stdin(Stdio::null())
         .stderr(Stdio::null())
         .output();
-    let text = output.map(|it| it.stdout).unwrap_or_default();
+    let text = output.map_or_default(|it| it.stdout);
     let lines = text.split(|byte| *byte == b'\n');
     lines.filter_map(|it| serde_json::from_slice(it).ok()).collect()
 }

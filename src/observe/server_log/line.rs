@@ -85,7 +85,7 @@ impl LineTime {
 impl fmt::Display for LineTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = jiff::Timestamp::from_millisecond(self.0).unwrap_or_default();
-        let time: DateTime = time.to_zoned(jiff::tz::TimeZone::UTC).datetime();
+        let time: DateTime = time.to_zoned_datetime(jiff::tz::TimeZone::UTC).datetime();
         write!(f, "{}", time.strftime("%Y-%m-%d %H:%M:%S,%3f"))
     }
 }

@@ -261,7 +261,7 @@ impl Symptoms {
             .errors
             .iter()
             .position(|it| (it.kind, it.level) == (kind, level) && it.exception_class == exception_class);
-        let mut times = known.map(|at| self.errors.remove(at).times).unwrap_or_default();
+        let mut times = known.map_or_default(|at| self.errors.remove(at).times);
         times.add(self.now());
         if self.errors.len() < MAX_KEPT {
             self.errors.push(LoggedError { kind, level, text, times, exception_class });

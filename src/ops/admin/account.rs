@@ -59,7 +59,7 @@ pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMet
             is_offline.then(|| OfflineReplica {
                 broker: *broker,
                 broker_running,
-                log_dirs: dirs.map(|it| it.offline.clone()).unwrap_or_default(),
+                log_dirs: dirs.map_or_default(|it| it.offline.clone()),
             })
         });
         entry.offline_replicas = offline.collect();

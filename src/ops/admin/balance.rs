@@ -64,7 +64,7 @@ pub(crate) async fn plan_live_balance(
             from: it.from.display().to_string(),
             to: it.to.display().to_string(),
             bytes: it.bytes,
-            replicas: known.map(|it| it.replicas.clone()).unwrap_or_default(),
+            replicas: known.map_or_default(|it| it.replicas.clone()),
         }
     });
     let moves: Vec<_> = moves.collect();

@@ -15,7 +15,7 @@ pub(super) fn commands(host: Option<&HostBroker>, plan: &AdminPlan) -> Vec<Strin
     if !has_label && !host.is_some_and(has_strimzi_log_dirs) {
         return Vec::new();
     }
-    let options = pod.map(Pod::kubectl_options).unwrap_or_default();
+    let options = pod.map_or_default(Pod::kubectl_options);
     let patch = |action: &LiveAction| {
         let LiveAction::TopicConfigs { topic, changes } = action else {
             return None;

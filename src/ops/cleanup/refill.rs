@@ -41,7 +41,7 @@ pub(crate) fn budgets(host: &Host, facts: &StartupFacts) -> Vec<VolumeBudget> {
 /// Returns the budget of the volume of `dir`, which Kafka must load first.
 pub(super) fn budget_on(context: &Context, host: &Host, needs: &[SpaceNeed], dir: &Path) -> VolumeBudget {
     let pressure = pressure_on(context, host, dir);
-    pressure.map(|pressure| VolumeBudget::before_start(&pressure, needs)).unwrap_or_default()
+    pressure.map_or_default(|pressure| VolumeBudget::before_start(&pressure, needs))
 }
 
 /// Returns a warning for each such volume of a stopped broker.

@@ -198,7 +198,7 @@ fn current_dir(log_dirs: &[PathBuf], partition: &TopicPartition) -> Option<PathB
 
 fn impaired_partitions(host: &Host) -> BTreeSet<TopicPartition> {
     let state_dir = host.context().settings.state_dir.as_ref();
-    let mut impaired = state_dir.map(|dir| damaged_partitions(&dir.value)).unwrap_or_default();
+    let mut impaired = state_dir.map_or_default(|dir| damaged_partitions(&dir.value));
     for log in host.startup().dirs.iter().flat_map(LogDirFacts::logs) {
         let has_gap = !log.gaps.gaps.is_empty() || !log.emptied_segments().is_empty();
         if has_gap && let DirName::Normal(partition) = &log.parsed {

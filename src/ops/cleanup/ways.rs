@@ -125,7 +125,7 @@ impl WayFinder<'_> {
             deleted_by_leader,
             active: self.files.active.clone(),
             unread_compacted_bytes: 0,
-            budget: self.on.first().map(budget).unwrap_or_default(),
+            budget: self.on.first().map_or_default(budget),
         }
     }
 

@@ -63,7 +63,7 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
     let unlisted = broken.chain(unlisted.iter().map(DiskError::message));
     let mut failures: Vec<_> = unlisted.map(|it| format!("A directory is left out: {it}.")).collect();
     if held.iter().next().is_none() {
-        let of = topic.map(|it| format!(" of topic {it}")).unwrap_or_default();
+        let of = topic.map_or_default(|it| format!(" of topic {it}"));
         let error = OpError::refused(format!("no deleted segment{of} was found"))
             .hint(format!("Try the other brokers, also stopped ones. To see the files that a broker has open, run krescue {}on its host.", rights::by_user("as root ", "")));
         return Err(failures.into_iter().fold(error, OpError::hint));

@@ -55,7 +55,7 @@ fn dead(facts: &RunningFacts<'_>, cause: Option<&str>) -> Diagnosis {
 }
 
 fn cause_text(cause: Option<&str>) -> String {
-    cause.map(|it| format!(" Cause: {}", with_period(it))).unwrap_or_default()
+    cause.map_or_default(|it| format!(" Cause: {}", with_period(it)))
 }
 
 /// Counts the threads, because the line about a death is soon rotated away. The broker confirms how many it should have.

@@ -74,7 +74,7 @@ pub(crate) async fn plan(
         replicas.logs.order_by_key(|(id, _)| (Some(*id) != awaited, Some(*id) != chosen));
         let local = stopped.as_ref().and_then(|it| {
             let log = it.log_of(metadata, partition)?;
-            Some((it.broker, log)).filter(|_| known.replicas.contains(&it.broker))
+            known.replicas.contains(&it.broker).then_some((it.broker, log))
         });
         let made = election(metadata, (partition, known), &replicas, chosen);
         let made = made.and_then(|election| match running(metadata, known).next() {

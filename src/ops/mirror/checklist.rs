@@ -80,7 +80,7 @@ fn write_files(context: &Context, failover: &Failover<'_>) -> Result<(String, Ve
 
 fn warning(finding: &MirrorFinding) -> String {
     let place = finding.place.as_ref().map(|place| format!(" for {place}"));
-    let next = finding.next.as_deref().map(capitalized).unwrap_or_default();
+    let next = finding.next.as_deref().map_or_default(capitalized);
     let text = finding_sentence(&finding.text);
     format!("Warning{}: {text} {next}", place.unwrap_or_default())
 }

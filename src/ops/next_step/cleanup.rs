@@ -302,7 +302,7 @@ fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
     let selections = || volumes.iter().map(|it| &it.selection);
     let losing = volumes.iter().filter(|it| it.selection.deletes_records());
     let topics: Option<BTreeSet<&str>> = losing.map(|it| it.choices.topic.as_deref()).collect();
-    let of = topics.map(|it| format!(" of {}", Vec::from_iter(it).join(" and "))).unwrap_or_default();
+    let of = topics.map_or_default(|it| format!(" of {}", Vec::from_iter(it).join(" and ")));
     let mut segments = selections().flat_map(|it| it.plan.segments().into_values());
     let has_expired = segments.any(|(_, cost)| cost == DeletionCost::PastRetention);
     let moves = selections().flat_map(Selection::marked).filter(|it| it.is_move()).count() as u64;

@@ -230,7 +230,7 @@ impl Outliner<'_, '_> {
     }
 
     fn planned(&self, step: &Step, tried: Tried) -> OutlineStep {
-        let sum = tried.preview.as_ref().map(|preview| preview.sum).unwrap_or_default();
+        let sum = tried.preview.as_ref().map_or_default(|preview| preview.sum);
         match step {
             Step::Cleanup(volumes) => self.cleanup(volumes, sum, tried.step(Task::Cleanup)),
             Step::Repair(Repair::AcceptLoss) => {

@@ -51,7 +51,7 @@ impl Advisor<'_> {
         budgets: &[VolumeBudget],
     ) -> Prepared {
         let remedy = &change.remedy;
-        let mut action = live::action(remedy) + &list.map(|list| effect_text(remedy, list)).unwrap_or_default();
+        let mut action = live::action(remedy) + &list.map_or_default(|list| effect_text(remedy, list));
         if remedy.is_move() {
             action.push_str(&moves::remark(&[remedy], budgets));
         }

@@ -213,7 +213,7 @@ fn check_no_unknown_container(host: &Host) -> Result<(), OpError> {
         return Ok(());
     }
     for dir in &host.guarded {
-        let mounted = Volume::of(dir).map(|it| dirs_mounted_by_containers(&it.mount_point)).unwrap_or_default();
+        let mounted = Volume::of(dir).map_or_default(|it| dirs_mounted_by_containers(&it.mount_point));
         if mounted.iter().any(|it| it.parent().is_some() && dir.starts_with(it)) {
             return Err(OpError::refused(format!("Podman does not answer, and a running container has mounted {}", dir.display()))
                 .code(ErrorCode::BrokerStateUnknown)

@@ -293,8 +293,8 @@ fn sources(
     FactSources {
         asked: live.map(|live| live.at),
         silence: None,
-        log_starts: live.map(ReportedLogs::partitions_with_log_start).unwrap_or_default(),
-        settings: live.map(ReportedLogs::topics_with_configs).unwrap_or_default(),
+        log_starts: live.map_or_default(ReportedLogs::partitions_with_log_start),
+        settings: live.map_or_default(ReportedLogs::topics_with_configs),
         checkpoints,
         metadata,
         from_zookeeper: false,

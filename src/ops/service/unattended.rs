@@ -18,7 +18,7 @@ const BOOT_SECONDS: f64 = 300.0;
 pub(crate) fn without_controllers(context: &Context) -> Context {
     let mut context = context.clone();
     if context.settings.config.is_none() && context.settings.log_dirs.is_none() {
-        let nodes = find_candidates(&context).map(|found| found.candidates).unwrap_or_default();
+        let nodes = find_candidates(&context).map_or_default(|found| found.candidates);
         let (controllers, brokers): (Vec<_>, Vec<_>) =
             nodes.into_iter().partition(|node| is_dedicated_controller(&node.broker));
         if let ([_, ..], [broker]) = (controllers.as_slice(), brokers.as_slice()) {

@@ -71,7 +71,7 @@ pub(crate) fn out_of_memory(run: &ContainerRun) -> (String, String) {
 /// Returns the description of a series of restarts, and how to find their cause.
 pub(crate) fn unexplained_restarts(run: &ContainerRun) -> (String, String) {
     let (engine, name) = (run.engine, shell::quote(&run.container));
-    let status = run.exit.status.map(|status| format!(" with status {status}")).unwrap_or_default();
+    let status = run.exit.status.map_or_default(|status| format!(" with status {status}"));
     let text = format!(
         "{} has restarted the container {name} {} times. It last exited{status} at {}.",
         engine.name(),

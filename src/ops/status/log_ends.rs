@@ -19,7 +19,7 @@ pub(super) fn ends(host: &Host, facts: &StartupFacts) -> Option<Vec<ReplicaEnd>>
     let logs = read_follower_logs(host.disk(), &host.log_dirs).into_iter();
     let end = logs.map(|(partition, held)| ReplicaEnd {
         isr: image.and_then(|image| image.partition(&partition)).map(|known| known.isr.to_vec()),
-        elr: image.and_then(|image| image.partition(&partition)).map(eligible).unwrap_or_default(),
+        elr: image.and_then(|image| image.partition(&partition)).map_or_default(eligible),
         topic: partition.topic,
         partition: partition.partition,
         dir: held.log_dir.display().to_string(),

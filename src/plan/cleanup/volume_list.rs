@@ -21,7 +21,7 @@ pub(crate) struct VolumeGoal {
 
 impl fmt::Display for VolumeGoal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let topic = self.topic.as_ref().map(|it| format!(",{it}")).unwrap_or_default();
+        let topic = self.topic.as_ref().map_or_default(|it| format!(",{it}"));
         write!(f, "{}{topic}:{}", self.bytes, self.dir.display())
     }
 }

@@ -169,7 +169,7 @@ pub(super) fn restart_brokers() -> Finding {
 
 /// Returns the step that gives the new log to the other nodes.
 fn distribute(node: &LocalNode) -> Finding {
-    let home = node.home().map(|home| home.path.display().to_string()).unwrap_or_default();
+    let home = node.home().map_or_default(|home| home.path.display().to_string());
     let text = format!(
         "Every other node needs the new log before it starts. After the apply, and before you start this node, copy \
          {METADATA_LOG_DIR} and meta.properties from {home} into a folder DIR on each of them, outside its log dirs."

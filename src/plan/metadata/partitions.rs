@@ -148,7 +148,7 @@ impl Topic<'_> {
     pub(super) fn partition(&self, number: i32, reported: &BTreeSet<i32>) -> PartitionRecord {
         let recorded = self.recorded_partition(number);
         let holders = self.holders.get(&number).map_or(&[][..], Vec::as_slice);
-        let mut replicas: BrokerIds = recorded.map(|it| it.replicas.clone()).unwrap_or_default();
+        let mut replicas: BrokerIds = recorded.map_or_default(|it| it.replicas.clone());
         // Each replica on a new node takes the place of one whose directory is gone.
         let mut moves = self.newcomers(number).count();
         replicas.retain(|node| {
@@ -188,7 +188,7 @@ impl Topic<'_> {
             topic_id: self.id,
             partition: number,
             directories: replicas.iter().map(directory).collect(),
-            isr: BrokerIds::from_slice(&[leader]),
+            isr: BrokerIds::from(&[leader]),
             leader,
             leader_epoch: LeaderEpoch(epoch.saturating_add(EPOCH_MARGIN)),
             partition_epoch: recorded.map_or(0, |it| it.partition_epoch).saturating_add(EPOCH_MARGIN),

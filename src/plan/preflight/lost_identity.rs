@@ -179,7 +179,7 @@ fn registered_directory_id(
             *votes.entry(*id).or_default() += 1;
         }
     }
-    let registered: Vec<Uuid> = image.broker(node_id).map(|broker| broker.log_dirs.clone()).unwrap_or_default();
+    let registered: Vec<Uuid> = image.broker(node_id).map_or_default(|broker| broker.log_dirs.clone());
     let assigned = votes.into_iter().max_by_key(|(_, votes)| *votes);
     if let Some((id, _)) = assigned
         && !taken(&id)

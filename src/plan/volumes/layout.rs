@@ -373,7 +373,7 @@ impl Layout {
     }
 
     fn peak_of(&self, usage: &Usage, volume: usize) -> f64 {
-        let samples = usage.volumes.get(volume).map(Vec::as_slice).unwrap_or_default();
+        let samples = usage.volumes.get(volume).map_or_default(Vec::as_slice);
         let (early, late) = samples.split_at(usage.settled.min(samples.len()));
         highest(late).max(highest(early) - float(self.part(volume, OVERSHOOT_PERCENT)))
     }

@@ -187,7 +187,7 @@ fn split_line(account: &LossAccount) -> Option<PlanLine> {
     let split: Vec<_> = account.entries.iter().filter(|entry| entry.split_transaction.is_some()).collect();
     let (entry, others) = split.split_first()?;
     let transaction = entry.split_transaction?;
-    let producer = transaction.producer_id.map(|id| format!("producer {}, ", id.0)).unwrap_or_default();
+    let producer = transaction.producer_id.map_or_default(|id| format!("producer {}, ", id.0));
     let others =
         if others.is_empty() { String::new() } else { format!(" The same holds in {}.", partitions_of(others)) };
     let text = format!(

@@ -50,7 +50,7 @@ pub(super) fn changes(plan: &CombinedPlan) -> Vec<PlanLine> {
     let lines = by_topic(plan).enumerate().map(|(index, (topic, parts))| {
         let losing = parts.iter().filter(|it| !it.changes_nothing()).count() as u64;
         let size: Option<u64> = parts.iter().map(|it| it.loss.bytes).sum();
-        let size = size.map(|size| format!(" ({})", bytes(size))).unwrap_or_default();
+        let size = size.map_or_default(|size| format!(" ({})", bytes(size)));
         let text = match losing {
             0 => format!("Topic {topic} loses no record."),
             _ => format!(

@@ -270,6 +270,6 @@ pub(crate) fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> Str
         Some(keep) => ("keep it", Some(keep.command_line())),
         None => ("restore", restoring(plan)),
     };
-    let step = command.map(|it| format!(" To {verb}: {}", it.apply())).unwrap_or_default();
+    let step = command.map_or_default(|it| format!(" To {verb}: {}", it.apply()));
     format!("Temporary change, set {}: {}.{step}", age(since, now), report::readable_description(plan))
 }

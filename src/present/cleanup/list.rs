@@ -185,7 +185,7 @@ impl<'a> List<'a> {
             by_name.entry(&line.dir_name).or_default().push(line);
         }
         move |row| match row {
-            Row::Way(_, way) => way.name().map(|name| name.to_string()).unwrap_or_default(),
+            Row::Way(_, way) => way.name().map_or_default(|name| name.to_string()),
             Row::Line(_, line) if line.log_start.is_none() => RowName::Stale(line.dir_name.clone()).to_string(),
             Row::Line(_, line) => {
                 let named = by_name.get(line.dir_name.as_str()).into_iter().flatten();

@@ -68,7 +68,7 @@ fn fit_text(fit: &Fit) -> String {
         0 => String::new(),
         count => format!(", and shorten {} by the same percentage", plural(count, "more topic", "more topics")),
     };
-    let segments = fit.segment_bytes.map(|it| format!(", in segments of {}", text::bytes(it))).unwrap_or_default();
+    let segments = fit.segment_bytes.map_or_default(|it| format!(", in segments of {}", text::bytes(it)));
     format!("keep {} of {} instead of {}{others}{segments}", kept(seconds), topic.name, kept_before(topic))
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn fit_action(fit: &Fit) -> String {
 
 /// Returns how much time a size limit keeps, in brackets after a space.
 pub(crate) fn kept_remark(seconds: Option<u64>) -> String {
-    seconds.map(|it| format!(" ({} of records)", rough_duration(it))).unwrap_or_default()
+    seconds.map_or_default(|it| format!(" ({} of records)", rough_duration(it)))
 }
 
 fn kept(seconds: u64) -> String {

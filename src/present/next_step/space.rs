@@ -163,7 +163,7 @@ fn enlarge_text(dir: &Path, missing: u64, reserved: u64, obstacle: &CleanupObsta
 }
 
 fn restart_text(dir: &Path, stop: Option<&str>, cause: RestartCause, options: &GlobalOptions) -> String {
-    let stop = stop.map(|command| format!(" ({command})")).unwrap_or_default();
+    let stop = stop.map_or_default(|command| format!(" ({command})"));
     let dir = dir.display();
     let offline = format!("only a restart brings {dir} back online.");
     let why = match cause {

@@ -300,7 +300,7 @@ pub(crate) fn log_text(row: &ReplicaRow) -> String {
 pub(crate) fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(String, Advice)> {
     let fact = |phrase: &str| (text::sentence(phrase), Advice::Says);
     let notes = partition_notes(row).into_iter().map(|it| fact(&it));
-    let truncation = forecast.map(truncation_advice).unwrap_or_default();
+    let truncation = forecast.map_or_default(truncation_advice);
     let causes = row.causes.iter();
     let causes = causes.flat_map(|it| [fact(&cause(it)), (remedy_of(row, it).to_owned(), Advice::Next)]);
     let commands = leader_repair(row).into_iter().flatten();

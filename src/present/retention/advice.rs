@@ -129,7 +129,7 @@ impl Advice {
         judged: &LogRetention,
         size: Option<&CompactedSize>,
     ) -> Vec<Self> {
-        let of_size = size.map(|size| CompactedLog { host, log, judged, size }.causes()).unwrap_or_default();
+        let of_size = size.map_or_default(|size| CompactedLog { host, log, judged, size }.causes());
         let of_verdicts = Self::of_deletion(log, judged, settings, host.now);
         of_verdicts.into_iter().chain(of_size).collect()
     }

@@ -135,7 +135,7 @@ pub(crate) fn blocker_details(log: &RetainedLog, segment: &SegmentRetention, ind
         }),
         _ => None,
     };
-    details.map(|it| format!(" ({it})")).unwrap_or_default()
+    details.map_or_default(|it| format!(" ({it})"))
 }
 
 /// Returns when the active segment rolls: `in 3 h`, or a range if `segment.jitter.ms` is set.

@@ -75,7 +75,7 @@ impl Network {
         let mut network = Self {
             role: Role::of(config)?,
             bound: bound?,
-            advertised: Some(advertised?).filter(|_| config.is_set(ADVERTISED)),
+            advertised: config.is_set(ADVERTISED).then_some(advertised?),
             controller_names: controller_names(config)?,
             protocols: protocols?,
         };

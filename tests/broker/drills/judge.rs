@@ -113,7 +113,7 @@ pub(super) struct Judgement {
 pub(super) fn judge(evidence: &Evidence) -> Judgement {
     let Evidence { ledger, reading, .. } = evidence;
     let all = reading.readers.get(UNCOMMITTED);
-    let present = all.map(Reader::ids).unwrap_or_default();
+    let present = all.map_or_default(Reader::ids);
     let absent = ledger.acknowledged();
     let (missing, unreachable): (Vec<_>, Vec<_>) = absent
         .filter(|(record, _)| !present.contains(&record.id))

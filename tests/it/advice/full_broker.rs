@@ -39,7 +39,7 @@ fn flooded_every(seconds: u64) -> Scripted {
             let path = tree.path(&format!("{dir}/t-{number}")).join(file_name(at * 1000, "log"));
             set_produced(
                 &path,
-                SystemTime::from(jiff::Timestamp::now()) - Duration::from_secs(at.abs_diff(39) * seconds),
+                SystemTime::try_from(jiff::Timestamp::now()).unwrap() - Duration::from_secs(at.abs_diff(39) * seconds),
             );
         }
     }
@@ -225,7 +225,7 @@ fn after_ordinary_growth_each_topic_with_a_time_limit_loses_the_same_share() {
             let path = tree.path(&format!("d1/{topic}-0")).join(file_name(at * 1000, "log"));
             set_produced(
                 &path,
-                SystemTime::from(jiff::Timestamp::now()) - Duration::from_hours(at.abs_diff(40) * hours),
+                SystemTime::try_from(jiff::Timestamp::now()).unwrap() - Duration::from_hours(at.abs_diff(40) * hours),
             );
         }
     }

@@ -279,7 +279,7 @@ fn a_starting_broker_reports_its_progress() {
     let log = fs::File::create(tree.path("server.log")).unwrap();
     let _broker = FakeBroker::writing(&tree.path("server.properties"), log.try_clone().unwrap());
     let say = |text: &str| {
-        let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
+        let now = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC);
         let now = now.strftime("%Y-%m-%d %H:%M:%S,%3f");
         writeln!(&log, "[{now}] INFO {text}").unwrap();
     };

@@ -103,7 +103,7 @@ fn a_clean_stop_is_information_with_its_time() {
     // The broker's clock is two hours ahead of UTC.
     let at: jiff::Timestamp = "2026-11-30T12:00:06Z".parse().unwrap();
     for file in ["logs/server.log", "data1/replication-offset-checkpoint", "data2/replication-offset-checkpoint"] {
-        host.open(file).set_modified(at.into()).unwrap();
+        host.open(file).set_modified(at.try_into().unwrap()).unwrap();
     }
     let summary = host.preflight(0);
     assert_eq!(summary["verdict"], "safe_to_start");

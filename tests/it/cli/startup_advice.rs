@@ -49,7 +49,7 @@ pub(crate) fn log_startups(home: &Path, name: &str, ages: &[i64]) {
             }
         }
     }
-    log.set_modified(last.into()).unwrap();
+    log.set_modified(last.try_into().unwrap()).unwrap();
 }
 
 /// Starts a broker that logs `lines`.
@@ -303,7 +303,7 @@ fn a_recovery_does_not_change_the_time_of_the_crash() {
     let temp = tempfile::tempdir().unwrap();
     let home = temp.path();
     broker(home, "");
-    let at = |text: &str| text.parse::<Timestamp>().unwrap().into();
+    let at = |text: &str| text.parse::<Timestamp>().unwrap().try_into().unwrap();
     let mut log = server_log(home);
     for line in [BEGUN[0], STARTED] {
         writeln!(log, "[2024-01-01 08:00:00,000] INFO {line}").unwrap();

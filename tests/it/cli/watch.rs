@@ -288,7 +288,7 @@ pub(crate) fn say(log: &fs::File, text: &str) {
 }
 
 pub(crate) fn say_as(mut log: &fs::File, level: &str, text: &str) {
-    let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let now = now.strftime("%Y-%m-%d %H:%M:%S,%3f");
     writeln!(log, "[{now}] {level} {text}").unwrap();
 }

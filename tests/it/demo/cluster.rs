@@ -42,7 +42,7 @@ impl Folder {
 }
 
 fn wall_clock() -> SystemTime {
-    jiff::Timestamp::now().into()
+    jiff::Timestamp::now().try_into().unwrap()
 }
 
 #[test]

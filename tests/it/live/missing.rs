@@ -226,7 +226,7 @@ fn a_server_log_that_continues_after_the_last_write_shows_an_old_disk() {
         for file in [MARKER, "d1/replication-offset-checkpoint"] {
             File::open(tree.path(file))
                 .unwrap()
-                .set_modified(SystemTime::from(jiff::Timestamp::now()) - day * days)
+                .set_modified(SystemTime::try_from(jiff::Timestamp::now()).unwrap() - day * days)
                 .unwrap();
         }
         let at = (jiff::Timestamp::now() - day).strftime("[%F %T,000] INFO").to_string();

@@ -128,7 +128,7 @@ fn a_silent_metadata_log_without_a_majority_is_a_lost_quorum_in_every_command() 
         }
         let _broker = FakeBroker::writing(&config, OwnedFd::from(port));
         for command in ["status", "replicas", "preflight --stop"] {
-            let written = SystemTime::from(jiff::Timestamp::now()) - Duration::from_secs(age_s);
+            let written = SystemTime::try_from(jiff::Timestamp::now()).unwrap() - Duration::from_secs(age_s);
             set_modified(&cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log"), written);
             let out = ask(&cluster, command).out;
             assert_eq!(out.contains("no controller quorum"), is_lost, "{out}");
@@ -146,7 +146,7 @@ fn a_voter_must_not_stop_while_the_quorum_needs_it() {
     cluster.tree.edit(&config, |it| it.extend(settings.bytes()));
     let _broker = FakeBroker::writing(&config, OwnedFd::from(port));
     let verdict = || {
-        let now = SystemTime::from(jiff::Timestamp::now());
+        let now = SystemTime::try_from(jiff::Timestamp::now()).unwrap();
         set_modified(&cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log"), now);
         ask(&cluster, "preflight --stop").out.split_whitespace().collect::<Vec<_>>().join(" ")
     };
@@ -183,7 +183,7 @@ fn a_follower_is_failed_until_it_is_written_to_again() {
     let registration = fields![[1, 0, 0], int(1), [7; 16], 4_i64.to_be_bytes(), ids(&[]), ids(&[]), [0, 0]];
     let metadata = cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log");
     cluster.tree.edit(&metadata, |log| log.extend(metadata_batch(5, &registration)));
-    let now = jiff::Zoned::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
+    let now = jiff::ZonedDateTime::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
     let error = format!(
         "{now} ERROR {FETCHER} Unexpected error occurred while processing data for partition u-0 at offset 9 (a.B)\n\
          java.lang.IllegalStateException: Offset mismatch\n"
@@ -196,7 +196,7 @@ fn a_follower_is_failed_until_it_is_written_to_again() {
     assert!(has_failed());
     set_modified(
         &cluster.tree.path("d1/u-0/00000000000000000000.log"),
-        SystemTime::from(jiff::Timestamp::now()) + Duration::from_secs(2),
+        SystemTime::try_from(jiff::Timestamp::now()).unwrap() + Duration::from_secs(2),
     );
     assert!(!has_failed());
 }
@@ -233,7 +233,7 @@ fn a_log_dir_that_failed_in_the_previous_process_is_not_offline() {
     let (log, dir) = (cluster.tree.path("server.log"), cluster.tree.path("d1"));
     let _broker = FakeBroker::with_open_files(&cluster.tree.path("server.properties"), OwnedFd::from(port), &[&log]);
     for (seconds, is_offline) in [(-60, false), (2, true)] {
-        let at = &jiff::Zoned::now() + jiff::SignedDuration::from_secs(seconds);
+        let at = &jiff::ZonedDateTime::now() + jiff::SignedDuration::from_secs(seconds);
         let at = at.strftime("[%Y-%m-%d %H:%M:%S,%3f]");
         let failure = format!("[ReplicaManager broker=1] Stopped serving replicas in dir {}", dir.display());
         std::fs::write(&log, format!("{at} INFO Starting log manager (a.B)\n{at} WARN {failure} (a.B)\n")).unwrap();
@@ -319,7 +319,7 @@ fn only_a_new_process_of_the_follower_ends_the_flapping_in_the_leaders_log() {
         let (cluster, _port) = cluster();
         let log = File::create(cluster.tree.path("server.log")).unwrap();
         let _broker = FakeBroker::writing(&cluster.tree.path("server.properties"), log);
-        let now = jiff::Zoned::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
+        let now = jiff::ZonedDateTime::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
         let stalls = format!("{now}{}", SHRINK.split_once(']').unwrap().1).repeat(3);
         let started = "INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)";
         std::fs::write(cluster.tree.path("server.log"), format!("{now} {started}\n{stalls}")).unwrap();
@@ -340,7 +340,7 @@ fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
     crate::cli::preflight_stop::broker(home.path(), "");
     let (config, path) = (home.path().join("server.properties"), home.path().join("server.log"));
     let broker = FakeBroker::writing(&config, File::create(&path).unwrap());
-    let now = jiff::Zoned::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
+    let now = jiff::ZonedDateTime::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
     let lines = VOTER_IS_BROKER.split_inclusive('\n').map(|line| match line.split_once(']') {
         Some((_, rest)) => format!("{now}{rest}"),
         None => line.to_owned(),

@@ -486,7 +486,7 @@ impl Script {
             (replica(0, 0), replica(self.moving.remove(0), 1))
         };
         let (code, first) = if self.dir_offline == Some(id) { (STORAGE_ERROR, list([])) } else { (0, first) };
-        let (no_error, space) = self.space.map(|it| (short(0), it.map(long).concat())).unwrap_or_default();
+        let (no_error, space) = self.space.map_or_default(|it| (short(0), it.map(long).concat()));
         let dirs =
             list([fields![short(code), text("/d1"), first, space], fields![short(0), text("/d2"), second, space]]);
         [no_error, dirs].concat()

@@ -18,7 +18,7 @@ fn a_startup_that_fails_between_two_polls_withdraws_the_all_clear() {
     // A broker that has run has written its high watermarks.
     for dir in ["data1", "data2"] {
         let checkpoint = fs::File::open(host.path(dir).join("replication-offset-checkpoint"));
-        checkpoint.unwrap().set_modified(jiff::Timestamp::now().into()).unwrap();
+        checkpoint.unwrap().set_modified(jiff::Timestamp::now().try_into().unwrap()).unwrap();
     }
     host.log(&[BEGUN[0], STARTED, SIGTERM]);
     let mut terminal = open(&host);

@@ -71,7 +71,7 @@ proptest! {
         let plan = PlanStore::new(&tree.path("state")).save(made).unwrap();
         prop_assert_eq!(apply(&storage, &tree.path("state"), &plan), JobOutcome::Done);
         let salvage = plan.plan.log_dirs[0].partitions[0].verdict.salvage();
-        let lost = salvage.map(krescue::testing::plan::salvage::Salvage::lost_offsets).unwrap_or_default();
+        let lost = salvage.map_or_default(krescue::testing::plan::salvage::Salvage::lost_offsets);
 
         let mut expected = Vec::new();
         for (at, (base, old)) in (1000..).step_by(10).zip(original.chunks(BATCH)).enumerate() {

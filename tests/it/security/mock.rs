@@ -9,6 +9,7 @@ use std::thread;
 use tempfile::TempDir;
 use test_support::program::{RunOutput, program, run_output};
 use test_support::security::{leaked, stores, token_response, write_stores};
+use tokio_rustls::rustls::crypto::CryptoProvider;
 use tokio_rustls::rustls::crypto::ring::sign::any_supported_type;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -26,6 +27,11 @@ pub(super) const TOKEN: &str = "eyJhbGciOiJub25lIn0.e30.";
 trait Duplex: Read + Write {}
 impl<T: Read + Write> Duplex for T {}
 
+#[expect(deprecated, reason = "the client uses the same provider")]
+fn provider() -> Arc<CryptoProvider> {
+    Arc::new(tokio_rustls::rustls::crypto::ring::default_provider())
+}
+
 /// Returns the TLS settings of a server with the chain of `server-NAME.pem` and the key of `key_file`.
 pub(super) fn tls_with_key(name: &str, key_file: &str, is_mutual: bool) -> Arc<ServerConfig> {
     let files = stores();
@@ -35,11 +41,12 @@ pub(super) fn tls_with_key(name: &str, key_file: &str, is_mutual: bool) -> Arc<S
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(&files["ca.pem"]).unwrap()).unwrap();
     let clients = if is_mutual {
-        WebPkiClientVerifier::builder(Arc::new(roots)).build().unwrap()
+        WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider()).build().unwrap()
     } else {
         WebPkiClientVerifier::no_client_auth()
     };
-    let config = ServerConfig::builder().with_client_cert_verifier(clients);
+    let config = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
+    let config = config.unwrap().with_client_cert_verifier(clients);
     Arc::new(config.with_cert_resolver(Arc::new(SingleCertAndKey::from(key))))
 }
 
@@ -48,7 +55,8 @@ pub(super) fn tls_with_chain(chain: &[u8], key: &[u8]) -> Arc<ServerConfig> {
     let chain = CertificateDer::pem_slice_iter(chain).map(Result::unwrap);
     let key = any_supported_type(&PrivateKeyDer::try_from(key).unwrap());
     let key = SingleCertAndKey::from(CertifiedKey::new(chain.collect(), key.unwrap()));
-    let config = ServerConfig::builder().with_no_client_auth();
+    let config = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
+    let config = config.unwrap().with_no_client_auth();
     Arc::new(config.with_cert_resolver(Arc::new(key)))
 }
 

@@ -2,8 +2,6 @@
 //!
 //! `KRESCUE_SEED` selects other histories, and `KRESCUE_ROUNDS` sets their number.
 
-#![expect(clippy::print_stderr, reason = "a failed test shows its history")]
-
 use std::fs;
 use std::path::Path;
 use std::process::Command;

@@ -1,7 +1,5 @@
 //! A log dir of modeled partitions, and the `krescue prescan` that runs beside it.
 
-#![expect(clippy::print_stderr, reason = "a failed test shows its history")]
-
 use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::os::fd::OwnedFd;

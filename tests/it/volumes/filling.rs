@@ -354,7 +354,7 @@ fn a_flood_with_hours_left_gets_a_limit_although_a_cleanup_has_made_room() {
     }
     tree.write("topics", "t retention.ms=-1\nu retention.ms=-1\n");
     let now = jiff::Timestamp::now();
-    let ago = |seconds| SystemTime::from(now - jiff::SignedDuration::from_secs(seconds));
+    let ago = |seconds| SystemTime::try_from(now - jiff::SignedDuration::from_secs(seconds)).unwrap();
     // At 115,100 bytes in 2 minutes, the free 7 MiB last 2 hours.
     for number in 0..40 {
         set_produced(&tree.t0(number * 1000, "log"), ago((39 - number) * 120));
@@ -524,7 +524,10 @@ fn new_writes_count_before_the_broker_opens_its_port() {
     host.log("b/d/bulk-0", 2, 64, 0);
     let segment = |number: u64| host.path(&format!("b/d/bulk-0/{number:020}.log"));
     for number in [1, 2] {
-        set_modified(&segment(number), SystemTime::from(jiff::Timestamp::now()) - Duration::from_hours(10 - number));
+        set_modified(
+            &segment(number),
+            SystemTime::try_from(jiff::Timestamp::now()).unwrap() - Duration::from_hours(10 - number),
+        );
     }
     let (config, log) = (host.path("server.properties"), File::create(host.path("server.log")).unwrap());
     let _broker = FakeBroker::writing(&config, log.try_clone().unwrap());

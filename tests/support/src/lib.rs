@@ -2,13 +2,7 @@
 //!
 //! krescue's unit tests are a second copy of krescue. They can use only the helpers that have none of its types in
 //! their signature.
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::indexing_slicing,
-    clippy::missing_panics_doc,
-    reason = "a test fails by panicking"
-)]
+#![expect(clippy::missing_panics_doc, reason = "a test fails by panicking")]
 #![expect(
     missing_docs,
     clippy::return_self_not_must_use,

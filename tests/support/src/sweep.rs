@@ -44,7 +44,6 @@ pub fn share(count: usize, one_in: usize) -> usize {
 /// Only the whole sweep can fail this check. A slice may miss those cases by chance, so the calling test then runs
 /// again with every case.
 #[track_caller]
-#[expect(clippy::print_stdout, reason = "the output of a failed test explains why it ran twice")]
 pub fn assert_enough(is_enough: bool, counts: Arguments<'_>) {
     if is_enough {
         return;

@@ -142,12 +142,12 @@ fn other_line(list: &List<'_>, row: Row<'_>, way: &Remedy) -> OtherLine {
     let loses = list.details(row).into_iter().next();
     OtherLine {
         order: row.order(),
-        row: way.name().map(|name| name.to_string()).unwrap_or_default(),
+        row: way.name().map_or_default(|name| name.to_string()),
         what,
         chosen: way.is_marked,
         allocated: way.freed,
         gain: way.gain(),
-        loses: loses.map(|(_, text)| text).unwrap_or_default(),
+        loses: loses.map_or_default(|(_, text)| text),
         modified: modified.map(Timestamp::rfc3339),
         to,
         files: match &way.action {

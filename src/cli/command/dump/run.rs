@@ -120,8 +120,7 @@ impl Content {
 ///
 /// The name is not one of Kafka's, or the file cannot be read.
 pub fn dump(path: &Path, depth: DumpDepth, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let text =
-        |part: Option<&std::ffi::OsStr>| part.map(|part| part.to_string_lossy().into_owned()).unwrap_or_default();
+    let text = |part: Option<&std::ffi::OsStr>| part.map_or_default(|part| part.to_string_lossy().into_owned());
     let name = text(path.file_name());
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let dir_name = text(absolute.parent().and_then(Path::file_name));

@@ -186,7 +186,7 @@ fn skipped_text(skipped: &Skipped) -> String {
         (None, Some(last)) => format!("an unknown number of offsets up to {last}"),
         (None, None) => "an unknown number of offsets".to_owned(),
     };
-    let size = skipped.bytes.map(bytes).unwrap_or_default();
+    let size = skipped.bytes.map_or_default(bytes);
     let producer = skipped.producer_id.unwrap_or(-1);
     let what = match skipped.reason {
         SkipReason::Corrupt => format!("Skipped {size} of corrupt data with {offsets}"),

@@ -75,7 +75,7 @@ fn log_line(node: &LocalNode, advice: Advice, backup: Option<&Path>, is_interrup
     let snapshots = log.iter().flat_map(|log| &log.snapshots);
     let snapshots =
         snapshots.map(|it| json!({"file": it.name, "end_offset": it.end_offset, "epoch": it.epoch, "bytes": it.bytes}));
-    let end = Some(node.records.end).filter(|_| node.diagnosis.has_records);
+    let end = node.diagnosis.has_records.then_some(node.records.end);
     json!({
         "kind": "metadata_log",
         "dir": node.home().map(|home| home.path.join(METADATA_LOG_DIR).display().to_string()),

@@ -149,7 +149,7 @@ fn resume_offsets(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io:
             summary::offset_or_unknown(it.upstream),
         ];
         if output::verbose() {
-            cells.push(it.source.map(|source| source.to_string()).unwrap_or_default());
+            cells.push(it.source.map_or_default(|source| source.to_string()));
         }
         table.row(cells);
         for note in &it.notes {

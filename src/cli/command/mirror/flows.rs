@@ -115,7 +115,7 @@ fn fields(report: &MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> Vec<(&
     let caveat = if state == "RUNNING" { ". May be stale: a killed worker leaves it unchanged." } else { "" };
     fields.push(("Last task state", format!("{state}{}{caveat}", max.unwrap_or_default())));
     for task in status.tasks.iter().filter(|task| task.state == "FAILED") {
-        let number = task.task.map(|it| format!(" task {it}")).unwrap_or_default();
+        let number = task.task.map_or_default(|it| format!(" task {it}"));
         let cause = task.cause.as_deref().unwrap_or("no cause was reported");
         fields.push(("Failed", format!("{}{number}: {cause}", task.connector)));
     }

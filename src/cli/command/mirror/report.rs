@@ -96,7 +96,7 @@ impl<'a> MirrorReport<'a> {
                 FindingLevel::Warning => ("Warnings", Style::Warning),
                 FindingLevel::Routine => ("Notes", Style::Plain),
             };
-            let flow = flow.map(|flow| format!(" for {flow}")).unwrap_or_default();
+            let flow = flow.map_or_default(|flow| format!(" for {flow}"));
             let title = format!("{title}{flow} ({})", section.len());
             writeln!(self.out, "\n{}", style.paint(title))?;
             for ((code, next), similar) in group_by(section, |it| (it.code, it.next.clone())) {

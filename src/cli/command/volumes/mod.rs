@@ -66,11 +66,7 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
                 json.finding(Some(&row.facts.dir), None, finding)?;
             }
         }
-        json.end(&Summary {
-            exit,
-            advice: next.map(|it| Advice::of(&it, None)).unwrap_or_default(),
-            ..Summary::empty()
-        })?;
+        json.end(&Summary { exit, advice: next.map_or_default(|it| Advice::of(&it, None)), ..Summary::empty() })?;
         return Ok(exit);
     }
     TextReport::new(out).run(&run)?;

@@ -135,7 +135,7 @@ fn boot_line<'a>(report: &'a BootReport, history: Option<&'a History>, foresight
         slowest_dir: report.slowest().map(|dir| dir.path.as_str()),
         refused: report.refused,
         failed_boots: history.map(|history| history.failed.len() as u64),
-        could_end_it: history.map(kill_risks).unwrap_or_default(),
+        could_end_it: history.map_or_default(kill_risks),
         not_seen: history.map_or(&[], |history| &history.supervision.unseen),
         crash_loop: foresight.crash_loop,
         killed_at,

@@ -68,7 +68,7 @@ pub(super) fn is_implied(word: &str) -> bool {
 }
 
 pub(super) fn unknown_option(command: &str, option: &str) -> String {
-    let usage = help_of(command).map(CommandHelp::usage).unwrap_or_default();
+    let usage = help_of(command).map_or_default(CommandHelp::usage);
     format!("In the dashboard, {command} does not take {option}. {usage}")
 }
 

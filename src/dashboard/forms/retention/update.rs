@@ -159,7 +159,7 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
 /// Closes the form and asks for the plan. If no plan is possible, the form stays open and shows why.
 fn submit(state: &mut State, effects: &mut Effects) {
     let route = state.view.segments.form.as_ref().map(|it| it.route(state));
-    let limits = state.view.segments.form.as_ref().map(RetentionForm::pending_limits).unwrap_or_default();
+    let limits = state.view.segments.form.as_ref().map_or_default(RetentionForm::pending_limits);
     if matches!(route, Some(Err(Obstacle::OnlyLater))) {
         if let Some(form) = discard(state) {
             state.view.pane = form.opened_from;

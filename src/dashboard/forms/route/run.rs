@@ -273,7 +273,7 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
             }
         }
         RouteEvent::ServiceRan(action) => {
-            let last_title = route.taken.last().map(|taken| taken.title.clone()).unwrap_or_default();
+            let last_title = route.taken.last().map_or_default(|taken| taken.title.clone());
             // A stop between two restarts may have to be repeated.
             let is_new = |step: &OutlineStep| action == ServiceAction::Start || step.title != last_title;
             if let Some(step) = finish_step(state).filter(is_new) {

@@ -43,7 +43,7 @@ pub(crate) fn runnable(state: &State) -> Option<&Arc<Outline>> {
 /// Returns the topics that pay for the space or were spared.
 pub(crate) fn topics(state: &State) -> Vec<String> {
     let route = state.route();
-    let mut topics = route.outline.as_ref().map(|outline| outline.paying_topics()).unwrap_or_default();
+    let mut topics = route.outline.as_ref().map_or_default(|outline| outline.paying_topics());
     topics.extend(route.spared.iter().cloned());
     topics.into_iter().collect()
 }

@@ -90,7 +90,7 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
         };
         dialog.body.text(text, theme.busy);
     }
-    let lines = judged.or(outline).map(totals).unwrap_or_default();
+    let lines = judged.or(outline).map_or_default(totals);
     if !dialog.body.is_empty() && !lines.is_empty() {
         dialog.body.blank();
     }

@@ -185,7 +185,7 @@ fn can_break(glyphs: &[Glyph], at: usize) -> bool {
 
 fn line(glyphs: &[Glyph]) -> Line<'static> {
     let span = |run: &[Glyph]| {
-        let style = run.first().map(|glyph| glyph.1).unwrap_or_default();
+        let style = run.first().map_or_default(|glyph| glyph.1);
         Span::styled(run.iter().map(|glyph| glyph.0).collect::<String>(), style)
     };
     glyphs.chunk_by(|a, b| a.1 == b.1).map(span).collect()

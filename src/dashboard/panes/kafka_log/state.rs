@@ -153,7 +153,7 @@ impl KafkaLogView {
     }
 
     fn list_rows(&mut self) {
-        self.rows = self.log().map(|log| rows_of(&log.entries, self.scope, &self.filter)).unwrap_or_default();
+        self.rows = self.log().map_or_default(|log| rows_of(&log.entries, self.scope, &self.filter));
         let last = self.rows.len().saturating_sub(1);
         let Some(selected) = self.selected.clone() else {
             self.cursor = last;

@@ -128,9 +128,9 @@ impl KafkaLogPane {
             let Some(EntryRow { entry, count: repeats, .. }) = rows.get(index) else {
                 return Row::new(Vec::new());
             };
-            let time = entry.time.map(|time| time.to_string()).unwrap_or_default();
+            let time = entry.time.map_or_default(|time| time.to_string());
             let time = time.get(if has_dates { 5..19 } else { 11..19 }).unwrap_or_default();
-            let level = entry.level.map(Level::name).unwrap_or_default();
+            let level = entry.level.map_or_default(Level::name);
             let mut cells = vec![Cell::text(time, theme.text), Cell::text(level, level_style(entry, theme))];
             cells.extend(has_counts.then(|| Cell::text(count(*repeats), theme.text)));
             cells.push(Cell::text(row_text(entry), theme.text));

@@ -59,7 +59,7 @@ fn open(state: &mut State, partition: PartitionDir, (anchor, grain): (Anchor, Gr
 
 /// Opens the viewer at a typed offset or time. Without one, it opens at the partition's loss, or else at its start.
 pub(crate) fn open_at(state: &mut State, partition: PartitionDir, place: &str, effects: &mut Effects) {
-    let losses = state.world.logs.start_loss().map(ranked).unwrap_or_default();
+    let losses = state.world.logs.start_loss().map_or_default(ranked);
     let loss = losses.iter().position(|it| it.partition == partition.name && it.state != RecordState::Expired);
     let first = loss.and_then(|it| losses.get(it)?.first_offset);
     let anchor = match place {
@@ -239,11 +239,11 @@ pub(super) fn parse_place(text: &str, day: Timestamp, zone: &TimeZone) -> Result
     let of_day = || {
         let time: Time = text.parse().ok().filter(|_| text.contains(':'))?;
         let day = jiff::Timestamp::from_millisecond(day.0).ok()?;
-        Some(day.to_zoned(zone.clone()).date().to_datetime(time))
+        Some(day.to_zoned_datetime(zone.clone()).date().to_datetime(time))
     };
     let local = || {
         let civil = text.parse::<DateTime>().ok().or_else(of_day)?;
-        Some(Timestamp(civil.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond()))
+        Some(Timestamp(civil.to_zoned_datetime(zone.clone()).ok()?.timestamp().as_millisecond()))
     };
     let time = parse_time(text).ok().or_else(local);
     let error = "Type an offset such as 1660, or a time such as 09:41 or 2026-11-30 09:41:07.";

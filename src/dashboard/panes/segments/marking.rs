@@ -18,7 +18,7 @@ impl State {
         };
         let wanted = (start.is_some(), plan);
         if self.view.table.is_stale || wanted != self.view.segments.marked_for {
-            let of_plan = wanted.1.as_ref().map(|hash| self.open_plan(hash)).unwrap_or_default();
+            let of_plan = wanted.1.as_ref().map_or_default(|hash| self.open_plan(hash));
             let marks = SegmentMarks::new(&world.logs, start, &of_plan);
             self.view.segments.set_marks(marks);
             self.view.segments.marked_for = wanted;

@@ -52,7 +52,7 @@ impl ClusterWatch {
             candidate,
             image: host.and_then(|it| it.topics().image.clone()),
             live: None,
-            snapshot: host.filter(|it| it.presence.is_down()).map(|it| it.disk().clone()).unwrap_or_default(),
+            snapshot: host.filter(|it| it.presence.is_down()).map_or_default(|it| it.disk().clone()),
         };
         let messages = messages.clone();
         std::thread::spawn(move || run(sampler, &messages, demands));

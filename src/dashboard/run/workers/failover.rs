@@ -21,7 +21,7 @@ pub(crate) fn make_checklist(
     request: ChecklistRequest,
     messages: &UnboundedSender<Message>,
 ) {
-    let log_dirs: Vec<PathBuf> = broker.map(|it| it.log_dirs.clone()).unwrap_or_default();
+    let log_dirs: Vec<PathBuf> = broker.map_or_default(|it| it.log_dirs.clone());
     let (context, listener) = (with_current_time(context), messages.clone());
     spawn_event(messages, move || match failover_checklist(&context, &log_dirs, &request.flow, request.files) {
         Ok(checklist) => {

@@ -60,7 +60,7 @@ impl OfflineStep {
         }
         choices.rows.iter().find(|row| matches!(row, RowName::Segments(..)))?;
         let request = Request::Cleanup { request: request.clone(), choices, beside_broker: *beside_broker };
-        Some(request).filter(|_| self.step.task == Task::Cleanup)
+        (self.step.task == Task::Cleanup).then_some(request)
     }
 
     fn plan(&self, request: &Request) -> Result<RouteEvent, OpError> {

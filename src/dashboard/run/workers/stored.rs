@@ -97,7 +97,7 @@ impl Reader {
                 self.send(Event::StoredReplicas(Arc::new(StoredReplicas { facts })));
             }
             if let Some(sampler) = &mut sampler {
-                let voters = follower.as_ref().map(MetadataFollower::voters).unwrap_or_default();
+                let voters = follower.as_ref().map_or_default(MetadataFollower::voters);
                 self.send(Event::ControllerSampled(Arc::new(sampler.sample(MetadataView { image, voters }))));
             }
         }

@@ -343,7 +343,7 @@ impl Logs {
             Derived {
                 text: report.map(|it| StartText::of(self, it)),
                 damage: DiskDamage::of(&self.row_problems(&[])),
-                refetched: self.report().map(|it| it.loss.refetched_partitions()).unwrap_or_default(),
+                refetched: self.report().map_or_default(|it| it.loss.refetched_partitions()),
                 of_rows,
             }
         })

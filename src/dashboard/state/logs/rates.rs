@@ -58,7 +58,7 @@ impl Rates {
 
     /// Returns the name and the size of each partition that a job moved to the quarantine.
     pub(crate) fn quarantined(&self, job: &str) -> &[(String, u64)] {
-        self.job(job).map(|it| it.quarantined.as_slice()).unwrap_or_default()
+        self.job(job).map_or_default(|it| it.quarantined.as_slice())
     }
 
     fn job(&self, id: &str) -> Option<&Job> {

@@ -59,7 +59,7 @@ impl Logs {
         if !matches!(row.verdict, Some(Verdict::Ask(_))) || own.bytes == 0 && !is_open {
             return own;
         }
-        let entries = self.report().map(|it| it.loss.entries.as_slice()).unwrap_or_default();
+        let entries = self.report().map_or_default(|it| it.loss.entries.as_slice());
         let key = (Cause::StartupRecovery, &row.dir_name);
         let rest = entries.iter().skip(entries.partition_point(|it| (it.cause, &it.partition) < key));
         let cuts = rest.take_while(|it| (it.cause, &it.partition) == key);

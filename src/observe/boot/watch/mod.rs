@@ -393,7 +393,7 @@ impl BootWatch {
         }
         Some(History {
             failed: failed_before(boots, boot),
-            supervision: self.process.map(|life| supervision_of(Path::new("/"), life.pid)).unwrap_or_default(),
+            supervision: self.process.map_or_default(|life| supervision_of(Path::new("/"), life.pid)),
         })
     }
 

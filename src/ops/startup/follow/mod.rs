@@ -142,7 +142,7 @@ pub(crate) fn follow_startup(
         ports,
         agents: match agent {
             Some(agent) => vec![agent],
-            None => process.map(metrics_agents).unwrap_or_default(),
+            None => process.map_or_default(metrics_agents),
         },
     });
     let mut watch = watch.map_err(cannot_watch)?;

@@ -69,7 +69,7 @@ impl Follower<'_, '_> {
         let local = local.and_then(|it| Host::open_in_any_state(self.context, it, HostAccess::FILES).ok());
         match local {
             Some(host) => diagnose(self.context, &host).diagnoses,
-            None => self.watch.symptoms().map(|it| diagnose_log(self.context, it)).unwrap_or_default(),
+            None => self.watch.symptoms().map_or_default(|it| diagnose_log(self.context, it)),
         }
     }
 

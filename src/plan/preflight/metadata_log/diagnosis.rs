@@ -115,7 +115,7 @@ fn startup(outcome: Outcome) -> MetadataStartup {
 }
 
 fn remedy(node: &Node<'_>, prediction: &Prediction<'_>) -> LogRemedy {
-    let covered = |end: Offset| node.inspection.map(|log| files_below(node, log, end)).unwrap_or_default();
+    let covered = |end: Offset| node.inspection.map_or_default(|log| files_below(node, log, end));
     let (files, keep_from) = match &prediction.repair {
         ManualRepair::Refetch | ManualRepair::RestoreCopy => return LogRemedy::Replace,
         ManualRepair::None if prediction.breaks_replay() => {

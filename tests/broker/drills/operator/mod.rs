@@ -364,7 +364,7 @@ impl<'a> Shift<'a> {
     fn metering(&self, id: u32, line: &str) -> Environment {
         let is_counted = !line.split(' ').any(|it| READERS.contains(&it));
         let meter = self.meters.get(&id).filter(|_| is_counted);
-        meter.map(Meter::for_krescue).unwrap_or_default()
+        meter.map_or_default(Meter::for_krescue)
     }
 
     fn count_step(&mut self, id: u32, step: String) -> Result<(), DeadEnd> {

@@ -46,7 +46,10 @@ const FAULTS: &[Fault] = &[
         cause: |host| {
             let state = r#"{"leaderId":-1,"leaderEpoch":4,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}"#;
             host.cluster.tree.write("d1/__cluster_metadata-0/quorum-state", state);
-            set_modified(&host.path(METADATA_LOG), SystemTime::from(jiff::Timestamp::now()) - Duration::from_mins(5));
+            set_modified(
+                &host.path(METADATA_LOG),
+                SystemTime::try_from(jiff::Timestamp::now()).unwrap() - Duration::from_mins(5),
+            );
         },
         shown_by: &[file("d1/__cluster_metadata-0"), file("d1/__cluster_metadata-0/quorum-state")],
     },
@@ -74,8 +77,9 @@ fn without_a_login_only_a_broker_that_has_stopped_both_of_its_writers_fails_the_
     host.configure("replica.high.watermark.checkpoint.interval.ms=100\nlistener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT\ninter.broker.listener.name=PLAINTEXT");
     host.start();
     assert!(host.run("status").exits(0).out.starts_with("UNKNOWN"));
-    let touch =
-        |name| set_modified(&host.path(name), SystemTime::from(jiff::Timestamp::now()) + Duration::from_secs(2));
+    let touch = |name| {
+        set_modified(&host.path(name), SystemTime::try_from(jiff::Timestamp::now()).unwrap() + Duration::from_secs(2));
+    };
     let is_hung = || host.run("status --json").out.contains("broker_hung");
     touch(METADATA_LOG);
     touch(WATERMARKS);

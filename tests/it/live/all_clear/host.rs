@@ -94,7 +94,10 @@ impl TestHost {
 
     /// Stands in for the controller's idle records.
     pub(super) fn keep_metadata_current(&self) {
-        set_modified(&self.path(METADATA_LOG), SystemTime::from(jiff::Timestamp::now()) + Duration::from_mins(4));
+        set_modified(
+            &self.path(METADATA_LOG),
+            SystemTime::try_from(jiff::Timestamp::now()).unwrap() + Duration::from_mins(4),
+        );
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
@@ -114,7 +117,7 @@ impl TestHost {
     }
 
     pub(super) fn log(&self, line: &str) {
-        let now = jiff::Zoned::now();
+        let now = jiff::ZonedDateTime::now();
         self.append(SERVER_LOG, format!("{} {line}\n", now.strftime("[%Y-%m-%d %H:%M:%S,%3f]")).as_bytes());
     }
 

@@ -126,7 +126,10 @@ const FAULTS: &[Fault] = &[
     Fault {
         name: "the node has stopped fetching the metadata",
         cause: |host| {
-            set_modified(&host.path(METADATA_LOG), SystemTime::from(jiff::Timestamp::now()) - Duration::from_mins(5));
+            set_modified(
+                &host.path(METADATA_LOG),
+                SystemTime::try_from(jiff::Timestamp::now()).unwrap() - Duration::from_mins(5),
+            );
         },
         shown_by: &[file("d1/__cluster_metadata-0")],
     },

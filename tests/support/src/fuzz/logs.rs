@@ -128,8 +128,8 @@ pub(crate) fn recovery_plan(bytes: &[u8]) {
         return;
     };
     let mut dir = good_log(&inputs(Offset(0)));
-    for damage in damages.chunks_exact(5).take(6) {
-        apply_damage(&mut dir, damage.try_into().unwrap());
+    for damage in damages.as_chunks().0.iter().take(6) {
+        apply_damage(&mut dir, *damage);
     }
     let recovery_point = Offset(i64::from(first >> 1));
     let mut inputs = inputs(recovery_point);

@@ -305,7 +305,7 @@ pub fn rows_of(version: &str, source: &str, arguments: &[&Path]) -> Vec<String> 
 pub fn jar(artifact: &str) -> PathBuf {
     let mut parts = artifact.split(':').skip(1);
     let (name, version) = (parts.next().unwrap(), parts.next().unwrap());
-    let classifier = parts.nth(1).map(|of| format!("-{of}")).unwrap_or_default();
+    let classifier = parts.nth(1).map_or_default(|of| format!("-{of}"));
     let folder = target().join("kafka/agents");
     let path = folder.join(format!("{name}-{version}{classifier}.jar"));
     if !path.exists() {
@@ -375,10 +375,10 @@ pub fn tool(name: &str) -> PathBuf {
     }
 }
 
-/// Fails with what to install when Java 17's compiler or Maven is missing: these tests prove nothing without Kafka.
+/// Fails with what to install when Java 25's compiler or Maven is missing: these tests prove nothing without Kafka.
 fn require_tools() {
-    let need = "the broker tests need a JDK of version 17 or later (java and javac, in JAVA_HOME or PATH) and Maven (mvn in PATH), \
-                which fetches Kafka from Maven Central; on Debian: apt-get install openjdk-17-jdk-headless maven";
+    let need = "the broker tests need a JDK of version 25 or later (java and javac, in JAVA_HOME or PATH) and Maven (mvn in PATH), \
+                which fetches Kafka from Maven Central; on Debian 13: apt-get install openjdk-25-jdk-headless maven";
     for (name, argument) in [("java", "-version"), ("javac", "-version"), ("mvn", "-v")] {
         let output = Command::new(tool(name))
             .arg(argument)
@@ -395,7 +395,7 @@ fn require_tools() {
                 .next()
                 .and_then(|digits| digits.parse().ok())
                 .unwrap_or(0);
-            assert!(major >= 17, "this is {}: {need}", text.trim());
+            assert!(major >= 25, "this is {}: {need}", text.trim());
         }
     }
 }

@@ -142,7 +142,7 @@ pub(crate) fn last_job(world: &World, now: Timestamp) -> Option<Note> {
 
 fn applied(world: &World, ended: &FinishedJob, when: &str) -> String {
     let time = world.logs.rates.job_ms(&ended.job);
-    let time = time.map(|ms| format!(" in {}", elapsed(ms))).unwrap_or_default();
+    let time = time.map_or_default(|ms| format!(" in {}", elapsed(ms)));
     let Some(did) = ended.did else {
         return format!("A job of another session finished {when}.");
     };

@@ -80,7 +80,7 @@ fn row_label(row: &LogRow, describe: fn(&Finding) -> String) -> String {
         (Some(Some(StartupDamage::SegmentsDeleted)), _) => "Segments deleted".to_owned(),
         (Some(_), status) if status != Status::Damaged => String::new(),
         (_, Status::Waiting) => String::new(),
-        _ => row.worst().map(describe).unwrap_or_default(),
+        _ => row.worst().map_or_default(describe),
     }
 }
 

@@ -82,7 +82,7 @@ pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &m
         let Some(row) = partition(index) else { return Row::new(Vec::new()) };
         let bytes = row.boot_reads.unwrap_or(0);
         let mut cells = vec![Cell::text(&row.dir_name, theme.text)];
-        cells.extend(has_titles.then(|| Cell::text(row.bytes.map(text::bytes).unwrap_or_default(), theme.text)));
+        cells.extend(has_titles.then(|| Cell::text(row.bytes.map_or_default(text::bytes), theme.text)));
         cells.push(Cell::drawn(move |width| size_bar(bytes, most, width, theme.bar, theme)));
         cells.push(Cell::text(text::bytes(bytes), theme.text));
         Row::new(cells)

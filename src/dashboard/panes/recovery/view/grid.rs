@@ -75,7 +75,7 @@ impl<'a> Grid<'a> {
             clickable(place, Target::Listed(index, row.dir_name.clone()));
             put(buf, area, (x + 2, y), &names::listed(&row.dir_name, self.name_width, place), theme.text);
             if area.width >= WIDE {
-                let size = format!("{:>8}", row.bytes.map(text::bytes).unwrap_or_default());
+                let size = format!("{:>8}", row.bytes.map_or_default(text::bytes));
                 put(buf, area, (x + self.name_width + 4, y), &size, theme.text);
             }
         }

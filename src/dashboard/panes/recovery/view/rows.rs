@@ -232,7 +232,7 @@ impl<'a> Listing<'a> {
     fn of_fold(&self, fold: Entry, field: Field) -> (String, Style) {
         let is_healthy = fold == Entry::Healthy;
         let tally = if is_healthy { &self.digest.healthy } else { &self.digest.unread_minor };
-        let glyph = self.view.map(LogTable::fold).unwrap_or_default().glyph();
+        let glyph = self.view.map_or_default(LogTable::fold).glyph();
         let text = match field {
             Field::Name if is_healthy => {
                 format!("{glyph} {}", text::plural(tally.partitions, "partition", "partitions"))

@@ -170,7 +170,7 @@ impl History {
 
     pub(crate) fn replica_points(&self, index: usize) -> Points {
         let points = |track: &Track| track.series.points(&self.times);
-        self.track(index).map(points).unwrap_or_default()
+        self.track(index).map_or_default(points)
     }
 
     pub(crate) fn broker_points(&self, id: i32) -> Points {
@@ -182,7 +182,7 @@ impl History {
     pub(crate) fn broker(&self, id: i32) -> (TotalLag, InSyncIn) {
         let broker = self.brokers.get(&id);
         let eta = broker.and_then(|it| it.eta).unwrap_or(InSyncIn::Now);
-        (broker.map(|it| it.lag).unwrap_or_default(), eta)
+        (broker.map_or_default(|it| it.lag), eta)
     }
 }
 

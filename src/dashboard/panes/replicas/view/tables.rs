@@ -53,7 +53,7 @@ impl<'a> Tables<'a> {
             Column::number("    ETA").optional(1),
         ];
         let brokers = &self.sample.summary.brokers;
-        let row = |index: usize| Row::new(brokers.get(index).map(|it| self.broker(it)).unwrap_or_default());
+        let row = |index: usize| Row::new(brokers.get(index).map_or_default(|it| self.broker(it)));
         let rows = Rows { columns: &columns, len: brokers.len(), cursor, row };
         table.render(&rows, self.theme, area, buf);
     }

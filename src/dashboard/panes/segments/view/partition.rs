@@ -187,7 +187,7 @@ impl<'a> PartitionView<'a> {
 
     /// Returns the reason for the selected row, with as many causes as fit into `height` lines. The first is always there.
     fn detail(&self, cursor: Option<usize>, width: u16, height: u16) -> Prose {
-        let all = segments::text::selected(self.state).map(|(_, all)| all).unwrap_or_default();
+        let all = segments::text::selected(self.state).map_or_default(|(_, all)| all);
         let mut shown = all.len();
         loop {
             let detail = self.detail_with(cursor, &all, shown);

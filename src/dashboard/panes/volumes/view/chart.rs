@@ -71,7 +71,7 @@ pub(super) fn render(volume: &Volume, projection: Option<&Forecast>, theme: &The
         Some((_, 0)) => history.span_seconds,
         _ => volumes::text::future_span(it),
     });
-    let usage = projection.zip(ahead).map(|(it, seconds)| it.usage(seconds, area.width)).unwrap_or_default();
+    let usage = projection.zip(ahead).map_or_default(|(it, seconds)| it.usage(seconds, area.width));
     let (bounds, labels) = value_axis(history, whole, &usage);
     let future_point =
         |(step, &bytes): (u32, &u64)| (f64::from(step) / f64::from(area.width), f64::from(scaled(bytes, whole)));
