@@ -67,7 +67,11 @@ macro_rules! interpose {
 interpose!(open64(path: *const c_char, flags: c_int, mode: u32) -> c_int, named_in(AT_FDCWD, path), EMFILE);
 interpose!(openat(dir: c_int, path: *const c_char, flags: c_int, mode: u32) -> c_int, named_in(dir, path), EMFILE);
 interpose!(mkdirat(dir: c_int, path: *const c_char, mode: u32) -> c_int, named_in(dir, path), EIO);
-interpose!(renameat(dir: c_int, from: *const c_char, to_dir: c_int, to: *const c_char) -> c_int, named_in(dir, from), EIO);
+interpose!(
+    renameat(dir: c_int, from: *const c_char, to_dir: c_int, to: *const c_char) -> c_int,
+    named_in(dir, from),
+    EIO
+);
 interpose!(read(fd: c_int, to: *mut u8, len: usize) -> isize, opened(fd), EIO);
 interpose!(pread64(fd: c_int, to: *mut u8, len: usize, at: i64) -> isize, opened(fd), EIO, at..at + len as i64);
 interpose!(write(fd: c_int, from: *const u8, len: usize) -> isize, opened(fd), EIO);
