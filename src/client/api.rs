@@ -31,22 +31,25 @@ pub trait Api: Message + Encodable + HeaderVersion + 'static {
     const KEY: i16;
     /// Kafka's name of the API, such as `Metadata`.
     const NAME: &'static str;
-    /// The highest version that krescue sends. Later versions identify topics only by id.
-    const MOST: i16 = i16::MAX;
+    /// The highest version that krescue sends. A later one may have another layout, or identify topics only by id.
+    const MOST: i16;
     /// The wire layout of the response.
     const SHAPE: Shape;
     /// The message that a broker responds with.
     type Response: Message + Decodable + HeaderVersion;
 }
 
+/// Implements [`Api`] from the key, the name, the highest version, the first flexible version and the layout.
 macro_rules! api {
-    ($request:ty => $response:ty, $key:literal, $name:literal, $flexible:literal, $fields:expr) => {
-        api!($request => $response, $key, $name, $flexible, $fields, &[]);
+    ($request:ty => $response:ty, $key:literal, $name:literal, ..=$most:literal, $flexible:literal, $fields:expr) => {
+        api!($request => $response, $key, $name, ..=$most, $flexible, $fields, &[]);
     };
-    ($request:ty => $response:ty, $key:literal, $name:literal, $flexible:literal, $fields:expr, $tagged:expr) => {
+    ($request:ty => $response:ty, $key:literal, $name:literal, ..=$most:literal, $flexible:literal, $fields:expr,
+     $tagged:expr) => {
         impl Api for $request {
             const KEY: i16 = $key;
             const NAME: &'static str = $name;
+            const MOST: i16 = $most;
             const SHAPE: Shape = Shape {
                 flexible: $flexible,
                 fields: $fields,
@@ -64,7 +67,7 @@ const LONG: Field = all(Fixed(8));
 const TEXT: Field = all(Text);
 const INTS: Field = all(Numbers(4));
 
-api!(ApiVersionsRequest => ApiVersionsResponse, 18, "ApiVersions", 3,
+api!(ApiVersionsRequest => ApiVersionsResponse, 18, "ApiVersions", ..=4, 3,
 &[SHORT, all(Array(&[SHORT, SHORT, SHORT])), since(1, Fixed(4))],
 &[
     (0, Array(&[TEXT, SHORT, SHORT])),
@@ -73,13 +76,13 @@ api!(ApiVersionsRequest => ApiVersionsResponse, 18, "ApiVersions", 3,
     (3, Fixed(1)),
 ]);
 
-api!(SaslHandshakeRequest => SaslHandshakeResponse, 17, "SaslHandshake", 32767,
+api!(SaslHandshakeRequest => SaslHandshakeResponse, 17, "SaslHandshake", ..=1, 32767,
     &[SHORT, all(Array(&[TEXT]))]);
 
-api!(SaslAuthenticateRequest => SaslAuthenticateResponse, 36, "SaslAuthenticate", 2,
+api!(SaslAuthenticateRequest => SaslAuthenticateResponse, 36, "SaslAuthenticate", ..=2, 2,
     &[SHORT, TEXT, all(Bytes), since(1, Fixed(8))]);
 
-api!(MetadataRequest => MetadataResponse, 3, "Metadata", 9, &[
+api!(MetadataRequest => MetadataResponse, 3, "Metadata", ..=13, 9, &[
     since(3, Fixed(4)),
     all(Array(&[INT, TEXT, INT, since(1, Text)])),
     since(2, Text),
@@ -96,7 +99,7 @@ api!(MetadataRequest => MetadataResponse, 3, "Metadata", 9, &[
     since(13, Fixed(2)),
 ]);
 
-api!(DescribeTopicPartitionsRequest => DescribeTopicPartitionsResponse, 75, "DescribeTopicPartitions", 0, &[
+api!(DescribeTopicPartitionsRequest => DescribeTopicPartitionsResponse, 75, "DescribeTopicPartitions", ..=0, 0, &[
     INT,
     all(Array(&[
         SHORT,
@@ -109,12 +112,12 @@ api!(DescribeTopicPartitionsRequest => DescribeTopicPartitionsResponse, 75, "Des
     all(Optional(&[TEXT, INT])),
 ]);
 
-api!(ListOffsetsRequest => ListOffsetsResponse, 2, "ListOffsets", 6, &[
+api!(ListOffsetsRequest => ListOffsetsResponse, 2, "ListOffsets", ..=10, 6, &[
     since(2, Fixed(4)),
     all(Array(&[TEXT, all(Array(&[INT, SHORT, LONG, LONG, since(4, Fixed(4))]))])),
 ]);
 
-api!(DescribeLogDirsRequest => DescribeLogDirsResponse, 35, "DescribeLogDirs", 2, &[
+api!(DescribeLogDirsRequest => DescribeLogDirsResponse, 35, "DescribeLogDirs", ..=4, 2, &[
     INT,
     since(3, Fixed(2)),
     all(Array(&[
@@ -126,10 +129,10 @@ api!(DescribeLogDirsRequest => DescribeLogDirsResponse, 35, "DescribeLogDirs", 2
     ])),
 ]);
 
-api!(OffsetForLeaderEpochRequest => OffsetForLeaderEpochResponse, 23, "OffsetForLeaderEpoch", 4,
+api!(OffsetForLeaderEpochRequest => OffsetForLeaderEpochResponse, 23, "OffsetForLeaderEpoch", ..=4, 4,
     &[INT, all(Array(&[TEXT, all(Array(&[SHORT, INT, INT, LONG]))]))]);
 
-api!(DescribeConfigsRequest => DescribeConfigsResponse, 32, "DescribeConfigs", 4, &[
+api!(DescribeConfigsRequest => DescribeConfigsResponse, 32, "DescribeConfigs", ..=4, 4, &[
     INT,
     all(Array(&[
         SHORT,
@@ -149,24 +152,24 @@ api!(DescribeConfigsRequest => DescribeConfigsResponse, 32, "DescribeConfigs", 4
     ])),
 ]);
 
-api!(IncrementalAlterConfigsRequest => IncrementalAlterConfigsResponse, 44, "IncrementalAlterConfigs", 1,
+api!(IncrementalAlterConfigsRequest => IncrementalAlterConfigsResponse, 44, "IncrementalAlterConfigs", ..=1, 1,
     &[INT, all(Array(&[SHORT, TEXT, BYTE, TEXT]))]);
 
-api!(DeleteRecordsRequest => DeleteRecordsResponse, 21, "DeleteRecords", 2,
+api!(DeleteRecordsRequest => DeleteRecordsResponse, 21, "DeleteRecords", ..=2, 2,
     &[INT, all(Array(&[TEXT, all(Array(&[INT, LONG, SHORT]))]))]);
 
-api!(AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse, 34, "AlterReplicaLogDirs", 2,
+api!(AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse, 34, "AlterReplicaLogDirs", ..=2, 2,
     &[INT, all(Array(&[TEXT, all(Array(&[INT, SHORT]))]))]);
 
-api!(DescribeClientQuotasRequest => DescribeClientQuotasResponse, 48, "DescribeClientQuotas", 1,
+api!(DescribeClientQuotasRequest => DescribeClientQuotasResponse, 48, "DescribeClientQuotas", ..=1, 1,
     &[INT, SHORT, TEXT, all(Array(&[all(Array(&[TEXT, TEXT])), all(Array(&[TEXT, LONG]))]))]);
 
-api!(AlterClientQuotasRequest => AlterClientQuotasResponse, 49, "AlterClientQuotas", 1,
+api!(AlterClientQuotasRequest => AlterClientQuotasResponse, 49, "AlterClientQuotas", ..=1, 1,
     &[INT, all(Array(&[SHORT, TEXT, all(Array(&[TEXT, TEXT]))]))]);
 
 const QUORUM_REPLICA: Field = all(Array(&[INT, since(2, Fixed(16)), LONG, since(1, Fixed(8)), since(1, Fixed(8))]));
 
-api!(DescribeQuorumRequest => DescribeQuorumResponse, 55, "DescribeQuorum", 0, &[
+api!(DescribeQuorumRequest => DescribeQuorumResponse, 55, "DescribeQuorum", ..=2, 0, &[
     SHORT,
     since(2, Text),
     all(Array(&[
@@ -176,13 +179,13 @@ api!(DescribeQuorumRequest => DescribeQuorumResponse, 55, "DescribeQuorum", 0, &
     since(2, Array(&[INT, all(Array(&[TEXT, TEXT, SHORT]))])),
 ]);
 
-api!(ListGroupsRequest => ListGroupsResponse, 16, "ListGroups", 3, &[
+api!(ListGroupsRequest => ListGroupsResponse, 16, "ListGroups", ..=5, 3, &[
     since(1, Fixed(4)),
     SHORT,
     all(Array(&[TEXT, TEXT, since(4, Text), since(5, Text)])),
 ]);
 
-api!(OffsetFetchRequest => OffsetFetchResponse, 9, "OffsetFetch", 6, &[
+api!(OffsetFetchRequest => OffsetFetchResponse, 9, "OffsetFetch", ..=9, 6, &[
     since(3, Fixed(4)),
     between(0, 7, Array(&[
         TEXT,
@@ -196,7 +199,7 @@ api!(OffsetFetchRequest => OffsetFetchResponse, 9, "OffsetFetch", 6, &[
     ])),
 ]);
 
-api!(DescribeGroupsRequest => DescribeGroupsResponse, 15, "DescribeGroups", 5, &[
+api!(DescribeGroupsRequest => DescribeGroupsResponse, 15, "DescribeGroups", ..=6, 5, &[
     since(1, Fixed(4)),
     all(Array(&[
         SHORT,
@@ -212,7 +215,7 @@ api!(DescribeGroupsRequest => DescribeGroupsResponse, 15, "DescribeGroups", 5, &
 
 const GROUP_ASSIGNMENT: Field = all(Struct(&[all(Array(&[all(Fixed(16)), TEXT, INTS]))]));
 
-api!(ConsumerGroupDescribeRequest => ConsumerGroupDescribeResponse, 69, "ConsumerGroupDescribe", 0, &[
+api!(ConsumerGroupDescribeRequest => ConsumerGroupDescribeResponse, 69, "ConsumerGroupDescribe", ..=1, 0, &[
     INT,
     all(Array(&[
         SHORT,
@@ -239,7 +242,7 @@ api!(ConsumerGroupDescribeRequest => ConsumerGroupDescribeResponse, 69, "Consume
     ])),
 ]);
 
-api!(FindCoordinatorRequest => FindCoordinatorResponse, 10, "FindCoordinator", 3, &[
+api!(FindCoordinatorRequest => FindCoordinatorResponse, 10, "FindCoordinator", ..=6, 3, &[
     since(1, Fixed(4)),
     between(0, 3, Fixed(2)),
     between(1, 3, Text),
@@ -249,17 +252,17 @@ api!(FindCoordinatorRequest => FindCoordinatorResponse, 10, "FindCoordinator", 3
     since(4, Array(&[TEXT, INT, TEXT, INT, SHORT, TEXT])),
 ]);
 
-api!(OffsetCommitRequest => OffsetCommitResponse, 8, "OffsetCommit", 8,
+api!(OffsetCommitRequest => OffsetCommitResponse, 8, "OffsetCommit", ..=9, 8,
     &[since(3, Fixed(4)), all(Array(&[TEXT, all(Array(&[INT, SHORT]))]))]);
 
-api!(DescribeAclsRequest => DescribeAclsResponse, 29, "DescribeAcls", 2, &[
+api!(DescribeAclsRequest => DescribeAclsResponse, 29, "DescribeAcls", ..=3, 2, &[
     INT,
     SHORT,
     TEXT,
     all(Array(&[BYTE, TEXT, BYTE, all(Array(&[TEXT, TEXT, BYTE, BYTE]))])),
 ]);
 
-api!(DescribeProducersRequest => DescribeProducersResponse, 61, "DescribeProducers", 0, &[
+api!(DescribeProducersRequest => DescribeProducersResponse, 61, "DescribeProducers", ..=0, 0, &[
     INT,
     all(Array(&[
         TEXT,
@@ -272,58 +275,40 @@ api!(DescribeProducersRequest => DescribeProducersResponse, 61, "DescribeProduce
     ])),
 ]);
 
-api!(ListTransactionsRequest => ListTransactionsResponse, 66, "ListTransactions", 0,
+api!(ListTransactionsRequest => ListTransactionsResponse, 66, "ListTransactions", ..=2, 0,
     &[INT, SHORT, all(Texts), all(Array(&[TEXT, LONG, TEXT]))]);
 
-api!(DescribeTransactionsRequest => DescribeTransactionsResponse, 65, "DescribeTransactions", 0,
+api!(DescribeTransactionsRequest => DescribeTransactionsResponse, 65, "DescribeTransactions", ..=0, 0,
     &[INT, all(Array(&[SHORT, TEXT, TEXT, INT, LONG, LONG, SHORT, all(Array(&[TEXT, INTS]))]))]);
 
-api!(WriteTxnMarkersRequest => WriteTxnMarkersResponse, 27, "WriteTxnMarkers", 1,
+api!(WriteTxnMarkersRequest => WriteTxnMarkersResponse, 27, "WriteTxnMarkers", ..=1, 1,
     &[all(Array(&[LONG, all(Array(&[TEXT, all(Array(&[INT, SHORT]))]))]))]);
 
-api!(ElectLeadersRequest => ElectLeadersResponse, 43, "ElectLeaders", 2,
+api!(ElectLeadersRequest => ElectLeadersResponse, 43, "ElectLeaders", ..=2, 2,
     &[INT, since(1, Fixed(2)), all(Array(&[TEXT, all(Array(&[INT, SHORT, TEXT]))]))]);
 
-api!(AlterPartitionReassignmentsRequest => AlterPartitionReassignmentsResponse, 45, "AlterPartitionReassignments", 0,
-    &[INT, since(1, Fixed(1)), SHORT, TEXT, all(Array(&[TEXT, all(Array(&[INT, SHORT, TEXT]))]))]);
+api!(AlterPartitionReassignmentsRequest => AlterPartitionReassignmentsResponse, 45, "AlterPartitionReassignments",
+    ..=1, 0, &[INT, since(1, Fixed(1)), SHORT, TEXT, all(Array(&[TEXT, all(Array(&[INT, SHORT, TEXT]))]))]);
 
-api!(ListPartitionReassignmentsRequest => ListPartitionReassignmentsResponse, 46, "ListPartitionReassignments", 0,
+api!(ListPartitionReassignmentsRequest => ListPartitionReassignmentsResponse, 46, "ListPartitionReassignments", ..=0, 0,
     &[INT, SHORT, TEXT, all(Array(&[TEXT, all(Array(&[INT, INTS, INTS, INTS]))]))]);
 
-impl Api for FetchRequest {
-    const KEY: i16 = 1;
-    const NAME: &'static str = "Fetch";
-    const MOST: i16 = 12;
-    const SHAPE: Shape = Shape {
-        flexible: 12,
-        fields: &[
-            INT,
-            since(7, Fixed(2)),
-            since(7, Fixed(4)),
-            all(Array(&[
-                between(0, 12, Text),
-                since(13, Fixed(16)),
-                all(TaggedArray(
-                    &[
-                        INT,
-                        SHORT,
-                        LONG,
-                        LONG,
-                        since(5, Fixed(8)),
-                        all(Array(&[LONG, LONG])),
-                        since(11, Fixed(4)),
-                        all(Bytes),
-                    ],
-                    &[(0, Struct(&[INT, LONG])), (1, Struct(&[INT, INT])), (2, Struct(&[LONG, INT]))],
-                )),
-            ])),
-        ],
-        tagged: &[(0, Array(&[INT, TEXT, INT, TEXT]))],
-    };
-    type Response = FetchResponse;
-}
+api!(FetchRequest => FetchResponse, 1, "Fetch", ..=12, 12, &[
+    INT,
+    since(7, Fixed(2)),
+    since(7, Fixed(4)),
+    all(Array(&[
+        between(0, 12, Text),
+        since(13, Fixed(16)),
+        all(TaggedArray(
+            &[INT, SHORT, LONG, LONG, since(5, Fixed(8)), all(Array(&[LONG, LONG])), since(11, Fixed(4)), all(Bytes)],
+            &[(0, Struct(&[INT, LONG])), (1, Struct(&[INT, INT])), (2, Struct(&[LONG, INT]))],
+        )),
+    ])),
+],
+&[(0, Array(&[INT, TEXT, INT, TEXT]))]);
 
-api!(FetchSnapshotRequest => FetchSnapshotResponse, 59, "FetchSnapshot", 0, &[
+api!(FetchSnapshotRequest => FetchSnapshotResponse, 59, "FetchSnapshot", ..=1, 0, &[
     INT,
     SHORT,
     all(Array(&[

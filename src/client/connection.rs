@@ -207,7 +207,7 @@ impl Connection {
                 address: self.address.to_string(),
                 what: A::NAME,
                 theirs: theirs.map_or_else(|| "none".to_owned(), range),
-                ours: range((A::VERSIONS.min, A::VERSIONS.max.min(A::MOST))),
+                ours: range((A::VERSIONS.min, A::MOST)),
             });
         };
         let response = self.send(&build(version), version).await?;

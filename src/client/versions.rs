@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use kafka_protocol::messages::ApiVersionsResponse;
-use kafka_protocol::protocol::VersionRange;
 
 use super::api::Api;
 
@@ -31,9 +30,8 @@ impl Versions {
     /// Returns the highest version that both sides support, or `None` if there is none.
     pub(crate) fn highest<A: Api>(&self) -> Option<i16> {
         let (min, max) = self.of_api::<A>()?;
-        let VersionRange { min: our_min, max: our_max } = A::VERSIONS;
-        let version = max.min(our_max).min(A::MOST);
-        (version >= min.max(our_min)).then_some(version)
+        let version = max.min(A::MOST);
+        (version >= min.max(A::VERSIONS.min)).then_some(version)
     }
 
     /// Returns the broker's lowest and highest version; `None` if it lacks the API.
@@ -51,7 +49,7 @@ impl Versions {
 mod tests {
     use super::*;
     use kafka_protocol::messages::api_versions_response::ApiVersion;
-    use kafka_protocol::messages::{DescribeTopicPartitionsRequest, ListOffsetsRequest};
+    use kafka_protocol::messages::{DescribeTopicPartitionsRequest, ListOffsetsRequest, OffsetFetchRequest};
 
     #[test]
     fn the_highest_common_version_is_taken() {
@@ -61,6 +59,8 @@ mod tests {
         assert_eq!(versions(vec![api(2, 0, 6)]).highest::<ListOffsetsRequest>(), Some(6));
         assert_eq!(versions(vec![api(2, 1, 99)]).highest::<ListOffsetsRequest>(), Some(10));
         assert_eq!(versions(vec![api(2, 50, 99)]).highest::<ListOffsetsRequest>(), None);
+        // From version 10, the response has no topic names.
+        assert_eq!(versions(vec![api(9, 1, 10)]).highest::<OffsetFetchRequest>(), Some(9));
         assert_eq!(versions(vec![]).highest::<DescribeTopicPartitionsRequest>(), None);
     }
 }
