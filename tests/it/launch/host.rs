@@ -55,6 +55,8 @@ impl Chroot {
                 bind_file(&format!("/{library}"), &root.join(library));
             }
         }
+        // The loader needs its cache for a library outside the standard folders, such as that of a newer GCC.
+        bind_file("/etc/ld.so.cache", &root.join("etc/ld.so.cache"));
         bind_file("/dev/null", &root.join("dev/null"));
         fs::create_dir(root.join("proc")).unwrap();
         mount(&["-t", "proc", "proc"], &root.join("proc"));
