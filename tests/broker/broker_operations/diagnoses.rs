@@ -17,6 +17,9 @@ use super::{base_offsets, eventually, krescue, lines, partition_dir};
 
 on_each_release!(sick);
 
+/// The broker's heap until its first restart.
+const HEAP_BYTES: u64 = 128 << 20;
+
 /// Waits until the step of `status` has `code`, and returns its JSON.
 #[track_caller]
 pub(super) fn status(kafka: &Kafka, broker: &Broker, code: Option<&str>) -> Value {
@@ -41,7 +44,6 @@ fn sick(kafka: &Arc<Kafka>, folder: &Path) {
         "log.retention.check.interval.ms=500",
         "log.initial.task.delay.ms=500",
         "log.cleaner.min.cleanable.ratio=.010",
-        "log.cleaner.io.buffer.size=67108864",
         // A checkpoint or a metadata index that cannot be opened would end the broker.
         "metadata.max.idle.interval.ms=0",
         "log.cleaner.backoff.ms=3600000",
@@ -50,12 +52,14 @@ fn sick(kafka: &Arc<Kafka>, folder: &Path) {
         "log.flush.start.offset.checkpoint.interval.ms=3600000",
     ];
     let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
-    // The cleaner's first read needs more.
-    broker.extras.options.push("-XX:MaxDirectMemorySize=24m".to_owned());
+    broker.extras.options.push(format!("-Xmx{HEAP_BYTES}"));
     broker.start();
     let mut admin = Admin::start(kafka, &broker.bootstrap());
     for (topic, settings) in [("aged", ""), ("keyed", " retention.ms=-1"), ("spoilt", " retention.ms=-1")] {
         admin.run(&format!("create {topic} 1{settings}"));
+        if topic == "keyed" {
+            produce_record_of_heap_size(&broker, topic);
+        }
         admin.run(&format!("produce-at {topic} {} 25 100000", now_ms() - 7_200_000));
     }
     status(kafka, &broker, None);
@@ -87,6 +91,15 @@ fn sick(kafka: &Arc<Kafka>, folder: &Path) {
     broker.wait_for("cleaned log spoilt-0", STARTUP_TIMEOUT);
     admin.wait_for("offset aged 0 earliest", "25");
     status(kafka, &broker, None);
+}
+
+/// The broker stores the record compressed. Only its cleaner unpacks the value, and runs out of memory.
+fn produce_record_of_heap_size(broker: &Broker, topic: &str) {
+    let value = broker.folder().join("zeros");
+    fs::File::create(&value).unwrap().set_len(HEAP_BYTES).unwrap();
+    let mut kcat = Command::new("kcat");
+    kcat.args(["-P", "-z", "gzip", "-k", "large", "-X", "message.max.bytes=1000000000", "-t", topic]);
+    run(kcat.args(["-b", &broker.bootstrap()]).arg(value), "kcat, from the Debian package kcat");
 }
 
 fn open_files(kafka: &Kafka, broker: &Broker, admin: &mut Admin) {
