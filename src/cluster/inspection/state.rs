@@ -133,6 +133,11 @@ impl State {
         Ok(())
     }
 
+    /// Checks whether the cluster comes from ZooKeeper mode. The state precedes the tagged fields, and 0 means no migration.
+    pub(crate) fn was_migrated(&self) -> bool {
+        matches!(self.migration.as_deref(), Some([.., 1..=u8::MAX, 0]))
+    }
+
     /// Counts the records of one kind that grant access.
     pub(crate) fn count(&self, kind: AccessKind) -> u64 {
         self.access.keys().filter(|(of, _)| *of == kind).count() as u64

@@ -60,6 +60,11 @@ impl SavedCuts {
         Ok(Self { losses, resets, expired_before })
     }
 
+    /// Checks whether a commit from before one of the losses can still exist.
+    pub(super) fn has_recent(&self) -> bool {
+        self.losses.values().flatten().any(|(at, _)| *at >= self.expired_before)
+    }
+
     pub(super) fn has(&self, partition: &TopicPartition) -> bool {
         self.losses.contains_key(partition)
     }

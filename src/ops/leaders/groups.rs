@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::cuts::{SavedCut, SavedCuts};
 use super::logs::{offsets_on, with_epochs};
-use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
+use crate::client::{Client, ClusterMetadata, Committed, EpochRequest, ListedGroup, OffsetSpec, topic_names};
 use crate::engine::CommitReach;
 use crate::engine::read_follower_logs;
 use crate::host::Host;
@@ -17,10 +17,20 @@ use crate::terms::{LeaderEpoch, Offset, Order, TopicPartition};
 
 /// Returns the commits of the `named` groups, or of all.
 pub(crate) async fn on_cluster(context: &Context, client: &Client, named: &[String]) -> Result<GroupReport, OpError> {
-    // The commits are read before the log ends, so that a consumer at the end never seems to be beyond it.
     let listed = all_commits(client, None, named).await?;
+    let rows = compare_commits(context, client, listed.groups).await?;
+    Ok(GroupReport { rows, unknown: listed.unread, share_groups: listed.share_groups, is_from_disk: false })
+}
+
+/// Compares commits with the leaders' logs. The commits were read first, so a consumer at the end never seems to be
+/// beyond it.
+pub(crate) async fn compare_commits(
+    context: &Context,
+    client: &Client,
+    groups: Vec<(ListedGroup, Vec<Committed>)>,
+) -> Result<Vec<GroupRow>, OpError> {
     let mut rows = Vec::new();
-    for (group, commits) in listed.groups {
+    for (group, commits) in groups {
         rows.extend(commits.into_iter().map(|it| GroupRow {
             has_members: (group.state.as_deref()).map(|it| !matches!(it, "Empty" | "Dead" | "")),
             ..GroupRow::new(
@@ -32,7 +42,7 @@ pub(crate) async fn on_cluster(context: &Context, client: &Client, named: &[Stri
     }
     rows.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
     if !rows.is_empty() {
-        let metadata = client.metadata(None).await?;
+        let metadata = client.metadata(Some(&topic_names(rows.iter().map(|row| &row.partition)))).await?;
         let saved = SavedCuts::read(context, metadata.cluster_id.as_deref())?;
         let mut by_leader: BTreeMap<i32, Vec<&mut GroupRow>> = BTreeMap::new();
         for row in &mut rows {
@@ -45,7 +55,7 @@ pub(crate) async fn on_cluster(context: &Context, client: &Client, named: &[Stri
             ask_leader(client, (&metadata, &saved), leader, led).await;
         }
     }
-    Ok(GroupReport { rows, unknown: listed.unread, share_groups: listed.share_groups, is_from_disk: false })
+    Ok(rows)
 }
 
 /// Completes the rows of the partitions that `leader` leads.
@@ -169,4 +179,9 @@ pub(crate) fn on_disk(context: &Context, host: &Host, named: &[String]) -> Resul
         share_groups: unknown_share_groups(host).into_iter().collect(),
         is_from_disk: true,
     })
+}
+
+/// Checks whether this host has applied or accepted a loss after which a commit can still be beyond the cut.
+pub(crate) fn has_recent_cut(context: &Context, cluster: Option<&str>) -> bool {
+    SavedCuts::read(context, cluster).is_ok_and(|saved| saved.has_recent())
 }

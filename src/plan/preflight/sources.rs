@@ -13,6 +13,7 @@ use crate::log::FindingCode;
 pub(crate) enum CheckSource {
     Batches,
     Configuration,
+    Listeners,
     Service,
     KafkaVersion,
     LogDirs,
@@ -30,6 +31,7 @@ impl CheckSource {
         match self {
             Self::Batches => "the batches",
             Self::Configuration => "the configuration",
+            Self::Listeners => "some keys or logins of the listeners",
             Self::Service => "the broker's service",
             Self::KafkaVersion => "the Kafka version",
             Self::LogDirs => "the log dirs",
