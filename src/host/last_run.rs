@@ -14,6 +14,9 @@ use crate::terms::{Order, Timestamp};
 /// The JVM's output repeats the server log without the earlier runs, so it is used only if it is this many ms newer.
 const OUTPUT_DELAY_MS: i64 = 2_000;
 
+/// The errors of a path that keeps no log: it does not exist, or is a pipe or a device.
+const NO_LOG: [ErrorKind; 3] = [ErrorKind::NotFound, ErrorKind::NotADirectory, ErrorKind::NotSeekable];
+
 /// The server log of a demo, beside its configuration. Most scenarios have none.
 pub(crate) const DEMO_LOG: &str = "server.log";
 
@@ -56,9 +59,7 @@ pub(crate) fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, 
     for file in files {
         match LastRun::read(&file) {
             Ok(Some(run)) if is_ours(&run) => return Ok(Some((run, file.display().to_string()))),
-            Err(error) if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
-                return Err((file, error));
-            }
+            Err(error) if !NO_LOG.contains(&error.kind()) => return Err((file, error)),
             Ok(_) | Err(_) => {}
         }
     }

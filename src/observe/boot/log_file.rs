@@ -75,7 +75,8 @@ fn best_file(proc: &Path, pid: u32) -> io::Result<Option<(Fit, PathBuf)>> {
 fn fit(descriptor: &Path, link: &Path) -> Option<Fit> {
     let name = link.file_name()?.to_string_lossy();
     if name == SERVER_LOG {
-        return Some(Fit::Named);
+        // A pipe or a device keeps no lines.
+        return fs::metadata(descriptor).map_or(true, |it| it.is_file()).then_some(Fit::Named);
     }
     // Closing a file releases this process's locks on it.
     let is_data = name.bytes().take_while(u8::is_ascii_digit).count() == 20 || name == ".lock";

@@ -1,7 +1,6 @@
 //! Reads the log cleaner's state from the broker's logs: uncleanable partitions and dead cleaner threads.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
@@ -10,6 +9,7 @@ use super::cause::java_line;
 use super::event::is_process_start;
 use super::layout::{Entry, Splitter};
 use super::line::LineTime;
+use super::tail::open_log;
 use crate::terms::{TopicPartition, limits};
 
 /// The cleaner's log file, which Kafka's log4j configuration puts next to `server.log`.
@@ -210,7 +210,7 @@ fn time_of(time: &str) -> String {
 
 /// Returns the end of a file and its mtime in Unix ms.
 fn end_of(path: &Path, bytes: u64) -> Option<(Vec<u8>, i64)> {
-    let mut file = path.is_file().then(|| File::open(path))?.ok()?;
+    let mut file = open_log(path).ok()?;
     let stat = file.metadata().ok()?;
     let len = stat.len();
     let written = stat.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
@@ -302,7 +302,7 @@ Caused by: java.lang.IllegalStateException: This log contains a message larger t
         std::fs::write(&path, GAVE_UP).unwrap();
         // The mtime is three hours earlier than the time of the last line, 14:02:04.
         let last = 1_796_047_324_000;
-        let file = File::options().write(true).open(&path).unwrap();
+        let file = std::fs::File::options().write(true).open(&path).unwrap();
         let written = UNIX_EPOCH + std::time::Duration::from_millis(last - 3 * 3_600_000);
         file.set_modified(written).unwrap();
         let read = |seconds: i64| {

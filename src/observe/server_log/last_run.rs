@@ -1,6 +1,5 @@
 //! Reads how the last run of a stopped broker ended, from the end of its server log.
 
-use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -11,6 +10,7 @@ use super::line::LineTime;
 use super::problem::BootProblem;
 use super::reader::LogReader;
 use super::rotated;
+use super::tail::open_log;
 use crate::observe::Attempt;
 use crate::observe::protected_program;
 use crate::terms::{KafkaVersion, Timestamp, limits};
@@ -172,7 +172,7 @@ pub(super) fn journal_lines(unit: &str, options: &[&str]) -> Option<Vec<u8>> {
 
 /// Returns at most `limit` bytes from the end of a file, and its mtime. A compressed file is read only if all of it fits.
 fn end_of(path: &Path, limit: u64) -> io::Result<(Vec<u8>, Timestamp)> {
-    let mut file = File::open(path)?;
+    let mut file = open_log(path)?;
     let meta = file.metadata()?;
     let mut text = Vec::new();
     if rotated::is_compressed(path) {

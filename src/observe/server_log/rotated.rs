@@ -5,12 +5,13 @@
 //! server.log.1, server.log.2.gz, server.log-20261130.gz
 //! ```
 
-use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use flate2::read::MultiGzDecoder;
+
+use super::tail::open_log;
 
 /// The limit on the uncompressed bytes read from all rotated files. They are read to count startups, and a crash loop
 /// logs little.
@@ -61,13 +62,13 @@ fn is_rotated_name(name: &str, of: &str) -> bool {
 /// Returns whether the file starts like gzip data, whatever its name.
 pub(super) fn is_compressed(path: &Path) -> bool {
     let mut start = [0; 2];
-    let read = File::open(path).and_then(|file| file.read_exact_at(&mut start, 0));
+    let read = open_log(path).and_then(|file| file.read_exact_at(&mut start, 0));
     read.is_ok() && start == [0x1f, 0x8b]
 }
 
 /// Opens a file, decompressing it if necessary.
 fn open(path: &Path) -> io::Result<Box<dyn Read + Send>> {
-    let file = File::open(path)?;
+    let file = open_log(path)?;
     Ok(if is_compressed(path) { Box::new(MultiGzDecoder::new(file)) } else { Box::new(file) })
 }
 
@@ -118,6 +119,7 @@ fn read(reader: impl Read, take: &mut impl FnMut(&[u8])) {
 
 #[cfg(test)]
 mod tests {
+    use std::fs::File;
     use std::io::Write as _;
     use std::time::{Duration, SystemTime};
 

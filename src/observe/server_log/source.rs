@@ -12,7 +12,7 @@ use super::line::LineTime;
 use super::reader::LogReader;
 use super::rotated;
 use super::symptoms::Symptoms;
-use super::tail::Tail;
+use super::tail::{Tail, open_log};
 use super::wait::FileWait;
 use crate::observe::container_engine::refresh_output;
 
@@ -59,16 +59,27 @@ enum LogInput {
 }
 
 impl LogSource {
-    /// Opens the log file at `path` and finds its rotated files, whose startups count too. A gzip file or a pipe at
-    /// `path` is read to its end like a stream.
+    /// Opens a log that the operator has named. Only such a log may be a pipe, which is read to its end.
     ///
     /// # Errors
     ///
     /// Fails if the file cannot be opened.
-    pub(crate) fn file(path: &Path) -> io::Result<Self> {
-        let is_pipe = std::fs::metadata(path)?.file_type().is_fifo();
-        if is_pipe || rotated::is_compressed(path) {
+    pub(crate) fn named(path: &Path) -> io::Result<Self> {
+        if std::fs::metadata(path)?.file_type().is_fifo() {
             return Ok(Self::reader(File::open(path)?));
+        }
+        Self::file(path)
+    }
+
+    /// Opens the log file at `path` and finds its rotated files, whose startups count too. A gzip file is read to its
+    /// end like a stream.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file cannot be opened, or is not a regular file.
+    pub(crate) fn file(path: &Path) -> io::Result<Self> {
+        if rotated::is_compressed(path) {
+            return Ok(Self::reader(open_log(path)?));
         }
         let from = LogInput::File(Tail::open(path)?, FileWait::of(path));
         let older = rotated::rotated_files(path);

@@ -5,12 +5,29 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use rustix::fs::{Mode, OFlags};
+
 /// The size limit of one read.
 const CHUNK_BYTES: usize = 1 << 20;
 /// The backlog in bytes above which data is skipped. A startup with tens of thousands of partitions logs less.
 const MAX_BACKLOG: u64 = 256 << 20;
 /// The bytes at the end that are still read after a skip.
 const KEPT_BACKLOG: u64 = 64 << 20;
+
+/// Opens a log file.
+///
+/// # Errors
+///
+/// Fails with [`io::ErrorKind::NotSeekable`] for a pipe, a socket or a device, which keep no lines. A pipe is not even
+/// opened: that would wait for its writer, and a read would take lines away from its real reader.
+pub(super) fn open_log(path: &Path) -> io::Result<File> {
+    let stat = std::fs::metadata(path)?;
+    if !stat.is_file() && !stat.is_dir() {
+        return Err(io::Error::new(io::ErrorKind::NotSeekable, "not a regular file"));
+    }
+    // The path may have been replaced since.
+    Ok(rustix::fs::open(path, OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC, Mode::empty())?.into())
+}
 
 /// Follows a path like `tail -F`.
 #[derive(Debug)]
@@ -26,7 +43,7 @@ pub(crate) struct Tail {
 impl Tail {
     /// Opens the file at `path`, at its beginning.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        Ok(Self { path: path.to_owned(), file: File::open(path)?, position: 0, skipped: 0, turned: 0, is_gone: false })
+        Ok(Self { path: path.to_owned(), file: open_log(path)?, position: 0, skipped: 0, turned: 0, is_gone: false })
     }
 
     pub(super) fn path(&self) -> &Path {

@@ -109,7 +109,7 @@ pub(crate) fn follow_startup(
         Some(path) => {
             let broker = Broker::find(context).ok();
             candidate = broker.as_ref().map(|it| it.host.candidate.clone());
-            let log = LogSource::file(path)
+            let log = LogSource::named(path)
                 .map_err(|error| cannot_read(&format!("the server log {}", path.display()), &error))?;
             (broker.filter(|broker| broker.logs_to(path)), Ok(log))
         }
