@@ -22,6 +22,7 @@ mod node_metadata;
 mod partitions;
 pub(crate) mod release_support;
 pub(crate) mod replay;
+pub(crate) mod secrets;
 mod zookeeper;
 
 pub(crate) use config_key::ConfigKey;

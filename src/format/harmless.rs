@@ -1,4 +1,10 @@
-//! Decides which settings may be shown. A plug-in can keep a secret under any key, so an unknown setting is hidden.
+//! Decides what may be shown of a setting, and of a line that Kafka or its start script has logged.
+//!
+//! A plug-in can keep a secret under any key, so an unknown setting is hidden. A line is judged by its form and not by
+//! the configuration, because the operator may have changed the secret since.
+
+use std::borrow::Cow;
+use std::ops::Range;
 
 use super::config_table::{Release, Type};
 
@@ -30,6 +36,111 @@ const OTHER_KEYS: [&str; 22] = [
     "topics.exclude",
     "value.converter",
 ];
+
+/// The texts before and after a secret in a line. Without the second one, the secret reaches to the end of the line.
+const AROUND_SECRET: [(&str, Option<&str>); 8] = [
+    // The parsers of `sasl.jaas.config` and of a JAAS file quote the word at which they stop.
+    ("Value not specified for key '", Some("' in JAAS config")),
+    ("Invalid login module control flag '", Some("' in JAAS config")),
+    ("], found [", Some("]")),
+    ("Invalid control flag, ", None),
+    ("unable to expand property ", None),
+    ("Malformed JWT provided (", Some(")")),
+    ("Authorization: ", None),
+    ("PRIVATE KEY-----", None),
+];
+/// The ends of the names of secret settings, variables and options. Case does not count, and `_` is the same as `.`.
+const SECRET_NAMES: [&str; 12] = [
+    "password",
+    "passphrase",
+    "secret",
+    "token",
+    "credentials",
+    "jaas.config",
+    "keystore.key",
+    "secret.key",
+    "access.key",
+    "account.key",
+    "api.key",
+    "user.info",
+];
+/// The length of a line in the body of a PEM key.
+const PEM_LINE_LEN: usize = 64;
+
+/// Returns a logged line with [`HIDDEN`] in place of each secret.
+pub(crate) fn without_secrets(line: &str) -> Cow<'_, str> {
+    let mut line = Cow::Borrowed(line);
+    for (before, after) in AROUND_SECRET {
+        if let Some(secret) = between(&line, before, after) {
+            line.to_mut().replace_range(secret, HIDDEN);
+        }
+    }
+    for find in [assigned_secret, url_login, pem_line] {
+        if let Some(secret) = find(&line) {
+            line.to_mut().replace_range(secret, HIDDEN);
+        }
+    }
+    line
+}
+
+/// Returns the range between the first `before` and the last `after`, which the secret itself may contain.
+fn between(line: &str, before: &str, after: Option<&str>) -> Option<Range<usize>> {
+    // Most lines fail this test, which is several times faster than `find`.
+    if !line.contains(before) {
+        return None;
+    }
+    let start = line.find(before)? + before.len();
+    let rest = line.get(start..)?;
+    let len = after.and_then(|after| rest.rfind(after)).unwrap_or(rest.len());
+    (len > 0).then_some(start..start + len)
+}
+
+/// Returns the range from the first secret in `NAME=VALUE` or `"NAME": VALUE` on. Nothing shows where such a value ends.
+fn assigned_secret(line: &str) -> Option<Range<usize>> {
+    memchr::memchr2_iter(b'=', b':', line.as_bytes()).find_map(|at| {
+        let (before, rest) = line.split_at_checked(at)?;
+        let name = if rest.starts_with('=') { before.trim_end() } else { before.strip_suffix('"')? };
+        let value = rest.get(1..)?.trim_start();
+        if !is_secret(name.trim_end_matches('\\'), value) || ["", "null", HIDDEN].contains(&value.trim_end()) {
+            return None;
+        }
+        // Kafka names the setting after a value that has swallowed the next line.
+        let start = line.len() - value.len();
+        Some(start..start + value.rfind(" for configuration ").unwrap_or(value.len()))
+    })
+}
+
+/// Checks whether the name at the end of `text` makes its `value` a secret.
+fn is_secret(text: &str, value: &str) -> bool {
+    let plain = |byte: u8| if byte == b'_' { b'.' } else { byte.to_ascii_lowercase() };
+    let is_end = |end: &&str| text.bytes().rev().take(end.len()).map(plain).eq(end.bytes().rev());
+    // A JAAS entry has a password in `user_NAME`. Kafka logs a topic of such a name without quotes after it.
+    let is_user = |name: &str| name.starts_with("user_");
+    SECRET_NAMES.iter().any(is_end) || value.starts_with(['"', '\'']) && text.split([' ', '\t', '=']).any(is_user)
+}
+
+/// Returns the range of the logins in the URLs of a line, from the first to the last.
+fn url_login(line: &str) -> Option<Range<usize>> {
+    if !line.contains('@') {
+        return None;
+    }
+    let logins = line.match_indices("://").filter_map(|(at, sign)| {
+        let start = at + sign.len();
+        let authority = line.get(start..)?.split([' ', '/']).next()?;
+        Some(start..start + authority.rfind('@')?)
+    });
+    logins.reduce(|first, last| first.start..last.end)
+}
+
+fn pem_line(line: &str) -> Option<Range<usize>> {
+    let body = line.trim_end_matches([' ', '\\']);
+    let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || b"+/".contains(byte);
+    let len = body.bytes().rev().take_while(is_base64).count();
+    let start = body.len() - len;
+    // A path or a container's id can have that length too.
+    let is_mixed = || body.bytes().skip(start).filter(u8::is_ascii_uppercase).count() >= PEM_LINE_LEN / 8;
+    (len == PEM_LINE_LEN && is_mixed()).then_some(start..body.len())
+}
 
 /// Returns whether a value may contain a secret although its key is not a password.
 ///

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::text::{self, plural};
-use crate::cluster::ConfigKey;
+use crate::cluster::secrets::shown_config;
 use crate::plan::metadata::{Advice, LocalNode};
 use crate::plan::preflight::{LogRemedy, METADATA_LOG_DIR, MetadataStartup, Role};
 use crate::terms::command_line::Builder;
@@ -125,23 +125,7 @@ pub(crate) fn ids_text(ids: &[i32]) -> String {
     if ids.is_empty() { "none".to_owned() } else { ids.join(", ") }
 }
 
-/// Returns configs for display. A plugin can have a secret under any key, so only keys of known kinds show their value.
+/// Returns configs for display, without their secrets.
 pub(crate) fn shown_configs<'a>(configs: impl Iterator<Item = (&'a str, &'a str)>) -> BTreeMap<&'a str, &'a str> {
-    const PREFIXES: [&str; 8] = [
-        "log.",
-        "num.",
-        "max.connection",
-        "message.",
-        "compression.",
-        "leader.replication.",
-        "follower.replication.",
-        "replica.",
-    ];
-    const SECRET: [&str; 5] = ["password", "jaas", "secret", "token", "credential"];
-    let is_public = |key: &str| {
-        let is_of_topic = ConfigKey::why_not_a_topic_key(key).is_none() && !key.starts_with("confluent.");
-        let is_known = is_of_topic || PREFIXES.iter().any(|prefix| key.starts_with(prefix));
-        is_known && !SECRET.iter().any(|word| key.contains(word))
-    };
-    configs.map(|(key, value)| (key, if is_public(key) { value } else { "[hidden]" })).collect()
+    configs.map(|(key, value)| (key, shown_config(key, value))).collect()
 }

@@ -9,6 +9,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::ExportedRecord;
+use crate::cluster::secrets::is_harmless_record;
+use crate::format::file_name::METADATA_TOPIC;
+use crate::format::harmless::HIDDEN;
 use crate::format::record_batch::TimestampType;
 use crate::terms::TopicPartition;
 use crate::terms::printable::is_unprintable;
@@ -18,20 +21,24 @@ const FLUSH_AT: usize = 64 << 10;
 /// How many bytes of a field are encoded at once. Base64 pads only the last piece, because this is a multiple of 3.
 const PIECE: usize = 48 << 10;
 
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct RecordLines<W> {
     out: W,
     buffer: Vec<u8>,
     /// The start of each line of the current partition.
     prefix: Vec<u8>,
     always_base64: bool,
+    /// Whether the current partition is the metadata log, which has passwords and SCRAM keys.
+    is_metadata: bool,
 }
 
 impl<W: Write> RecordLines<W> {
     pub(crate) fn new(out: W, always_base64: bool) -> Self {
-        Self { out, buffer: Vec::new(), prefix: Vec::new(), always_base64 }
+        Self { out, buffer: Vec::new(), prefix: Vec::new(), always_base64, is_metadata: false }
     }
 
     pub(crate) fn start(&mut self, partition: &TopicPartition) -> io::Result<()> {
+        self.is_metadata = partition.topic == METADATA_TOPIC;
         self.prefix = br#"{"topic":"#.to_vec();
         push_text(&mut self.prefix, &partition.topic)?;
         write!(self.prefix, r#","partition":{},"offset":"#, partition.partition)
@@ -68,7 +75,9 @@ impl<W: Write> RecordLines<W> {
             self.push(br#","key_encoding":"base64""#);
         }
         self.push(br#","payload":"#);
-        if self.push_field(record.value, self.always_base64)? {
+        if self.is_metadata && !record.value.is_none_or(is_harmless_record) {
+            push_text(&mut self.buffer, HIDDEN)?;
+        } else if self.push_field(record.value, self.always_base64)? {
             self.push(br#","payload_encoding":"base64""#);
         }
         self.push(b"}\n");

@@ -11,6 +11,7 @@ use super::excerpt::VM_FAILED;
 use super::failure::add_detail;
 use super::journal::{self, STARTED_ID, STARTING_ID, field, time};
 use super::last_run::{LastRun, RunEnd, log_end};
+use crate::format::harmless::without_secrets;
 use crate::format::text::without_colors;
 use crate::terms::Timestamp;
 
@@ -147,7 +148,9 @@ pub(super) fn is_error(line: &str) -> bool {
 }
 
 /// Returns the first line of the process that names an error, with its root cause, or else its last line.
-fn error_line<'a>(output: impl DoubleEndedIterator<Item = &'a str> + Clone) -> Option<String> {
+fn error_line<'a>(output: impl Iterator<Item = &'a str>) -> Option<String> {
+    let output: Vec<_> = output.map(without_secrets).collect();
+    let output = output.iter().map(|line| &**line);
     let mut lines = output.clone().filter(|it| !it.is_empty() && !it.starts_with(char::is_whitespace));
     let first = lines.clone().find(|it| is_error(it)).or_else(|| lines.next_back())?;
     let mut error = capped(first).to_owned();
@@ -176,6 +179,12 @@ mod tests {
         let reason = "Could not reserve enough space for 8388608KB object heap";
         let entries = [VM_FAILED, reason].map(|line| json!({"MESSAGE": line}));
         assert!(error_line(entries.iter().map(|it| field(it, "MESSAGE"))).unwrap().ends_with(reason));
+    }
+
+    #[test]
+    fn the_last_line_of_a_script_is_quoted_without_its_secret() {
+        let line = error_line(["+ export KAFKA_SSL_KEY_PASSWORD=XYZZY"].into_iter());
+        assert_eq!(line.unwrap(), "+ export KAFKA_SSL_KEY_PASSWORD=[hidden]");
     }
 
     #[test]

@@ -1,14 +1,12 @@
 //! Decodes the records that Kafka writes for itself.
 
 use super::coordinator::Coordinator;
-use crate::cluster::ConfigKey;
+use crate::cluster::secrets::shown_config;
 use crate::format::Cursor;
 use crate::format::control_record::ControlType;
 use crate::format::file_name::METADATA_TOPIC;
-use crate::format::harmless::shown_setting;
 use crate::format::metadata_record::{
-    MetadataRecord, ResourceType, decode_kraft_version, decode_leader_change, decode_snapshot_header, decode_voters,
-    record_type_name,
+    MetadataRecord, decode_kraft_version, decode_leader_change, decode_snapshot_header, decode_voters, record_type_name,
 };
 use crate::format::record::Record;
 use crate::format::record_batch::BatchHeader;
@@ -108,11 +106,7 @@ fn metadata_fields(row: Row, record: MetadataRecord) -> Row {
         }
         MetadataRecord::ClearElr { topic } => row.with("topic", topic),
         MetadataRecord::Config(it) => {
-            let value = it.value.as_deref();
-            let shown = value.map(|value| match it.resource_type {
-                ResourceType::Topic if is_kafkas_topic_key(&it.key) => value,
-                _ => shown_setting(&it.key, value).1,
-            });
+            let shown = it.value.as_deref().map(|value| shown_config(&it.key, value));
             row.with("resource_type", it.resource_type.to_string())
                 .with("resource", it.resource_name.as_str())
                 .with("key", it.key.as_str())
@@ -138,10 +132,6 @@ fn metadata_fields(row: Row, record: MetadataRecord) -> Row {
         | MetadataRecord::AbortTransaction
         | MetadataRecord::Other(_) => row,
     }
-}
-
-fn is_kafkas_topic_key(key: &str) -> bool {
-    ConfigKey::why_not_a_topic_key(key).is_none() && !key.starts_with("confluent.")
 }
 
 fn uuids(ids: &[Uuid]) -> Vec<String> {

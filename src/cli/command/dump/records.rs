@@ -2,9 +2,10 @@
 
 use super::record_row::{Headers, RecordKind, RecordRow};
 use super::report::{Report, Severity};
+use crate::cluster::secrets::is_config_or_credential;
 use crate::format::compression::DecompressError;
 use crate::format::legacy_message::MessageRef;
-use crate::format::record::{RecordError, Records, plain_records};
+use crate::format::record::{Record, RecordError, Records, plain_records};
 use crate::format::record_batch::BatchHeader;
 use crate::ops::OpError;
 use crate::present::dump::Row;
@@ -33,7 +34,7 @@ pub(super) fn dump_records(
     for record in Records::new(header, &plain) {
         let row = match record {
             Err(error) => Err(error.to_string()),
-            Ok(record) if !is_control && kind != RecordKind::Metadata => {
+            Ok(record) if !is_control && !is_metadata(kind, &record) => {
                 let head = base_row("record", &record).with("sequence", record.sequence);
                 let headers = Some(Headers(|| record.headers()));
                 report.row(&RecordRow::new(head, record.key, record.value, headers, kind))?;
@@ -57,6 +58,12 @@ pub(super) fn dump_records(
         }
     }
     Ok(())
+}
+
+/// A segment of the metadata log that was copied to another folder has the same name as one of a topic.
+fn is_metadata(kind: RecordKind, record: &Record<'_>) -> bool {
+    let has_only_value = record.key.is_none() && record.header_count() == 0;
+    kind == RecordKind::Metadata || has_only_value && record.value.is_some_and(is_config_or_credential)
 }
 
 /// Reports a message of magic 0 or 1.

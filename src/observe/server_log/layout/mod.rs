@@ -3,7 +3,7 @@
 //! | Stage | Handles |
 //! |---|---|
 //! | [`TextDecoder`] | gzip and UTF-16 |
-//! | this module | line ends and the length of a line |
+//! | this module | line ends, the length of a line, and secrets |
 //! | `unwrap`, `record` | colors, container runtimes, the journal, JSON layouts |
 //! | `pattern`, `time`, `fields` | log4j patterns and line prefixes |
 
@@ -17,14 +17,17 @@ use std::borrow::Cow;
 
 use self::unwrap::{Outer, Unwrapper};
 use super::line::{LineTime, LogLine};
+use crate::format::harmless::without_secrets;
 use crate::format::text::{TextDecoder, TextError, without_colors};
 
 /// The bytes of a line that are parsed. The rest is skipped.
 const LINE_CAP: usize = crate::terms::limits::SERVER_LOG_LINE.len();
+/// The bytes that are kept at each end of a huge message.
+const KEPT_END: usize = 2000;
 /// A part of the first message of every Kafka process.
 pub(super) const FIRST_MESSAGE: &str = "kafka.Log4jController";
 
-/// A line of the log as the broker wrote it.
+/// A line of the log as the broker wrote it, but without its secrets, and shortened if it is huge.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Entry<'a> {
     /// The first line of an event. Its `time` text is empty for a JSON layout.
@@ -65,12 +68,14 @@ impl Splitter {
 
     /// Consumes the next bytes and passes each entry in them to `sink`.
     pub(super) fn feed(&mut self, bytes: &[u8], sink: Sink<'_>) {
+        let sink: Sink<'_> = &mut |entry| pass_showable(entry, sink);
         let fed = self.decoder.feed(bytes, &mut |text| self.lines.feed(text, sink));
         self.error = self.error.or(fed.err());
     }
 
     /// Ends a file. A last line without a line end counts too.
     pub(super) fn finish(&mut self, sink: Sink<'_>) {
+        let sink: Sink<'_> = &mut |entry| pass_showable(entry, sink);
         let fed = self.decoder.finish(&mut |text| self.lines.feed(text, sink));
         self.error = self.error.or(fed.err());
         let last = std::mem::take(&mut self.lines.open);
@@ -158,6 +163,25 @@ impl Lines {
         !["main", "info"].contains(&broker.as_str())
             && source_name(&without_colors(line)).is_some_and(|name| name != broker)
     }
+}
+
+/// Every entry passes this function, so no reader of a log can show, store or record a secret or a huge line.
+fn pass_showable(entry: Entry<'_>, sink: Sink<'_>) {
+    match entry {
+        Entry::Line(time, line) => sink(Entry::Line(time, LogLine { message: &showable(line.message), ..line })),
+        Entry::Text(text) => sink(Entry::Text(&showable(text))),
+    }
+}
+
+/// Hides the secrets of a text, and leaves out the middle of a huge one. A list of deleted segments is needed whole.
+fn showable(text: &str) -> Cow<'_, str> {
+    let text = without_secrets(text);
+    if text.len() <= 2 * KEPT_END || text.contains("LogSegment(baseOffset=") {
+        return text;
+    }
+    let start = text.get(..text.floor_char_boundary(KEPT_END)).unwrap_or_default();
+    let end = text.get(text.ceil_char_boundary(text.len() - KEPT_END)..).unwrap_or_default();
+    Cow::Owned(format!("{start}...{end}"))
 }
 
 /// Returns the pod that `kubectl logs --prefix` names, or the service that Docker Compose names.
