@@ -190,11 +190,7 @@ pub(crate) fn restoring_saved(plan: &LivePlan) -> Option<CommandLine> {
 
 /// Returns which brokers confirm a change, and which do not.
 pub(crate) fn read_back(has: &[i32], has_not: &[i32]) -> Vec<String> {
-    let brokers = |ids: &[i32]| {
-        let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
-        let noun = if ids.len() == 1 { "broker" } else { "brokers" };
-        format!("{noun} {}", ids.join(", "))
-    };
+    let brokers = |ids: &[i32]| super::leaders::brokers(std::collections::BTreeSet::from_iter(ids.iter().copied()));
     let has = (!has.is_empty()).then(|| format!("in effect, read back from {}", brokers(has)));
     let has_not = (!has_not.is_empty()).then(|| format!("NOT read back from {}", brokers(has_not)));
     has.into_iter().chain(has_not).collect()
