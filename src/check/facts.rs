@@ -76,7 +76,7 @@ pub(crate) struct Evidence {
     pub(crate) accepted_ends: BTreeSet<String>,
     /// The sole replicas that a job has cut on the operator's decision. Startup loses nothing more.
     pub(crate) confirmed_cuts: BTreeSet<String>,
-    /// The partitions without a leader that this broker cannot lead.
+    /// The partitions that this broker cannot lead, and that have no leader to compare them with.
     pub(crate) followed: BTreeSet<String>,
     /// The scanned partitions of which Kafka fetches again whatever it deletes.
     pub(crate) refetched: BTreeSet<String>,

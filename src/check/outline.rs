@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use super::step::{HostStep, NextStep, ReplicaTask, SpaceStep, StepKind};
+use super::step::{ClusterStep, HostStep, NextStep, ReplicaTask, SpaceStep, StepKind};
 use crate::format::file_name::DirName;
 use crate::plan::loss::{Cause, LossAccount, LossClaim, LossEntry};
 use crate::plan::volumes::{Heading, SegmentSaving};
@@ -67,6 +67,8 @@ pub(crate) enum Task {
     LiftQuota,
     /// Moves replicas between the log dirs of the running broker.
     Move,
+    /// Moves the commits that are beyond a cut back to it.
+    ResetGroups,
     /// Waits for Kafka.
     Wait,
     /// Something that only the operator can do.
@@ -223,7 +225,13 @@ impl OutlineStep {
 impl Task {
     /// Returns the kind of a step that needs no plan.
     pub(crate) fn of_manual(step: &NextStep) -> Self {
+        match step.on_cluster() {
+            Some(ClusterStep::StartWithoutConsumers { .. }) => return Self::Start,
+            Some(ClusterStep::ResetAfterStart(_)) => return Self::ResetGroups,
+            _ => {}
+        }
         match (&step.kind, step.on_volume(), step.on_host()) {
+            (StepKind::Plan { .. }, ..) if step.has_code(NextStep::BEYOND_CUT) => Self::ResetGroups,
             _ if step.is_stop() => Self::Stop,
             (_, Some(SpaceStep::Restart { .. }), _) => Self::Stop,
             (StepKind::Start(_), ..) => Self::Start,

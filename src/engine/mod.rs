@@ -97,6 +97,7 @@ pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};
 pub(crate) use store::damage_store::damaged_partitions;
 pub(crate) use store::live_store::{ActiveChange, LiveStore, audit_change, audit_confirmed};
+pub(crate) use store::loss_store::LossStore;
 pub(crate) use store::prune::prune_history;
 pub(crate) use store::route_store::RouteStore;
 pub(crate) use store::scans::{SavedFolders, SavedScans, ScanLedger, ScanStore, StoredScan, release_scan_space};

@@ -87,20 +87,29 @@ impl Host {
     pub(crate) fn holders(&self) -> impl Fn(&TopicPartition) -> Holders + Send + Sync + use<> {
         let (node_id, replicas) = (self.node_id(), self.replicas());
         let cluster = self.cluster_answer().as_ref().ok().cloned().flatten();
-        // A damaged metadata log can lack the record that added a replica.
-        let image = (self.topics().image.clone()).filter(|_| self.topics().damage.is_none());
+        let (image, is_damaged) = (self.topics().image.clone(), self.topics().damage.is_some());
         move |partition| {
             let evidence = replicas(partition);
             let others = || {
-                let mut brokers = image.as_ref()?.partition(partition)?.replicas.to_vec();
+                let current = cluster.as_ref().and_then(|cluster| cluster.metadata.partitions.get(partition));
+                let mut brokers = match (image.as_ref().and_then(|image| image.partition(partition)), current) {
+                    (Some(stored), _) => stored.replicas.to_vec(),
+                    (None, Some(current)) => current.replicas.clone(),
+                    (None, None) => return None,
+                };
                 if let Some(known) = &evidence {
                     brokers.extend(known.isr.iter().chain(known.ends.iter().map(|(id, _)| id)));
+                }
+                // A damaged metadata log can lack the record that added a replica.
+                if is_damaged && let Some(current) = current {
+                    brokers.extend(&current.replicas);
                 }
                 let ours = node_id?;
                 brokers.retain(|id| *id != ours);
                 brokers.sort_unstable();
                 brokers.dedup();
-                Some(brokers)
+                let is_sole_in_doubt = brokers.is_empty() && is_damaged && current.is_none();
+                if is_sole_in_doubt { None } else { Some(brokers) }
             };
             Holders { others: others(), proof: cluster.as_ref().and_then(|it| it.proof(partition)), evidence }
         }

@@ -14,11 +14,12 @@ use super::pressure::rough_duration;
 use super::retention::limit_text::time_limit_text;
 use super::text::{bytes, capitalized, duration, plural, rate};
 use crate::check::outline::{Hint, Outline, OutlineStep, Task, topic_of};
-use crate::check::step::{NextStep, SpaceStep, StepKind};
+use crate::check::step::{ClusterStep, NextStep, SpaceStep, StepKind};
 use crate::format::quantity::short_list;
 use crate::plan::loss::{Cause, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked};
 use crate::plan::volumes::Heading;
 use crate::plan::{Class, PendingLimit};
+use crate::present::next_step::consumers_text;
 use crate::terms::{CommandLine, GlobalOptions, Order};
 
 const MAX_NAMES: usize = 3;
@@ -29,6 +30,9 @@ const MAX_TYPED_NAME: usize = 40;
 
 /// Returns a step that needs no plan in a few words.
 pub(crate) fn manual_title(step: &NextStep) -> String {
+    if let Some(ClusterStep::StartWithoutConsumers { consumers, .. }) = step.on_cluster() {
+        return format!("Start the broker, without {}", consumers_text(consumers));
+    }
     match (Task::of_manual(step), &step.kind, step.on_volume()) {
         (_, StepKind::EndCrashLoop(_), _) => "Stop the restart loop".to_owned(),
         (Task::Stop, ..) => "Stop the broker".to_owned(),

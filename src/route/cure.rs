@@ -1,8 +1,8 @@
 //! The kind of step that can settle each kind of finding.
 
 use crate::check::can_accept;
-use crate::log::FindingCode;
-use crate::plan::preflight::Problem;
+use crate::log::{FindingCode, Severity};
+use crate::plan::preflight::{Problem, ProblemKind};
 
 /// The operations that are tried for a finding. Whether one helps in a given state is decided by its trial plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -138,4 +138,10 @@ pub(super) fn outlasts_repairs(problem: &Problem) -> bool {
     let codes =
         [Code::ForeignName, Code::ControllerAway, Code::ConfigInvalid, Code::OpenFilesLimit, Code::MapCountLimit];
     problem.fixes.is_empty() && codes.contains(&problem.finding.code)
+}
+
+/// Checks whether a replica lacks records before its end. A follower gets those back only by fetching the whole log.
+pub(crate) fn needs_refetch(problem: &Problem) -> bool {
+    let is_emptied = problem.finding.code == FindingCode::SegmentEmptied && problem.finding.severity == Severity::Loss;
+    is_emptied || matches!(problem.kind, ProblemKind::RemovedHead | ProblemKind::RemovedMiddle)
 }

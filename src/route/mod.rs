@@ -8,7 +8,7 @@
 //! | 2. Make the files usable | Fix owners and small files, or evacuate a failing disk. | `stopped` |
 //! | 3. Make room | Free space, lossless ways first. Records are deleted only as far as the 12 hours require, or the time until a flood's limit acts. | `room`, `amount` |
 //! | 4. Repair | The metadata, then the partitions. | `repairs` |
-//! | 5. Start | Limit a flood if the cluster answers, and start. | `relief`, `stopped` |
+//! | 5. Start | Limit a flood if the cluster answers, start, and reset the groups that have committed beyond a cut. | `relief`, `stopped` |
 //! | 6. Keep it running | Files, moves and a flood's limit. A quota bridges the time until they act. | `relief`, `producers` |
 //!
 //! A running broker (`running`) needs only the last stage, unless it has taken a log dir offline. The step of a worse
@@ -46,6 +46,7 @@ mod running;
 mod step;
 mod stopped;
 
+pub(crate) use self::cure::needs_refetch;
 pub(crate) use self::facts::{
     Attempt, Attempts, Broker, Cleanups, ClusterState, Facts, Outcome, RouteChoices, ShortVolume, Space, Unread,
 };

@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use super::cure::Cure;
+use super::cure::{Cure, needs_refetch};
 use super::step::{Stage, end_with};
 use super::{Attempt, Facts, Outcome, Step};
 use crate::check::report::HostReport;
@@ -10,7 +10,7 @@ use crate::check::step::{ClusterStep, HostStep, NextStep};
 use crate::check::verdict::Impact;
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::RecordState;
-use crate::plan::preflight::{Problem, ProblemKind};
+use crate::plan::preflight::Problem;
 
 /// A plan whose content the driver finds by trials.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,7 +29,7 @@ pub(crate) enum Repair {
     /// Takes lost records from the `-delete` or `-future` dir of a move, which Kafka would delete.
     RestoreFromMove,
     RebuildIndexes,
-    /// Lets Kafka fetch again the replicas whose segments were removed.
+    /// Lets Kafka fetch again the replicas whose segments were removed or emptied.
     Refetch,
     /// Deletes the empty segments after the last record.
     TruncateGap,
@@ -81,11 +81,12 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
     if report.harmful_indexes().next().is_some() {
         all.push(after_scan(Repair::RebuildIndexes, FindingCode::IndexCorrupt));
     }
-    if report.problems.iter().any(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle].contains(&it.kind)) {
-        all.push(Candidate::Plan(Repair::Refetch));
-    }
+    // An emptied segment can be such a gap, and a truncation leaves less to refetch.
     if report.gap_at_end().is_some() {
         all.push(Candidate::Plan(Repair::TruncateGap));
+    }
+    if report.problems.iter().any(needs_refetch) {
+        all.push(Candidate::Plan(Repair::Refetch));
     }
     if let Some(worst) = report.worst_to_recover()
         && (facts.is_scanned || worst.finding.severity >= Severity::Loss)

@@ -149,6 +149,10 @@ impl Run {
             Some(step) if step.task.is_plan() => self.decide_plan(step),
             Some(step) if step.task == Task::Stop => self.decide_stop(step, now),
             _ if report.stage != Stage::Complete => Decision::Wait,
+            // The operator must know before the start that consumers have to stay stopped.
+            Some(step) if step.task == Task::Start && self.lacks_consent_to_reset(outline) => {
+                Decision::Ask(Halt::Beyond(Excess::Step))
+            }
             Some(step) if is_stopped => self.decide_while_stopped(report, step),
             _ => self.decide_while_running(report, outline, now),
         }
@@ -164,6 +168,10 @@ impl Run {
         }
         let shown = self.consent.shown().steps.iter().find(|step| step.task == Task::Stop);
         shown.cloned().ok_or(Halt::Beyond(Excess::Step))
+    }
+
+    fn lacks_consent_to_reset(&self, outline: &Outline) -> bool {
+        outline.has(Task::ResetGroups) && !self.consent.shown().has(Task::ResetGroups)
     }
 
     /// Checks whether `step` is a limit beyond the shown ones, which have all been set.

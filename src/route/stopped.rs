@@ -1,5 +1,6 @@
 //! The route of a stopped broker.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use super::amount::Size;
@@ -11,11 +12,11 @@ use super::step::{End, Stage, end_with, need};
 use super::{Attempt, Broker, Facts, Outcome, Repair, Step, Unread, producers, room};
 use crate::check::outline::Task;
 use crate::check::report::{HostReport, Stage as ReportStage};
-use crate::check::step::{HostStep, NextStep, StepKind};
+use crate::check::step::{ClusterStep, Consumers, HostStep, NextStep, StepKind};
 use crate::check::verdict::{StartVerdict, is_unreadable};
 use crate::log::FindingCode;
 use crate::plan::cleanup::{CleanerNeed, VolumeGoal};
-use crate::plan::loss::{Cause, LossEntry, RecordState};
+use crate::plan::loss::{Cause, Copies, GroupEffect, LossEntry, RecordState};
 use crate::plan::preflight::{Problem, ProblemKind};
 
 pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
@@ -36,9 +37,54 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     if needs_acceptance(facts, steps) {
         steps.push(Step::Repair(Repair::AcceptLoss));
     }
-    steps.push(start.unwrap_or_else(|| StepKind::Start(facts.space.broker.start.clone()).into()));
+    let start = start.unwrap_or_else(|| StepKind::Start(facts.space.broker.start.clone()).into());
+    match consumers_to_reset(facts.report, steps) {
+        Some(consumers) => {
+            let reset = NextStep::from(ClusterStep::ResetAfterStart(consumers.clone()));
+            steps.extend([without_consumers(start, consumers), reset.with_code(NextStep::BEYOND_CUT).into()]);
+        }
+        None => steps.push(start),
+    }
     ahead::add_steps_after_start(facts.space, steps)?;
     repaired
+}
+
+/// Returns the consumers that would skip new records, because a log that no other replica continues has lost its end.
+fn consumers_to_reset(report: &HostReport, steps: &[Step]) -> Option<Consumers> {
+    let has_step = |wanted| steps.iter().any(|step| matches!(step, Step::Repair(repair) if *repair == wanted));
+    let (mut groups, mut unknown) = (BTreeSet::new(), BTreeSet::new());
+    for entry in &report.loss.entries {
+        let is_final = entry.other_copies == Copies::None || entry.accepted || has_step(Repair::AcceptLoss);
+        // A recovery may keep what the startup would cut. The check after it shows that.
+        let may_be_kept = entry.cause == Cause::StartupRecovery && has_step(Repair::Recover);
+        if !entry.is_data_loss() || !is_final || may_be_kept {
+            continue;
+        }
+        let beyond = entry.groups.iter().filter(|group| group.effect == GroupEffect::BeyondEnd);
+        groups.extend(beyond.map(|group| group.group.clone()));
+        let is_lost_end =
+            entry.cause == Cause::AlreadyLost && entry.first_offset.is_some() && entry.last_offset.is_none();
+        // No consumer group reads Kafka's own topics.
+        if is_lost_end && !entry.groups_complete && !entry.partition.starts_with("__") {
+            unknown.insert(entry.partition.clone());
+        }
+    }
+    if !unknown.is_empty() {
+        return Some(Consumers::OfPartitions(unknown));
+    }
+    (!groups.is_empty()).then_some(Consumers::OfGroups(groups))
+}
+
+/// Adds to a plain `start` that `consumers` must stay stopped.
+fn without_consumers(start: Step, consumers: Consumers) -> Step {
+    match start {
+        Step::Manual(NextStep { kind: StepKind::Start(start), .. }) => {
+            NextStep::from(ClusterStep::StartWithoutConsumers { consumers, start })
+                .with_code(NextStep::BEYOND_CUT)
+                .into()
+        }
+        other => other,
+    }
 }
 
 fn manual_task(step: &Step) -> Option<Task> {

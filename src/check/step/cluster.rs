@@ -96,6 +96,21 @@ pub(crate) enum ClusterStep {
     },
     /// The same, once the broker is running.
     ResetGroupsLater(CommandLine),
+    /// Starts the broker, with this command of its service, while the `consumers` that need a reset stay stopped.
+    StartWithoutConsumers {
+        consumers: Consumers,
+        start: Option<String>,
+    },
+    /// The reset that follows such a start. Its plan needs the running broker.
+    ResetAfterStart(Consumers),
+}
+
+/// The consumers whose commits can be beyond the end of a log that has lost records.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Consumers {
+    OfGroups(BTreeSet<String>),
+    /// Not all commits were read, so it is any consumer of these partitions.
+    OfPartitions(BTreeSet<String>),
 }
 
 /// What the operator of a dedicated controller does about its quorum.

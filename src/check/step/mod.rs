@@ -4,7 +4,7 @@ mod cluster;
 mod host;
 mod space;
 
-pub(crate) use self::cluster::{ClusterStep, QuorumTask, ReplicaTask, RestoreCondition};
+pub(crate) use self::cluster::{ClusterStep, Consumers, QuorumTask, ReplicaTask, RestoreCondition};
 pub(crate) use self::host::{HostStep, StartupTask};
 pub(crate) use self::space::{CleanupObstacle, RestartCause, SpaceStep};
 use crate::log::FindingCode;
@@ -99,6 +99,9 @@ impl NextStep {
     /// The code of the step that brings other nodes back first.
     pub(crate) const OTHER_REPLICAS: &str = "other_replicas";
 
+    /// The code of the steps about commits that are beyond a cut.
+    pub(crate) const BEYOND_CUT: &str = "commit_beyond_cut";
+
     pub(crate) const NOTHING: Self =
         Self { kind: StepKind::Nothing, code: None, options: GlobalOptions::NONE, is_for_controller: false };
 
@@ -142,6 +145,10 @@ impl NextStep {
 
     pub(crate) fn on_volume(&self) -> Option<&SpaceStep> {
         if let StepKind::Space(step) = &self.kind { Some(step) } else { None }
+    }
+
+    pub(crate) fn on_cluster(&self) -> Option<&ClusterStep> {
+        if let StepKind::Cluster(step) = &self.kind { Some(step) } else { None }
     }
 
     pub(crate) fn has_code(&self, code: &str) -> bool {

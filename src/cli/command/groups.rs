@@ -144,7 +144,7 @@ fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(Gr
     let reset = narrow(&mut report, args)?;
     let next = report.rows.iter().any(|it| it.cut.is_some()).then(|| {
         let command = reset.command_line().with(&planning_options(context));
-        NextStep::from(ClusterStep::ResetGroupsLater(command)).with_code("commit_beyond_cut")
+        NextStep::from(ClusterStep::ResetGroupsLater(command)).with_code(NextStep::BEYOND_CUT)
     });
     Ok((report, next.unwrap_or(NextStep::NOTHING)))
 }

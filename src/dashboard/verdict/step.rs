@@ -1,13 +1,13 @@
 //! Gives a next step its key, and words it for the screen. `route` has chosen it.
 
 use super::HostVerdict;
-use crate::check::step::{HostStep, NextStep, RestartCause, SpaceStep, StepKind};
+use crate::check::step::{ClusterStep, HostStep, NextStep, RestartCause, SpaceStep, StepKind};
 use crate::check::verdict::StartVerdict;
 use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
 use crate::dashboard::state::{State, Subject};
 use crate::plan::ClusterRequest;
-use crate::present::next_step::{replica_purpose, replica_task, startup_task, stop_now};
+use crate::present::next_step::{consumers_text, replica_purpose, replica_task, startup_task, stop_now};
 use crate::present::startup::last_stop::remedy_then_start;
 use crate::present::text::{bytes, plural};
 use crate::terms::broker_login::{LOGIN_KEY, PURPOSE};
@@ -47,6 +47,11 @@ fn with_key(state: &State, step: &NextStep) -> Words {
             return press('R', &format!("to preview the plan to {action}. This session cannot apply it."));
         }
         return press('R', &format!("to {action}."));
+    }
+    if let Some(ClusterStep::StartWithoutConsumers { consumers, .. }) = step.on_cluster()
+        && may_start(state)
+    {
+        return press_after(&format!("stop {}, then", consumers_text(consumers)), START_KEY, "to start the broker.");
     }
     match &step.kind {
         StepKind::Space(step) => key_for_volume(state, step).unwrap_or_else(as_printed),

@@ -8,6 +8,7 @@ pub(in crate::engine) mod contents;
 pub(in crate::engine) mod damage_store;
 pub(crate) mod live_store;
 mod log_row;
+pub(in crate::engine) mod loss_store;
 pub(in crate::engine) mod parallel;
 mod plan_file;
 pub(in crate::engine) mod plan_hash;

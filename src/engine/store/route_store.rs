@@ -96,6 +96,11 @@ impl SavedLimit {
 }
 
 fn run_name(log_dirs: &[PathBuf]) -> String {
+    format!("run-{}", key_of(log_dirs))
+}
+
+/// Returns the part of a file name that tells the brokers of one state dir apart.
+pub(super) fn key_of(log_dirs: &[PathBuf]) -> String {
     let key = log_dirs.iter().fold(0, |sum, dir| crc32c::crc32c_append(sum, dir.as_os_str().as_bytes()));
-    format!("run-{key:08x}")
+    format!("{key:08x}")
 }

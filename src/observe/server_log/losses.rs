@@ -1,4 +1,5 @@
-//! Finds the records that Kafka's log recovery has deleted, in any startup that the server log still shows.
+//! Finds the records that Kafka's log recovery has deleted, in any startup that the server log still shows, and the
+//! partitions that Kafka has created.
 //!
 //! The first startup that succeeds lowers the checkpoints. After that, no file in the log dir shows the loss.
 
@@ -7,6 +8,7 @@ use std::io;
 use std::path::Path;
 
 use memchr::memmem;
+use serde::{Deserialize, Serialize};
 
 use super::event::BootEvent;
 use super::last_run::{journal_end, log_end};
@@ -23,15 +25,16 @@ const CREATION: &[u8] = b"Created log for partition ";
 const STARTUP: [&[u8]; 3] = [b"Log4jController", b"Completed load of ", b"Kafka Server started"];
 
 /// Why a truncation has deleted more than a torn tail.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(crate) enum LoggedCause {
     EmptiedSegment,
     CorruptBatch,
     LaterSegments,
 }
 
-/// A truncation at startup that has deleted records.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// A truncation at startup that has deleted records. The state dir stores it under these field names.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct LoggedLoss {
     pub(crate) partition: String,
     /// The log dir, as the broker sees it.
@@ -84,6 +87,45 @@ impl LoggedLoss {
             reader.finish(|event| history.take(event));
         }
         history.losses.into_values().flatten().collect()
+    }
+}
+
+/// A partition dir that Kafka has created, and has not renamed for deletion since.
+pub(crate) struct LoggedCreation {
+    pub(crate) partition: String,
+    /// The partition dir, as the broker sees it.
+    pub(crate) dir: String,
+}
+
+impl LoggedCreation {
+    /// Reads the end of the log at `path` and of its rotated files.
+    pub(crate) fn read(path: &Path) -> io::Result<Vec<Self>> {
+        Ok(Self::parse(&log_end(path, limits::LAST_RUN.bytes())?.0))
+    }
+
+    /// Reads the end of the journal of `unit`.
+    pub(crate) fn of_journal(unit: &str) -> Vec<Self> {
+        Self::parse(journal_end(unit).as_slice())
+    }
+
+    fn parse(texts: &[Vec<u8>]) -> Vec<Self> {
+        let mut dirs = BTreeMap::new();
+        for text in texts {
+            for line in String::from_utf8_lossy(text).lines() {
+                if let Some((_, rest)) = line.split_once("Created log for partition ")
+                    && let Some((partition, rest)) = rest.split_once(" in ")
+                    && let Some((dir, _)) = rest.split_once(" with properties")
+                {
+                    dirs.insert(partition.to_owned(), dir.to_owned());
+                } else if let Some((_, rest)) = line.split_once("Log for partition ")
+                    && let Some((partition, rest)) = rest.split_once(' ')
+                    && rest.contains("renamed to ")
+                {
+                    dirs.remove(partition);
+                }
+            }
+        }
+        dirs.into_iter().map(|(partition, dir)| Self { partition, dir }).collect()
     }
 }
 

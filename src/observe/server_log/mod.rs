@@ -47,7 +47,7 @@ pub(crate) use failed_start::{ContainerExit, FailedStart, last_output_time};
 pub(crate) use failure::{errors_in, is_hang};
 pub(crate) use last_run::{LastRun, RunEnd};
 pub(crate) use line::{Level, LineTime};
-pub(crate) use losses::{LoggedCause, LoggedLoss};
+pub(crate) use losses::{LoggedCause, LoggedCreation, LoggedLoss};
 pub(crate) use problem::BootProblem;
 pub use reader::{LogReader, TimedEvent};
 pub(crate) use signature::Signature;

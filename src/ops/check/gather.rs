@@ -15,7 +15,7 @@ use crate::host::permissions::add_denials;
 use crate::host::{Host, Presence};
 use crate::log::{FindingCode, Severity};
 use crate::ops::cleanup::{cleaner_shortages, refill_problems};
-use crate::ops::cluster::missing::MissingRecords;
+use crate::ops::cluster::missing::{MissingRecords, replicas};
 use crate::ops::deleted::copy_back::copy_back;
 use crate::ops::diagnosis::left_behind_warning;
 use crate::ops::leaders::startup::{Leadership, last_copies};
@@ -127,6 +127,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     refills.extend(refill_problems(host, &startup, &facts.pressure));
     facts.compared = [last_copies(context, Some(plan), &loss), leadership.problems, refills, missing.problems].concat();
     facts.compared.extend(indexes.problems);
+    facts.compared.extend(replicas::empty_leader(host, &startup, &loss, &evidence.followed));
     (evidence.compared_gaps, evidence.accepted_ends) = (missing.compared_gaps, missing.accepted_ends);
     loss.merge_compared(missing.losses);
     if let Some((problem, saved)) = copy_back(context, host, &loss) {

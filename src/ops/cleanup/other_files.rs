@@ -12,6 +12,7 @@ use crate::format::file_name::{HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, Parti
 use crate::format::other_file::{OtherFileKind, is_broker_log};
 use crate::host::Host;
 use crate::ops::Context;
+use crate::ops::cluster::missing::logged::store_losses;
 use crate::plan::cleanup::{FileInUse, Remedy, RemedyAction};
 use crate::present::text::bytes;
 use crate::terms::Order;
@@ -80,8 +81,19 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
     // The garbage collector's current log can have the name of a rotated one.
     single.extend(logs);
     warnings.extend(discount_held(&mount_point, &mut single));
-    let (logs, mut single): (Vec<_>, Vec<_>) = single.into_iter().partition(|it| it.kind == OtherFileKind::OldLogs);
+    let (mut logs, mut single): (Vec<_>, Vec<_>) = single.into_iter().partition(|it| it.kind == OtherFileKind::OldLogs);
     drop_open_files(&mut single);
+    // A rotated log can be the only evidence of a loss. A session that cannot delete it need not store that.
+    if !logs.is_empty()
+        && context.forbidden().is_none()
+        && let Err(error) = store_losses(context, host)
+    {
+        logs.retain(|log| !is_broker_log(&log.name));
+        let cause = error.in_one_line();
+        warnings.push(format!(
+            "The broker's rotated logs stay, because the losses that they show were not stored: {cause}."
+        ));
+    }
     let mut by_dir: BTreeMap<PathBuf, Vec<OtherFile>> = BTreeMap::new();
     for log in logs {
         by_dir.entry(log.dir.clone()).or_default().push(log);

@@ -26,7 +26,7 @@ use crate::terms::CommandLine;
 /// Reading the commits or the transactions must not hold up a report on replicas for longer than this.
 const CLIENTS_TIMEOUT: Duration = Duration::from_secs(5);
 const NO_LEADER: &str = "no_leader";
-const BEYOND_CUT: &str = "commit_beyond_cut";
+const BEYOND_CUT: &str = NextStep::BEYOND_CUT;
 const HANGING: &str = "hanging_transaction";
 
 /// Returns the reports that the operator needs after a plan with this `loss` was applied, most urgent first.

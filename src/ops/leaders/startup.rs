@@ -25,9 +25,9 @@ use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::admin::route::Route;
 use crate::ops::cluster::forecast::is_stray;
+use crate::ops::cluster::missing::replicas::missing_replicas;
 use crate::ops::metadata::committed_image;
 use crate::ops::offline::repeated_options;
-use crate::ops::preflight::config::lost_partitions;
 use crate::plan::election::rank;
 use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState};
 use crate::plan::preflight::{DirState, Problem, ProblemKind, StartupEffect, StartupFacts};
@@ -87,7 +87,7 @@ pub(crate) struct Leadership {
     pub(crate) problems: Vec<Problem>,
     /// What the other replicas would truncate.
     pub(crate) losses: Vec<LossEntry>,
-    /// The partitions without a leader that this broker cannot lead.
+    /// The partitions that this broker cannot lead, and that have no leader to compare them with.
     pub(crate) followed: BTreeSet<String>,
 }
 
@@ -122,6 +122,7 @@ impl Leadership {
         };
         let (followed, mut open): (Vec<_>, Vec<_>) = (leaderless.into_iter()).partition(|it| it.role == Role::Follower);
         this.followed = followed.iter().map(|it| it.partition.to_string()).collect();
+        this.followed.extend(host.cluster().into_iter().flat_map(|cluster| incomparable_followers(cluster, id)));
         if let Some(cluster) = host.cluster().filter(|_| !answers.is_empty()) {
             let stopped = StoppedReplicas::read(host.disk(), id, &host.candidate.broker.log_dirs.value);
             let ends = recovered_ends(plan);
@@ -143,7 +144,7 @@ impl Leadership {
             // The last leader has lost no write. If it waited for the others, each full broker would wait for the next.
             open.retain(|it| it.role != Role::Leader || broker.state_of(&it.partition).is_none());
         }
-        this.problems.extend(broker.uncompared(&open));
+        broker.report_uncompared(&open, &mut this);
         this
     }
 
@@ -168,6 +169,19 @@ impl Leadership {
         self.problems.push(problem.partition(&name));
         true
     }
+}
+
+/// Returns the partitions that another broker leads without broker `id`, but whose files allow no proof of a copy. A power
+/// cut can empty the file with the leader epochs.
+fn incomparable_followers(cluster: &ClusterEvidence, id: i32) -> Vec<String> {
+    let mut names = Vec::new();
+    for (partition, known) in &cluster.metadata.partitions {
+        let has_leader = known.leader.is_some_and(|leader| cluster.has_answered(partition, leader));
+        if has_leader && !known.isr.contains(&id) && cluster.proof(partition).is_none() {
+            names.push(partition.to_string());
+        }
+    }
+    names
 }
 
 /// Reports each truncation to the leader in `loss` that goes below the high watermark, as after an unclean election.
@@ -355,10 +369,12 @@ impl Broker<'_> {
     }
 
     /// Reports the partitions that this broker may lead, and that may lack records, while other replicas are down.
-    fn uncompared(&self, open: &[Leaderless]) -> Vec<Problem> {
+    fn report_uncompared(&self, open: &[Leaderless], found: &mut Leadership) {
         let is_listed = self.facts.dirs.iter().all(|it| it.state == DirState::Listed);
         // The loss of these partitions has a finding of its own, which an operator can accept.
-        let reported: BTreeSet<_> = lost_partitions(self.facts).into_iter().collect();
+        let missing = missing_replicas(self.host, self.facts);
+        let proved = missing.iter().filter(|replica| replica.is_proved() && replica.is_accountable(self.host));
+        let reported: BTreeSet<_> = proved.map(|replica| &replica.partition).collect();
         let (mut empty, mut first, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
         for it in open.iter().filter(|it| !reported.contains(&it.partition)) {
             match (self.state_of(&it.partition), it.role) {
@@ -379,7 +395,12 @@ impl Broker<'_> {
             report(&first, ProblemKind::FirstLeader, Severity::Warning, leaders::first_leader),
             report(&unknown, ProblemKind::LeaderUnknown, Severity::Routine, leaders::unknown_leader),
         ];
-        problems.into_iter().flatten().collect()
+        found.problems.extend(problems.into_iter().flatten());
+        for it in empty {
+            let whole_log = (Some(Offset::ZERO), None);
+            let name = it.partition.to_string();
+            found.losses.push(LossEntry::new(&name, whole_log, Cause::AlreadyLost, RecordState::Missing));
+        }
     }
 }
 

@@ -13,8 +13,9 @@ use crate::ops::Context;
 use crate::ops::offline::backup_room::backup_evidence;
 use crate::plan::budget::VolumeBudget;
 use crate::plan::cleanup::{Choices, Remedy, RemedyAction};
+use crate::plan::loss::LossClaim;
 use crate::plan::preflight::ASSUMED_RATES;
-use crate::plan::{AdminPlan, ChangeRequest, PendingLimit, RecoveryPlan};
+use crate::plan::{AdminPlan, ChangeRequest, Class, PendingLimit, RecoveryPlan};
 use crate::present::cleanup::live;
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::brief::backup as backup_line;
@@ -394,6 +395,10 @@ impl Outliner<'_, '_> {
                 shown.effect = time_text(shown.seconds);
             }
             Task::Stop => shown.seconds = STEP_SECONDS,
+            Task::ResetGroups => {
+                shown.cost = StepCost { class: Class::B, claim: LossClaim::Risk(Class::B), ..StepCost::default() };
+                shown.seconds = STEP_SECONDS;
+            }
             _ => {
                 if let Some(SpaceStep::AwaitFreeing { within_ms, .. }) = step.on_volume() {
                     shown.seconds = within_ms / 1000;

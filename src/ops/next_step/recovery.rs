@@ -184,14 +184,16 @@ impl Advisor<'_> {
             let answer = known.evidence.filter(|it| it.source == EvidenceSource::Cluster);
             let ends = answer.as_ref().map_or(&[][..], |it| &it.ends);
             // Once another broker leads without this one, waiting for that changes nothing.
-            let follows = answer.as_ref().is_some_and(|it| {
-                ends.iter().any(|(id, _)| Some(*id) == it.leader) && it.broker.is_some_and(|id| !it.isr.contains(&id))
-            });
+            let has_leader = answer.as_ref().is_some_and(|it| ends.iter().any(|(id, _)| Some(*id) == it.leader));
+            let is_out_of_sync = answer.as_ref().is_some_and(|it| it.broker.is_some_and(|id| !it.isr.contains(&id)));
+            let follows = has_leader && is_out_of_sync;
+            // A gap can be refetched as soon as the leader has dropped this broker from the ISR.
+            let can_get_back = is_at_end(entry) || has_leader;
             for broker in known.others.into_iter().flatten() {
                 let list = match ends.iter().find(|(id, _)| *id == broker) {
                     None => &mut silent,
                     Some(_) if follows => continue,
-                    Some((_, end)) if Some(*end) > entry.first_offset && is_at_end(entry) => &mut ahead,
+                    Some((_, end)) if Some(*end) > entry.first_offset && can_get_back => &mut ahead,
                     Some(_) => continue,
                 };
                 list.insert(broker);

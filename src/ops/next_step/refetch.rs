@@ -8,16 +8,16 @@ use crate::format::file_name::DirName;
 use crate::log::{FindingCode, Severity};
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::OnLoss;
-use crate::plan::preflight::{LogDirFacts, ProblemKind};
+use crate::plan::preflight::LogDirFacts;
 use crate::present::leaders::names;
+use crate::route::needs_refetch;
 
 impl Advisor<'_> {
-    /// Sets aside the replicas whose segments were removed.
+    /// Sets aside the replicas whose segments were removed or emptied.
     pub(super) fn refetch(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let cluster = self.host.cluster()?;
         let blocking = found.report.problems.iter().filter(|it| it.finding.severity >= Severity::Loss);
-        let (removed, others): (Vec<_>, Vec<_>) =
-            blocking.partition(|it| [ProblemKind::RemovedHead, ProblemKind::RemovedMiddle].contains(&it.kind));
+        let (removed, others): (Vec<_>, Vec<_>) = blocking.partition(|problem| needs_refetch(problem));
         let partitions = removed.iter().filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
         let partitions: BTreeSet<_> = partitions.filter(|it| cluster.proof(it).is_some()).collect();
         partitions.first()?;

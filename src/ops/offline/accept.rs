@@ -13,8 +13,8 @@ use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::check::rule_facts;
 use crate::ops::cluster::missing::MissingRecords;
+use crate::ops::cluster::missing::replicas::missing_replicas;
 use crate::ops::offline::inventory::Inventory;
-use crate::ops::preflight::config::lost_partitions;
 use crate::ops::{Context, OpError};
 use crate::plan::loss::{
     ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, Outlook, has_lost_tail,
@@ -27,11 +27,11 @@ use crate::terms::Offset;
 pub(crate) struct Acceptances(BTreeSet<(AcceptedKind, String, Offset)>);
 
 impl Acceptances {
-    pub(crate) fn read(facts: &StartupFacts) -> Self {
+    pub(crate) fn read(host: &Host, facts: &StartupFacts) -> Self {
         let dirs = facts.dirs.iter().filter(|dir| dir.entry(ACCEPTED_LOSSES).is_some());
         let valid = dirs.flat_map(|dir| {
             let stored = read_accepted_losses(&RealStorage, &dir.path);
-            let current = lost_files(facts, dir).into_iter();
+            let current = lost_files(host, facts, dir).into_iter();
             current.filter(move |it| stored.covers(it))
         });
         Self(valid.map(|it| (it.kind, it.partition, it.offset)).collect())
@@ -42,19 +42,20 @@ impl Acceptances {
     }
 
     /// Returns these acceptances as evidence for the verdict.
-    pub(crate) fn evidence(&self, facts: &StartupFacts) -> Evidence {
+    pub(crate) fn evidence(&self, host: &Host, facts: &StartupFacts) -> Evidence {
         let segments = self.0.iter().filter(|(kind, ..)| *kind == AcceptedKind::Segment);
-        let mut lost = lost_partitions(facts).into_iter();
+        let missing = missing_replicas(host, facts);
+        let mut lost = missing.iter().filter(|replica| replica.is_lost()).map(|replica| replica.partition.to_string());
         Evidence {
             accepted_segments: segments.map(|(_, name, offset)| (name.clone(), *offset)).collect(),
-            has_accepted_partitions: lost.all(|it| self.covers(AcceptedKind::Partition, &it.to_string(), Offset::ZERO)),
+            has_accepted_partitions: lost.all(|name| self.covers(AcceptedKind::Partition, &name, Offset::ZERO)),
             ..Evidence::default()
         }
     }
 }
 
 /// Returns the lost segments of `dir`. The first log dir also records the lost partitions of the whole broker.
-fn lost_files(facts: &StartupFacts, dir: &LogDirFacts) -> Vec<AcceptedLoss> {
+fn lost_files(host: &Host, facts: &StartupFacts, dir: &LogDirFacts) -> Vec<AcceptedLoss> {
     let mut lost = Vec::new();
     for log in dir.logs() {
         lost.extend(log.emptied_segments().into_iter().filter_map(|(offset, _)| {
@@ -71,9 +72,10 @@ fn lost_files(facts: &StartupFacts, dir: &LogDirFacts) -> Vec<AcceptedLoss> {
         let files =
             facts.dirs.iter().flat_map(|dir| [HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES].map(|name| dir.entry(name)));
         let stamp = files.flatten().map(|it| it.mtime_ns).max().unwrap_or(0);
-        lost.extend(lost_partitions(facts).iter().map(|partition| AcceptedLoss {
+        let missing = missing_replicas(host, facts);
+        lost.extend(missing.iter().filter(|replica| replica.is_accountable(host)).map(|replica| AcceptedLoss {
             kind: AcceptedKind::Partition,
-            partition: partition.to_string(),
+            partition: replica.partition.to_string(),
             offset: Offset::ZERO,
             stamp,
         }));
@@ -111,7 +113,7 @@ pub(super) fn plan_acceptance(
     let last_stop = rule_facts(host, &facts).last_stop;
     let missing = MissingRecords::find(context, host, &facts, Some(scan), last_stop.as_ref());
     let writes = facts.dirs.iter().filter_map(|dir| {
-        let current = lost_tails(scan, dir, &missing).into_iter().chain(lost_files(&facts, dir));
+        let current = lost_tails(scan, dir, &missing).into_iter().chain(lost_files(host, &facts, dir));
         let logged = missing.logged.iter().filter(|(path, _)| *path == dir.path).map(|(_, loss)| loss.clone());
         let current = AcceptedLosses(current.chain(logged).collect());
         let stored = read_accepted_losses(&RealStorage, &dir.path);

@@ -6,7 +6,7 @@ use super::accept::Acceptances;
 use crate::disk::release_free_memory;
 use crate::format::file_name::DirName;
 use crate::host::Host;
-use crate::ops::preflight::config::lost_partitions;
+use crate::ops::cluster::missing::replicas::missing_replicas;
 use crate::plan::loss::{AcceptedKind, Cause, Holders, LossEntry, RecordState};
 use crate::plan::preflight::{LogDirFacts, StartupFacts};
 use crate::terms::{Offset, TopicPartition};
@@ -27,7 +27,7 @@ impl Inventory {
             _ => None,
         });
         let replicated = partitions.filter(|it| !holders(it).is_sole_replica());
-        Self { missing: missing_files(facts, &holders), replicated: replicated.cloned().collect() }
+        Self { missing: missing_files(host, facts, &holders), replicated: replicated.cloned().collect() }
     }
 
     /// Makes the inventory, and frees `facts`.
@@ -39,8 +39,8 @@ impl Inventory {
     }
 }
 
-fn missing_files(facts: &StartupFacts, holders: &dyn Fn(&TopicPartition) -> Holders) -> Vec<LossEntry> {
-    let accepted = Acceptances::read(facts);
+fn missing_files(host: &Host, facts: &StartupFacts, holders: &dyn Fn(&TopicPartition) -> Holders) -> Vec<LossEntry> {
+    let accepted = Acceptances::read(host, facts);
     let missing = |name: &str, partition, range| LossEntry {
         other_copies: holders(partition).copies_of_range(),
         ..LossEntry::new(name, range, Cause::AlreadyLost, RecordState::Missing)
@@ -60,13 +60,12 @@ fn missing_files(facts: &StartupFacts, holders: &dyn Fn(&TopicPartition) -> Hold
     }
     // An emptied segment is also a gap.
     entries.dedup_by(|a, b| (&a.partition, a.first_offset) == (&b.partition, b.first_offset));
-    let lost = lost_partitions(facts);
-    entries.extend(lost.iter().map(|partition| {
-        let name = partition.to_string();
-        LossEntry {
+    for replica in missing_replicas(host, facts).iter().filter(|replica| replica.is_accountable(host)) {
+        let name = replica.partition.to_string();
+        entries.push(LossEntry {
             accepted: accepted.covers(AcceptedKind::Partition, &name, Offset::ZERO),
-            ..missing(&name, partition, (Some(Offset::ZERO), None))
-        }
-    }));
+            ..missing(&name, &replica.partition, (Some(Offset::ZERO), None))
+        });
+    }
     entries
 }

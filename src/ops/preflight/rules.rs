@@ -44,7 +44,7 @@ pub(crate) fn run_rules(host: &Host, facts: &StartupFacts) -> CheckFacts {
         problems.retain(|problem| problem.finding.code != FindingCode::LockHeld);
         problems.splice(0..0, [second_broker(how)].into_iter().chain(offline_problems(host, facts)));
     }
-    let accepted = problems.iter().any(can_accept).then(|| Acceptances::read(facts).evidence(facts));
+    let accepted = problems.iter().any(can_accept).then(|| Acceptances::read(host, facts).evidence(host, facts));
     let has_evacuation = problems.iter().any(|it| it.kind == ProblemKind::Evacuation);
     let sources = if has_evacuation { evacuated(facts) } else { Vec::new() };
     let evidence = Evidence {

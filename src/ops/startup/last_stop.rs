@@ -10,17 +10,16 @@ use std::path::{Path, PathBuf};
 use crate::engine::{jobs_dir, list_jobs};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::host::Host;
-use crate::host::candidate::real_path;
-use crate::host::last_run::{journal_of, last_logged_run, logged_dirs, modified_at, server_logs};
+use crate::host::last_run::{journal_of, last_logged_run, modified_at, server_logs};
 use crate::host::launch::ContainerRun;
 use crate::host::ports::node_noun;
 use crate::log::{FindingCode, Severity};
 use crate::observe::container_engine::{log_name, refresh_output};
-use crate::observe::server_log::{CauseKind, FailedStart, LastRun, LoggedLoss, RunEnd, is_about_failed_dir, paths_in};
+use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, is_about_failed_dir, paths_in};
 use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, SpaceNeed, StartupFacts};
 use crate::present::startup::last_stop::{CauseNow, LastStop};
-use crate::terms::{Order, Timestamp};
+use crate::terms::Timestamp;
 
 /// A write to the log dirs this many ms after the last log line belongs to a later run.
 const LATER_RUN_MS: i64 = 60_000;
@@ -64,33 +63,11 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
 }
 
 /// Most demos have no server log, nor do log dirs that krescue never saw in use.
-fn may_have_log(host: &Host) -> bool {
+pub(crate) fn may_have_log(host: &Host) -> bool {
     match host.context().whose {
         DataOrigin::Demo => !server_logs(host).is_empty(),
         DataOrigin::Broker => host.candidate.broker.path.is_some() || !host.launch.server_logs.is_empty(),
     }
-}
-
-/// Returns what the startups of this broker have deleted. [`last_stop`] reports a log that cannot be read.
-pub(crate) fn logged_losses(host: &Host) -> Vec<LoggedLoss> {
-    if !may_have_log(host) {
-        return Vec::new();
-    }
-    let by_file: Vec<_> = server_logs(host).iter().filter_map(|file| LoggedLoss::read(file).ok()).collect();
-    let mut losses = match &host.candidate.unit {
-        Some(unit) if by_file.is_empty() => LoggedLoss::of_journal(unit),
-        _ => by_file.concat(),
-    };
-    if !losses.is_empty() {
-        let ours = logged_dirs(host);
-        losses.retain(|it| ours.contains(&real_path(Path::new(&it.dir))));
-    }
-    // The JVM's output repeats the server log. Of several losses at one offset, the newest needs the acceptance.
-    losses.order_by_cached_key(|it| {
-        (it.partition.clone(), it.first_offset, std::cmp::Reverse((it.time, it.has_served_since)))
-    });
-    losses.dedup_by(|a, b| a.partition == b.partition && a.first_offset == b.first_offset);
-    losses
 }
 
 /// Returns when Kafka closed every log dir, if the log of that run shows no end. The files outrank a missing line.

@@ -1,6 +1,7 @@
 //! Words the steps about other brokers and clients.
 
-use crate::check::step::{ClusterStep, ReplicaTask, RestoreCondition};
+use crate::check::step::{ClusterStep, Consumers, ReplicaTask, RestoreCondition};
+use crate::format::quantity::short_list;
 use crate::present::controller;
 use crate::present::groups::members_text;
 use crate::present::leaders::{self, brokers, unanswered_text};
@@ -106,6 +107,27 @@ pub(super) fn text(step: &ClusterStep, options: &GlobalOptions) -> String {
         ClusterStep::ResetGroupsLater(reset) => {
             format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {reset}")
         }
+        ClusterStep::StartWithoutConsumers { consumers, start } => {
+            let command = start.as_ref().map_or_else(|| ".".to_owned(), |command| format!(": {command}"));
+            let consumers = consumers_text(consumers);
+            format!(
+                "Keep {consumers} stopped until their commits are reset, or they skip records. Start the broker{command}"
+            )
+        }
+        ClusterStep::ResetAfterStart(consumers) => {
+            format!("Reset the commits beyond the cut. Keep {} stopped until then.", consumers_text(consumers))
+        }
+    }
+}
+
+pub(crate) fn consumers_text(consumers: &Consumers) -> String {
+    const MAX_NAMED: usize = 3;
+    match consumers {
+        Consumers::OfGroups(groups) => {
+            let noun = if groups.len() == 1 { "group" } else { "groups" };
+            format!("the consumers of {noun} {}", short_list(groups, MAX_NAMED))
+        }
+        Consumers::OfPartitions(partitions) => format!("the consumers of {}", short_list(partitions, MAX_NAMED)),
     }
 }
 

@@ -6,7 +6,7 @@ mod space;
 
 use serde::Serialize;
 
-pub(crate) use self::cluster::{KEEP_LIMIT, RESTORE_LATER, replica_purpose, replica_task};
+pub(crate) use self::cluster::{KEEP_LIMIT, RESTORE_LATER, consumers_text, replica_purpose, replica_task};
 pub(crate) use self::host::startup_task;
 use super::text::{bytes, capitalized, duration, sentence};
 use crate::check::step::{NextStep, SpaceStep, StepKind};

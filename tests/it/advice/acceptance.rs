@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 use test_support::sweep;
 
-use super::broker::{Broker, HIGH_WATERMARKS, RECOVERY_POINTS, delete_segment, losses, resize};
+use super::broker::{Broker, HIGH_WATERMARKS, LOG_DIRS, RECOVERY_POINTS, delete_segment, losses, resize};
 
 /// Consumer groups have committed offsets in it. It has segments at 0, 36, 70, 101 and 137, and high watermark 166.
 const CONSUMED: &str = "consumed-0";
@@ -85,7 +85,8 @@ fn an_acceptance_is_a_plan_that_is_shown_applied_by_its_hash_and_undone() {
         assert_eq!(only_entry(&applied.exits(0).summary()), entry);
         let verdict = broker.verdict();
         assert_ne!(verdict["verdict"], "do_not_start");
-        assert_eq!(verdict["next_text"], "Start the broker.");
+        assert_eq!(verdict["next_command"], Value::Null);
+        assert!(verdict["next_text"].as_str().unwrap().ends_with("Start the broker."), "{verdict}");
         assert_eq!(only_entry(&verdict)["accepted"], true);
         assert_ne!(broker.result("status")["verdict"], "do_not_start");
         let again = broker.run("accept-loss --json").summary();
@@ -199,4 +200,30 @@ fn a_commit_on_the_disk_shows_a_loss_after_the_checkpoints_were_lowered() {
     let checked = broker.run("preflight --json --verbose");
     assert_eq!(only_entry(&checked.summary())["accepted"], true);
     assert_eq!(checked.finding("end_below_high_watermark")["severity"], "routine");
+}
+
+#[test]
+fn the_route_resets_the_groups_that_a_loss_leaves_beyond_the_end() {
+    for (loss, after_acceptance) in [(PARTITION, &["start", "reset_groups"][..]), (TAIL, &["start"])] {
+        let broker = after(&loss);
+        let steps = broker.verdict()["route"]["steps"].clone();
+        let tasks: Vec<_> = steps.as_array().unwrap().iter().map(|step| step["task"].as_str().unwrap()).collect();
+        assert_eq!(tasks, [&["accept_loss"], after_acceptance].concat());
+        accept(&broker);
+        let must_reset = after_acceptance.contains(&"reset_groups");
+        assert_eq!(broker.verdict()["next_code"] == "commit_beyond_cut", must_reset);
+    }
+}
+
+#[test]
+fn a_commit_shows_that_a_missing_partition_had_records() {
+    let broker = after(&PARTITION);
+    for dir in LOG_DIRS {
+        for name in [HIGH_WATERMARKS, RECOVERY_POINTS] {
+            fs::remove_file(broker.path(dir).join(name)).unwrap();
+        }
+    }
+    let verdict = broker.verdict();
+    assert_eq!(verdict["verdict"], "do_not_start");
+    assert_eq!(only_entry(&verdict)["partition"], CONSUMED);
 }

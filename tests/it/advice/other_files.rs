@@ -8,7 +8,7 @@ use test_support::fixture::edit;
 use test_support::lock::hold_lock_as_broker;
 use test_support::namespace::{inside, mount_tmpfs, needs_privileges};
 
-use super::broker::{Broker, LOG_DIRS};
+use super::broker::{Broker, HIGH_WATERMARKS, LOG_DIRS, losses};
 use super::free_list::{APPLY, cleanup};
 
 fn put(broker: &Broker, name: &str, mib: usize) -> PathBuf {
@@ -159,4 +159,59 @@ fn the_dashboard_leaves_an_unrecognized_file_to_the_operator() {
     terminal.see("Nothing is selected");
     terminal.type_keys(" ");
     assert!(!terminal.see("POSSIBLE DATA LOSS").contains("No record is lost"));
+}
+
+/// Returns a broker whose rotated server log is the only evidence that a startup has emptied a segment.
+fn with_logged_loss() -> Broker {
+    let broker = Broker::sole_on_one_volume();
+    let (name, base) = ("consumed-0", 137);
+    for suffix in ["log", "index", "timeindex"] {
+        fs::write(broker.file(name, base, suffix), []).unwrap();
+    }
+    let dir = broker.partition(name).parent().unwrap().to_owned();
+    let checkpoint = dir.join(HIGH_WATERMARKS);
+    let lowered = fs::read_to_string(&checkpoint).unwrap().replace("consumed 0 166", "consumed 0 137");
+    fs::write(checkpoint, lowered).unwrap();
+    let line = |text: &str| {
+        format!(
+            "[2026-01-01 07:00:00,000] WARN [LogLoader partition={name}, dir={}] {text} (kafka.log.LogLoader)\n",
+            dir.display()
+        )
+    };
+    let emptying = "Found invalid offset during recovery. Deleting the corrupt segment and creating an empty one with \
+                    starting offset 137";
+    broker.write("server.log.1", line(emptying) + &line("Corruption found in segment 137, truncating to offset 137"));
+    broker.write("server.log", "");
+    put(&broker, "logs/server.log.2026-01-01-07", 20);
+    broker
+}
+
+#[test]
+fn a_loss_that_only_a_rotated_log_shows_is_stored_before_logs_are_deleted() {
+    if !inside() {
+        return;
+    }
+    let is_lost = |broker: &Broker| losses(&broker.verdict()).iter().any(|entry| entry["first_offset"] == 137);
+    let broker = with_logged_loss();
+    assert!(is_lost(&broker));
+    let row = file_rows(&broker).remove(0)["row"].as_str().unwrap().to_owned();
+    cleanup(&broker, &[row], APPLY).exits(0);
+    fs::remove_file(broker.path("server.log.1")).unwrap();
+    assert!(is_lost(&broker));
+}
+
+#[test]
+fn rotated_logs_are_not_offered_if_their_losses_cannot_be_stored() {
+    if !inside() {
+        return;
+    }
+    let broker = with_logged_loss();
+    fs::create_dir(broker.path("state")).unwrap();
+    broker.write("state/losses", "a file in the place of the folder");
+    let mut words = Broker::options();
+    words.extend(["--state-dir".to_owned(), broker.path("state").display().to_string()]);
+    words.extend(["cleanup".to_owned(), "--on".to_owned(), broker.path("data1").display().to_string()]);
+    let rows = broker.run_exactly(&words, "--free 1 --json").kind("freeable_other");
+    assert!(rows.iter().all(|row| row["what"] != "other_files"), "{rows:?}");
+    assert_eq!(file_rows(&broker).len(), 1);
 }

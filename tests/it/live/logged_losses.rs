@@ -26,7 +26,7 @@ const DELETION: &str = "INFO LOADER Deleting segments as part of log recovery: L
                         lastModifiedTime=1796026062050, largestRecordTimestamp=-1)";
 
 /// Writes the log of a startup with these lines that failed, and of one that succeeded. A line takes a second.
-fn write_log(cluster: &Scripted, lines: &[&str]) {
+pub(super) fn write_log(cluster: &Scripted, lines: &[&str]) {
     write_lines(cluster, &[&[BEGIN], lines, &[BEGIN, UP]].concat());
 }
 
@@ -60,7 +60,7 @@ fn truncated(cluster: Scripted) -> Scripted {
     cluster
 }
 
-fn ask(cluster: &Scripted, command: &str) -> RunOutput {
+pub(super) fn ask(cluster: &Scripted, command: &str) -> RunOutput {
     let line = format!("--config config/server.properties --kafka-version 4.4.0 {command} --json");
     run(&cluster.tree.path("."), &line.split(' ').collect::<Vec<_>>())
 }

@@ -13,6 +13,7 @@ mod consequences;
 mod controller;
 mod copies;
 pub(crate) mod groups;
+mod inventory;
 pub(crate) mod leaders;
 mod logged_losses;
 mod loss;

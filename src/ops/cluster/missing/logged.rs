@@ -5,19 +5,34 @@
 //! | Still ends at the truncation | Kafka refetches the records | The start is forbidden: a copy can still be restored |
 //! | Has grown since | Kafka has refetched them | A warning: the offsets have new records |
 
-use std::collections::HashMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, HashMap};
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
 
 use super::MissingRecords;
-use crate::engine::read_accepted_losses;
+use crate::engine::{EngineError, LossStore, read_accepted_losses};
 use crate::format::file_name::DirName;
 use crate::host::Host;
+use crate::host::candidate::real_path;
+use crate::host::last_run::{logged_dirs, server_logs};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::observe::server_log::{LoggedCause, LoggedLoss};
-use crate::ops::startup::last_stop::logged_losses;
+use crate::observe::server_log::{LoggedCause, LoggedCreation, LoggedLoss};
+use crate::ops::startup::last_stop::may_have_log;
+use crate::ops::{Context, OpError};
 use crate::plan::loss::{AcceptedKind, AcceptedLoss, Cause, Copies, Holders, LossEntry, RecordState};
-use crate::plan::preflight::{Problem, ProblemKind};
+use crate::plan::preflight::{Problem, ProblemKind, not_checked};
 use crate::plan::{PartitionPlan, RecoveryPlan};
-use crate::terms::CommandLine;
+use crate::terms::{CommandLine, Order, Uuid};
+
+/// A loss in the state dir. The topic id tells it from a later topic with the same name.
+#[derive(PartialEq, Serialize, Deserialize)]
+struct StoredLoss {
+    topic_id: Option<Uuid>,
+    #[serde(flatten)]
+    loss: LoggedLoss,
+}
 
 /// What has become of a partition since a truncation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,8 +41,76 @@ enum Since {
     Grown,
 }
 
+/// Returns what `read` finds in this broker's server logs, or else what `of_journal` finds in its unit's journal.
+///
+/// The check of the last stop reports a log that cannot be read.
+fn search<T>(host: &Host, read: fn(&Path) -> std::io::Result<Vec<T>>, of_journal: fn(&str) -> Vec<T>) -> Vec<T> {
+    if !may_have_log(host) {
+        return Vec::new();
+    }
+    let by_file: Vec<_> = server_logs(host).iter().filter_map(|file| read(file).ok()).collect();
+    match &host.candidate.unit {
+        Some(unit) if by_file.is_empty() => of_journal(unit),
+        _ => by_file.into_iter().flatten().collect(),
+    }
+}
+
+/// Returns the names of the partitions whose dirs this broker has created, according to its server log.
+pub(super) fn created_partitions(host: &Host) -> BTreeSet<String> {
+    let ours = logged_dirs(host);
+    let mut created = search(host, LoggedCreation::read, LoggedCreation::of_journal);
+    created.retain(|creation| Path::new(&creation.dir).parent().is_some_and(|dir| ours.contains(&real_path(dir))));
+    created.into_iter().map(|creation| creation.partition).collect()
+}
+
+/// Returns what the startups of this broker have deleted: the losses in its server log, and the `stored` ones.
+fn all_losses(host: &Host, stored: &[StoredLoss]) -> Vec<LoggedLoss> {
+    let mut losses = search(host, LoggedLoss::read, LoggedLoss::of_journal);
+    if !losses.is_empty() {
+        let ours = logged_dirs(host);
+        losses.retain(|loss| ours.contains(&real_path(Path::new(&loss.dir))));
+    }
+    for StoredLoss { topic_id, loss } in stored {
+        if topic_id.zip(topic_id_of(host, loss)).is_none_or(|(then, now)| then == now) {
+            losses.push(loss.clone());
+        }
+    }
+    // The JVM's output repeats the server log. Of several losses at one offset, the newest needs the acceptance.
+    losses.order_by_cached_key(|it| (it.partition.clone(), it.first_offset, Reverse((it.time, it.has_served_since))));
+    losses.dedup_by(|a, b| a.partition == b.partition && a.first_offset == b.first_offset);
+    losses
+}
+
+fn topic_id_of(host: &Host, loss: &LoggedLoss) -> Option<Uuid> {
+    let name = DirName::parse(&loss.partition);
+    host.topics().image.as_ref()?.topic(&name.partition()?.topic)?.assigned_id()
+}
+
+fn stored_losses(context: &Context, host: &Host) -> Result<Vec<StoredLoss>, EngineError> {
+    match &context.settings.state_dir {
+        Some(dir) => LossStore::new(&dir.value, &host.log_dirs).read(),
+        None => Ok(Vec::new()),
+    }
+}
+
+/// Stores the losses that the server log shows, so that its rotated files can be deleted.
+pub(crate) fn store_losses(context: &Context, host: &Host) -> Result<(), OpError> {
+    let stored = stored_losses(context, host)?;
+    let losses = all_losses(host, &stored).into_iter();
+    let losses: Vec<_> = losses.map(|loss| StoredLoss { topic_id: topic_id_of(host, &loss), loss }).collect();
+    if losses != stored {
+        LossStore::new(&context.state_dir()?.value, &host.log_dirs).replace(&losses)?;
+    }
+    Ok(())
+}
+
 pub(super) fn report(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecords) {
-    let losses = logged_losses(host);
+    let stored = stored_losses(host.context(), host).unwrap_or_else(|error| {
+        let text = format!("The losses of earlier startups were not all checked: {error}.");
+        found.problems.push(not_checked(text).next("Restore that file, or delete it to give up its evidence."));
+        Vec::new()
+    });
+    let losses = all_losses(host, &stored);
     if losses.is_empty() {
         return;
     }

@@ -2,10 +2,11 @@
 
 mod commits;
 mod head;
-mod logged;
+pub(crate) mod logged;
 mod middle;
 mod old_disk;
 mod own_writes;
+pub(crate) mod replicas;
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};

@@ -1,8 +1,5 @@
 //! Checks the broker's configuration before a startup.
 
-mod missing_partitions;
-
-pub(crate) use self::missing_partitions::lost_partitions;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -10,8 +7,8 @@ use crate::format::file_name::META_PROPERTIES;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
 
-use crate::host::ports::has_role;
 use crate::host::{Host, Presence, VersionBasis, subfolder_finding};
+use crate::ops::cluster::missing;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::preflight::{Problem, ProblemKind, StartupEffect, StartupFacts};
 use crate::settings::{
@@ -46,10 +43,8 @@ pub(crate) fn check_config(host: &Host, facts: &StartupFacts, problems: &mut Vec
         problems.push(edit);
     }
     // With --log-dirs the operator may have left a log dir out on purpose.
-    if host.candidate.has_configured_log_dirs()
-        && (has_role(&host.candidate.broker, "broker") || host.topics().is_zookeeper)
-    {
-        problems.extend(missing_partitions::missing_partitions(facts));
+    if host.candidate.has_configured_log_dirs() {
+        problems.extend(missing::replicas::problems(host, facts));
     }
     // Kafka reads its configuration first, so these come first among equals.
     problems.splice(..0, setting_problems(host));

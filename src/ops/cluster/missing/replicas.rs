@@ -1,0 +1,248 @@
+//! Compares the replicas that the metadata assigns to this broker with the directories on its disks.
+//!
+//! Kafka creates a missing directory again, empty and without an error. It also leaves one missing if it is killed while
+//! it creates the partition, so a loss needs a witness: a checkpoint, the metadata, the server log or a group's commit.
+
+use std::cell::LazyCell;
+use std::collections::BTreeSet;
+
+use super::logged::created_partitions;
+use crate::cluster::{MetadataImage, PartitionImage};
+use crate::engine::CommitReach;
+use crate::format::meta_properties::MetaProperties;
+use crate::format::quantity::{counted, short_list};
+use crate::host::Host;
+use crate::log::{FindingCode, Severity};
+use crate::plan::loss::{Cause, LossAccount, RecordState};
+use crate::plan::preflight::{
+    DirState, History, LogDirFacts, Problem, ProblemKind, StartupEffect, StartupFacts, not_checked,
+};
+use crate::terms::{Offset, TopicPartition, Uuid};
+
+/// How many partitions a message names.
+const MAX_NAMED: usize = 5;
+const RESTORE: &str =
+    "Put the partition dirs back into a log dir. If they are lost, starting the broker gives up their records.";
+
+/// A replica without a directory.
+pub(crate) struct MissingReplica {
+    pub(crate) partition: TopicPartition,
+    absence: Absence,
+    standing: Standing,
+}
+
+/// What the witnesses say about a missing directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Absence {
+    /// Its log dir is gone.
+    DroppedLogDir,
+    /// It had records, or it was created after the last checkpoint, which would have counted them.
+    Removed,
+    /// The partition is not new, but nothing shows records in it.
+    MaybeEmpty,
+    /// The partition is new, and nothing shows that Kafka had created its directory.
+    MaybeNotCreated,
+}
+
+/// The place of a replica in the ISR that this broker last knew.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Standing {
+    /// No other replica is in sync.
+    Sole,
+    InSync,
+    OutOfSync,
+}
+
+impl MissingReplica {
+    /// Checks whether its records are lost if the broker starts without it.
+    pub(crate) fn is_lost(&self) -> bool {
+        self.standing == Standing::Sole && self.is_proved()
+    }
+
+    /// Checks whether it belongs in the loss account.
+    pub(crate) fn is_accountable(&self, host: &Host) -> bool {
+        match self.standing {
+            Standing::Sole => self.absence != Absence::MaybeNotCreated,
+            Standing::InSync => {
+                // With --log-dirs the operator may have left a log dir out on purpose.
+                let sees_all = host.presence.is_down() && host.candidate.has_configured_log_dirs();
+                sees_all && self.is_proved() && !self.has_running_peer(host)
+            }
+            Standing::OutOfSync => false,
+        }
+    }
+
+    /// Checks whether a witness shows that it has existed.
+    pub(crate) fn is_proved(&self) -> bool {
+        matches!(self.absence, Absence::DroppedLogDir | Absence::Removed)
+    }
+
+    /// Checks whether another member of the current ISR has answered. Kafka then fetches the replica again.
+    fn has_running_peer(&self, host: &Host) -> bool {
+        let Some(cluster) = host.cluster() else {
+            return false;
+        };
+        let known = cluster.metadata.partitions.get(&self.partition);
+        known.is_some_and(|known| known.isr.iter().any(|id| cluster.has_answered(&self.partition, *id)))
+    }
+}
+
+/// Returns the replicas that this broker should have and lacks.
+pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<MissingReplica> {
+    let (Some(image), Some(node), Some(_)) = (&facts.image, facts.config.node_id, &facts.config.file) else {
+        return Vec::new();
+    };
+    // A log dir that is unreadable or not formatted may be their home, and has a finding of its own.
+    let Some(metas) = facts.dirs.iter().map(meta_properties).collect::<Option<Vec<_>>>() else {
+        return Vec::new();
+    };
+    let configured: Option<BTreeSet<Uuid>> = metas.iter().map(|meta| meta.directory_id).collect();
+    let is_dropped = |dir: Uuid| !dir.is_reserved() && configured.as_ref().is_some_and(|ids| !ids.contains(&dir));
+    // The controller chooses the log dir of a broker that has only one. Other brokers report it after the creation.
+    let reports_dirs = image.broker(node).is_some_and(|broker| broker.log_dirs.len() > 1);
+    let history = LazyCell::new(|| History::of(facts));
+    let created = LazyCell::new(|| created_partitions(host));
+    let commits = LazyCell::new(|| host.commit_reader(host.context(), Some(CommitReach::Newest))().committed);
+
+    let mut missing = Vec::new();
+    for (partition, known) in without_dirs(image, node, facts) {
+        let standing = if known.isr.iter().all(|id| *id == node) {
+            Standing::Sole
+        } else if known.isr.contains(&node) {
+            Standing::InSync
+        } else {
+            Standing::OutOfSync
+        };
+        let position = known.replicas.iter().position(|id| *id == node);
+        let dir = position.and_then(|at| known.directories.get(at).copied());
+        let is_new = || known.leader_epoch.0 == 0 && history.is_new(&partition);
+        let was_created =
+            || reports_dirs && dir.is_some_and(|dir| !dir.is_reserved()) || created.contains(&partition.to_string());
+        let was_read = || commits.get(&partition).is_some_and(|groups| groups.values().any(|at| *at > Offset::ZERO));
+        // These witnesses may speak of an earlier topic with the same name, or of the time after the listing.
+        let may_ask_further =
+            || standing != Standing::OutOfSync && host.presence.is_down() && !has_renamed_dir(facts, &partition);
+        let absence = if dir.is_some_and(is_dropped) {
+            Absence::DroppedLogDir
+        } else if history.had_records(&partition) || may_ask_further() && (is_new() && was_created() || was_read()) {
+            Absence::Removed
+        } else if is_new() {
+            Absence::MaybeNotCreated
+        } else {
+            Absence::MaybeEmpty
+        };
+        missing.push(MissingReplica { partition, absence, standing });
+    }
+    missing
+}
+
+fn meta_properties(dir: &LogDirFacts) -> Option<MetaProperties> {
+    if dir.state != DirState::Listed {
+        return None;
+    }
+    MetaProperties::parse(dir.meta.bytes()?).ok()
+}
+
+fn without_dirs<'a>(
+    image: &'a MetadataImage,
+    node: i32,
+    facts: &StartupFacts,
+) -> Vec<(TopicPartition, &'a PartitionImage)> {
+    let logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
+    let on_disk: BTreeSet<&str> = logs.map(|log| log.dir_name.as_str()).collect();
+    let mut missing = Vec::new();
+    for (topic, of_topic) in image.topics() {
+        for (number, partition) in of_topic.partitions.numbered() {
+            if partition.replicas.contains(&node) && !on_disk.contains(format!("{topic}-{number}").as_str()) {
+                missing.push((TopicPartition::new(topic, *number), partition));
+            }
+        }
+    }
+    missing
+}
+
+/// Checks whether a missing partition has a `-delete`, `-stray` or `-future` dir.
+fn has_renamed_dir(facts: &StartupFacts, partition: &TopicPartition) -> bool {
+    let mut logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
+    logs.any(|log| log.parsed.partition() == Some(partition))
+}
+
+/// Reports the missing replicas, as far as that needs no answer of the cluster.
+pub(crate) fn problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
+    let Some(file) = &facts.config.file else {
+        return Vec::new();
+    };
+    let missing = missing_replicas(host, facts);
+    let (sole, shared): (Vec<_>, Vec<_>) = missing.iter().partition(|replica| replica.standing == Standing::Sole);
+    let text_of = |absence: Absence, cause: &str| {
+        let partitions = sole.iter().filter(|replica| replica.absence == absence);
+        let names = names_text(partitions.map(|replica| &replica.partition).collect())?;
+        Some(format!(
+            "{cause} This broker had the only in-sync replica of {names}. Kafka would create them again, empty."
+        ))
+    };
+    let mut problems = Vec::new();
+    let cause = "A log dir that this broker used is not in log.dirs, or its disk was replaced.";
+    if let Some(text) = text_of(Absence::DroppedLogDir, cause) {
+        let next =
+            "Put the log dir back into log.dirs. If its disk is lost, starting the broker gives up these records.";
+        let problem = problem(text, Severity::Loss).file(file.display().to_string());
+        problems.push(problem.line(facts.config.log_dirs_line).next(next));
+    }
+    if let Some(text) = text_of(Absence::Removed, "Partition dirs that Kafka had created are missing.") {
+        problems.push(problem(text, Severity::Loss));
+    }
+    let cause = "Partition dirs are missing. No checkpoint shows records in them, so they may be new or empty.";
+    if let Some(text) = text_of(Absence::MaybeEmpty, cause) {
+        problems.push(problem(text, Severity::Warning));
+    }
+    let cause = "New partitions have no dirs, and it is unknown whether Kafka had created them before it stopped.";
+    if let Some(text) = text_of(Absence::MaybeNotCreated, cause)
+        && host.presence.is_down()
+    {
+        problems.push(not_checked(text).next("If someone has moved these dirs, put them back before the start."));
+    }
+    let refetched = shared.iter().filter(|replica| replica.absence == Absence::DroppedLogDir).count();
+    if refetched > 0 {
+        let text = format!("A former log dir held {} that other brokers had in sync.", counted(refetched, "partition"));
+        let note = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).severity(Severity::Routine);
+        problems.push(Problem { kind: ProblemKind::NewDisk, ..note });
+    }
+    problems
+}
+
+/// Reports the missing replicas in `loss` with which this broker may become leader, although others were in sync too.
+///
+/// It cannot lead the `followed` partitions.
+pub(crate) fn empty_leader(
+    host: &Host,
+    facts: &StartupFacts,
+    loss: &LossAccount,
+    followed: &BTreeSet<String>,
+) -> Option<Problem> {
+    let lost = loss.of_cause(Cause::AlreadyLost).filter(|entry| entry.state == RecordState::Missing && !entry.accepted);
+    let open: BTreeSet<&String> = lost.map(|entry| &entry.partition).filter(|name| !followed.contains(*name)).collect();
+    if open.is_empty() {
+        return None;
+    }
+    let missing = missing_replicas(host, facts);
+    let exposed = missing
+        .iter()
+        .filter(|replica| replica.standing == Standing::InSync && open.contains(&replica.partition.to_string()));
+    let names = names_text(exposed.map(|replica| &replica.partition).collect())?;
+    let text = format!(
+        "Partition dirs are missing, and no other in-sync replica is known to be running for {names}. If this broker \
+         becomes their leader, Kafka creates them empty, and the other replicas delete all their records."
+    );
+    Some(problem(text, Severity::Loss).next("Start the other brokers first, or put the partition dirs back."))
+}
+
+fn names_text(partitions: Vec<&TopicPartition>) -> Option<String> {
+    let count = partitions.len();
+    (count > 0).then(|| format!("these partitions ({count} in all): {}", short_list(partitions, MAX_NAMED)))
+}
+
+fn problem(text: String, severity: Severity) -> Problem {
+    let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text).severity(severity).next(RESTORE);
+    Problem { kind: ProblemKind::Other("log_dir"), ..problem }
+}
