@@ -58,6 +58,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  */
 public final class DrillClient {
     private static final int BATCH = 5;
+    /** About how many records of each partition are searched by their time. */
+    private static final int SEARCHES = 12;
     private static final long DAY = 86_400_000L;
     /** How long a consumer may make no progress before it counts as stuck. */
     private static final Duration STALL = Duration.ofSeconds(20);
@@ -403,15 +405,36 @@ public final class DrillClient {
         try (var consumer = consumer(group, reader.equals("uncommitted") ? "read_uncommitted" : "read_committed")) {
             for (TopicPartition partition : partitions) {
                 AtomicLong next = new AtomicLong();
+                TreeMap<Long, Long> times = new TreeMap<>();
                 try {
                     consume(consumer, partition, group == null, record -> {
                         byte[] value = record.value();
                         long id = value == null || value.length < 8 ? -1 : ByteBuffer.wrap(value).getLong();
                         out.println("record " + partition + " " + record.offset() + " " + id + " " + checksum(record.timestamp(), record.key(), value));
                         next.set(record.offset() + 1);
+                        times.put(record.offset(), record.timestamp());
                     });
+                    if (reader.equals("uncommitted")) {
+                        searchByTime(out, consumer, partition, times);
+                    }
                 } catch (KafkaException e) {
                     out.println("stuck " + partition + " " + next + " " + (e + " " + e.getCause()).replace('\n', ' '));
+                }
+            }
+        }
+    }
+
+    /** Searches for times all through a partition. A consumer that starts at the answer must get the first record that is new enough. */
+    private static void searchByTime(PrintWriter out, KafkaConsumer<byte[], byte[]> consumer, TopicPartition partition, TreeMap<Long, Long> times) {
+        List<Long> all = List.copyOf(times.values());
+        for (int at = 0; at < all.size(); at += Math.max(1, all.size() / SEARCHES)) {
+            // A time just after a record can be in a gap that the repair has left.
+            for (long time : List.of(all.get(at), all.get(at) + 1)) {
+                Long wanted = times.entrySet().stream().filter(entry -> entry.getValue() >= time).map(Map.Entry::getKey).findFirst().orElse(null);
+                var answer = consumer.offsetsForTimes(Map.of(partition, time)).get(partition);
+                // The answer can be a transaction marker, which no consumer gets.
+                if (wanted != null && (answer == null || answer.offset() > wanted)) {
+                    out.println("missed " + partition + " " + wanted);
                 }
             }
         }

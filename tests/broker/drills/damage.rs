@@ -40,7 +40,7 @@ drill!(old_flipped_bits, One, Outage, [], |scene| {
 });
 
 // A commit without a leader epoch gives the consumer no way to notice that the log was cut and has grown again.
-drill!(commit_beyond_lost_tail, One, Gap, [], |scene| {
+drill!(commit_beyond_lost_tail, One, Gap, [dashboard_4_4_0], |scene| {
     scene.cluster.start();
     let client = scene.cluster.client();
     client.run("commit legacy 100 without-epoch orders");

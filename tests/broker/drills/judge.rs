@@ -26,6 +26,8 @@ pub(super) enum Check {
     NothingIsInvented,
     /// Each group reads every surviving record that it had not read.
     GroupsGoOn,
+    /// A search by time passes over no record that is new enough.
+    SearchesWork,
     /// krescue and Kafka together read the undamaged, unflushed bytes at most 1.1 times.
     IsNotSlower,
     /// The fault has not come back after a minute of the same load.
@@ -126,6 +128,8 @@ pub(super) fn judge(evidence: &Evidence) -> Judgement {
     case.check_records();
     case.check_transactions();
     case.check_groups();
+    let missed = reading.missed.iter().map(|(partition, offset)| (partition.as_str(), *offset));
+    case.failures.add_records(Check::SearchesWork, "are not found by their time", missed);
     let kept = |records: &[(&Record, i64)]| {
         let is_kept = |it: &&(&Record, i64)| it.0.lifetime == Lifetime::Kept;
         records.iter().filter(is_kept).count()

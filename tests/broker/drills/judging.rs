@@ -196,6 +196,12 @@ fn a_group_must_not_skip_a_record() {
 }
 
 #[test]
+fn a_search_by_time_must_not_pass_over_a_record() {
+    let all = format!("{}missed t-0 2\n", records(&[0, 2, 3]));
+    assert_eq!(failed_after(|it| it.reading = reading(&all, &[], &[2])), [Check::SearchesWork]);
+}
+
+#[test]
 fn a_stuck_consumer_is_no_healthy_cluster() {
     let all = format!("{}stuck t-0 3 corrupt\n", records(&[0, 2]));
     let failed = failed_after(|it| it.reading = reading(&all, &[], &[2]));

@@ -7,6 +7,7 @@ use test_support::real_kafka::tree;
 use super::copies::{krescue, shut_down, start};
 use super::faults::Scene;
 use super::intact::segments;
+use super::judge::Unavoidable;
 
 // Someone frees space with `rm` on the preferred leader of orders-1.
 drill!(removed_oldest_segments, Three, Loss, [dashboard_4_4_0], |scene| {
@@ -59,4 +60,22 @@ drill!(restored_snapshot, Three, Gap, [], |scene| {
         let lines = krescue(&mut scene.cluster, &["preflight"]).lines;
         assert_eq!(lines.last().unwrap()["verdict"], "do_not_start", "{lines:?}");
     }
+});
+
+// Whichever broker the controller fences last leads. If that is broker 2, its empty logs empty the others.
+drill!(@tests removed_dirs_while_all_are_down, Three, Loss, [commands_4_4_0, commands_3_9_1], |scene| {
+    scene.cluster.start();
+    scene.write("orders");
+    scene.kill(&[1, 2, 3, 4]);
+    scene.remove_dirs(2, "orders");
+    scene.rebalances_leaders = true;
+    scene.unavoidable = Unavoidable::Nothing;
+});
+
+// A follower never fills a gap, so consumers skip these records whenever broker 2 leads.
+drill!(emptied_segments, Three, Loss, [], |scene| {
+    scene.crash();
+    scene.empty_inner_segments(3, "orders");
+    scene.rebalances_leaders = true;
+    scene.unavoidable = Unavoidable::Nothing;
 });

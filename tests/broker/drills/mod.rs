@@ -78,4 +78,5 @@ mod outages;
 mod power_cuts;
 mod prescan;
 mod pressure;
+mod random;
 mod space;

@@ -5,6 +5,7 @@
 //! reader uncommitted|committed|GROUP|GROUP/librdkafka
 //! record PARTITION OFFSET ID CHECKSUM
 //! stuck PARTITION OFFSET REASON..
+//! missed PARTITION OFFSET
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,6 +43,8 @@ impl Reader {
 pub(super) struct Reading {
     pub(super) readers: BTreeMap<String, Reader>,
     pub(super) leaderless: BTreeSet<String>,
+    /// The records that a search for their time has passed over, each as its partition and offset.
+    pub(super) missed: Vec<(String, i64)>,
 }
 
 impl Reading {
@@ -51,6 +54,7 @@ impl Reading {
         for line in text.lines() {
             match line.split(' ').collect::<Vec<_>>()[..] {
                 ["leaderless", partition] => drop(reading.leaderless.insert(partition.to_owned())),
+                ["missed", partition, offset] => reading.missed.push((partition.to_owned(), offset.parse().unwrap())),
                 ["reader", next] => {
                     name = next;
                     reading.readers.insert(name.to_owned(), Reader::default());

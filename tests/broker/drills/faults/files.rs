@@ -48,6 +48,31 @@ impl Scene {
         }
     }
 
+    /// Removes the dirs of `count` of the victim's partitions of `topics`.
+    pub(in crate::drills) fn remove_dirs(&mut self, count: usize, topics: &str) {
+        for partition in self.choose_partitions(count, topics, |_| true) {
+            fs::remove_dir_all(self.cluster.node(self.victim).partition_dir(&partition).unwrap()).unwrap();
+            self.record(self.victim, Cause::Damage, &format!("{partition}: the dir is removed"));
+        }
+    }
+
+    /// Empties the last segment but one of `count` partitions, as a power cut can. Its indexes stay.
+    pub(in crate::drills) fn empty_inner_segments(&mut self, count: usize, topics: &str) {
+        for partition in self.choose_partitions(count, topics, |_| true) {
+            let files = filled_segments(&self.cluster.node(self.victim).partition_dir(&partition).unwrap());
+            File::create(&files[files.len() - 2]).unwrap();
+            self.record(self.victim, Cause::LostWrites, &format!("{partition}: the last segment but one is empty"));
+        }
+    }
+
+    /// Ends the last segment of the victim's `partition` before one of its batches. It may be the metadata log.
+    pub(in crate::drills) fn lose_end_of(&mut self, partition: &str) {
+        let node = self.cluster.node(self.victim);
+        let dir =
+            if partition == "__cluster_metadata-0" { Some(node.metadata_log()) } else { node.partition_dir(partition) };
+        self.damage_one_of(&filled_segments(&dir.unwrap()), Damage::LostBatches, partition);
+    }
+
     /// Leaves what a power cut does between a roll and its sync: the new segment's name, and no byte of the one before.
     pub(in crate::drills) fn lose_rolled_segment(&mut self, id: u32, partition: &str) {
         let end = self.cluster.ledger().ends()[partition];

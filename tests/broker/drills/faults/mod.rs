@@ -6,6 +6,7 @@ mod growth;
 mod load;
 mod periods;
 mod processes;
+mod random;
 mod spill;
 mod volume;
 
