@@ -12,13 +12,14 @@ use crate::disk::{
     Storage as _, files,
 };
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, audit_line};
+use crate::engine::export::{ExportCheckpoints, ExportSource, markers_path};
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::{EngineError, JobOutcome, Who};
 use crate::format::file_name::FileKind;
 use crate::format::file_name::PARTITION_METADATA;
 use crate::format::file_name::segment_file_name;
 use crate::terms::Offset;
-use crate::terms::{Timestamp, limits};
+use crate::terms::{Timestamp, TopicPartition, limits};
 
 const FOLDER: &str = "saves";
 /// The rate limit is applied after this many bytes.
@@ -141,6 +142,21 @@ impl Save {
             RealStorage.rename(&part, &to)
         })
         .inspect_err(|_| drop(RealStorage.remove(&part)))
+    }
+
+    /// Saves the markers of the transactions that end in segments which are not deleted. Returns the failures.
+    pub(crate) fn keep_markers(&self, held: &HeldSegments, limiter: &ReadRateLimiter) -> Vec<DiskError> {
+        let saved: BTreeSet<_> = held.iter().map(|it| (it.segment.dir.as_path(), it.segment.base_offset)).collect();
+        let keep = |dir: &Path, name: &str| {
+            let source = ExportSource::list(held, dir, TopicPartition::new("", 0), &ExportCheckpoints::default())?;
+            let found = source.later_markers(held, limiter, |base| saved.contains(&(dir, base)));
+            for (base, markers) in found.map_err(DiskError::of(DiskAction::Read, dir))? {
+                let path = markers_path(&self.dir.join(name), base);
+                files::replace(&path, &markers, files::PRIVATE).map_err(DiskError::of(DiskAction::Write, &path))?;
+            }
+            Ok(())
+        };
+        self.names.iter().filter_map(|(dir, name)| keep(dir, name).err()).collect()
     }
 
     pub(crate) fn record(&self, state_dir: &Path) -> Result<(), DiskError> {

@@ -18,6 +18,7 @@ pub(crate) use self::files::{ExportCheckpoints, ExportSource};
 pub(crate) use self::lines::RecordLines;
 pub(crate) use self::reader::Part;
 use self::reader::Reader;
+pub(in crate::engine) use self::transactions::markers_path;
 use self::transactions::{Excluded, Lookahead, Uncommitted, is_transactional_data};
 use crate::disk::{DiskError, ReadRateLimiter, Storage};
 use crate::format::legacy_message::{LegacyHeader, MessageSet};
@@ -77,7 +78,7 @@ pub(crate) enum SkipReason {
     /// The batch has a valid checksum, but its records cannot be decoded.
     Undecodable,
     OpenTransaction,
-    /// The marker of the transaction may be in a damaged range.
+    /// The marker of the transaction may be in a damaged range, or in a segment that is not in this copy.
     UnknownTransaction,
 }
 

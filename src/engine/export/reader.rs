@@ -71,9 +71,9 @@ fn pass(visit: &mut Visit<'_>, part: Part<'_>) -> Result<(), Stop> {
 }
 
 pub(super) struct Reader<'a> {
-    storage: &'a dyn Storage,
+    pub(super) storage: &'a dyn Storage,
     limiter: &'a ReadRateLimiter,
-    source: &'a ExportSource,
+    pub(super) source: &'a ExportSource,
     log: SegmentContext,
     /// The filter for the intact batches in damaged ranges; `None` if they are left out.
     pub(super) misfits: Option<&'a ExportFilter>,

@@ -2,18 +2,32 @@
 //!
 //! The `.txnindex` files are not used: a crash leaves them incomplete, and the quarantine may lack them. A marker decides
 //! a batch only if no damage that could hide another marker is between the two.
+//!
+//! A saved segment can end inside a transaction. The markers from the rest of its log are then in a file of their own.
 
 use std::collections::VecDeque;
 use std::io;
 use std::ops::{ControlFlow, Range};
+use std::path::{Path, PathBuf};
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 
-use super::ExportSink;
+use super::as_listed::AsListed;
+use super::files::{Piece, PieceKind};
 use super::reader::{Part, Reader};
+use super::{ExportSink, ExportSource};
+use crate::disk::{ReadRateLimiter, Storage};
+use crate::engine::backup::quarantine::with_suffix;
+use crate::engine::read::dir_facts::read_whole;
 use crate::format::control_record::{ControlType, decode_end_txn_marker};
-use crate::format::record_batch::BatchHeader;
-use crate::terms::{Offset, ProducerId};
+use crate::format::file_name::{FileKind, segment_file_name};
+use crate::format::producer_snapshot;
+use crate::format::record_batch::{BatchHeader, UncheckedBatch};
+use crate::terms::{Offset, ProducerId, limits};
+
+/// Kafka writes an empty snapshot if it finds none after a clean shutdown. Segments of at most this size are read to
+/// confirm one. Most empty snapshots are right, and if another is not, the export reports an unknown outcome.
+const MAX_BYTES_TO_CONFIRM: u64 = 16 << 20;
 
 /// Why the batches of a transaction are not committed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,7 +35,7 @@ pub(super) enum Uncommitted {
     Aborted,
     /// The log ends before its marker.
     Open,
-    /// Its marker may be in a damaged range.
+    /// Its marker may be in a damaged range, or in a segment that is not in this copy.
     Unknown,
 }
 
@@ -63,13 +77,12 @@ struct Producers {
 
 impl Producers {
     fn take(&mut self, header: &BatchHeader, bytes: &[u8]) {
-        let is_marker = header.attributes.is_control() && header.producer_id.is_some();
-        if !is_marker && !is_transactional_data(header) {
+        if !is_marker(header) && !is_transactional_data(header) {
             return;
         }
         let losses = self.losses;
         let producer = self.by_id.entry(header.producer_id).or_default();
-        if is_marker {
+        if is_marker(header) {
             let why = match decode_end_txn_marker(bytes).ok().flatten().map(|it| it.control_type) {
                 Some(ControlType::Commit) => None,
                 Some(ControlType::Abort) => Some(Uncommitted::Aborted),
@@ -86,6 +99,10 @@ impl Producers {
             }
         }
     }
+}
+
+fn is_marker(header: &BatchHeader) -> bool {
+    header.attributes.is_control() && header.producer_id.is_some()
 }
 
 pub(super) fn is_transactional_data(header: &BatchHeader) -> bool {
@@ -127,28 +144,127 @@ impl<'a> Lookahead<'a> {
                 let (offsets, why) = (offset..header.next_offset(), Uncommitted::Unknown);
                 return Ok(Some(Excluded { offsets, why }));
             }
-            self.read_next(sink)?;
+            self.read_next(&mut || sink.progress(0))?;
         }
     }
 
-    fn read_next(&mut self, sink: &mut dyn ExportSink) -> io::Result<()> {
+    fn read_next(&mut self, on_progress: &mut dyn FnMut()) -> io::Result<()> {
+        let source = self.reader.source;
+        let piece = source.pieces.get(self.reader.next);
         let producers = &mut self.producers;
         let flow = self.reader.read_next(&mut |part| {
             match part {
                 Part::Batch { header, bytes, .. } => producers.take(header, bytes),
                 Part::Lost { may_hide_marker, .. } => producers.losses += u64::from(may_hide_marker),
                 Part::Gap => producers.losses += 1,
-                Part::Progress(_) => sink.progress(0),
+                Part::Progress(_) => on_progress(),
                 Part::Legacy { .. } => {}
             }
             Ok(ControlFlow::Continue(()))
         })?;
         if flow.is_break() {
             self.has_ended = true;
+            // The backup of a plan does not show whether the log went on after it.
+            producers.losses +=
+                u64::from(source.pieces.last().is_some_and(|it| matches!(it.kind, PieceKind::Backup(_))));
             for producer in producers.by_id.values_mut() {
                 producer.settle(Some(Uncommitted::Open), producers.losses);
             }
+        } else if let Some(piece) = piece {
+            self.take_saved_markers(piece);
         }
         Ok(())
     }
+
+    /// Ends the transactions whose markers were saved with `piece`. The log went on, so no other one counts as open.
+    fn take_saved_markers(&mut self, piece: &Piece) {
+        let path = markers_path(&self.reader.source.dir, piece.base_offset);
+        let markers = match read_whole(self.reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes()) {
+            Err(error) if error.is_not_found() => return,
+            read => read.unwrap_or_default(),
+        };
+        let mut rest = markers.as_slice();
+        while let Ok((batch, after)) = UncheckedBatch::split_first(rest)
+            && let Ok(batch) = batch.check_crc()
+        {
+            self.producers.take(batch.header(), batch.bytes());
+            rest = after;
+        }
+        self.producers.losses += 1;
+    }
+}
+
+/// Returns the file with the markers for the saved segment `base` in `dir`. It is beside `dir`, so that copying the
+/// segments back into a log dir leaves it out.
+pub(in crate::engine) fn markers_path(dir: &Path, base: Offset) -> PathBuf {
+    with_suffix(dir, &format!(".{}.markers", base.0))
+}
+
+impl ExportSource {
+    /// Returns the base offset of each saved segment that is followed by another kind, with the later markers that end
+    /// its open transactions.
+    pub(in crate::engine) fn later_markers(
+        &self,
+        storage: &dyn Storage,
+        limiter: &ReadRateLimiter,
+        is_saved: impl Fn(Offset) -> bool,
+    ) -> io::Result<Vec<(Offset, Vec<u8>)>> {
+        let storage = &AsListed { storage, files: &self.files };
+        let reader = Reader::new(storage, limiter, self, 0);
+        let mut found = Vec::new();
+        let mut end = 0;
+        for run in self.pieces.chunk_by(|a, b| is_saved(a.base_offset) == is_saved(b.base_offset)) {
+            let start = end;
+            end += run.len();
+            if let (Some(last), Some(next)) = (run.last(), self.pieces.get(end))
+                && is_saved(last.base_offset)
+            {
+                let open = open_producers(reader.fork(start), end, next.base_offset)?;
+                found.push((last.base_offset, next_markers(reader.fork(end), open)?));
+            }
+        }
+        Ok(found)
+    }
+}
+
+/// Returns the producers with an open transaction before the piece `end`, which begins at `offset`. The batches are
+/// read only if the snapshot does not tell.
+fn open_producers(reader: Reader<'_>, end: usize, offset: Offset) -> io::Result<HashSet<ProducerId>> {
+    let pieces = reader.source.pieces.get(reader.next..end).unwrap_or_default();
+    let is_small = pieces.iter().map(|piece| piece.len).sum::<u64>() <= MAX_BYTES_TO_CONFIRM;
+    let path = reader.source.dir.join(segment_file_name(offset, FileKind::Snapshot));
+    if let Ok(bytes) = read_whole(reader.storage, &path, limits::PRODUCER_SNAPSHOT.bytes())
+        && let Ok(entries) = producer_snapshot::decode(&bytes)
+        && !(entries.is_empty() && is_small)
+    {
+        let open = entries.iter().filter(|entry| entry.current_txn_first_offset.is_some());
+        return Ok(open.map(|entry| entry.producer_id).collect());
+    }
+    let mut walk = Lookahead::new(reader);
+    while walk.reader.next < end {
+        walk.read_next(&mut || {})?;
+    }
+    let open = walk.producers.by_id.into_iter().filter(|(_, producer)| producer.pending.is_some());
+    Ok(open.map(|(id, _)| id).collect())
+}
+
+/// Returns the next marker of each producer in `open`, up to the first damage that may hide one.
+fn next_markers(mut reader: Reader<'_>, mut open: HashSet<ProducerId>) -> io::Result<Vec<u8>> {
+    let mut markers = Vec::new();
+    while !open.is_empty() {
+        let flow = reader.read_next(&mut |part| {
+            match part {
+                Part::Batch { header, bytes, .. } if is_marker(header) && open.remove(&header.producer_id) => {
+                    markers.extend_from_slice(bytes);
+                }
+                Part::Lost { may_hide_marker: true, .. } | Part::Gap => open.clear(),
+                _ => {}
+            }
+            Ok(if open.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        })?;
+        if flow.is_break() {
+            break;
+        }
+    }
+    Ok(markers)
 }

@@ -76,7 +76,7 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
             .hint("Pass another folder with --quarantine DIR.")
     })?;
     let earlier = Save::list(state_dir);
-    let (mut saved, to_copy): (Vec<_>, Vec<_>) = held.iter().partition(|it| save.link(&it.segment, &earlier));
+    let (mut saved, mut to_copy): (Vec<_>, Vec<_>) = held.iter().partition(|it| save.link(&it.segment, &earlier));
     let needed = to_copy.iter().map(|it| it.segment.stat.len).sum();
     if let Err(error) = check_space(context, &quarantine, needed) {
         if saved.is_empty() {
@@ -84,19 +84,25 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
             return Err(error);
         }
         failures.push(error.in_one_line());
-    } else if !to_copy.is_empty() {
+        to_copy.clear();
+    }
+    if !to_copy.is_empty() {
         // The copy matters more than its record, which is written again at the end.
         let _ = save.record(state_dir);
         on_copy(needed);
-        let rate = &context.settings.live_read_rate;
-        let is_limited = !presence.is_down() || matches!(rate.source, Source::Flag { .. });
-        let limiter = ReadRateLimiter::limited(is_limited.then_some(rate.value));
-        for held in to_copy {
-            match save.copy(held, &limiter) {
-                Ok(()) => saved.push(held),
-                Err(error) => {
-                    failures.push(format!("{} is not saved: {}.", held.segment.last_path().display(), error.source));
-                }
+    }
+    let rate = &context.settings.live_read_rate;
+    let is_limited = !presence.is_down() || matches!(rate.source, Source::Flag { .. });
+    let limiter = ReadRateLimiter::limited(is_limited.then_some(rate.value));
+    // These come first, because retention can delete their segments during a long copy.
+    for error in save.keep_markers(&held, &limiter) {
+        failures.push(format!("The outcome of some transactions is not saved: {}.", error.message()));
+    }
+    for held in to_copy {
+        match save.copy(held, &limiter) {
+            Ok(()) => saved.push(held),
+            Err(error) => {
+                failures.push(format!("{} is not saved: {}.", held.segment.last_path().display(), error.source));
             }
         }
     }

@@ -9,7 +9,7 @@ use super::{batch, export, offsets, plain, report, segment, skipped, value};
 
 const UNCOMMITTED: [&str; 3] = ["t-0", "--isolation-level", "read_uncommitted"];
 
-fn data(offset: i64, producer: i64) -> Vec<u8> {
+pub(super) fn data(offset: i64, producer: i64) -> Vec<u8> {
     batch(offset, Attributes(0).transactional(), producer, &[value(b"inside a transaction")])
 }
 
@@ -18,11 +18,11 @@ fn marker(offset: i64, producer: i64, kind: u8) -> Vec<u8> {
     batch(offset, Attributes(0).transactional().control(), producer, &[record])
 }
 
-fn abort(offset: i64, producer: i64) -> Vec<u8> {
+pub(super) fn abort(offset: i64, producer: i64) -> Vec<u8> {
     marker(offset, producer, 0)
 }
 
-fn commit(offset: i64, producer: i64) -> Vec<u8> {
+pub(super) fn commit(offset: i64, producer: i64) -> Vec<u8> {
     marker(offset, producer, 1)
 }
 

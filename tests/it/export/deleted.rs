@@ -14,7 +14,8 @@ use test_support::lock::hold_lock;
 use test_support::namespace::inside;
 use test_support::program::{RunOutput, program, run};
 
-use super::{batch, export, offsets, plain, segment, value};
+use super::damage::{abort, commit, data};
+use super::{batch, export, offsets, plain, segment, skipped, value};
 
 fn krescue(home: &Path, line: &str) -> RunOutput {
     run(home, &["--log-dirs", "data"].into_iter().chain(line.split(' ')).collect::<Vec<_>>())
@@ -64,6 +65,48 @@ fn what_retention_deleted_is_exported_and_saved_but_not_what_compaction_replaced
     krescue(home, &format!("quarantine purge --plan {id} --yes-to-all")).exits(0);
     assert!(!Path::new(saved["dir"].as_str().unwrap()).exists());
     assert_eq!(krescue(home, "quarantine ls --json").out, "");
+}
+
+#[test]
+fn a_save_keeps_the_outcome_of_the_transactions_that_end_in_later_segments() {
+    let temp = tempfile::tempdir().unwrap();
+    let home = temp.path();
+    rename_as_deleted(&segment(home, "t-0", 0, &[data(0, 1), data(1, 2)]));
+    rename_as_deleted(&segment(home, "t-0", 2, &[data(2, 3), plain(3), data(4, 1)]));
+    // The second marker of producer 2 belongs to its next transaction.
+    segment(home, "t-0", 5, &[abort(5, 2), data(6, 2), commit(7, 2)]);
+    let save_with_end = |last: &[Vec<u8>]| {
+        segment(home, "t-0", 8, last);
+        let saved = krescue(home, "quarantine save t --json").exits(0).lines().remove(0);
+        saved["dir"].as_str().unwrap().to_owned()
+    };
+    let early = save_with_end(&[data(8, 1), commit(9, 1)]);
+    // A snapshot without producers: the version, the checksum and the count.
+    let empty = [&[0, 1][..], &crc32c::crc32c(&[0; 4]).to_be_bytes(), &[0; 4]].concat();
+    fs::write(home.join("data/t-0/00000000000000000005.snapshot"), empty).unwrap();
+    let late = save_with_end(&[data(8, 1), commit(9, 1), commit(10, 3)]);
+    fs::remove_dir_all(home.join("data/t-0")).unwrap();
+
+    assert_eq!(offsets(&export(home, &["t", "--from", &late]).exits(0)), [0, 2, 3, 4]);
+    // Producer 3 could still commit when this one was made.
+    let undecided = export(home, &["t", "--from", &early]).exits(3);
+    assert_eq!(offsets(&undecided), [0, 3, 4]);
+    assert_eq!(skipped(&undecided), ["unknown_transaction 2..3"]);
+}
+
+#[test]
+fn a_snapshot_tells_a_save_which_transactions_are_open() {
+    let temp = tempfile::tempdir().unwrap();
+    let home = temp.path();
+    let deleted = segment(home, "t-0", 0, &[data(0, 7)]);
+    rename_as_deleted(&deleted);
+    segment(home, "t-0", 1, &[commit(1, 7)]);
+    // The count, and producer 7 with its transaction from offset 0. All its other fields are 0.
+    let entries = [&1_i32.to_be_bytes()[..], &7_i64.to_be_bytes(), &[0; 38]].concat();
+    let snapshot = [&[0, 1][..], &crc32c::crc32c(&entries).to_be_bytes(), &entries].concat();
+    fs::write(home.join("data/t-0/00000000000000000001.snapshot"), snapshot).unwrap();
+    let saved = krescue(home, "quarantine save t --json").exits(0).lines().remove(0);
+    assert_eq!(saved_offsets(home, &saved, "t"), [0]);
 }
 
 #[test]
