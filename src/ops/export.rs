@@ -10,7 +10,7 @@ use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::{DirName, PARTITION_METADATA};
 use crate::host::hung_dirs::check_answering;
-use crate::host::{Candidate, find_candidates, only_candidate, presence_of};
+use crate::host::{Candidate, find_candidates, only_candidate, presence_of, topic_settings};
 use crate::present::text::{plural, rate};
 use crate::settings::{BrokerConfig, Source, Sourced};
 use crate::terms::TopicPartition;
@@ -73,6 +73,7 @@ impl ExportSelection {
         let target = if is_name { name } else { target };
         let mut selection = Self::default();
         let mut candidate = None;
+        let mut usable = Vec::new();
         let replicas = match from {
             ExportFrom::Broker if target.contains('/') || target == "." => named_dir(Path::new(target), None)?,
             ExportFrom::Broker => {
@@ -87,6 +88,7 @@ impl ExportSelection {
                 if let Some(pid) = presence_of(broker, &checked.usable).pid() {
                     selection.open = DeletedSegment::open_in(pid, &checked.usable);
                 }
+                usable.clone_from(&checked.usable);
                 matching(selection.search(checked.usable, target, false)?, target, "the log dirs")?
             }
             ExportFrom::Folder(dir) if has_segments(dir)? => named_dir(dir, Some(target))?,
@@ -104,6 +106,9 @@ impl ExportSelection {
             .iter()
             .all(|(it, dirs)| it.topic == target.trim_end_matches(':') || !dirs.iter().any(|it| it.is_current));
         let log_dirs = selection.list(replicas, below_log_start)?;
+        if let Some(broker) = &candidate {
+            selection.mark_compacted(context, broker, &usable);
+        }
         selection.limit_rate(context, candidate, log_dirs);
         Ok(selection)
     }
@@ -219,6 +224,17 @@ impl ExportSelection {
             self.warnings.push(text);
         }
         Ok(chosen)
+    }
+
+    /// Lets the sources of a compacted topic have gaps. An export also works without the topic's settings.
+    fn mark_compacted(&mut self, context: &Context, broker: &Candidate, log_dirs: &[PathBuf]) {
+        let Ok(topics) = topic_settings(&context.settings, broker, log_dirs, true) else {
+            return;
+        };
+        let config_of = topics.lookup();
+        for source in self.sources.iter_mut().filter(|source| config_of(&source.partition.topic).compact) {
+            source.set_compacted();
+        }
     }
 
     /// Limits the rate if the operator asks for it, or if a broker may be using the files.

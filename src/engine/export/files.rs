@@ -186,6 +186,11 @@ impl ExportSource {
         })
     }
 
+    /// Notes that the topic is compacted. The cleaner's checkpoint shows that only after its first complete run.
+    pub(crate) fn set_compacted(&mut self) {
+        self.dirty_from.get_or_insert(Offset::ZERO);
+    }
+
     pub(crate) fn has_segments(&self) -> bool {
         !self.pieces.is_empty()
     }
