@@ -116,6 +116,22 @@ impl Volume {
     pub(crate) fn is_memory(&self) -> bool {
         matches!(self.fs_type.as_str(), "tmpfs" | "ramfs" | "devtmpfs")
     }
+
+    /// Returns whether this is the container's own file system or an `emptyDir` of the pod in which krescue runs.
+    /// Kubernetes deletes both with the pod.
+    pub(crate) fn is_pod_storage(&self) -> bool {
+        let is_in_pod =
+            ["KUBERNETES_SERVICE_HOST", "KRESCUE_POD_DIR"].iter().any(|name| std::env::var_os(name).is_some());
+        if !is_in_pod {
+            return false;
+        }
+        let Ok(mounts) = std::fs::read_to_string("/proc/self/mountinfo") else {
+            return true;
+        };
+        // The fifth field is the mount point, and the one before it is the folder on the node.
+        let mut here = mounts.lines().filter(|line| line.split(' ').nth(4) == self.mount_point.to_str());
+        self.mount_point == Path::new("/") || here.any(|line| line.contains("/kubernetes.io~empty-dir/"))
+    }
 }
 
 impl VolumeSpace {

@@ -141,7 +141,8 @@ impl<'a> PartitionCompaction<'a> {
         let counter = context.dir(self.dir_index).map_or(options.counter, |counters| &counters.bytes_done);
         let counting = LogReader { options: ReadOptions { counter, ..options }, ..reader };
         context.enter(Phase::Scanning);
-        let survey = Survey::read(&counting, ReadBounds { end, ..ReadBounds::WHOLE_LOG }, ReadGoal::EVERYTHING)?;
+        let survey =
+            Survey::for_compaction(&counting, ReadBounds { end, ..ReadBounds::WHOLE_LOG }, ReadGoal::EVERYTHING)?;
         context.enter(Phase::Applying);
         let steps = self.plan.steps.iter();
         let mut steps = steps.filter_map(|step| Some((SegmentRewrite::of_step(step)?, step))).peekable();
@@ -171,7 +172,8 @@ impl<'a> PartitionCompaction<'a> {
                     meter.promise(segment.file.allocated.saturating_sub(rewrite.new_allocated()));
                 }
                 let len = if survey.is_emptied(segment) { 0 } else { rewrite.new_len.max(1) };
-                swap.replace(len, &|write| survey.survivors(&reader, segment, limits, Some(write)))?;
+                let is_disposable = survey.is_disposable(segment);
+                swap.replace(len, is_disposable, &|write| survey.survivors(&reader, segment, limits, Some(write)))?;
             }
             self.record(&job.shared, step);
             if let Some(meter) = &mut meter {
@@ -259,8 +261,8 @@ pub(super) fn check_room(plan: &RecoveryPlan, state_dir: &Path) -> Result<(), St
         let free = VolumeSpace::of(&dir.path).map_err(|error| error.message())?.free + *gained;
         if need.beside > free && need.staged > staging_room(state_dir, &dir.path) {
             return Err(format!(
-                "compacting {} needs {} more on the volume of {}, or a state dir with {} free on another disk: \
-                 choose one with --state-dir DIR",
+                "compacting {} needs {} more on the volume of {}, or a state dir with {} free on another disk, \
+                 outside memory and a pod's ephemeral storage: choose one with --state-dir DIR",
                 log.dir_name,
                 size_text(need.beside - free),
                 dir.path.display(),

@@ -1,12 +1,13 @@
 //! Replaces a segment by its survivors, on a volume that may have no free byte.
 //!
 //! An empty offset index fits any segment, and an old time index fits the survivors. So the offset index is emptied
-//! first, the `.log` changes next, and the new indexes come last. The `.log` changes in one of three ways:
+//! first, the `.log` changes next, and the new indexes come last. The `.log` changes in one of these ways:
 //!
-//! - Without survivors, it is truncated.
+//! - Without survivors, it is truncated. Its time index is emptied before, because it would name missing offsets.
 //! - If the survivors fit beside it, they are written to a `.cleaned` file, which Kafka deletes at startup, and renamed.
 //! - Otherwise they are staged in the state dir, on another disk, and copied over the old records. Meanwhile the offset
 //!   index has the name of a guard, with which Kafka does not start. That takes neither a block nor an inode.
+//! - With room in neither place, a disposable segment is truncated while its one record waits in memory.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -35,12 +36,12 @@ const STATE_DIR_RESERVE: u64 = 1 << 20;
 /// Passes the survivors of a segment to a writer.
 pub(super) type SurvivorSource<'a> = dyn Fn(&mut PieceWriter<'_>) -> Result<Survivors, CompactionError> + 'a;
 
-/// Returns the bytes that can be staged in `state_dir` for a partition on the volume of `dir`. Memory does not count,
-/// because the staged records have no other copy.
+/// Returns the bytes that can be staged in `state_dir` for a partition on the volume of `dir`. Memory and a pod's
+/// ephemeral storage do not count, because the staged records have no other copy.
 pub(crate) fn staging_room(state_dir: &Path, dir: &Path) -> u64 {
     let place = existing_ancestor(&std::path::absolute(state_dir).unwrap_or_default());
-    let is_disk = Volume::of(&place).is_ok_and(|volume| !volume.is_memory());
-    if !is_disk || pool_of(&place) == pool_of(dir) {
+    let is_lasting = Volume::of(&place).is_ok_and(|volume| !volume.is_memory() && !volume.is_pod_storage());
+    if !is_lasting || pool_of(&place) == pool_of(dir) {
         return 0;
     }
     VolumeSpace::of(&place).map_or(0, |space| space.free.saturating_sub(STATE_DIR_RESERVE))
@@ -56,21 +57,25 @@ pub(super) struct SegmentSwap<'a> {
 
 impl SegmentSwap<'_> {
     /// Replaces the segment by survivors of about `len` bytes. It keeps its owner and its modification time.
-    pub(super) fn replace(&self, len: u64, source: &SurvivorSource<'_>) -> Result<(), ApplyFailure> {
+    pub(super) fn replace(
+        &self,
+        len: u64,
+        is_disposable: bool,
+        source: &SurvivorSource<'_>,
+    ) -> Result<(), ApplyFailure> {
         let log = self.path(FileKind::Log);
         let mtime_ns = self.storage.stat(&log)?.mtime_ns;
-        for kind in [FileKind::Log, FileKind::Index] {
+        for kind in [FileKind::Log, FileKind::Index, FileKind::TimeIndex] {
             check_unshared(&self.path(kind))?;
         }
         let has_index = self.exists(&self.path(FileKind::Index));
         let survivors = if len == 0 {
-            self.empty_index()?;
-            self.storage.set_len(&log, 0)?;
-            self.storage.set_mtime(&log, mtime_ns)?;
-            self.storage.sync_file(&log)?;
+            self.truncate(mtime_ns)?;
             Survivors::default()
         } else if let Some(survivors) = self.replace_beside(len, mtime_ns, source)? {
             survivors
+        } else if is_disposable && staging_room(self.state_dir, self.dir) < len {
+            self.replace_through_memory(len, mtime_ns, source)?
         } else {
             self.replace_through_state_dir(len, mtime_ns, source)?
         };
@@ -79,6 +84,35 @@ impl SegmentSwap<'_> {
             return Ok(self.remove(&self.path(FileKind::Index))?);
         }
         Ok(self.write_indexes(&survivors)?)
+    }
+
+    fn truncate(&self, mtime_ns: i64) -> Result<(), DiskError> {
+        let log = self.path(FileKind::Log);
+        self.empty(FileKind::Index)?;
+        self.empty(FileKind::TimeIndex)?;
+        self.storage.set_len(&log, 0)?;
+        self.storage.set_mtime(&log, mtime_ns)?;
+        self.storage.sync_file(&log)
+    }
+
+    /// The segment stays empty if even its own space does not take the survivors.
+    fn replace_through_memory(
+        &self,
+        len: u64,
+        mtime_ns: i64,
+        source: &SurvivorSource<'_>,
+    ) -> Result<Survivors, ApplyFailure> {
+        let mut bytes = Vec::new();
+        let survivors = source(&mut |piece| {
+            bytes.extend_from_slice(piece);
+            Ok(())
+        })?;
+        self.truncate(mtime_ns)?;
+        let written = self.replace_beside(len, mtime_ns, &|write| {
+            write(&bytes)?;
+            Ok(survivors.clone())
+        })?;
+        Ok(written.unwrap_or_default())
     }
 
     /// Returns `None` if the volume has no room for the survivors. The segment is then unchanged.
@@ -99,7 +133,7 @@ impl SegmentSwap<'_> {
             Err(CompactionError::Disk(error)) if error.is_out_of_space() => return Ok(None),
             written => written?,
         };
-        self.empty_index()?;
+        self.empty(FileKind::Index)?;
         self.storage.rename(&temp, &log)?;
         self.storage.sync_dir(self.dir)?;
         Ok(Some(survivors))
@@ -127,7 +161,7 @@ impl SegmentSwap<'_> {
         self.storage.rename(&temp, &staged)?;
         // The folder and the state dir may be new as well.
         self.storage.sync_volume(&folder)?;
-        self.empty_index()?;
+        self.empty(FileKind::Index)?;
         self.set_guard()?;
         self.copy_back(&staged)?;
         Ok(survivors)
@@ -217,8 +251,8 @@ impl SegmentSwap<'_> {
         write().inspect_err(|_| drop(self.remove(path)))
     }
 
-    fn empty_index(&self) -> Result<(), DiskError> {
-        let index = self.path(FileKind::Index);
+    fn empty(&self, kind: FileKind) -> Result<(), DiskError> {
+        let index = self.path(kind);
         if !self.exists(&index) {
             return Ok(());
         }

@@ -54,7 +54,7 @@ pub(crate) fn estimate_compaction(
     }
     let mut estimated = goal;
     loop {
-        let survey = Survey::read(reader, bounds, estimated)?;
+        let survey = Survey::for_compaction(reader, bounds, estimated)?;
         let compaction = measure(reader, &survey, limits)?;
         let is_in_vain = ReadGoal::in_vain(compaction.read_bytes, compaction.freed()) >= goal.max_in_vain;
         // The survey has judged by the number of records, and the removed ones may be the small ones.
@@ -77,6 +77,7 @@ fn measure(reader: &LogReader<'_>, survey: &Survey, limits: SegmentLimits) -> Re
             old_len: segment.file.len,
             allocated: segment.file.allocated,
             new_len: survey.survivors(reader, segment, limits, None)?.len,
+            is_disposable: survey.is_disposable(segment),
         });
     }
     Ok(Compaction {

@@ -4,6 +4,11 @@
 //! must be before the *horizon*: the first offset that is in an open transaction or beyond the [`ReadBounds`]. So the
 //! result is a log that the cleaner has compacted up to the horizon, except that tombstones and markers never expire.
 //!
+//! One record with the largest timestamp of each segment stays in any case. For a time, Kafka searches only the first
+//! segment that is new enough, and finds nothing if that segment has its timestamp from an empty batch or from its
+//! modification time. Kafka's cleaner merges such segments away, which takes space. A lower timestamp would let retention
+//! raise the log start offset early.
+//!
 //! Nothing here changes a file. `engine::apply::compaction` swaps the new segments in.
 
 mod batches;

@@ -60,6 +60,20 @@ pub(in crate::engine) struct SurveyedSegment {
     pub(super) valid_len: u64,
     /// Whether it has more than those records: a marker, an empty batch, a later batch or a torn tail.
     pub(super) has_other_bytes: bool,
+    /// `None` if no batch has a record.
+    pub(super) newest: Option<NewestBatches>,
+    /// The number of its overwritten or aborted records that stay for searches by time.
+    pub(super) kept_for_time: u32,
+}
+
+/// The batches with records that have the largest timestamp of a segment.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct NewestBatches {
+    pub(super) timestamp: Timestamp,
+    /// The position of the first of them.
+    pub(super) position: u64,
+    /// The number of the first data record from there on.
+    pub(super) record: u32,
 }
 
 /// The records that can be removed from the oldest segments of a log.
@@ -85,11 +99,8 @@ struct Place {
 }
 
 impl Survey {
-    pub(in crate::engine) fn read(
-        reader: &LogReader<'_>,
-        bounds: ReadBounds,
-        goal: ReadGoal,
-    ) -> Result<Self, CompactionError> {
+    /// Finds all overwritten and aborted records. A compaction uses [`Self::for_compaction`].
+    pub(super) fn read(reader: &LogReader<'_>, bounds: ReadBounds, goal: ReadGoal) -> Result<Self, CompactionError> {
         Self::read_with(reader, bounds, goal, NewestKeys::default())
     }
 
@@ -222,11 +233,15 @@ impl Surveyor<'_> {
         let first_record = self.records;
         let segment = self.segments.len();
         let mut has_other_bytes = false;
+        let mut newest: Option<NewestBatches> = None;
         let mut log_end = file.base_offset;
         let valid_len = self.reader.walk(&file, 0, |position, batch| {
             let header = batch.header();
             let records = data_records(header);
             log_end = header.next_offset();
+            if header.records_count > 0 && newest.is_none_or(|it| it.timestamp < header.max_timestamp) {
+                newest = Some(NewestBatches { timestamp: header.max_timestamp, position, record: self.records });
+            }
             let is_beyond_bounds = header.next_offset() > self.bounds.end
                 || header.max_timestamp > self.bounds.newest
                 || records > MAX_RECORDS - self.records;
@@ -248,7 +263,8 @@ impl Surveyor<'_> {
         if valid_len < file.len && log_end < self.bounds.written_until {
             return Err(file.damaged_at(valid_len));
         }
-        self.segments.push(SurveyedSegment { file, records: first_record..self.records, valid_len, has_other_bytes });
+        let records = first_record..self.records;
+        self.segments.push(SurveyedSegment { file, records, valid_len, has_other_bytes, newest, kept_for_time: 0 });
         Ok(())
     }
 

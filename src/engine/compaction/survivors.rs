@@ -4,18 +4,22 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use super::batches::{CompactionError, LogFile, LogReader};
-use super::survey::{Survey, SurveyedSegment};
+use super::survey::{ReadBounds, ReadGoal, Survey, SurveyedSegment};
 use crate::disk::{DiskError, ReadOptions, Storage};
+use crate::format::file_name::DirName;
 use crate::format::record_batch::BatchHeader;
-use crate::log::compaction::{without_all_records, without_records};
+use crate::log::compaction::{for_each_record, without_all_records, without_records};
 use crate::log::{IndexBuilder, SegmentLimits};
 use crate::terms::Offset;
 
 /// The new segment is handed over in pieces of about this many bytes.
 const PIECE_BYTES: usize = 1 << 20;
+/// The group coordinator replays records of different keys that depend on each other. A single old record among the
+/// newest ones could keep it from loading, so no record of this topic stays for searches by time.
+const GROUPS_TOPIC: &str = "__consumer_offsets";
 
 /// The length and the indexes of a new segment.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(in crate::engine) struct Survivors {
     pub(in crate::engine) len: u64,
     pub(in crate::engine) index: Vec<u8>,
@@ -81,11 +85,70 @@ impl<'a, 'w> NewSegment<'a, 'w> {
 }
 
 impl Survey {
+    /// Finds the records that a compaction removes.
+    pub(in crate::engine) fn for_compaction(
+        reader: &LogReader<'_>,
+        bounds: ReadBounds,
+        goal: ReadGoal,
+    ) -> Result<Self, CompactionError> {
+        let mut survey = Self::read(reader, bounds, goal)?;
+        let name = DirName::parse(&reader.dir.file_name().unwrap_or_default().to_string_lossy());
+        if name.partition().is_some_and(|partition| partition.topic == GROUPS_TOPIC) {
+            return Ok(survey);
+        }
+        let mut segments = std::mem::take(&mut survey.segments);
+        for segment in &mut segments {
+            if let Some(number) = survey.record_for_time(reader, segment)? {
+                survey.removed.remove(number);
+                segment.kept_for_time = 1;
+            }
+        }
+        Ok(Self { segments, ..survey })
+    }
+
+    /// Returns the last record with the largest timestamp of `segment`, if all such records are removed.
+    fn record_for_time(
+        &self,
+        reader: &LogReader<'_>,
+        segment: &SurveyedSegment,
+    ) -> Result<Option<u32>, CompactionError> {
+        let Some(newest) = segment.newest else {
+            return Ok(None);
+        };
+        if self.removed.count(newest.record..segment.records.end) == 0 {
+            return Ok(None);
+        }
+        let mut next_record = newest.record;
+        // The order prefers a later timestamp, then a record that stays anyway, and then a later record.
+        let mut best = None;
+        reader.walk(&segment.file, newest.position, |position, batch| {
+            let numbers = self.numbers(batch.header(), next_record);
+            next_record = numbers.end;
+            if batch.header().max_timestamp == newest.timestamp {
+                let read = for_each_record(batch, numbers.start, |number, record, _| {
+                    let stays = !numbers.contains(&number) || !self.removed.contains(number);
+                    best = best.max(Some((record.timestamp, stays, number)));
+                });
+                read.map_err(|error| segment.file.undecodable(position, &error))?;
+            }
+            Ok(if matches!(best, Some((_, true, _))) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        })?;
+        Ok(match best {
+            Some((_, false, number)) => Some(number),
+            _ => None,
+        })
+    }
+
     /// Checks whether nothing at all is left of `segment`.
     pub(in crate::engine) fn is_emptied(&self, segment: &SurveyedSegment) -> bool {
+        self.is_disposable(segment) && segment.kept_for_time == 0
+    }
+
+    /// Checks whether `segment` could be emptied without the loss of a key, a marker or a producer's state.
+    pub(in crate::engine) fn is_disposable(&self, segment: &SurveyedSegment) -> bool {
         let offsets = segment.file.base_offset..segment.file.next_base.unwrap_or(Offset(i64::MAX));
         !segment.has_other_bytes
-            && self.removed_from(segment) == segment.records.end - segment.records.start
+            && self.removed_from(segment) + segment.kept_for_time == segment.records.end - segment.records.start
             && !self.history.keeps_batch_in(offsets)
     }
 
@@ -102,8 +165,11 @@ impl Survey {
         }
         let file = &segment.file;
         let mut new = NewSegment::new(file, limits, write);
-        let mut next_record = segment.records.start;
-        let valid_len = reader.walk(file, 0, |position, batch| {
+        let (start, mut next_record) = match segment.newest {
+            Some(newest) if self.is_disposable(segment) => (newest.position, newest.record),
+            _ => (0, segment.records.start),
+        };
+        let valid_len = reader.walk(file, start, |position, batch| {
             let header = batch.header();
             let numbers = self.numbers(header, next_record);
             next_record = numbers.end;

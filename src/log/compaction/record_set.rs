@@ -32,6 +32,13 @@ impl RecordSet {
         }
     }
 
+    pub(crate) fn remove(&mut self, number: u32) {
+        if let Some(word) = self.words.get_mut((number / WORD_BITS) as usize) {
+            self.len -= u32::from(*word & bit(number) != 0);
+            *word &= !bit(number);
+        }
+    }
+
     /// Counts the members among `numbers`.
     pub(crate) fn count(&self, numbers: Range<u32>) -> u32 {
         let mut count = 0;

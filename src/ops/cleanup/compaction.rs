@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ways::WayFinder;
+use crate::cluster::TopicImage;
 use crate::disk::{ReadRateLimiter, VolumeSpace};
 use crate::engine::{CleanupFiles, PartitionOnDisk, ReadBounds, ReadGoal, staging_room};
 use crate::log::SegmentLimits;
@@ -19,7 +20,7 @@ use crate::plan::cleanup::{
 };
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::loss::Holders;
-use crate::plan::preflight::{LogDirFacts, StartupFacts};
+use crate::plan::preflight::{LogDirFacts, PartitionFacts, StartupFacts};
 use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog};
 use crate::present::text::{bytes, plural};
 use crate::terms::{Offset, Order, Timestamp};
@@ -261,9 +262,15 @@ impl WayFinder<'_> {
             return Err("it may have segments in tiered storage");
         }
         let dirs = startup.dirs.iter().filter(|dir| dir.path == on_disk.log_dir);
-        let mut listed = dirs.flat_map(LogDirFacts::logs).filter(|listed| listed.dir_name == log.facts.dir_name);
-        if listed.any(|listed| !listed.gaps.gaps.is_empty() || !listed.emptied_segments().is_empty()) {
+        let listed = dirs.flat_map(LogDirFacts::logs).find(|listed| listed.dir_name == log.facts.dir_name);
+        if listed.is_some_and(|listed| !listed.gaps.gaps.is_empty() || !listed.emptied_segments().is_empty()) {
             return Err("one of its segments has lost records");
+        }
+        let topic = self.host.topics().image.as_ref().and_then(|image| image.topic(&on_disk.partition.topic));
+        if let Some(own_id) = listed.and_then(PartitionFacts::topic_id)
+            && topic.and_then(TopicImage::assigned_id).is_some_and(|id| id != own_id)
+        {
+            return Err("its topic id is not the one in the cluster metadata, so its settings are unknown");
         }
         // A sole replica commits all its records once it leads.
         let committed = if holders.is_sole_replica() { Some(Offset(i64::MAX)) } else { on_disk.high_watermark };

@@ -83,15 +83,11 @@ fn unreadable_pod_limits(dir: &Path) -> &'static [SpaceLimit] {
     if own_variable("KUBERNETES_SERVICE_HOST").is_none() {
         return &[];
     }
-    let (Ok(volume), Ok(mounts)) = (Volume::of(dir), std::fs::read_to_string("/proc/self/mountinfo")) else {
-        return BOTH;
-    };
-    if volume.mount_point == Path::new("/") {
-        return &[SpaceLimit::EphemeralStorage];
+    match Volume::of(dir) {
+        Ok(volume) if !volume.is_pod_storage() => &[],
+        Ok(volume) if volume.mount_point == Path::new("/") => &[SpaceLimit::EphemeralStorage],
+        _ => BOTH,
     }
-    // The fifth field is the mount point, and the one before it is the folder on the node.
-    let mut here = mounts.lines().filter(|line| line.split(' ').nth(4) == volume.mount_point.to_str());
-    if here.any(|line| line.contains("/kubernetes.io~empty-dir/")) { BOTH } else { &[] }
 }
 
 fn state_dir(context: &Context) -> Option<&Path> {

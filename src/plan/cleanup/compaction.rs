@@ -3,6 +3,7 @@
 //! In a plan it is a deletion of the cost [`DeletionCost::PastRetention`] in a partition whose config is `compact`. No
 //! other cleanup sets that. Each segment has one `CopyPart` step from itself, and the segment in which the reading ends
 //! has that end as its next offset. The job reads the keys again, so the plan need not list the records.
+//! The step of a disposable segment starts at the end of the file.
 
 use super::DeletionCost;
 use crate::format::file_name::{FileKind, leading_offset, segment_file_name};
@@ -37,6 +38,8 @@ pub(crate) struct SegmentRewrite {
     /// The disk space of the old file.
     pub(crate) allocated: u64,
     pub(crate) new_len: u64,
+    /// Whether all its records are overwritten or aborted. It needs no free space then, because it can be emptied first.
+    pub(crate) is_disposable: bool,
 }
 
 /// The free space with which a compaction can run. One of the two amounts is enough.
@@ -58,7 +61,7 @@ impl SegmentRewrite {
         Step {
             action: StepAction::CopyPart {
                 source: file.clone(),
-                start: 0,
+                start: if self.is_disposable { self.old_len } else { 0 },
                 len: self.new_len,
                 replaces: Some(self.old_len),
             },
@@ -71,11 +74,12 @@ impl SegmentRewrite {
 
     /// Decodes a step of a plan, which has only the length of the old file.
     pub(crate) fn of_step(step: &Step) -> Option<Self> {
-        let StepAction::CopyPart { len, replaces: Some(old_len), .. } = step.action else {
+        let StepAction::CopyPart { start, len, replaces: Some(old_len), .. } = step.action else {
             return None;
         };
         let base_offset = leading_offset(&step.file)?;
-        Some(Self { base_offset, old_len, allocated: old_len.next_multiple_of(BLOCK), new_len: len })
+        let allocated = old_len.next_multiple_of(BLOCK);
+        Some(Self { base_offset, old_len, allocated, new_len: len, is_disposable: start == old_len })
     }
 }
 
@@ -86,8 +90,10 @@ impl CompactionNeed {
         let mut removed = 0;
         for rewrite in rewrites {
             written += rewrite.new_allocated();
-            need.beside = need.beside.max(written.saturating_sub(removed));
-            need.staged = need.staged.max(rewrite.new_allocated());
+            if !rewrite.is_disposable {
+                need.beside = need.beside.max(written.saturating_sub(removed));
+                need.staged = need.staged.max(rewrite.new_allocated());
+            }
             removed += rewrite.allocated;
         }
         need
@@ -183,6 +189,7 @@ mod tests {
             old_len: old * BLOCK,
             allocated: old * BLOCK,
             new_len: (new * BLOCK).saturating_sub(1),
+            is_disposable: false,
         };
         let need = CompactionNeed::of(&blocks.iter().map(rewrite).collect::<Vec<_>>());
         (need.beside / BLOCK, need.staged / BLOCK)

@@ -135,7 +135,7 @@ impl StepKind {
         match step.action {
             StepAction::SetLen { .. } if is_segment => Self::TRUNCATE,
             StepAction::Remove { .. } if is_segment => Self { verb: "delete", ..Self::TRUNCATE },
-            StepAction::CopyPart { ref source, start: 0, .. } if *source == step.file => {
+            StepAction::CopyPart { ref source, .. } if *source == step.file => {
                 Self { verb: "rewrite", ..Self::TRUNCATE }
             }
             StepAction::SetLen { .. } => file("resize"),

@@ -119,6 +119,10 @@ public final class CompactionClient {
             }
             // read FILE: what a read_committed consumer gets.
             case "read" -> read(Path.of(words[1]));
+            // search TIME..: the offset that each log has for each time, as PARTITION=OFFSET,OFFSET. It is -1 if there is none.
+            case "search" -> {
+                return search(rest.stream().map(Long::valueOf).toList());
+            }
             // dump FILE PARTITION_DIR..
             case "dump" -> {
                 try (PrintWriter out = new PrintWriter(Files.newBufferedWriter(Path.of(words[1])))) {
@@ -187,6 +191,16 @@ public final class CompactionClient {
                 return unfinished.isEmpty();
             });
         }
+    }
+
+    private String search(List<Long> times) throws Exception {
+        Map<TopicPartition, List<String>> offsets = new HashMap<>();
+        for (long time : times) {
+            var request = partitions.stream().collect(Collectors.toMap(it -> it, it -> OffsetSpec.forTimestamp(time)));
+            admin.listOffsets(request).all().get().forEach((partition, found) ->
+                offsets.computeIfAbsent(partition, it -> new ArrayList<>()).add("" + found.offset()));
+        }
+        return partitions.stream().map(it -> it + "=" + String.join(",", offsets.get(it))).collect(Collectors.joining(" "));
     }
 
     private Map<TopicPartition, List<ProducerState>> producerStates() throws Exception {

@@ -76,6 +76,17 @@ impl Client {
         segments::parse(&fs::read_to_string(&self.file).unwrap())
     }
 
+    /// Returns the offset that Kafka finds for each of the `times`, by partition.
+    pub(super) fn search(&mut self, times: &[i64]) -> BTreeMap<String, Vec<Option<i64>>> {
+        let times: Vec<_> = times.iter().map(i64::to_string).collect();
+        let answer = self.shell.run(&format!("search {}", times.join(" ")));
+        let offset = |text: &str| (text != "-1").then(|| text.parse().unwrap());
+        let partitions = answer.split(' ').map(|word| word.split_once('=').unwrap());
+        partitions
+            .map(|(partition, offsets)| (partition.to_owned(), offsets.split(',').map(offset).collect()))
+            .collect()
+    }
+
     /// Consumes each seeded topic from its start.
     pub(super) fn read(&mut self) -> Reading {
         self.shell.run(&format!("read {}", self.file.display()));

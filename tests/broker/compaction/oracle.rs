@@ -138,6 +138,8 @@ struct Served {
     /// The files after the startup.
     logs: Logs,
     before_cleaner: Reading,
+    /// The partitions and times for which a search has skipped a record that is new enough.
+    missed_searches: BTreeSet<(String, i64)>,
     after_cleaner: Reading,
     /// The state of the producers, where they continued, and where the groups resumed.
     facts: Vec<String>,
@@ -166,6 +168,10 @@ impl<'a> Oracle<'a> {
             faults.extend(own.iter().map(|fault| format!("{partition}: {fault}")));
         }
         assert_none(&faults, "in the files after the kills");
+        // Kafka's own cleaner can leave an empty batch or an empty segment that ends a search.
+        let missed: Vec<_> =
+            found.missed_searches.difference(&expected.missed_searches).map(|it| format!("{it:?}")).collect();
+        assert_none(&missed, "in the searches by time");
         assert_none(&differences(&expected.before_cleaner, &found.before_cleaner), "before Kafka's cleaner ran");
         assert_none(&differences(&expected.after_cleaner, &found.after_cleaner), "after Kafka's cleaner ran");
         assert_eq!(found.facts.len(), expected.facts.len());
@@ -291,6 +297,7 @@ impl<'a> Oracle<'a> {
         client.run("await-leaders");
         let logs = client.dump(&compacted_dirs(broker.folder()));
         let before_cleaner = client.read();
+        let missed_searches = missed_searches(client, &self.originals, &logs);
         assert_eq!(client.run("offsets"), self.commits, "the groups in {}", broker.folder().display());
         let mut facts = vec![client.run("resume")];
         if self.kafka.is_4() {
@@ -322,8 +329,32 @@ impl<'a> Oracle<'a> {
             }
         }
         broker.stop();
-        Served { logs, before_cleaner, after_cleaner, facts }
+        Served { logs, before_cleaner, missed_searches, after_cleaner, facts }
     }
+}
+
+/// Searches for the time 0, and for the largest timestamp that each segment had before the compaction.
+fn missed_searches(client: &mut Client, originals: &Originals, logs: &Logs) -> BTreeSet<(String, i64)> {
+    let mut times = BTreeSet::from([0]);
+    for log in originals.values().map(|original| &original.log) {
+        let records: Vec<_> = log.records().collect();
+        let segment_of = |offset: i64| log.segments.partition_point(|base| *base <= offset);
+        let segments = records.chunk_by(|a, b| segment_of(a.offset) == segment_of(b.offset));
+        times.extend(segments.filter_map(|records| records.iter().map(|record| record.timestamp).max()));
+    }
+    let times = Vec::from_iter(times);
+    let mut missed = BTreeSet::new();
+    for (partition, offsets) in client.search(&times) {
+        for (time, found) in times.iter().zip(offsets) {
+            // A transaction marker before that record can be found too.
+            let first = logs[&partition].records().find(|record| record.timestamp >= *time);
+            if first.is_some_and(|first| found.is_none_or(|found| found > first.offset)) {
+                missed.insert((partition.clone(), *time));
+            }
+        }
+    }
+    eprintln!("{} of {} searches by time have missed a record", missed.len(), times.len() * client.topics.len());
+    missed
 }
 
 #[track_caller]

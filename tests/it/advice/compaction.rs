@@ -254,8 +254,19 @@ fn a_plan_that_compacts_cannot_promise_a_backup_of_valid_records() {
     let refused = cleanup(&broker, &rows, "--apply --yes-to-all").exits(4);
     assert!(refused.err.contains("keeps no backup"), "{}", refused.err);
     cleanup(&broker, &rows, &format!("--quarantine none {APPLY}")).exits(0);
-    assert_eq!(data_offsets(&read(&broker.partition(PARTITION))), [36, 37, 38, 39]);
+    assert_eq!(data_offsets(&read(&broker.partition(PARTITION))), [19, 36, 37, 38, 39]);
     assert!(!broker.file("plain-0", 0, "log").exists());
+}
+
+#[test]
+fn the_dir_of_an_earlier_topic_with_that_name_is_not_compacted() {
+    let broker = Broker::sole();
+    install(&broker, &TestLog::overwritten("abcd", 2, 5));
+    let dir = broker.partition(PARTITION);
+    fs::write(dir.join("partition.metadata"), "version: 0\ntopic_id: MkU3OEVBNTcwNTJENDM2Qg").unwrap();
+    let before = contents(&dir);
+    cleanup(&broker, &[format!("compact:{PARTITION}")], APPLY).exits(4);
+    assert!(contents(&dir) == before);
 }
 
 #[test]

@@ -16,10 +16,10 @@ use super::{
     set_high_watermark,
 };
 
-/// The offsets of [`sample`] that stay.
-const SURVIVORS: [i64; 4] = [1, 12, 17, 18];
+/// The offsets of [`sample`] that stay. 10 and 14 are overwritten, but the newest of their segments.
+const SURVIVORS: [i64; 6] = [1, 10, 12, 14, 17, 18];
 
-/// Returns a log whose first segment has survivors, and whose second has none.
+/// Returns a log whose first segment has survivors, and whose second has only overwritten records.
 fn sample() -> TestLog {
     let mut log = TestLog::new();
     log.idempotent(4, "az").plain("ab").transactional(5, "bz").end_transaction(5, false).roll();
@@ -42,6 +42,7 @@ fn assert_finished(host: &Host) {
     assert_eq!(read_offsets(host), SURVIVORS);
     assert!(!has_guard(&contents(&partition_dir(host))));
     assert_intact(host);
+    log::assert_searches_work(&partition_dir(host));
 }
 
 /// Kafka exits on a `.cleaned` file whose name has no offset.
@@ -74,6 +75,8 @@ fn kill_at_each_step(host: fn(&TestLog) -> Host, finish: impl Fn(&Host, &StoredP
             guarded += 1;
         } else {
             assert_partly_compacted(&log::decode(&files), &format!("after {changes} changes"));
+            assert_intact(&host);
+            log::assert_searches_work(&partition_dir(&host));
         }
         if outcome == JobOutcome::Done {
             assert!(changes > 20);
@@ -202,6 +205,50 @@ fn without_room_on_any_disk_the_missing_bytes_are_named_and_nothing_changes() {
 }
 
 #[test]
+fn the_only_copy_is_never_in_the_ephemeral_storage_of_a_pod() {
+    if !inside() {
+        return;
+    }
+    let host = full_host_with(&sample());
+    let empty_dir = host.path("pods/1/volumes/kubernetes.io~empty-dir/scratch");
+    for dir in [&empty_dir, &host.path("kept")] {
+        fs::create_dir_all(dir).unwrap();
+    }
+    test_support::namespace::mount(&["--bind", empty_dir.to_str().unwrap()], &host.path("kept"));
+    let before = host.fingerprint("d1/t-0");
+    for flags in ["--select compact:t-0", "--free 10KiB --also compaction"] {
+        let mut in_pod = host.command(&format!("cleanup --on d1 {flags} --apply --yes-to-all"));
+        let output = in_pod.env("KUBERNETES_SERVICE_HOST", "localhost").output().unwrap();
+        assert_eq!(output.status.code(), Some(4), "{output:?}");
+    }
+    assert_eq!(host.fingerprint("d1/t-0"), before);
+    compact(&host);
+    assert_finished(&host);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_segment_that_is_emptied_first_never_looks_like_a_loss() {
+    if !inside() {
+        return;
+    }
+    for changes in 0.. {
+        let host = full_host_with(&TestLog::overwritten("ab", 2, 4));
+        fs::create_dir(host.path("kept")).unwrap();
+        test_support::namespace::mount_tmpfs(&host.path("kept"), "size=64m");
+        let outcome = apply_on(&host, &StoppingStorage::in_the_middle_after(changes), &stored_plan(&host));
+        assert_intact(&host);
+        // A new plan leaves out the segments that have nothing more to remove.
+        host.run(&format!("{SELECT} {APPLY}"));
+        assert!(matches!(read_offsets(&host)[..], [14, 15] | [7, 14, 15]), "after {changes} changes");
+        assert_intact(&host);
+        if outcome == JobOutcome::Done {
+            break;
+        }
+    }
+}
+
+#[test]
 fn a_first_segment_without_survivors_makes_the_room_for_the_others() {
     if !inside() {
         return;
@@ -210,5 +257,6 @@ fn a_first_segment_without_survivors_makes_the_room_for_the_others() {
     fs::create_dir(host.path("kept")).unwrap();
     test_support::namespace::mount_tmpfs(&host.path("kept"), "size=64m");
     let summary = host.run(&format!("{SELECT} {APPLY}")).exits(0).summary();
-    assert_eq!(read_offsets(&host), [22, 23], "{summary}");
+    assert_eq!(read_offsets(&host), [7, 15, 22, 23], "{summary}");
+    log::assert_searches_work(&partition_dir(&host));
 }

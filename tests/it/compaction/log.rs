@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use test_support::fixture::{file_name, varint};
+use test_support::fixture::{file_name, modified, varint};
 
 pub(super) const OLD: i64 = 1_700_000_000_000;
 const TRANSACTIONAL: i16 = 0x10;
@@ -240,6 +240,29 @@ pub(super) fn decode(files: &BTreeMap<PathBuf, Vec<u8>>) -> Vec<Batch> {
 
 pub(crate) fn read(dir: &Path) -> Vec<Batch> {
     decode(&test_support::apply::contents(dir))
+}
+
+/// Checks that Kafka finds the first record at or after each time. It searches only the first segment that is new
+/// enough, by the end of its time index or else by its modification time.
+#[track_caller]
+pub(super) fn assert_searches_work(dir: &Path) {
+    let files = test_support::apply::contents(dir);
+    let mut segments = Vec::new();
+    for (path, bytes) in files.iter().filter(|(path, _)| path.extension().is_some_and(|it| it == "log")) {
+        let largest = match files[&path.with_extension("timeindex")].last_chunk::<12>() {
+            Some(entry) => i64::from_be_bytes(*entry.first_chunk().unwrap()),
+            None => jiff::Timestamp::try_from(modified(&dir.join(path))).unwrap().as_millisecond(),
+        };
+        let batches = decode_segment(bytes).into_iter().map(|(_, batch)| batch);
+        segments.push((largest, batches.filter(|batch| !batch.records.is_empty()).collect::<Vec<_>>()));
+    }
+    let all = || segments.iter().flat_map(|(_, batches)| batches);
+    for time in all().flat_map(|batch| [0, batch.timestamp, batch.timestamp + 1]) {
+        let searched = segments.iter().find(|(largest, _)| *largest >= time);
+        let found = searched.and_then(|(_, batches)| batches.iter().find(|batch| batch.timestamp >= time));
+        let first = all().find(|batch| batch.timestamp >= time);
+        assert_eq!(found.map(|batch| batch.base), first.map(|batch| batch.base), "at {time}");
+    }
 }
 
 pub(crate) fn data_offsets(batches: &[Batch]) -> Vec<i64> {

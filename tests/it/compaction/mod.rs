@@ -78,11 +78,12 @@ fn compact(host: &Host) -> RunOutput {
     host.run(&format!("{SELECT} {APPLY}")).exits(0)
 }
 
-/// Checks that `verify` finds nothing wrong with the partition.
+/// Checks that `verify` finds nothing wrong with the partition, and that `export` misses no record.
 #[track_caller]
 fn assert_intact(host: &Host) {
     let findings = host.run("verify t-0 --json").kind("finding");
     let serious: Vec<_> =
         findings.iter().filter(|it| it["partition"] == "t-0" && it["severity"] != "routine").collect();
     assert!(serious.is_empty(), "{serious:#?}");
+    host.run("export t-0").exits(0);
 }

@@ -6,9 +6,10 @@ use std::time::{Duration, UNIX_EPOCH};
 use test_support::fixture::{file_name, modified, set_modified};
 use test_support::host::Host;
 
-use super::log::{OLD, TestLog, table};
+use super::log::{self, OLD, TestLog, table};
 use super::{
-    APPLY, SELECT, assert_intact, compact, host_with, read_batches, read_offsets, set_high_watermark, set_topic,
+    APPLY, SELECT, assert_intact, compact, host_with, partition_dir, read_batches, read_offsets, set_high_watermark,
+    set_topic,
 };
 
 #[test]
@@ -20,15 +21,32 @@ fn each_key_keeps_its_newest_record_in_closed_and_active_segments() {
     set_modified(&host.t0(0, "log"), written);
     let checkpoints = host.fingerprint("d1/replication-offset-checkpoint");
     let summary = compact(&host).summary();
-    assert_eq!(read_offsets(&host), [4, 5, 11, 12, 13]);
+    assert_eq!(read_offsets(&host), [4, 5, 9, 11, 12, 13]);
     assert_eq!(table(&read_batches(&host)), table(&log.batches()));
     assert_eq!(summary["class"], "B", "{summary}");
-    assert_eq!(fs::metadata(host.t0(6, "log")).unwrap().len(), 0);
     assert_eq!(modified(&host.t0(0, "log")), written);
     assert_eq!(host.fingerprint("d1/replication-offset-checkpoint"), checkpoints);
     assert!(!host.path("d1/cleaner-offset-checkpoint").exists());
     assert_intact(&host);
     assert!(host.run(SELECT).exits(4).err.contains("too few overwritten records"));
+}
+
+#[test]
+fn a_search_by_time_finds_the_next_record_that_is_left() {
+    let mut log = TestLog::new();
+    // Nothing in the first segment is the newest of its key, and the second one ends with such records.
+    log.plain("ab").plain("ab").roll().plain("c").plain("ab").roll();
+    // The newest record of this segment is not its last one.
+    log.plain("d").timestamp += 1000;
+    log.idempotent(7, "a").timestamp -= 1000;
+    log.plain("e").plain("b").roll().timestamp += 2000;
+    log.plain("a").transactional(8, "f").roll().end_transaction(8, false).plain("ab");
+    let host = host_with(&log);
+    compact(&host);
+    assert_eq!(read_offsets(&host), [3, 4, 6, 7, 8, 9, 12, 14, 15]);
+    assert_eq!(table(&read_batches(&host)), table(&log.batches()));
+    log::assert_searches_work(&partition_dir(&host));
+    assert_intact(&host);
 }
 
 #[test]
@@ -54,17 +72,17 @@ fn it_reads_and_rewrites_only_as_many_segments_as_the_amount_needs() {
     let later = host.fingerprint(&format!("d1/t-0/{}", file_name(40, "log")));
     let summary = host.run(&format!("cleanup --on d1 --free 150KiB --also compaction {APPLY}")).exits(0).summary();
     let lens = [0, 20].map(|base| fs::metadata(host.t0(base, "log")).unwrap().len());
-    assert!(lens[0] == 0 && (10_000..10_200).contains(&lens[1]), "{lens:?} {summary}");
+    assert!((5000..5100).contains(&lens[0]) && (10_000..10_200).contains(&lens[1]), "{lens:?} {summary}");
     assert_eq!(host.fingerprint(&format!("d1/t-0/{}", file_name(40, "log"))), later);
 }
 
 #[test]
 fn a_record_at_or_after_the_high_watermark_replaces_nothing() {
     let host = host_with(&TestLog::overwritten("ab", 2, 3));
-    for (high_watermark, first) in [(7, 4), (8, 6), (12, 10)] {
+    for (high_watermark, left) in [(7, (4..12).collect()), (8, (5..12).collect()), (12, vec![5, 10, 11])] {
         set_high_watermark(&host, high_watermark);
         compact(&host);
-        assert_eq!(read_offsets(&host), (first..12).collect::<Vec<_>>());
+        assert_eq!(read_offsets(&host), left);
     }
 }
 
@@ -83,13 +101,13 @@ fn a_record_within_the_compaction_lag_replaces_nothing() {
 #[test]
 fn only_a_committed_record_before_the_first_open_transaction_replaces_one() {
     let mut log = TestLog::new();
-    log.plain("abcd").transactional(1, "a").transactional(2, "b").roll();
+    log.plain("abcd").transactional(2, "b").transactional(1, "a").roll();
     log.end_transaction(1, true).end_transaction(2, false).transactional(2, "c").transactional(3, "d");
     log.end_transaction(2, true).plain("a");
     let host = host_with(&log);
     compact(&host);
-    // The abort leaves offset 1, and the open transaction at 9 leaves 3 and 4.
-    assert_eq!(read_offsets(&host), [1, 3, 4, 8, 9, 11]);
+    // The abort leaves offset 1, and the open transaction at 9 leaves 3 and 5.
+    assert_eq!(read_offsets(&host), [1, 3, 5, 8, 9, 11]);
     let markers: Vec<_> = read_batches(&host).iter().filter(|it| it.is_marker()).map(|it| it.base).collect();
     assert_eq!(markers, [6, 7, 10]);
     assert_intact(&host);
@@ -116,8 +134,8 @@ fn the_last_batches_of_a_producer_stay_without_their_records() {
     compact(&host);
     let left: Vec<_> =
         read_batches(&host).iter().map(|it| (it.base, it.last, it.producer, it.sequence, it.records.len())).collect();
-    let empty = (2..7).map(|at| (2 * i64::from(at), 2 * i64::from(at) + 1, 9, 2 * at, 0));
-    assert_eq!(left, empty.chain([(14, 15, -1, -1, 2)]).collect::<Vec<_>>());
+    let empty = (2..6).map(|at| (2 * i64::from(at), 2 * i64::from(at) + 1, 9, 2 * at, 0));
+    assert_eq!(left, empty.chain([(12, 13, 9, 12, 1), (14, 15, -1, -1, 2)]).collect::<Vec<_>>());
     assert_intact(&host);
 }
 
