@@ -1,7 +1,7 @@
 //! The packaged units bring a killed broker back under a real systemd.
 
+use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::fs::FileExt as _;
 
 use test_support::real_kafka::kafka::Kafka;
 use test_support::real_kafka::systemd::Systemd;
@@ -100,36 +100,67 @@ fn a_killed_broker_comes_back_and_kafka_recovers_no_segment() {
     host.run("systemctl is-active krescue-prescan");
 }
 
-#[test]
-fn kafka_starts_after_an_open_decision_a_hang_and_a_missing_program() {
-    let host = install("unattended-faults");
-    host.run("systemctl start kafka");
-    host.wait_for_startup(1);
-    produce(&host);
+/// Kills the broker, and lets `damage` change the first segment of `orders-0` before the unit starts it again.
+fn damage_and_start(host: &Systemd, damage: impl FnOnce(&mut [u8])) {
     host.run(
         "echo KillSignal=SIGKILL >>/etc/systemd/system/kafka.service && systemctl daemon-reload && systemctl stop kafka"
     );
     let segment = host.home.join("data/orders-0/00000000000000000000.log");
-    let file = fs::File::options().write(true).open(&segment).unwrap();
-    file.write_all_at(&[0xff; 4096], 100_000).unwrap();
-    drop(file);
-    let damaged = fs::read(&segment).unwrap();
-    host.run("! systemctl start krescue-recover");
-    assert!(fs::read(&segment).unwrap() == damaged, "the undecided partition has changed");
-    host.run("systemctl start kafka && systemctl is-failed krescue-recover");
-    host.wait_for_startup(2);
-    assert!(recovered_by_kafka(&host).contains("orders-0"));
+    let mut bytes = fs::read(&segment).unwrap();
+    damage(&mut bytes);
+    fs::write(&segment, bytes).unwrap();
+    host.run("systemctl start kafka");
+}
 
+/// Returns the values that a new consumer gets, once none has come for five seconds.
+fn consumed(host: &Systemd) -> BTreeSet<u32> {
+    host.wait_until(&format!("test $({} | grep -c ^orders:) = 2", tool("GetOffsetShell")));
+    let consumer = tool("consumer.ConsoleConsumer");
+    let read = |partition| output(host, &format!("{consumer} --partition {partition} --offset 0 --timeout-ms 5000"));
+    (read(0) + &read(1)).lines().filter_map(|line| line.parse().ok()).collect()
+}
+
+#[test]
+fn kafka_serves_every_record_that_a_repair_can_keep() {
+    let host = install("unattended-repairs");
+    host.run("systemctl start kafka");
+    host.wait_for_startup(1);
+    produce(&host);
+
+    damage_and_start(&host, |bytes| bytes[500] ^= 16);
+    host.wait_for_startup(2);
+    host.run("! systemctl is-failed krescue-recover");
+    assert_eq!(consumed(&host), (1..=2000).collect());
+
+    // The length of the first batch is at byte 8, and the record count of a batch at byte 57.
+    let mut damaged_records = 0;
+    damage_and_start(&host, |bytes| {
+        let int = |at: usize| u32::from_be_bytes(bytes[at..at + 4].try_into().unwrap()) as usize;
+        let second = 12 + int(8);
+        damaged_records = int(second + 57);
+        bytes[second + 200..second + 300].fill(0xff);
+    });
+    host.wait_for_startup(3);
+    host.run("systemctl is-failed krescue-recover");
+    assert_eq!(consumed(&host).len(), 2000 - damaged_records);
+    assert_eq!(recovered_by_kafka(&host), "");
+}
+
+#[test]
+fn kafka_starts_after_a_hang_and_a_missing_program() {
+    let host = install("unattended-faults");
+    host.run("systemctl start kafka");
+    host.wait_for_startup(1);
     host.run(
         r"set -e; printf '#!/bin/sh\nexec sleep infinity\n' >/usr/local/sbin/krescue
           echo TimeoutStartSec=1 >>/lib/systemd/system/krescue-recover.service; systemctl daemon-reload",
     );
     host.run(KILL);
-    host.wait_for_startup(3);
+    host.wait_for_startup(2);
     host.run("systemctl show -p Result krescue-recover | grep timeout");
 
     host.run(&format!("rm /usr/local/sbin/krescue && {KILL}"));
-    host.wait_for_startup(4);
+    host.wait_for_startup(3);
 }
 
 #[test]

@@ -7,11 +7,13 @@ use clap::Args as ClapArgs;
 
 use crate::cli::args::{Answers, HandOverArg};
 use crate::cli::plan_run::PlanRun;
+use crate::cli::plan_run::unattended::run_unattended;
 use crate::cli::report::{JsonReport, Summary};
 use crate::cli::value::{parse_decision, parse_partition, parse_topic_or_partition};
 use crate::ops::offline::lists;
 use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::ops::service::unattended::{await_stopped_broker, without_controllers};
+use crate::ops::state_dir::with_spare_dir;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::OnLoss;
 use crate::settings::Quarantine;
@@ -36,6 +38,10 @@ Repairs for --decide:
   like-kafka  Truncate at the damage and delete all later segments (DATA LOSS)
   leave       Keep the damage, and make Kafka skip it at startup
 --decide rest=best gives each other partition the repair that loses the least.
+
+--before-start also finishes an interrupted compaction, split or move, and keeps
+a backup if one fits. It succeeds if the broker is running, and waits for the
+volumes while the host boots.
 
 {hand-over}
 
@@ -72,7 +78,7 @@ pub(crate) struct RecoverArgs {
     /// For a salvage, copy the damaged batches from this copy of the partition or of the log dir
     #[arg(long, value_name = "DIR")]
     pub from: Option<PathBuf>,
-    /// For a service manager: succeed if the broker is running, and wait for its volumes while the host boots
+    /// For a service manager that starts Kafka next: choose the repairs that lose the least (see below)
     #[arg(long)]
     pub before_start: bool,
     /// Only these topics or partitions, such as orders or orders-7
@@ -102,7 +108,7 @@ pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut d
             None => decisions.push((partition, choice)),
         }
     }
-    let request = Request::Recover(Recovery {
+    let recovery = Recovery {
         hand_over: args.hand_over.map(Into::into),
         partitions: args.partition.clone(),
         decisions,
@@ -110,6 +116,13 @@ pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut d
         like_kafka: args.like_kafka,
         distrusts_marker: args.distrust_marker,
         from: args.from.clone(),
-    });
-    PlanRun::new(context, request, (&args.answers, args.json), out).run()
+    };
+    let request = Request::Recover(recovery.clone());
+    if !args.before_start {
+        return PlanRun::new(context, request, (&args.answers, args.json), out).run();
+    }
+    // A refusal for a full state dir would leave the partitions to Kafka.
+    let spare = with_spare_dir(context).map(|(spare, _)| spare);
+    let run = PlanRun::new(spare.as_ref().unwrap_or(context), request, (&args.answers, args.json), out);
+    run_unattended(run, &recovery)
 }

@@ -3,8 +3,10 @@
 mod evacuation;
 mod printing;
 mod text;
+pub(super) mod unattended;
 
 use std::io::Write;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use super::apply::{Applied, apply};
@@ -105,12 +107,24 @@ impl<'a> PlanRun<'a> {
 
     /// Runs the whole command, and leaves [`Self::sequel`] to the caller.
     pub(super) fn run_in_place(&mut self) -> Result<Exit, OpError> {
+        let host = match self.open()? {
+            ControlFlow::Continue(host) => host,
+            ControlFlow::Break(exit) => return Ok(exit),
+        };
+        if let Some(cleanup) = self.cleanup {
+            (cleanup.before_planning)(self, &host)?;
+        }
+        self.plan_and_show(&host)
+    }
+
+    /// Opens the broker for planning, unless the command ends before that.
+    fn open(&mut self) -> Result<ControlFlow<Exit, Host>, OpError> {
         if let Some(exit) = self.begin()? {
-            return Ok(exit);
+            return Ok(ControlFlow::Break(exit));
         }
         let host = prepare::open_host(self.context, &self.request)?;
         if let Err(error) = prepare::check_before_planning(&host, &self.request, self.purpose()) {
-            return self.refuse(&host, None, error.into());
+            return self.refuse(&host, None, error.into()).map(ControlFlow::Break);
         }
         let reading = match self.request {
             Request::Salvage(..) => Reading::Everything,
@@ -121,10 +135,7 @@ impl<'a> PlanRun<'a> {
         };
         let line = host.run_line(self.context, self.request.command(), reading);
         self.with_report(|report| Ok(report.run(&line)?))?;
-        if let Some(cleanup) = self.cleanup {
-            (cleanup.before_planning)(self, &host)?;
-        }
-        self.plan_and_show(&host)
+        Ok(ControlFlow::Continue(host))
     }
 
     /// Checks whether the ways of a running broker are printed in place of the plan.

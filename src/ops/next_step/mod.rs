@@ -16,6 +16,7 @@ mod refusal;
 mod repairs;
 mod salvage;
 mod served;
+mod unattended;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

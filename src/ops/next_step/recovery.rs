@@ -13,6 +13,7 @@ use crate::ops::offline::prepare::{Planner, Purpose};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::plan::loss::{Copies, LossEntry, RecordState};
+use crate::plan::salvage::choices::SalvageChoices;
 use crate::plan::{EvidenceSource, HandOver, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
 use crate::present::leaders::export_command;
 use crate::present::loss::{MAX_NAMES, decision, fitting_names, names_text};
@@ -45,29 +46,38 @@ impl Advisor<'_> {
         }
     }
 
-    pub(super) fn repair_step(&mut self, mut base: Recovery) -> Result<RepairStep, OpError> {
-        let mut scan = self.scan_for(&base)?;
+    /// Compares the options of each damaged partition, and leaves them in [`Self::repairs`]. Returns the scan, and a step
+    /// whose context has the donors. `base` distrusts the clean shutdown marker afterwards, if that helps.
+    pub(super) fn compare_options(&mut self, base: &mut Recovery) -> Result<(Arc<RecoveryPlan>, Step), OpError> {
+        let mut scan = self.scan_for(base)?;
         if !base.distrusts_marker && fails_under_marker(&scan) {
             let distrusting = Recovery { distrusts_marker: true, ..base.clone() };
             self.scan = None;
             let again = self.scan_for(&distrusting)?;
             if unloadable(&again) < unloadable(&scan) {
-                (base, scan) = (distrusting, again);
+                (*base, scan) = (distrusting, again);
             }
             self.scan = Some(Arc::clone(&scan));
         }
+        let base = &*base;
         let is_open = |log: &PartitionPlan| base.leaves_open(log);
         let mut step = self.step(Request::Fix);
         let sources = (&step.context, self.host);
-        let mut repairs = repair_options(sources, (&scan, &base), is_open, &mut self.observer)?;
+        let mut repairs = repair_options(sources, (&scan, base), is_open, &mut self.observer)?;
         if repairs.iter().any(|it| lost_by(it).next().is_some())
             && let Some(donors) = self.donors()
         {
             step.context.bootstrap = Some(donors);
             let sources = (&step.context, self.host);
-            repairs = repair_options(sources, (&scan, &base), is_open, &mut self.observer)?;
+            repairs = repair_options(sources, (&scan, base), is_open, &mut self.observer)?;
         }
-        self.repairs.clone_from(&repairs);
+        self.repairs = repairs;
+        Ok((scan, step))
+    }
+
+    pub(super) fn repair_step(&mut self, mut base: Recovery) -> Result<RepairStep, OpError> {
+        let (scan, mut step) = self.compare_options(&mut base)?;
+        let repairs = self.repairs.clone();
         if let Some(wait) = self.wait_for_others(repairs.iter().flat_map(lost_by), CommandLine::recover().build()) {
             return Ok(RepairStep::Wait(Box::new(wait)));
         }
@@ -83,9 +93,9 @@ impl Advisor<'_> {
         for (_, log, partition) in damaged(&scan) {
             let ours = repairs.iter().find(|it| it.dir_name == log.dir_name);
             let best = ours.and_then(PartitionRepairs::best);
-            if is_open(log)
+            if base.leaves_open(log)
                 && needs_decided_salvage(log, ours)
-                && let Some((step, action)) = self.decided_salvage((log, partition), best)
+                && let Some((step, action)) = self.decided_salvage((log, partition), best, SalvageChoices::default())
             {
                 return Ok(RepairStep::Salvage(Box::new(step), action));
             }
@@ -225,7 +235,7 @@ fn lost_by(repairs: &PartitionRepairs) -> impl Iterator<Item = &LossEntry> {
 }
 
 /// Checks whether a recovery cannot salvage `log`, and would lose records of it or leave it unloadable.
-fn needs_decided_salvage(log: &PartitionPlan, ours: Option<&PartitionRepairs>) -> bool {
+pub(super) fn needs_decided_salvage(log: &PartitionPlan, ours: Option<&PartitionRepairs>) -> bool {
     let Some(ours) = ours.filter(|it| it.best().is_some()) else {
         return is_unloadable(log);
     };

@@ -52,7 +52,8 @@ impl Advisor<'_> {
         refused
     }
 
-    /// Returns a salvage with the decisions that it needs, and what it does, if it keeps more of `scanned` than `best`.
+    /// Returns a salvage with `choices` and the decisions that it needs, and what it does, if it keeps more of `scanned`
+    /// than `best`.
     ///
     /// It aborts each transaction whose outcome is unknown. That delivers no aborted record, and a truncation would
     /// not commit the transaction either. It keeps ambiguous batches, and drops only those that overlap others.
@@ -60,8 +61,8 @@ impl Advisor<'_> {
         &mut self,
         (scanned, partition): (&PartitionPlan, &TopicPartition),
         best: Option<&Repair>,
+        mut choices: SalvageChoices,
     ) -> Option<(Step, String)> {
-        let mut choices = SalvageChoices::default();
         let mut undecided = 0;
         let (step, plan) = loop {
             let step = self.salvage_step(partition, choices.clone());

@@ -29,4 +29,5 @@ mod space;
 mod stale_dirs;
 mod states;
 mod transaction_indexes;
+mod unattended;
 mod verdict;

@@ -3,19 +3,24 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufRead, BufReader, Read as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
+use std::sync::Arc;
 
-use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who};
-use krescue::testing::engine::apply_here;
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Who};
+use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::testing::engine::{TruncationSpec, apply_here};
+use krescue::testing::plan::TruncationTarget;
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::signal::Signal;
-use test_support::apply::{contents, copy_tree};
+use test_support::apply::{contents, copy_tree, sole_replica_evidence, stored};
 use test_support::faults::{Fault, FaultyStorage};
 use test_support::fixture::{BatchSpec, Tree, segment};
 use test_support::jobs::{StartedJob, damaged_logs, halt_job, kill_after_bytes, progress_bytes};
 use test_support::program::{RunOutput, program, run, run_output};
 use test_support::sweep;
+
+use crate::volumes::relocation::TwoLogDirs;
 
 const LOGS: usize = 50;
 const ROUNDS: u64 = 20;
@@ -234,8 +239,8 @@ fn storing_a_plan_creates_a_missing_state_dir() {
 }
 
 /// Applies the stored plan `hash` as a job that dies once `file` has appeared or disappeared.
-fn die_at(tree: &Tree, hash: &str, file: PathBuf) {
-    let state = tree.path("state");
+fn die_at(home: &Path, hash: &str, file: PathBuf) {
+    let state = home.join("state");
     let stored = PlanStore::new(&state).find(hash).unwrap();
     let spec = JobSpec::of(&stored, stored.plan.now, Who::named("a test"), Confirmed::YesToAll);
     let job = state.join("jobs").join(&hash[..8]);
@@ -260,7 +265,7 @@ fn half_split() -> (Tree, String) {
     });
     let plan = with_state(&tree, &["recover"]).summary();
     let hash = plan["plan"].as_str().unwrap().to_owned();
-    die_at(&tree, &hash, tree.t0(FAR, "log"));
+    die_at(&tree.path(""), &hash, tree.t0(FAR, "log"));
     (tree, hash)
 }
 
@@ -289,12 +294,49 @@ fn a_half_split_segment_forbids_the_start_until_its_job_is_finished() {
     assert_eq!(fs::read(tree.t0(3000, "log")).unwrap(), segment(3000));
 }
 
+const UNATTENDED: [&str; 6] = ["recover", "--before-start", "--hand-over", "clean", "--apply", "--yes-to-all"];
+
+#[test]
+fn an_unattended_recovery_finishes_a_split() {
+    let (tree, hash) = half_split();
+    let ran = with_state(&tree, &UNATTENDED).exits(0);
+    assert_eq!(ran.kind("summary")[0]["plan"], hash);
+    assert_eq!(fs::read(tree.t0(3000, "log")).unwrap(), segment(3000));
+    assert_eq!(fs::read(tree.t0(FAR, "log")).unwrap(), BatchSpec::new(FAR).encode());
+}
+
+#[test]
+fn an_unattended_recovery_finishes_a_move() {
+    let Some(host) = TwoLogDirs::new(true, [true, true]) else { return };
+    let before = contents(&host.path("d1/t-0"));
+    die_at(host.root(), &host.plan().hash, host.path("d2/t-0"));
+    assert!(host.path("d1/t-0").exists() && host.path("d2/t-0").exists());
+    let options = ["--log-dirs", "d1,d2", "--kafka-version", "4.4.0", "--state-dir", "state"];
+    run(host.root(), &[options, UNATTENDED].concat()).exits(0);
+    assert!(!host.path("d1/t-0").exists());
+    assert_eq!(contents(&host.path("d2/t-0")), before);
+    assert!(fs::read_to_string(host.path("d2/log-start-offset-checkpoint")).unwrap().contains("t 0 1500"));
+}
+
+#[test]
+fn an_unattended_recovery_does_not_resume_a_truncation() {
+    let tree = Tree::t4();
+    let now = Timestamp(1_700_000_400_000);
+    let mut spec = PlanSpec::new(vec![tree.path("d1")], KafkaVersion::new(4, 4, 0), now);
+    let targets = [(TopicPartition::new("t", 0), TruncationTarget::Offset(Offset(1000)))].into();
+    spec.truncation = Some(TruncationSpec { targets });
+    spec.replicas = Arc::new(move |_| Some(sole_replica_evidence(now)));
+    die_at(&tree.path(""), &stored(&tree.path("state"), spec).hash, tree.t0(3000, "log"));
+    with_state(&tree, &UNATTENDED);
+    assert_eq!(fs::read(tree.t0(2000, "log")).unwrap(), segment(2000));
+}
+
 #[test]
 fn a_half_undone_split_forbids_the_start_until_the_undo_is_finished() {
     let (tree, hash) = half_split();
     finish(&tree);
     let undo = with_state(&tree, &["undo", &hash]).summary();
-    die_at(&tree, undo["plan"].as_str().unwrap(), tree.t0(FAR, "log"));
+    die_at(&tree.path(""), undo["plan"].as_str().unwrap(), tree.t0(FAR, "log"));
     finish(&tree);
     let whole = [segment(3000), BatchSpec::new(FAR).encode()].concat();
     assert_eq!(fs::read(tree.t0(3000, "log")).unwrap(), whole);

@@ -344,8 +344,7 @@ fn unattended_recovery() {
     let mut book = Runbook::open("unattended-recovery", home.path()).on_host_of(&broker);
 
     book.skip_to("krescue recover");
-    // One partition of the demo needs a decision.
-    book.text("recover").exits(3);
+    book.text("recover").exits(0);
     book.finish();
 
     let (_, command) = commands_under("unattended-recovery", "## systemd").pop().unwrap();

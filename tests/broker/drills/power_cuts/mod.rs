@@ -139,18 +139,25 @@ impl PowerCutBroker {
             expected.iter().filter(|it| it.contains("open since")).count(),
         );
         let files = format!("the files are in {}", self.folder.display());
-        let missing: Vec<_> = expected.difference(&served).collect();
-        let extra: Vec<_> = served.difference(&expected).collect();
-        assert!(served == expected, "Kafka alone: {missing:#?}\nafter krescue: {extra:#?}\n{files}");
-        let asks = answer.lines.iter().filter(|it| it["kind"] == "partition" && it["verdict"] == "ask");
-        let undecided: BTreeSet<_> = asks.map(|it| it["dir_name"].as_str().unwrap().to_owned()).collect();
-        assert_eq!(undecided, survey.at_stake, "the partitions that need a decision; {files}");
-        if undecided.is_empty() {
-            assert!(matches!(answer.exit, 0 | 3), "{}", answer.tail());
-            assert_eq!(marker, Some(Vec::new()), "the clean shutdown marker; {files}");
+        // krescue keeps the valid records after the damage of these partitions, and Kafka alone deletes them.
+        let is_compared = |fact: &&String| {
+            let subject = fact.split(':').next().unwrap();
+            !survey.at_stake.contains(subject) && (survey.at_stake.is_empty() || !subject.starts_with("total"))
+        };
+        let different: Vec<_> = expected.symmetric_difference(&served).filter(is_compared).collect();
+        assert!(different.is_empty(), "Kafka alone and after krescue: {different:#?}\n{files}");
+        let end_of = |facts: &BTreeSet<String>, partition: &str| -> i64 {
+            let start = format!("{partition}: read_uncommitted ends at ");
+            let fact = facts.iter().find_map(|it| it.strip_prefix(&start)).unwrap();
+            fact.split(',').next().unwrap().parse().unwrap()
+        };
+        for partition in &survey.at_stake {
+            assert!(end_of(&served, partition) > end_of(&expected, partition), "{partition} was truncated; {files}");
+        }
+        assert!(matches!(answer.exit, 0 | 3), "{}", answer.tail());
+        assert_eq!(marker, Some(Vec::new()), "the clean shutdown marker; {files}");
+        if survey.at_stake.is_empty() {
             assert!((by_krescue + by_kafka) * 20 <= unflushed, "more than 5% was read; {files}");
-        } else {
-            assert_eq!(marker, None, "the clean shutdown marker; {files}");
         }
         survey.half_written
     }

@@ -1,0 +1,76 @@
+//! `recover --before-start`: applies the plans that keep Kafka from deleting records, and the recovery last.
+
+use std::ops::ControlFlow;
+
+use super::{PlanRun, Printer, Shown};
+use crate::cli::planning::ScanProgress;
+use crate::engine::PlanStore;
+use crate::host::Host;
+use crate::ops::next_step::{Advisor, Step};
+use crate::ops::offline::prepare::{Planner, Prepared};
+use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::{Exit, OpError};
+use crate::plan::loss::Cause;
+
+/// Runs the whole command. `base` is the recovery that `run` requests. Without `--apply`, only the first plan is shown.
+pub(in crate::cli) fn run_unattended(mut run: PlanRun<'_>, base: &Recovery) -> Result<Exit, OpError> {
+    let mut host = match run.open()? {
+        ControlFlow::Continue(host) => host,
+        ControlFlow::Break(exit) => return Ok(exit),
+    };
+    let context = run.context;
+    let mut progress = ScanProgress(|_| Ok(()));
+    if run.answers.apply
+        && let Some(stored) = Advisor::new(context, &host, None, &mut progress).job_to_finish()
+    {
+        let loss = PlanStore::new(&context.state_dir()?.value).loss_of(&stored);
+        let shown = Shown { host: &host, plan: &stored.plan, hash: &stored.hash, loss: &loss };
+        run.print_plan(shown)?;
+        match run.apply(shown, &stored)? {
+            Exit::Stopped => return Ok(Exit::Stopped),
+            exit => run.unfixed_problems += usize::from(exit != Exit::Ok),
+        }
+        host = host.refreshed();
+    }
+    let mut tried = Vec::new();
+    loop {
+        let mut advisor = Advisor::new(context, &host, None, &mut progress);
+        let step = if let Some(fix) = advisor.unattended_fix(&tried) {
+            fix
+        } else {
+            let planned = match prepare(&mut run, &host) {
+                Ok(planned) => planned,
+                Err(error) => return run.refuse(&host, None, error.into()),
+            };
+            match advisor.unattended_repair(base, &planned, &tried)? {
+                Some(repair) => repair,
+                None => return run.show(&host, &planned),
+            }
+        };
+        let exit = take(&mut run, &host, &step)?;
+        if matches!(step.request, Request::Recover(_)) || exit == Exit::Stopped || !run.answers.apply {
+            return Ok(exit);
+        }
+        run.unfixed_problems += usize::from(exit != Exit::Ok);
+        tried.push(step.request);
+        host = host.refreshed();
+    }
+}
+
+/// Plans `step`, prints it and applies it. A loss gives exit code 3, so that the service manager reports it.
+fn take(outer: &mut PlanRun<'_>, host: &Host, step: &Step) -> Result<Exit, OpError> {
+    let mut run = PlanRun::new(&step.context, step.request.clone(), (outer.answers, outer.json), outer.out);
+    let planned = match prepare(&mut run, host) {
+        Ok(planned) => planned,
+        Err(error) => return run.refuse(host, None, error.into()),
+    };
+    let lost = planned.loss.of_cause(Cause::Plan).chain(planned.loss.of_cause(Cause::AlreadyLost));
+    run.unfixed_problems = outer.unfixed_problems + lost.filter(|it| it.is_data_loss() && !it.accepted).count();
+    run.show(host, &planned)
+}
+
+fn prepare(run: &mut PlanRun<'_>, host: &Host) -> Result<Prepared, OpError> {
+    let (context, request, purpose) = (run.context, run.request.clone(), run.purpose());
+    let mut planner = Planner { context, host, purpose, earlier: None, observer: &mut Printer::new(run, host) };
+    planner.prepare(&request)?.ok_or_else(|| OpError::refused("there is nothing to plan"))
+}

@@ -1,0 +1,202 @@
+//! The steps of a recovery that no operator follows.
+//!
+//! Kafka starts next, whatever krescue does. So nothing here waits for a person or for another broker, and a partition
+//! gets its best repair in place of Kafka's truncation. Each method takes the requests that were `tried`, and returns
+//! none of them again.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::recovery::needs_decided_salvage;
+use super::repairs::{Candidate, partitions_of, wrong_index};
+use super::{Advisor, Step};
+use crate::engine::StoredPlan;
+use crate::log::{FindingCode, Severity};
+use crate::ops::OpError;
+use crate::ops::offline::account::{Books, Effort};
+use crate::ops::offline::gate::check_plan;
+use crate::ops::offline::inventory::Inventory;
+use crate::ops::offline::prepare::Prepared;
+use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::preflight::rules::startup_problems;
+use crate::ops::preflight::split::half_splits;
+use crate::plan::loss::{Cause, LossEntry, RecordState};
+use crate::plan::preflight::{ProblemKind, StartupEffect};
+use crate::plan::salvage::choices::SalvageChoices;
+use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict, WayBack};
+use crate::present::loss::decision;
+use crate::present::offline::compare::damaged;
+use crate::present::offline::has_work;
+use crate::present::offline::options::{PartitionRepairs, Repair};
+use crate::terms::TopicPartition;
+
+/// A partition that a recovery would leave to Kafka, and the repairs that krescue may choose for it, best first.
+struct OpenPartition<'a> {
+    partition: &'a TopicPartition,
+    repairs: Vec<&'a Repair>,
+}
+
+impl Advisor<'_> {
+    /// Returns the interrupted split or move. Any other change would keep it from being resumed.
+    ///
+    /// A job that deletes records is never resumed, because the operator may have stopped it on purpose.
+    pub(crate) fn job_to_finish(&self) -> Option<StoredPlan> {
+        let state_dir = &self.context.settings.state_dir.as_ref()?.value;
+        let stored = StoredPlan::interrupted(state_dir, &self.host.log_dirs)?;
+        stored.half_applied(state_dir)?;
+        let is_move = stored.plan.way_back(&[]) == WayBack::MoveBack;
+        let problems = half_splits(&self.context, self.host).unwrap_or_default();
+        let is_split = problems.iter().any(|problem| problem.kind == ProblemKind::HalfSplit);
+        (is_move || is_split).then_some(stored)
+    }
+
+    /// Returns the next step that comes before the scan: the end of a compaction, or a fix that keeps records.
+    pub(crate) fn unattended_fix(&mut self, tried: &[Request]) -> Option<Step> {
+        let problems = startup_problems(self.host, &self.host.startup());
+        let mut steps = Vec::new();
+        for problem in &problems {
+            let deletes = matches!(problem.at_boot, StartupEffect::MarksStray | StartupEffect::EmptiesSegments);
+            if problem.kind == ProblemKind::UnfinishedCompaction
+                && let Some(Candidate::Untried { step, .. }) = self.finish_compaction(problem)
+            {
+                steps.push(*step);
+            } else if deletes && !problem.fixes.is_empty() {
+                steps.push(self.step(Request::Fix));
+            }
+        }
+        steps.dedup_by(|a, b| a.request == b.request);
+        self.first_applicable(steps, tried)
+    }
+
+    /// Returns the step to take in place of `planned`, which is the plan of `base`. Any step but a recovery is followed
+    /// by another plan of `base`.
+    pub(crate) fn unattended_repair(
+        &mut self,
+        base: &Recovery,
+        planned: &Prepared,
+        tried: &[Request],
+    ) -> Result<Option<Step>, OpError> {
+        let plan = planned.kept.plan();
+        let mut expired = planned.loss.of_cause(Cause::StartupRetention);
+        if expired.any(|entry| entry.state == RecordState::Valid)
+            && let Some(step) = self.index_repair(plan, tried)
+        {
+            return Ok(Some(step));
+        }
+        let is_refused = || has_work(plan) && check_plan(&self.context, self.host, plan, false).is_err();
+        if !plan.partitions().any(is_left_to_kafka) && !is_refused() {
+            return Ok(None);
+        }
+        self.scan = Some(Arc::new(plan.clone()));
+        let mut base = base.clone();
+        let (scan, step) = self.compare_options(&mut base)?;
+        let compared = std::mem::take(&mut self.repairs);
+        let mut open = Vec::new();
+        for (_, log, partition) in damaged(&scan) {
+            if !is_left_to_kafka(log) || !base.leaves_open(log) {
+                continue;
+            }
+            let options = compared.iter().find(|it| it.dir_name == log.dir_name);
+            if let Some(salvage) = self.salvage_of_last_copy((log, partition), options, tried) {
+                return Ok(Some(salvage));
+            }
+            let options = options.into_iter().flat_map(|it| &it.options);
+            let repairs = options.filter(|repair| self.may_choose(repair, log, partition)).collect();
+            open.push(OpenPartition { partition, repairs });
+        }
+        let recoveries = fallbacks(&open).into_iter().map(|decisions| {
+            let decisions = [base.decisions.clone(), decisions].concat();
+            Step { request: Request::Recover(Recovery { decisions, ..base.clone() }), ..step.clone() }
+        });
+        Ok(self.first_applicable(recoveries.collect(), tried))
+    }
+
+    /// Returns the first of `steps` that passes the gate, if need be without its backup.
+    fn first_applicable(&mut self, steps: Vec<Step>, tried: &[Request]) -> Option<Step> {
+        let mut untried = steps.into_iter().filter(|step| !tried.contains(&step.request));
+        untried.find_map(|step| self.try_step(step, "", None).ok()?.step)
+    }
+
+    /// Rebuilds the time indexes by which retention would delete records too early.
+    fn index_repair(&mut self, scan: &RecoveryPlan, tried: &[Request]) -> Option<Step> {
+        let inventory = Inventory::of(self.host, &self.host.startup());
+        let books = Books { context: &self.context, host: self.host, inventory };
+        let mut problems = books.account_of_start(scan, Effort::Full).1.problems;
+        problems.retain(|it| it.finding.code == FindingCode::IndexCorrupt && it.finding.severity >= Severity::Loss);
+        let wrong: BTreeSet<_> = problems.iter().filter_map(wrong_index).collect();
+        let step = self.step(Request::RebuildIndexes(partitions_of(problems.iter()), wrong));
+        self.first_applicable(vec![step], tried)
+    }
+
+    /// Returns the salvage that a recovery refuses, if Kafka would truncate the only copy of the partition.
+    fn salvage_of_last_copy(
+        &mut self,
+        (log, partition): (&PartitionPlan, &TopicPartition),
+        options: Option<&PartitionRepairs>,
+        tried: &[Request],
+    ) -> Option<Step> {
+        let is_tried = tried.iter().any(|it| matches!(it, Request::Salvage(salvaged, _) if salvaged == partition));
+        if is_tried || !is_truncated(log) || !self.is_last_copy(partition) || !needs_decided_salvage(log, options) {
+            return None;
+        }
+        let choices =
+            SalvageChoices { no_other_copy: true, accepts_large_correction: true, ..SalvageChoices::default() };
+        let (step, _) = self.decided_salvage((log, partition), options.and_then(PartitionRepairs::best), choices)?;
+        self.first_applicable(vec![step], tried)
+    }
+
+    /// Checks whether a repair is certain to be no worse than Kafka's startup.
+    fn may_choose(&self, repair: &Repair, log: &PartitionPlan, partition: &TopicPartition) -> bool {
+        if repair.outcome.is_err() {
+            return false;
+        }
+        match repair.decision {
+            // Kafka deletes nothing from a partition that it cannot load, so a loss there can wait for the operator.
+            OnLoss::Salvage => is_truncated(log) || is_lossless(repair),
+            OnLoss::SetAside => is_lossless(repair),
+            // A follower fetches a truncated end again, but never fills a gap.
+            OnLoss::CutHere => self.is_last_copy(partition),
+            OnLoss::LikeKafka => true,
+            OnLoss::Leave | OnLoss::Ask => false,
+        }
+    }
+
+    /// Checks whether no other replica is in sync, so that Kafka would not fetch truncated records again.
+    fn is_last_copy(&self, partition: &TopicPartition) -> bool {
+        let holders = self.host.holders()(partition);
+        holders.is_sole_replica() || holders.evidence.is_some_and(|it| it.others().next().is_none())
+    }
+}
+
+/// Returns the sets of decisions to try, best first. The host's policy may forbid a loss, and a salvage needs space.
+fn fallbacks(open: &[OpenPartition<'_>]) -> Vec<Vec<(TopicPartition, OnLoss)>> {
+    let choose = |is_wanted: fn(&Repair) -> bool| -> Vec<_> {
+        let best = |it: &OpenPartition<'_>| {
+            let repair = it.repairs.iter().find(|repair| is_wanted(repair))?;
+            Some((it.partition.clone(), repair.decision))
+        };
+        open.iter().filter_map(best).collect()
+    };
+    let mut sets = vec![
+        choose(|_| true),
+        choose(|repair| repair.decision == OnLoss::Salvage && is_lossless(repair)),
+        choose(|repair| repair.decision != OnLoss::Salvage),
+    ];
+    sets.retain(|decisions| !decisions.is_empty());
+    sets.dedup();
+    sets.push(Vec::new());
+    sets
+}
+
+fn is_lossless(repair: &Repair) -> bool {
+    !repair.loss.entries.iter().any(LossEntry::is_data_loss)
+}
+
+/// Checks whether Kafka's startup would delete records of `log`, and no repair is chosen.
+fn is_truncated(log: &PartitionPlan) -> bool {
+    matches!(log.verdict, Verdict::Ask(_)) && decision(log).is_none()
+}
+
+fn is_left_to_kafka(log: &PartitionPlan) -> bool {
+    is_truncated(log) || matches!(log.verdict, Verdict::Refused { .. })
+}
