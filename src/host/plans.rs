@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::Host;
-use super::last_run::stopped_with_disk_error;
+use super::last_run::{server_logs, stopped_with_disk_error};
 use super::reads::lock;
 use crate::context::Context;
 use crate::demo::story;
@@ -16,6 +16,7 @@ use crate::engine::{
 };
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::host::disk_errors::has_disk_errors;
+use crate::observe::server_log::logged_truncations;
 use crate::plan::preflight::StartupFacts;
 use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
 use crate::settings::check_state_dir;
@@ -105,10 +106,12 @@ impl Host {
             return Some(ScanStore::unwritable(&dir.value, spec.reading, spec.records_damage));
         }
         let mut store = ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it));
-        let is_in_doubt = || {
-            let mut saved = self.log_dirs.iter().map(|it| SavedFolders::find(&dir.value, it));
-            saved.any(|it| !it.is_empty()) && stopped_with_disk_error(self)
-        };
+        let has_saved_scans = || self.log_dirs.iter().any(|it| !SavedFolders::find(&dir.value, it).is_empty());
+        let is_in_doubt = || has_saved_scans() && stopped_with_disk_error(self);
+        if spec.reading == Reading::AsBoot && has_saved_scans() {
+            let read = || logged_truncations(&server_logs(self), self.candidate.unit.as_deref());
+            store.logged_truncations.clone_from(self.reads.logged_truncations.get_or_init(read));
+        }
         if self.reads.ignores_saved_scans.load(Ordering::Relaxed) {
             store.ignore_saved(UnusedReason::Requested);
         } else if spec.reading == Reading::AsBoot && *self.reads.doubts_saved_scans.get_or_init(is_in_doubt) {

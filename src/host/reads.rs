@@ -1,5 +1,6 @@
 //! What a host has read, each part on first use. The check, the trial plans, the panes and the forms share it.
 
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
@@ -15,6 +16,7 @@ use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::preflight::{ControllerFacts, PortFacts, StartupFacts, StartupUser};
 use crate::plan::volumes::Pressure;
+use crate::terms::Offset;
 
 /// What was read from the files of a host.
 #[derive(Debug, Default)]
@@ -24,6 +26,7 @@ pub(super) struct DiskReads {
     pub(super) scans: Option<Arc<ScanCache>>,
     pub(super) ignores_saved_scans: AtomicBool,
     pub(super) doubts_saved_scans: OnceLock<bool>,
+    pub(super) logged_truncations: OnceLock<HashMap<String, Vec<Offset>>>,
     pub(super) checked_with: Mutex<Option<Arc<ScanStore>>>,
     /// The newest startup facts that were read with batches. Another access takes their log dirs.
     pub(super) startup: Mutex<Weak<StartupFacts>>,

@@ -57,6 +57,7 @@ struct PassPartition {
     dir_name: String,
     topic: String,
     recovery_point: Offset,
+    high_watermark: Offset,
 }
 
 /// A log dir during one pass.
@@ -89,6 +90,7 @@ impl PassDir {
                         dir.partitions.push(PassPartition {
                             dir_name: it.name,
                             recovery_point: facts.recovery_points.get(&partition).unwrap_or(Offset(0)),
+                            high_watermark: facts.high_watermarks.get(&partition).unwrap_or(Offset(0)),
                             topic: partition.topic,
                         });
                     }
@@ -222,7 +224,9 @@ impl Prescanner {
         let path = dir.path.join(&partition.dir_name);
         let limits = configs(&partition.topic).limits();
         let rate_limit = &self.rate_limit;
-        match self.scans.read(&path, partition.recovery_point, limits, rate_limit, &|| rate_limit.is_stopped()) {
+        match self.scans.read(&path, partition.recovery_point, partition.high_watermark, limits, rate_limit, &|| {
+            rate_limit.is_stopped()
+        }) {
             // A saturated disk can be slow enough to count as hung, and has lost nothing.
             Err(error) if error.is_disk_failure() && !error.is_hang() => {
                 self.volumes.fail(device, error.message());

@@ -31,6 +31,7 @@ mod signature;
 mod source;
 mod symptoms;
 mod tail;
+mod truncations;
 mod wait;
 
 pub(crate) use boot::strays::StrayFilter;
@@ -54,3 +55,4 @@ pub(crate) use signature::Signature;
 pub(crate) use source::LogSource;
 pub(crate) use symptoms::{ConnectFailure, FailedFetches, LoggedError, RefusedWrites, Symptoms};
 pub(crate) use tail::Tail;
+pub(crate) use truncations::logged_truncations;

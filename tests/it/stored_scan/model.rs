@@ -210,7 +210,7 @@ impl Partition {
             }
             Refetch::SameBatches => {
                 self.write(&removed);
-                // The manual states this limit: such a truncation leaves no trace, so a power cut must not follow it.
+                // Such a truncation is ruled out after a remount, which these power cuts lack. `saved.rs` tests it.
                 if !has_new_snapshot {
                     self.sync();
                 }

@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::os::unix::fs::{FileExt as _, chown};
 use std::process::Stdio;
+use std::time::{Duration, SystemTime};
 
 use krescue::testing::format::producer_snapshot;
 use rustix::fs::{FallocateFlags, fallocate};
@@ -115,6 +116,59 @@ fn a_wrong_producer_in_a_saved_scan_costs_a_scan_and_raises_no_alarm() {
     assert!(!ran.out.contains("outside its transaction"), "{ran:?}");
     assert!(ran.summary()["skipped_bytes"].is_null());
     assert_eq!(host.passes("recover"), 0);
+}
+
+impl TracedSegment {
+    /// Truncates the segment to its start, and writes the same batches and one more. One page of them is lost.
+    fn refetch_with_damage(&self) {
+        let mut bytes = fs::read(&self.segment).unwrap();
+        bytes[40_960..45_056].fill(0);
+        bytes.extend(BatchSpec::new(13_000).encode());
+        fs::write(&self.segment, bytes).unwrap();
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn after_a_power_cut_only_committed_batches_count_as_not_fetched_again() {
+    // The segment starts at 3000, where a snapshot exists, so a truncation there leaves no trace.
+    for (high_watermark, is_committed) in [(3000, false), (3010, true)] {
+        let Some(host) = TracedSegment::on_image() else { return };
+        host.tree.write("d1/replication-offset-checkpoint", format!("0\n1\nt 0 {high_watermark}\n"));
+        let saved = host.save_scan();
+        if is_committed {
+            host.grow(13_000);
+        } else {
+            host.refetch_with_damage();
+        }
+        // The times of this file system have whole seconds.
+        edit(&host.segment).set_modified(SystemTime::now() + Duration::from_secs(2)).unwrap();
+        host.shell("umount d1 && mount image d1");
+        assert_eq!(host.skipped_by("preflight"), is_committed.then_some(saved));
+        assert_eq!(host.finds_damage("preflight"), !is_committed);
+        host.shell("umount d1");
+    }
+}
+
+#[test]
+fn a_truncation_in_the_server_log_costs_a_scan_of_its_segment() {
+    for (partition, offset, is_inside) in [("t-0", 3000, true), ("t-0", 13_000, false), ("t-1", 3000, false)] {
+        let Some(host) = TracedSegment::new() else { return };
+        let saved = host.save_scan();
+        let dir = host.tree.path("d1").display().to_string();
+        host.tree.write("server.properties", format!("node.id=1\nlog.dirs={dir}\n"));
+        fs::create_dir(host.tree.path("logs")).unwrap();
+        let line = format!("[UnifiedLog partition={partition}, dir={dir}] Truncating to offset {offset}");
+        host.tree.write("logs/server.log", format!("[2026-11-30 08:00:00,000] INFO {line} (kafka.log.UnifiedLog)\n"));
+        let recover = "recover --config server.properties";
+        if is_inside {
+            host.refetch_with_damage();
+            assert!(host.finds_damage(recover));
+        } else {
+            host.grow(13_000);
+            assert_eq!(host.skipped_by(recover), Some(saved), "{line}");
+        }
+    }
 }
 
 #[test]

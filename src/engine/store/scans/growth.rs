@@ -154,7 +154,12 @@ pub(super) fn read_growth(
         scanner,
         position: last.end,
         version: segment.opened.version,
-        evidence: Evidence { mount: place.mount, last_header: last.header, snapshots: place.snapshots.clone() },
+        evidence: Evidence {
+            mount: place.mount,
+            last_header: last.header,
+            snapshots: place.snapshots.clone(),
+            high_watermark: place.high_watermark,
+        },
     })))
 }
 

@@ -75,6 +75,8 @@ pub(crate) struct ScanStore {
     folder: OnceLock<Option<ScanFolder>>,
     /// Why the plan uses no saved scan.
     ignores_saved: Option<UnusedReason>,
+    /// The offsets to which the server log shows truncations, by the name of the partition dir.
+    pub(crate) logged_truncations: HashMap<String, Vec<Offset>>,
     /// Whether the records that the plan puts in doubt may be deleted.
     may_delete: bool,
     /// The folders of `prescan`, by log dir.
@@ -102,6 +104,7 @@ impl ScanStore {
             mounts: Mutex::default(),
             folder: OnceLock::new(),
             ignores_saved: None,
+            logged_truncations: HashMap::new(),
             may_delete: true,
             saved: Mutex::default(),
             ledger: Arc::default(),
@@ -211,7 +214,9 @@ impl ScanStore {
         request: &ScanRequest,
     ) -> Result<ScannedPrefix, UnusedReason> {
         self.ignores_saved.map_or(Ok(()), Err)?;
-        self.saved_of(segment).proved(segment, version, request, &self.mount(segment, version)?)
+        let dir_name = segment.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
+        let truncations = self.logged_truncations.get(&*dir_name).map_or(&[][..], Vec::as_slice);
+        self.saved_of(segment).proved(segment, version, request, &self.mount(segment, version)?, truncations)
     }
 
     /// A host without `prescan` needs no explanation, and neither does a full scan.

@@ -1,8 +1,13 @@
 //! Decides whether a segment still begins with the batches that `prescan` read and synced.
 //!
 //! Kafka appends to a segment, truncates it or replaces it. A replacement has another identity. Batches that follow a
-//! truncation have another leader epoch, unless they are the same batches again. Those may not be on disk yet, and show in
-//! the producer snapshot that Kafka writes where it truncates.
+//! truncation have another leader epoch, unless they are the same batches again. Those may not be on disk yet, and nothing
+//! in the segment tells them from the scanned ones. So the truncation itself must be ruled out:
+//!
+//! - Kafka syncs a new producer snapshot where it truncates, before it fetches again.
+//! - It writes none at the start of a segment, or where a snapshot exists. Such a place is safe only if it was below the
+//!   high watermark at the scan, because replication keeps committed records.
+//! - An unclean election breaks that rule. Then the server log names the truncation.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -74,6 +79,10 @@ pub(super) struct SegmentPlace {
     /// The checksum of the mount's identity.
     pub(super) mount: u32,
     pub(super) snapshots: Vec<(Offset, i64)>,
+    /// The checkpointed high watermark, from before the segment is read. Only a scan that is saved needs it.
+    pub(super) high_watermark: Offset,
+    /// The offsets to which the server log shows a truncation of the partition, at any time.
+    pub(super) logged_truncations: Vec<Offset>,
 }
 
 /// A segment as it is now.
@@ -149,12 +158,31 @@ impl<'a> OpenSegment<'a> {
             && [then.len, now.len] == [prefix.position; 2]
             && now.mtime_ns != then.mtime_ns;
         let is_rolled_back = now.mtime_ns < then.mtime_ns;
-        let is_new = |it: &(Offset, i64)| it.0 <= header.last_offset() && !evidence.snapshots.contains(it);
-        let is_truncated = self.data_len < prefix.position || self.place.snapshots.iter().any(is_new);
-        if is_rewritten || is_rolled_back || is_truncated {
+        let is_shorter = self.data_len < prefix.position;
+        if is_rewritten || is_rolled_back || is_shorter || self.may_be_refetched(prefix, header.last_offset()) {
             return Ok(false);
         }
         self.has_last_batch(prefix, &header)
+    }
+
+    /// Checks whether Kafka may have truncated the scanned batches, which end at `last_offset`, and fetched them again.
+    fn may_be_refetched(&self, prefix: &ScannedPrefix, last_offset: Offset) -> bool {
+        let (place, evidence) = (self.place, &prefix.evidence);
+        let scanned = place.base_offset..=last_offset;
+        let mut snapshots = place.snapshots.iter().filter(|(offset, _)| scanned.contains(offset));
+        if snapshots.clone().any(|snapshot| !evidence.snapshots.contains(snapshot)) {
+            return true;
+        }
+        if place.logged_truncations.iter().any(|offset| scanned.contains(offset)) {
+            return true;
+        }
+        // While the page cache lives, it has the right bytes even if they were written again.
+        let has_lost_cache = evidence.mount != place.mount;
+        let was_written = self.opened.version.mtime_ns != prefix.version.mtime_ns;
+        let is_uncommitted = |offset: Offset| offset >= evidence.high_watermark;
+        let can_truncate_unseen =
+            is_uncommitted(place.base_offset) || snapshots.any(|(offset, _)| is_uncommitted(*offset));
+        has_lost_cache && was_written && can_truncate_unseen
     }
 
     fn has_last_batch(&self, prefix: &ScannedPrefix, header: &BatchHeader) -> io::Result<bool> {

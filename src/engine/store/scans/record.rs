@@ -7,8 +7,8 @@
 //! checkpoint  64 bits each: device, inode, length, mtime, ctime, ns of scanning, skipped bytes, length of the evidence;
 //!             the evidence; an increment of the scanner's state, or nothing if only the file's version is new;
 //!             u32 position, and its complement
-//! evidence    u32 CRC-32C of the mount's identity, the last batch's header, i64 offset and i64 mtime of each snapshot;
-//!             or nothing if the checkpoint holds only for its version of the file
+//! evidence    u32 CRC-32C of the mount's identity, the last batch's header, i64 offset and i64 mtime of each snapshot,
+//!             i64 high watermark; or nothing if the checkpoint holds only for its version of the file
 //! ```
 
 use std::ffi::OsStr;
@@ -35,22 +35,28 @@ pub(super) struct Evidence {
     pub(super) last_header: [u8; HEADER_LEN],
     /// The offsets and modification times of the producer snapshots in the segment, from before it was read.
     pub(super) snapshots: Vec<(Offset, i64)>,
+    /// The high watermark from before the segment was read. It is 0 in a record that lacks it.
+    pub(super) high_watermark: Offset,
 }
 
 impl Evidence {
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut from = Cursor::new(bytes);
+        let (mount, last_header) = (from.u32().ok()?, from.array().ok()?);
+        let numbers: Vec<i64> = std::iter::from_fn(|| from.i64().ok()).collect();
+        let (snapshots, rest) = numbers.as_chunks::<2>();
         Some(Self {
-            mount: from.u32().ok()?,
-            last_header: from.array().ok()?,
-            snapshots: std::iter::from_fn(|| Some((Offset(from.i64().ok()?), from.i64().ok()?))).collect(),
+            mount,
+            last_header,
+            snapshots: snapshots.iter().map(|&[offset, time]| (Offset(offset), time)).collect(),
+            high_watermark: Offset(rest.first().copied().unwrap_or(0)),
         })
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut bytes = [self.mount.to_be_bytes().as_slice(), &self.last_header].concat();
         let numbers = self.snapshots.iter().flat_map(|(offset, time)| [offset.0, *time]);
-        bytes.extend(numbers.flat_map(i64::to_be_bytes));
+        bytes.extend(numbers.chain([self.high_watermark.0]).flat_map(i64::to_be_bytes));
         bytes
     }
 }

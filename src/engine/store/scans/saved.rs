@@ -24,6 +24,7 @@ use crate::log::SegmentScan;
 use crate::plan::LogDirPlan;
 use crate::plan::recovery::ScanRequest;
 use crate::plan::saved_scan::UnusedReason;
+use crate::terms::Offset;
 
 /// The state dir of the packaged service, and the host-wide one.
 const SYSTEM_STATE_DIRS: [&str; 2] = ["/var/lib/krescue-prescan", "/var/lib/krescue"];
@@ -132,6 +133,7 @@ impl SavedFolders {
         version: FileVersion,
         request: &ScanRequest,
         mount: &str,
+        logged_truncations: &[Offset],
     ) -> Result<ScannedPrefix, UnusedReason> {
         use UnusedReason as Reason;
         let dir = segment.parent().unwrap_or(segment);
@@ -147,6 +149,8 @@ impl SavedFolders {
                 limits: request.limits,
                 mount: crc32c(mount.as_bytes()),
                 snapshots: PartitionNames::read(dir).or(Err(Reason::DiskError))?.snapshots_in(dir, request.base_offset),
+                high_watermark: Offset::ZERO,
+                logged_truncations: logged_truncations.to_vec(),
             };
             let open = OpenSegment::open(&place).or(Err(Reason::DiskError))?.ok_or(Reason::Unsupported)?;
             // The other user has corrected its own records, but could not correct this user's.

@@ -85,6 +85,7 @@ impl SavedScans {
         &mut self,
         dir: &Path,
         recovery_point: Offset,
+        high_watermark: Offset,
         limits: SegmentLimits,
         rate_limit: &ReadRateLimiter,
         stop: &dyn Fn() -> bool,
@@ -107,6 +108,8 @@ impl SavedScans {
                 limits,
                 mount: mount.unwrap_or(0),
                 snapshots: names.snapshots_in(dir, base_offset),
+                high_watermark,
+                logged_truncations: Vec::new(),
             };
             // A link can lead to a volume that the pass does not sync.
             let is_savable = is_savable && !place.path.is_symlink();
