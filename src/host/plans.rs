@@ -1,6 +1,6 @@
 //! Starts the plans and scans of a host, and finds its jobs.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -98,11 +98,16 @@ impl Host {
         }
     }
 
+    /// Returns the state dir, if a check may remember its results there.
+    pub(crate) fn usable_state_dir<'a>(&self, context: &'a Context) -> Option<&'a Path> {
+        let dir = context.settings.state_dir.as_ref()?;
+        (context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok()).then_some(dir.value.as_path())
+    }
+
     /// Returns the stored scans for one plan.
     pub(crate) fn scan_store(&self, context: &Context, spec: &PlanSpec) -> Option<ScanStore> {
         let dir = context.settings.state_dir.as_ref()?;
-        let is_usable = context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok();
-        if !is_usable {
+        if self.usable_state_dir(context).is_none() {
             return Some(ScanStore::unwritable(&dir.value, spec.reading, spec.records_damage));
         }
         let mut store = ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it));

@@ -9,17 +9,20 @@ use std::time::{Duration, Instant};
 
 use super::offline::location_options;
 use super::{Context, ErrorCode, OpError, clock};
-use crate::disk::{ReadRateLimiter, VolumeSync, release_free_memory, sleep_unless_stopped};
-use crate::engine::{PassDir, PassFailure, Prescanner, TopicConfigs};
+use crate::disk::{ReadRateLimiter, RealStorage, VolumeSync, release_free_memory, sleep_unless_stopped};
+use crate::engine::{IndexCheck, PassDir, PassFailure, PlanSpec, Prescanner, Reading, TopicConfigs, start_plan};
 use crate::format::argument::parse_partition;
 use crate::host::HostAccess;
 use crate::host::disk_errors::has_disk_errors;
 use crate::host::{Candidate, Host, cluster_topic_settings, find_candidates, presence_of};
+use crate::plan::preflight::Problem;
 use crate::present::prescan::{PassProblem, PassReport};
-use crate::terms::{CommandLine, shell};
+use crate::terms::{CommandLine, KafkaVersion, shell};
 
 /// The settings are read again after this many passes. That can cost more than a pass.
 const PASSES_PER_REFRESH: u64 = 10;
+/// The check of the transaction indexes takes about this fraction of each interval, until it has read all segments.
+const INDEX_CHECK_RATIO: u64 = 4;
 
 /// What the service remembers of its broker, also while that is stopped.
 struct FollowedBroker {
@@ -74,6 +77,18 @@ impl FollowedBroker {
         }
         dirs
     }
+
+    /// Checks about `bytes` of the flushed segments whose transaction indexes no earlier check has reached.
+    fn check_txn_indexes(&self, state_dir: &Path, bytes: u64, rate_limit: &ReadRateLimiter) -> Option<IndexCheck> {
+        // A recovery needs the disk, and changes the indexes.
+        if !presence_of(&self.candidate, self.log_dirs()).is_running() {
+            return None;
+        }
+        let mut spec = PlanSpec::new(self.log_dirs().to_vec(), KafkaVersion::NEWEST_KNOWN, clock::now());
+        spec.reading = Reading::Structure;
+        let listing = start_plan(spec).ok()?.join().ok()?.plan;
+        Some(IndexCheck::continued(&RealStorage, &listing, state_dir, bytes, rate_limit))
+    }
 }
 
 /// Makes a pass at once and then in each `interval`, until `stop` is set. No failure of a pass ends it.
@@ -87,17 +102,22 @@ pub(crate) fn run_prescan(
     check_host(context)?;
     let mut broker = FollowedBroker::new(context, candidate)?;
     let state_dir = &context.state_dir()?.value;
-    let rate_limit = ReadRateLimiter::limited(Some(context.settings.live_read_rate.value)).until(Arc::clone(stop));
-    let mut scanner = Prescanner::new(state_dir, broker.log_dirs(), rate_limit, has_disk_errors)
+    let rate = context.settings.live_read_rate.value;
+    let rate_limit = || ReadRateLimiter::limited(Some(rate)).until(Arc::clone(stop));
+    let mut scanner = Prescanner::new(state_dir, broker.log_dirs(), rate_limit(), has_disk_errors)
         .map_err(|error| unusable_state(state_dir, &error))?;
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    let index_bytes = rate.saturating_mul(interval.as_secs()) / INDEX_CHECK_RATIO;
+    let mut indexes: Option<IndexCheck> = None;
     for number in 1_u64.. {
         let started = Instant::now();
-        let dirs = broker.list(context, number.is_multiple_of(PASSES_PER_REFRESH));
+        let refresh = number.is_multiple_of(PASSES_PER_REFRESH);
+        let dirs = broker.list(context, refresh);
         let Some(outcome) = scanner.pass(dirs, &broker.configs) else {
             break;
         };
-        release_free_memory();
+        let failures = outcome.failures.iter().map(|(dir, failure)| problem(context, dir, failure, state_dir));
+        let wrong_indexes = indexes.iter().flat_map(|it| &it.problems).filter_map(|it| index_problem(context, it));
         on_pass(PassReport {
             time: clock::now().rfc3339(),
             partitions: outcome.partitions,
@@ -105,8 +125,12 @@ pub(crate) fn run_prescan(
             unscanned_bytes: outcome.unscanned_bytes,
             duration_ms: millis(started.elapsed()),
             sync_ms: millis(outcome.sync_time),
-            problems: outcome.failures.iter().map(|(dir, failure)| problem(context, dir, failure, state_dir)).collect(),
+            problems: failures.chain(wrong_indexes).collect(),
         });
+        if refresh || indexes.as_ref().is_none_or(|it| it.unread_segments > 0) {
+            indexes = broker.check_txn_indexes(state_dir, index_bytes, &rate_limit());
+        }
+        release_free_memory();
         // A pass that outlasts the interval means a busy disk, which must not be synced without a pause.
         let pause = interval.saturating_sub(started.elapsed()).max(interval / 2);
         if sleep_unless_stopped(pause, stop) {
@@ -139,6 +163,16 @@ fn unusable_state(state_dir: &Path, error: &io::Error) -> OpError {
             .hint("Choose another with --state-dir DIR, on a volume that survives a reboot.")
     };
     refusal.code(ErrorCode::StateDirUnusable)
+}
+
+fn index_problem(context: &Context, wrong: &Problem) -> Option<PassProblem> {
+    let (name, file) = (wrong.partition.as_ref()?, wrong.finding.file.as_ref()?);
+    let text = format!(
+        "The transaction index {name}/{file} is missing or wrong, so read_committed consumers can get aborted records. \
+         Stop the broker, and follow the steps of: {}",
+        CommandLine::preflight().with(&location_options(context))
+    );
+    Some(PassProblem { dir: wrong.dir.as_ref()?.display().to_string(), reason: "transaction_index", text })
 }
 
 fn problem(context: &Context, log_dir: &Path, failure: &PassFailure, state_dir: &Path) -> PassProblem {

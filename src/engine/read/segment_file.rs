@@ -34,6 +34,8 @@ pub(in crate::engine) struct SegmentFile {
     unreadable: Vec<Range<u64>>,
     failure: Option<DiskError>,
     is_strict: bool,
+    /// The bytes that one read takes at least.
+    window: u64,
     /// The batches that need not be read again; `None` if none are remembered.
     valid: Option<ValidBatches>,
 }
@@ -52,6 +54,7 @@ impl SegmentFile {
             unreadable: Vec::new(),
             failure: None,
             is_strict: false,
+            window: WINDOW as u64,
             valid: None,
         })
     }
@@ -73,6 +76,12 @@ impl SegmentFile {
         self
     }
 
+    /// Makes the file read only the pages that are asked for, for a walk over the headers of large batches.
+    pub(in crate::engine) fn by_pages(mut self) -> Self {
+        self.window = PAGE;
+        self
+    }
+
     /// Fails if a read failed for another reason than a bad sector.
     pub(in crate::engine) fn check(&mut self) -> Result<(), DiskError> {
         self.failure.take().map_or(Ok(()), Err)
@@ -91,7 +100,7 @@ impl SegmentFile {
         } else {
             // Equal offsets within a page make the copy from the page cache faster.
             let start = wanted.start - wanted.start % PAGE;
-            (start, wanted.end.max(start + WINDOW as u64).min(self.len))
+            (start, wanted.end.max(start + self.window).min(self.len))
         };
         if self.buffer.len() < index(end - start) {
             self.buffer.resize(index(end - start), 0);

@@ -1,8 +1,8 @@
 //! Finds wrong transaction indexes of the segments that startup does not recover.
 //!
-//! Only the markers of a segment prove its index wrong, and a check cannot read all segments. It reads each segment
-//! whose index is empty or malformed, and a sample of the others. It reports what it has left out, because a segment
-//! without an index is normal, and only `verify` reads enough to tell that from a deleted one.
+//! A segment without an index is normal, and only its markers tell that from a deleted one. A check cannot read all
+//! segments. It walks the batch headers of as many as its budget allows, first where the other files point to an abort,
+//! and remembers the results. `prescan` walks the rest while the broker is running.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,29 +11,33 @@ use std::path::{Path, PathBuf};
 
 use super::dir_facts::read_whole;
 use super::segment_file::{SegmentFile, read_epochs};
-use crate::disk::{Storage, map_while_waiting};
+use crate::disk::{PAGE_BYTES, ReadRateLimiter, RealStorage, Storage, map_while_waiting};
 use crate::engine::segments::last_position_before;
+use crate::engine::store::scans::aborts::{AbortNote, AbortNotes, IndexVersion, Outcome};
 use crate::format::control_record::decode_end_txn_marker;
 use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, leading_offset, segment_file_name,
 };
-use crate::format::{producer_snapshot, txn_index};
-use crate::log::{Finding, FindingCode, SegmentSource as _, Severity, valid_at};
+use crate::format::record_batch::{HEADER_LEN, MAGIC};
+use crate::format::{offset_index, producer_snapshot, txn_index};
+use crate::log::{Finding, FindingCode, SegmentSource as _, Severity, header_at, valid_at};
 use crate::plan::preflight::{Problem, ProblemKind, not_checked};
 use crate::plan::salvage::Aborts;
-use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
+use crate::plan::{FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::terms::{CommandLine, Offset, Order, limits};
 
 /// How many segments of a broker have their ends read without a sign of damage.
 const MAX_SAMPLES: usize = 32;
 /// About this many bytes are read of each.
 const SAMPLE_BYTES: u64 = 256 << 10;
-/// The bytes that a check may read. The samples come first, and the rest is spent on whole segments.
+/// The bytes that a check may read.
 const BUDGET_BYTES: u64 = MAX_SAMPLES as u64 * SAMPLE_BYTES;
 /// Opening the files of a segment costs as much as reading this many bytes.
 const MIN_COST_BYTES: u64 = 64 << 10;
 /// A sample is left out if the offset index leads to no batch within this many bytes of the end.
 const MAX_SAMPLE_BYTES: u64 = 2 << 20;
+/// A walk waits for its rate limit after this many bytes.
+const PACED_BYTES: u64 = 1 << 20;
 
 /// Why the index of a segment may be wrong, the strongest reason first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,17 +60,6 @@ enum Extent {
     Whole,
 }
 
-/// What the comparison of an index with its segment has shown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Outcome {
-    Right,
-    Wrong,
-    /// The part that was read, if any, fits the index.
-    Incomplete,
-    /// The batches are damaged or unreadable.
-    Unreadable,
-}
-
 /// The result of checking the indexes that Kafka does not rebuild at startup.
 #[derive(Debug, Default)]
 pub(crate) struct IndexCheck {
@@ -75,14 +68,23 @@ pub(crate) struct IndexCheck {
     pub(crate) unread_segments: u64,
 }
 
+/// A flushed segment whose index may be wrong.
 struct Suspect<'a> {
     log_dir: &'a Path,
     log: &'a PartitionPlan,
     offsets: Range<Offset>,
-    len: u64,
+    segment: &'a FileStamp,
+    offset_index: Option<&'a FileStamp>,
+    txn_index: IndexVersion,
     suspicion: Suspicion,
     extent: Extent,
+    /// Whether the read ends if it costs far more than the estimate.
+    is_budgeted: bool,
+    note: AbortNote,
 }
+
+/// The notes of each log dir.
+type Memory<'a> = BTreeMap<&'a Path, AbortNotes>;
 
 /// Returns the finding for the transaction index of the segment at `base`.
 pub(in crate::engine) fn txn_index_finding(base: Offset) -> Finding {
@@ -99,21 +101,88 @@ pub(in crate::engine) fn txn_index_finding(base: Offset) -> Finding {
 pub(crate) fn check_txn_indexes(
     storage: &dyn Storage,
     scan: &RecoveryPlan,
+    state_dir: Option<&Path>,
     may_have_transactions: bool,
     applied: impl Iterator<Item = RecoveryPlan>,
 ) -> IndexCheck {
-    let logs = scan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)));
-    let logs: Vec<_> = logs.filter(|(_, log)| is_served_and_intact(log)).collect();
-    let suspects =
-        map_while_waiting(&logs, |&(log_dir, log)| suspects_of(storage, log_dir, log, may_have_transactions));
-    let mut suspects: Vec<_> = suspects.into_iter().flatten().collect();
+    let memory = load_memory(scan, state_dir);
+    let mut suspects = find_suspects(storage, scan, &memory, may_have_transactions);
     skip_recovered(storage, scan, applied, &mut suspects);
-    suspects.order_by_key(|it| it.suspicion);
-    let without_sign = suspects.split_off(suspects.partition_point(|it| it.suspicion < Suspicion::NoSign));
-    spend_budget(&mut suspects);
-    let outcomes = map_while_waiting(&suspects, |suspect| suspect.compare(storage));
+    let mut unknown: Vec<_> = suspects.iter_mut().filter(|it| it.suspicion < Suspicion::NoSign).collect();
+    unknown.retain(|it| !matches!(it.remembered(storage), Some(Outcome::Right | Outcome::Wrong)));
+    spend_budget(&mut unknown);
+    let unlimited = ReadRateLimiter::unlimited();
+    let outcomes = map_while_waiting(&suspects, |suspect| suspect.compare(storage, &unlimited));
+    save_memory(&memory, state_dir, &suspects, &outcomes);
+    conclude(&suspects, outcomes)
+}
 
-    let mut check = IndexCheck { problems: Vec::new(), unread_segments: without_sign.len() as u64 };
+impl IndexCheck {
+    /// Returns what earlier checks prove about the partitions of `listing`. It reads no batch.
+    pub(crate) fn remembered(storage: &dyn Storage, listing: &RecoveryPlan, state_dir: Option<&Path>) -> Self {
+        let mut memory = load_memory(listing, state_dir);
+        memory.retain(|_, notes| !notes.0.is_empty());
+        let logs = served_logs(listing).filter(|(log_dir, _)| memory.contains_key(log_dir));
+        let segments = logs.flat_map(|(log_dir, log)| flushed_segments(log_dir, log, &memory));
+        let wrong = segments.filter(|it| it.remembered(storage) == Some(Outcome::Wrong));
+        Self { problems: wrong.map(|it| it.wrong()).collect(), unread_segments: 0 }
+    }
+
+    /// Walks about `bytes` of what earlier checks have left, and at least one segment. The broker may be running.
+    /// Only partitions that show transactions are read and counted.
+    pub(crate) fn continued(
+        storage: &dyn Storage,
+        listing: &RecoveryPlan,
+        state_dir: &Path,
+        bytes: u64,
+        rate_limit: &ReadRateLimiter,
+    ) -> Self {
+        let memory = load_memory(listing, Some(state_dir));
+        let mut suspects = find_suspects(storage, listing, &memory, false);
+        let mut spent = 0;
+        for suspect in &mut suspects {
+            if spent <= bytes && suspect.remembered(storage).is_none() {
+                suspect.extent = Extent::Whole;
+                spent += suspect.cost(Extent::Whole);
+            }
+        }
+        let outcomes: Vec<_> = suspects.iter().map(|suspect| suspect.compare(storage, rate_limit)).collect();
+        save_memory(&memory, Some(state_dir), &suspects, &outcomes);
+        let with = |wanted| suspects.iter().zip(&outcomes).filter(move |(_, outcome)| **outcome == wanted);
+        Self {
+            problems: with(Outcome::Wrong).map(|(suspect, _)| suspect.wrong()).collect(),
+            unread_segments: with(Outcome::Incomplete).filter(|(it, _)| it.extent == Extent::Nothing).count() as u64,
+        }
+    }
+}
+
+fn load_memory<'a>(plan: &'a RecoveryPlan, state_dir: Option<&Path>) -> Memory<'a> {
+    let load = |dir: &'a LogDirPlan| Some((dir.path.as_path(), AbortNotes::load(state_dir?, &dir.path)));
+    plan.log_dirs.iter().filter(|dir| !dir.partitions.is_empty()).filter_map(load).collect()
+}
+
+/// Replaces the notes with those of `suspects`, and so forgets the segments that are gone.
+fn save_memory(before: &Memory<'_>, state_dir: Option<&Path>, suspects: &[Suspect<'_>], outcomes: &[Outcome]) {
+    let Some(state_dir) = state_dir else { return };
+    for (log_dir, old) in before {
+        let mut notes = AbortNotes::default();
+        for (suspect, &outcome) in suspects.iter().zip(outcomes).filter(|(it, _)| it.log_dir == *log_dir) {
+            let mut note = suspect.note;
+            if suspect.extent != Extent::Nothing && outcome != Outcome::Incomplete {
+                note.compared = Some((suspect.txn_index, outcome));
+            }
+            if note != AbortNote::default() {
+                notes.0.insert(suspect.key(), note);
+            }
+        }
+        if notes != *old {
+            notes.save(state_dir, log_dir);
+        }
+    }
+}
+
+fn conclude(suspects: &[Suspect<'_>], outcomes: Vec<Outcome>) -> IndexCheck {
+    let mut check = IndexCheck::default();
     let mut is_one_deleted = false;
     let mut in_doubt = BTreeSet::new();
     for (suspect, outcome) in suspects.iter().zip(outcomes) {
@@ -121,9 +190,9 @@ pub(crate) fn check_txn_indexes(
             Outcome::Right => {}
             Outcome::Wrong => {
                 is_one_deleted |= suspect.lacks_index();
-                check.problems.push(suspect.problem(&txn_index_finding(suspect.offsets.start)));
+                check.problems.push(suspect.wrong());
             }
-            Outcome::Unreadable if suspect.suspicion != Suspicion::Short => check.problems.push(suspect.unreadable()),
+            Outcome::Unreadable if suspect.suspicion < Suspicion::Short => check.problems.push(suspect.unreadable()),
             Outcome::Unreadable | Outcome::Incomplete => {
                 check.unread_segments += 1;
                 if suspect.lacks_index() {
@@ -140,22 +209,28 @@ pub(crate) fn check_txn_indexes(
 }
 
 /// Decides how much is read of each of the sorted `suspects`.
-fn spend_budget(suspects: &mut [Suspect<'_>]) {
+///
+/// Half of the budget goes to whole segments, whose results are remembered. The ends of the others come next, and the
+/// rest goes to whole segments again.
+fn spend_budget(suspects: &mut [&mut Suspect<'_>]) {
     let (malformed, others) =
         suspects.split_at_mut(suspects.partition_point(|it| it.suspicion == Suspicion::Malformed));
     for suspect in malformed {
         suspect.extent = Extent::Whole;
     }
-    let mut left = BUDGET_BYTES;
-    for suspect in others.iter_mut().take(MAX_SAMPLES) {
-        suspect.extent = Extent::End;
-        left -= suspect.cost(Extent::End);
-    }
-    for suspect in others {
-        let more = suspect.cost(Extent::Whole) - suspect.cost(suspect.extent);
-        if more <= left {
-            suspect.extent = Extent::Whole;
-            left -= more;
+    let mut spent = 0;
+    for (extent, budget, count) in [
+        (Extent::Whole, BUDGET_BYTES / 2, usize::MAX),
+        (Extent::End, BUDGET_BYTES, MAX_SAMPLES),
+        (Extent::Whole, BUDGET_BYTES, usize::MAX),
+    ] {
+        for suspect in others.iter_mut().filter(|it| it.extent != Extent::Whole).take(count) {
+            let total = spent - suspect.cost(suspect.extent) + suspect.cost(extent);
+            if total <= budget {
+                suspect.extent = extent;
+                suspect.is_budgeted = true;
+                spent = total;
+            }
         }
     }
 }
@@ -213,57 +288,88 @@ fn rebuilt_segments(dir: &LogDirPlan) -> BTreeSet<(&str, Offset)> {
     rebuilt
 }
 
-/// A salvage decides about the transactions of a damaged partition.
-fn is_served_and_intact(log: &PartitionPlan) -> bool {
-    matches!(DirName::parse(&log.dir_name), DirName::Normal(_))
-        && log.verdict.reaches_end()
-        && log.findings.iter().all(|it| it.damage.is_none())
+/// Returns the partitions with their log dirs. A salvage decides about the transactions of a damaged one.
+fn served_logs(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPlan)> {
+    let logs = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir.path.as_path(), log)));
+    logs.filter(|(_, log)| {
+        matches!(DirName::parse(&log.dir_name), DirName::Normal(_))
+            && (log.verdict.reaches_end() || matches!(log.verdict, Verdict::Skipped { .. }))
+            && log.findings.iter().all(|it| it.damage.is_none())
+    })
 }
 
-/// Returns the length of each file of one kind, by its offset.
-fn lengths(log: &PartitionPlan, kind: FileKind) -> BTreeMap<Offset, u64> {
+/// Returns the files of one kind, by their offsets.
+fn files_of(log: &PartitionPlan, kind: FileKind) -> BTreeMap<Offset, &FileStamp> {
     let files = log.stamps.iter().filter(|it| it.name.ends_with(kind.suffix()));
-    files.filter_map(|it| Some((leading_offset(&it.name)?, it.len))).collect()
+    files.filter_map(|it| Some((leading_offset(&it.name)?, it))).collect()
 }
 
-/// The scan has just read the small files that this reads, so they are cached.
-fn suspects_of<'a>(
-    storage: &dyn Storage,
-    log_dir: &'a Path,
-    log: &'a PartitionPlan,
-    may_have_transactions: bool,
-) -> Vec<Suspect<'a>> {
-    let indexes = lengths(log, FileKind::TxnIndex);
-    let has_sign = !indexes.is_empty() || has_transactional_producer(storage, log_dir, log) == Some(true);
-    if !has_sign && !may_have_transactions {
-        return Vec::new();
-    }
-    let index_len = |number: usize| indexes.get(&log.segments.get(number)?.base_offset).copied();
+/// Returns the segments that startup does not read, with their notes. It reads no file.
+fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, memory: &Memory<'_>) -> Vec<Suspect<'a>> {
+    let [files, offset_indexes, txn_indexes] =
+        [FileKind::Log, FileKind::Index, FileKind::TxnIndex].map(|kind| files_of(log, kind));
+    let txn_index_len = |number: usize| Some(txn_indexes.get(&log.segments.get(number)?.base_offset)?.len);
     let mut suspects = Vec::new();
     for (number, segment) in log.segments.iter().enumerate() {
+        let base = segment.base_offset;
         let end = log.segments.get(number + 1).map(|next| next.base_offset).or(log.log_end_offset);
+        let (Some(end), Some(&file)) = (end, files.get(&base)) else { continue };
         if segment.scanned || segment.bytes == 0 {
             continue;
         }
-        let offsets = segment.base_offset..end.unwrap_or(segment.base_offset);
-        let mut suspect =
-            Suspect { log_dir, log, offsets, len: segment.bytes, suspicion: Suspicion::Short, extent: Extent::Nothing };
-        if !has_sign {
-            suspect.suspicion = Suspicion::NoSign;
-        } else if index_len(number).is_none() {
-            let neighbor = number.checked_sub(1).and_then(index_len).max(index_len(number + 1));
-            suspect.suspicion = Suspicion::Missing(Reverse(neighbor.unwrap_or(0)));
-        } else if suspect.read_index(storage).is_some_and(|bytes| is_malformed(&bytes, &suspect.offsets)) {
-            suspect.suspicion = Suspicion::Malformed;
-        }
+        let txn_index = txn_indexes.get(&base).map(|it| (it.len, it.mtime_ns));
+        let neighbor = number.checked_sub(1).and_then(txn_index_len).max(txn_index_len(number + 1));
+        let mut suspect = Suspect {
+            log_dir,
+            log,
+            offsets: base..end,
+            segment: file,
+            offset_index: offset_indexes.get(&base).copied(),
+            txn_index,
+            suspicion: txn_index.map_or(Suspicion::Missing(Reverse(neighbor.unwrap_or(0))), |_| Suspicion::Short),
+            extent: Extent::Nothing,
+            is_budgeted: false,
+            note: AbortNote::default(),
+        };
+        suspect.note = memory.get(log_dir).and_then(|notes| notes.0.get(&suspect.key())).copied().unwrap_or_default();
         suspects.push(suspect);
     }
     suspects
 }
 
+/// Returns the suspects, the strongest suspicion first.
+fn find_suspects<'a>(
+    storage: &dyn Storage,
+    plan: &'a RecoveryPlan,
+    memory: &Memory<'_>,
+    may_have_transactions: bool,
+) -> Vec<Suspect<'a>> {
+    let logs: Vec<_> = served_logs(plan).collect();
+    let of_logs = map_while_waiting(&logs, |&(log_dir, log)| {
+        let mut suspects = flushed_segments(log_dir, log, memory);
+        let has_sign = !files_of(log, FileKind::TxnIndex).is_empty()
+            || suspects.iter().any(|it| it.note.last_abort.is_some())
+            || !suspects.is_empty() && has_transactional_producer(storage, log_dir, log) == Some(true);
+        if !has_sign && !may_have_transactions {
+            return Vec::new();
+        }
+        for suspect in &mut suspects {
+            if has_sign {
+                suspect.inspect_index(storage);
+            } else {
+                suspect.suspicion = Suspicion::NoSign;
+            }
+        }
+        suspects
+    });
+    let mut suspects: Vec<_> = of_logs.into_iter().flatten().collect();
+    suspects.order_by_key(|it| it.suspicion);
+    suspects
+}
+
 /// Checks whether a producer of the newest snapshot has ended a transaction.
 fn has_transactional_producer(storage: &dyn Storage, log_dir: &Path, log: &PartitionPlan) -> Option<bool> {
-    let (offset, len) = lengths(log, FileKind::Snapshot).pop_last()?;
+    let (offset, &FileStamp { len, .. }) = files_of(log, FileKind::Snapshot).pop_last()?;
     if len <= producer_snapshot::HEADER_LEN as u64 || len > SAMPLE_BYTES {
         return None;
     }
@@ -299,25 +405,85 @@ impl Suspect<'_> {
         matches!(self.suspicion, Suspicion::Missing(_))
     }
 
+    /// Returns the key of its note. It changes if the segment does, or if a recovery rebuilds its indexes.
+    fn key(&self) -> String {
+        let FileStamp { inode, len, mtime_ns, .. } = self.segment;
+        format!("{inode} {len} {mtime_ns} {}", self.offset_index.map_or(0, |it| it.mtime_ns))
+    }
+
+    /// Notes the last abort of an index that was not compared yet, or that the index is malformed.
+    fn inspect_index(&mut self, storage: &dyn Storage) {
+        let is_compared = self.note.compared == Some((self.txn_index, Outcome::Right));
+        if self.txn_index.is_none() || is_compared {
+            return;
+        }
+        let Some(bytes) = self.read_index(storage) else { return };
+        if is_malformed(&bytes, &self.offsets) {
+            self.suspicion = Suspicion::Malformed;
+        } else {
+            self.note.last_abort = txn_index::decode(&bytes).map(|it| it.last_offset).max();
+        }
+    }
+
+    /// Returns what its note proves. Kafka deletes an index only together with its segment.
+    fn remembered(&self, storage: &dyn Storage) -> Option<Outcome> {
+        let outcome = match self.note {
+            AbortNote { compared: Some((index, outcome)), .. } if index == self.txn_index => outcome,
+            AbortNote { last_abort: Some(abort), .. }
+                if self.txn_index.is_none() && abort >= self.log_start(storage) =>
+            {
+                Outcome::Wrong
+            }
+            _ => return None,
+        };
+        (outcome != Outcome::Wrong || self.is_as_listed()).then_some(outcome)
+    }
+
+    /// Checks that a running broker has not replaced or deleted the files, which it does one by one.
+    fn is_as_listed(&self) -> bool {
+        let txn_index = RealStorage.stat(&self.path(FileKind::TxnIndex)).ok().map(|it| (it.len, it.mtime_ns));
+        txn_index == self.txn_index
+            && RealStorage.stat(&self.path(FileKind::Log)).is_ok_and(|it| it.inode == self.segment.inode)
+    }
+
+    /// The cleaner drops the entries before the log start offset, which the leader epochs show first.
+    fn log_start(&self, storage: &dyn Storage) -> Offset {
+        let first_epoch = read_epochs(storage, &self.dir()).first().map(|it| it.start_offset);
+        first_epoch.max(self.log.log_start_offset).unwrap_or_default()
+    }
+
+    /// Estimates the bytes of a walk over the headers, if that skips most of the segment. Each batch that starts in
+    /// another page has an entry in the offset index.
+    fn header_bytes(&self) -> Option<u64> {
+        let entries = self.offset_index?.len / offset_index::ENTRY_LEN as u64;
+        let bytes = (entries + 1).saturating_mul(PAGE_BYTES);
+        (entries > 0 && bytes < self.segment.len / 2).then_some(bytes)
+    }
+
     /// Returns the bytes that reading `extent` takes from the budget.
     fn cost(&self, extent: Extent) -> u64 {
         match extent {
             Extent::Nothing => 0,
-            Extent::End => self.len.clamp(MIN_COST_BYTES, SAMPLE_BYTES),
-            Extent::Whole => self.len.max(MIN_COST_BYTES),
+            Extent::End => self.segment.len.clamp(MIN_COST_BYTES, SAMPLE_BYTES),
+            Extent::Whole => self.header_bytes().unwrap_or(self.segment.len).max(MIN_COST_BYTES),
         }
     }
 
-    fn compare(&self, storage: &dyn Storage) -> Outcome {
+    fn compare(&self, storage: &dyn Storage, rate_limit: &ReadRateLimiter) -> Outcome {
         let Some(start) = self.start(storage) else {
-            return Outcome::Incomplete;
+            return self.remembered(storage).unwrap_or(Outcome::Incomplete);
         };
-        match self.is_wrong(storage, start) {
-            Some(true) => Outcome::Wrong,
-            Some(false) if start == 0 => Outcome::Right,
-            Some(false) => Outcome::Incomplete,
-            None => Outcome::Unreadable,
+        match self.is_wrong(storage, start, rate_limit) {
+            Ok(false) if start == 0 => Outcome::Right,
+            Ok(false) => Outcome::Incomplete,
+            _ if !self.is_as_listed() => Outcome::Incomplete,
+            Ok(true) => Outcome::Wrong,
+            Err(outcome) => outcome,
         }
+    }
+
+    fn wrong(&self) -> Problem {
+        self.problem(&txn_index_finding(self.offsets.start))
     }
 
     fn problem(&self, finding: &Finding) -> Problem {
@@ -336,47 +502,66 @@ impl Suspect<'_> {
     }
 
     fn read_index(&self, storage: &dyn Storage) -> Option<Vec<u8>> {
-        if self.lacks_index() {
+        if self.txn_index.is_none() {
             return Some(Vec::new());
         }
         read_whole(storage, &self.path(FileKind::TxnIndex), limits::PRODUCER_SNAPSHOT.bytes()).ok()
     }
 
-    /// Compares the index with the markers. Returns `None` if the batches are unreadable or damaged.
-    fn is_wrong(&self, storage: &dyn Storage, start: u64) -> Option<bool> {
-        let (aborts, read) = self.read_aborts(storage, start)?;
-        // The cleaner drops the entries before the log start offset, which the leader epochs show first.
-        let first_epoch = read_epochs(storage, &self.dir()).first().map(|it| it.start_offset);
-        let log_start = first_epoch.max(self.log.log_start_offset).unwrap_or_default();
-        let compared = read.start.max(log_start)..read.end;
-        let bytes = self.read_index(storage)?;
+    /// Compares the index with the markers. The error is the outcome of a read that did not reach the end.
+    fn is_wrong(&self, storage: &dyn Storage, start: u64, rate_limit: &ReadRateLimiter) -> Result<bool, Outcome> {
+        let (aborts, read) = self.read_aborts(storage, start, rate_limit)?;
+        let compared = read.start.max(self.log_start(storage))..read.end;
+        let bytes = self.read_index(storage).ok_or(Outcome::Unreadable)?;
         let stored: Vec<_> = txn_index::decode(&bytes).filter(|it| compared.contains(&it.last_offset)).collect();
         let listed = stored.iter().map(|it| (it.last_offset, *it)).collect();
-        Some(aborts.entries(compared, &listed, &[]) != stored)
+        Ok(aborts.entries(compared, &listed, &[]) != stored)
     }
 
     /// Returns the aborted transactions in the part that is read, and the offsets of that part.
-    fn read_aborts(&self, storage: &dyn Storage, start: u64) -> Option<(Aborts, Range<Offset>)> {
-        let mut position = start;
-        let mut file = SegmentFile::open(storage, &self.path(FileKind::Log), self.len).ok()?.strict();
+    fn read_aborts(
+        &self,
+        storage: &dyn Storage,
+        start: u64,
+        rate_limit: &ReadRateLimiter,
+    ) -> Result<(Aborts, Range<Offset>), Outcome> {
+        let len = self.segment.len;
+        let file = SegmentFile::open(storage, &self.path(FileKind::Log), len).or(Err(Outcome::Unreadable))?.strict();
+        let header_bytes = self.header_bytes().filter(|_| self.extent == Extent::Whole);
+        let mut file = if header_bytes.is_some() { file.by_pages() } else { file };
         let mut aborts = Aborts::default();
-        let mut first = None;
-        let mut end = self.offsets.start;
-        while position < self.len {
-            let header = valid_at(&mut file, position, self.len)?;
-            if header.base_offset < end || header.next_offset() > self.offsets.end {
-                return None;
+        let (mut first, mut end) = (None, self.offsets.start);
+        let (mut position, mut bytes_read, mut bytes_paced) = (start, 0, 0);
+        while position < len {
+            let header = header_at(&mut file, position).ok_or(Outcome::Unreadable)?;
+            let skips_records = header_bytes.is_some() && !header.attributes.is_control();
+            let is_valid = if skips_records {
+                header.magic == MAGIC && (HEADER_LEN as u64..=len - position).contains(&header.size())
+            } else {
+                valid_at(&mut file, position, len).is_some()
+            };
+            if !is_valid || header.base_offset < end || header.next_offset() > self.offsets.end {
+                return Err(Outcome::Unreadable);
             }
             let mut marker = None;
             if header.attributes.is_control() && header.size() <= SAMPLE_BYTES {
-                marker = decode_end_txn_marker(file.read(position, header.size())).ok()?;
+                marker = decode_end_txn_marker(file.read(position, header.size())).or(Err(Outcome::Unreadable))?;
             }
             aborts.on_batch(&header, marker);
             first.get_or_insert(header.base_offset);
             end = header.next_offset();
             position += header.size();
+            bytes_read += if skips_records { header.size().min(PAGE_BYTES) } else { header.size() };
+            if bytes_read - bytes_paced >= PACED_BYTES {
+                rate_limit.acquire(bytes_read - std::mem::replace(&mut bytes_paced, bytes_read));
+            }
+            // The estimate rests on an index, which may lack entries.
+            let is_over_budget = self.is_budgeted && header_bytes.is_some_and(|estimate| bytes_read > 2 * estimate);
+            if is_over_budget || rate_limit.is_stopped() {
+                return Err(Outcome::Incomplete);
+            }
         }
-        Some((aborts, first?..end))
+        Ok((aborts, first.ok_or(Outcome::Unreadable)?..end))
     }
 
     /// Returns the position from which the segment is read, unless it is left out.
@@ -384,11 +569,12 @@ impl Suspect<'_> {
         if self.extent == Extent::Nothing {
             return None;
         }
-        if self.extent == Extent::Whole || self.len <= SAMPLE_BYTES {
+        if self.extent == Extent::Whole || self.segment.len <= SAMPLE_BYTES {
             return Some(0);
         }
         let index = storage.open(&self.path(FileKind::Index)).ok()?;
-        let start = last_position_before(index.as_ref(), index.opened_len().ok()?, self.len - SAMPLE_BYTES).ok()?.0;
-        (self.len - start <= MAX_SAMPLE_BYTES).then_some(start)
+        let start =
+            last_position_before(index.as_ref(), index.opened_len().ok()?, self.segment.len - SAMPLE_BYTES).ok()?.0;
+        (self.segment.len - start <= MAX_SAMPLE_BYTES).then_some(start)
     }
 }

@@ -96,9 +96,10 @@ impl Books<'_> {
         // Kafka creates this topic for the first transactional producer.
         let image = self.host.topics().image.as_ref();
         let has_transactions = image.is_none_or(|image| image.topic(transactions::STATE_TOPIC).is_some());
+        let (disk, state_dir) = (self.host.disk(), self.host.usable_state_dir(self.context));
         let of_transactions = match effort {
-            Effort::Full => check_txn_indexes(self.host.disk(), scan, has_transactions, self.applied_plans()),
-            Effort::Given => IndexCheck::default(),
+            Effort::Full => check_txn_indexes(disk, scan, state_dir, has_transactions, self.applied_plans()),
+            Effort::Given => IndexCheck::remembered(disk, scan, state_dir),
         };
         problems.extend(of_transactions.problems);
         // The scan has its own read errors, and repeats the warnings of an earlier verification.

@@ -10,13 +10,20 @@ use super::indexes::follow_to_the_start;
 
 const SPARSE: &str = "idle-1";
 const SEGMENTS: i64 = 3;
-/// The batches of a segment, without the two of its transaction. Each has about 100 KB.
+/// The size of a segment, in units of [`LARGE`] bytes.
 const SMALL: i64 = 8;
 const BEYOND_BUDGET: i64 = 90;
+const LARGE: usize = 100_000;
 
 /// Gives [`SPARSE`] flushed segments that each begin with an aborted transaction, and no transaction index for them.
 /// Returns the files and the bytes that are missing.
 fn without_indexes(broker: &Broker, batches: i64) -> Vec<(PathBuf, Vec<u8>)> {
+    // A walk over the headers of such small batches reads every page.
+    with_values(broker, batches * 25, LARGE / 25)
+}
+
+/// Works like [`without_indexes`], with `batches` of one value of `value_len` bytes.
+fn with_values(broker: &Broker, batches: i64, value_len: usize) -> Vec<(PathBuf, Vec<u8>)> {
     let timestamp = broker.read("now").parse().unwrap();
     let mut missing = Vec::new();
     let mut next = 0;
@@ -28,7 +35,7 @@ fn without_indexes(broker: &Broker, batches: i64) -> Vec<(PathBuf, Vec<u8>)> {
         for _ in 0..batches {
             let entry = [i32::try_from(next - base).unwrap(), i32::try_from(log.len()).unwrap()];
             index.extend(entry.map(i32::to_be_bytes).concat());
-            log.extend(BatchSpec { records: 1, timestamp, value_len: 100_000, ..BatchSpec::new(next) }.encode());
+            log.extend(BatchSpec { records: 1, timestamp, value_len, ..BatchSpec::new(next) }.encode());
             next += 1;
         }
         let newest = [&timestamp.to_be_bytes()[..], &2_i32.to_be_bytes()].concat();
@@ -73,6 +80,41 @@ fn small_segments_are_read_whole() {
     let missing = without_indexes(&broker, SMALL);
     follow_to_the_start(&broker, "an abort at the start of each segment");
     assert_restored(missing);
+}
+
+#[test]
+fn the_headers_of_large_batches_are_walked_within_the_budget() {
+    let broker = Broker::sole();
+    let missing = with_values(&broker, BEYOND_BUDGET, LARGE);
+    assert_eq!(broker.verdict()["verdict"], "start_with_care");
+    follow_to_the_start(&broker, "27 MB of large batches");
+    assert_restored(missing);
+}
+
+#[test]
+fn each_check_continues_where_the_last_one_has_stopped() {
+    let broker = Broker::sole();
+    // The budget is enough for one of these segments.
+    for (path, bytes) in without_indexes(&broker, 45) {
+        fs::write(path, bytes).unwrap();
+    }
+    let unread = [(); 4].map(|()| unread_segments(&broker, "preflight"));
+    assert!(unread[3] <= unread[0] - 2 && unread.is_sorted_by(|a, b| a >= b), "{unread:?}");
+}
+
+#[test]
+fn an_index_that_a_check_has_seen_is_missed_without_a_read() {
+    let broker = Broker::sole();
+    let files = without_indexes(&broker, BEYOND_BUDGET);
+    for (path, bytes) in &files {
+        fs::write(path, bytes).unwrap();
+    }
+    assert_eq!(broker.verdict()["verdict"], "safe_to_start");
+    fs::remove_file(&files[1].0).unwrap();
+    assert!(broker.run("status").out.contains("[index_corrupt]"));
+    assert_eq!(broker.verdict()["verdict"], "start_with_care");
+    follow_to_the_start(&broker, "an index that was there before");
+    assert_restored(files);
 }
 
 #[test]

@@ -342,6 +342,24 @@ fn a_corrupt_batch_is_reported_once_with_its_partition() {
 }
 
 #[test]
+fn a_missing_transaction_index_is_found_while_the_broker_runs() {
+    let tree = Tree::t4();
+    let batches = (2002..2992).step_by(10).map(|base| BatchSpec { value_len: 10, ..BatchSpec::new(base) }.encode());
+    let segment: Vec<u8> =
+        [test_support::fixture::aborted_transaction(2000)].into_iter().chain(batches).flatten().collect();
+    fs::write(tree.t0(2000, "log"), segment).unwrap();
+    // Only this index shows that the partition has transactions.
+    fs::write(tree.t0(3000, "txnindex"), [0; 34]).unwrap();
+    let _lock = test_support::lock::hold_lock_as_broker(&tree.path("d1"));
+    let mut service = Service::start(&tree, OFTEN);
+    let pass = service.pass_with(|pass| reason(pass).is_some());
+    assert_eq!(reason(&pass), Some("transaction_index"), "{pass}");
+    service.stop();
+    let findings = command(&tree, "preflight --log-dirs d1").kind("finding");
+    assert!(findings.iter().any(|it| it["file"] == "00000000000000002000.txnindex"), "{findings:?}");
+}
+
+#[test]
 fn a_write_in_progress_and_a_truncation_are_no_corruption() {
     let tree = Tree::t4();
     let file = File::options().write(true).open(tree.t0(3000, "log")).unwrap();

@@ -8,6 +8,7 @@
 //! Nothing is stored where krescue cannot prove that a file is unchanged: on NFS and FUSE, and before Linux 6.8 on
 //! Btrfs, ZFS and overlayfs. The manual and the messages call both kinds of record a saved scan.
 
+pub(in crate::engine) mod aborts;
 mod boots;
 mod folder;
 mod followed;

@@ -60,8 +60,8 @@ pub(super) fn stamp_name(log_dir: &Path) -> Option<String> {
 #[derive(Debug)]
 pub(crate) struct SavedFolders {
     saved: Vec<ScanFolder>,
-    /// The stored scans of the log dir's owner, if that is another user. They are never used, only corrected.
-    peers: Vec<ScanFolder>,
+    /// The folders of the log dir's owner, if that is another user. Their stored scans are never used, only corrected.
+    pub(super) peers: Vec<ScanFolder>,
     /// Whether a folder of `prescan` exists that cannot be opened or trusted.
     has_untrusted: bool,
 }
