@@ -39,10 +39,6 @@ Repairs for --decide:
   leave       Keep the damage, and make Kafka skip it at startup
 --decide rest=best gives each other partition the repair that loses the least.
 
---before-start also finishes an interrupted compaction, split or move, and keeps
-a backup if one fits. It succeeds if the broker is running, and waits for the
-volumes while the host boots.
-
 {hand-over}
 
 {plan}
@@ -78,7 +74,7 @@ pub(crate) struct RecoverArgs {
     /// For a salvage, copy the damaged batches from this copy of the partition or of the log dir
     #[arg(long, value_name = "DIR")]
     pub from: Option<PathBuf>,
-    /// For a service manager that starts Kafka next: choose the repairs that lose the least (see below)
+    /// For a service manager: finish interrupted jobs, choose the repairs that lose the least, and succeed if the broker is running
     #[arg(long)]
     pub before_start: bool,
     /// Only these topics or partitions, such as orders or orders-7

@@ -23,7 +23,7 @@ use crate::ops::preflight::split::half_splits;
 use crate::plan::loss::{Cause, LossEntry, RecordState};
 use crate::plan::preflight::{ProblemKind, StartupEffect};
 use crate::plan::salvage::choices::SalvageChoices;
-use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict, WayBack};
+use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict, WayBack};
 use crate::present::loss::decision;
 use crate::present::offline::compare::damaged;
 use crate::present::offline::has_work;
@@ -37,17 +37,19 @@ struct OpenPartition<'a> {
 }
 
 impl Advisor<'_> {
-    /// Returns the interrupted split or move. Any other change would keep it from being resumed.
+    /// Returns the interrupted split, move or truncation. Any other change would keep it from being resumed.
     ///
-    /// A job that deletes records is never resumed, because the operator may have stopped it on purpose.
+    /// A cleanup that deletes records is never resumed, because the operator may have stopped it on purpose.
     pub(crate) fn job_to_finish(&self) -> Option<StoredPlan> {
         let state_dir = &self.context.settings.state_dir.as_ref()?.value;
         let stored = StoredPlan::interrupted(state_dir, &self.host.log_dirs)?;
-        stored.half_applied(state_dir)?;
+        let has_begun = !stored.half_applied(state_dir)?.is_empty();
+        // Its first step tears a batch. A salvage would take that for damage, and keep the later segments after a gap.
+        let is_truncation = has_begun && stored.plan.act == PlanKind::Truncate;
         let is_move = stored.plan.way_back(&[]) == WayBack::MoveBack;
         let problems = half_splits(&self.context, self.host).unwrap_or_default();
         let is_split = problems.iter().any(|problem| problem.kind == ProblemKind::HalfSplit);
-        (is_move || is_split).then_some(stored)
+        (is_move || is_split || is_truncation).then_some(stored)
     }
 
     /// Returns the next step that comes before the scan: the end of a compaction, or a fix that keeps records.

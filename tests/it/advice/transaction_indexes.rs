@@ -137,7 +137,8 @@ fn a_partition_that_no_longer_shows_its_transactions_is_counted() {
     for (path, bytes) in &missing {
         fs::write(path, bytes).unwrap();
     }
-    let before = unread_segments(&broker, "preflight");
+    // A check that remembered the indexes would notice their loss.
+    let before = unread_segments(&broker, "preflight --read-only");
     for file in fs::read_dir(broker.partition(SPARSE)).unwrap() {
         let path = file.unwrap().path();
         if path.extension().is_some_and(|it| it == "txnindex") {

@@ -319,16 +319,19 @@ fn an_unattended_recovery_finishes_a_move() {
 }
 
 #[test]
-fn an_unattended_recovery_does_not_resume_a_truncation() {
+fn an_unattended_recovery_finishes_a_truncation() {
     let tree = Tree::t4();
     let now = Timestamp(1_700_000_400_000);
     let mut spec = PlanSpec::new(vec![tree.path("d1")], KafkaVersion::new(4, 4, 0), now);
     let targets = [(TopicPartition::new("t", 0), TruncationTarget::Offset(Offset(1000)))].into();
     spec.truncation = Some(TruncationSpec { targets });
     spec.replicas = Arc::new(move |_| Some(sole_replica_evidence(now)));
-    die_at(&tree.path(""), &stored(&tree.path("state"), spec).hash, tree.t0(3000, "log"));
-    with_state(&tree, &UNATTENDED);
-    assert_eq!(fs::read(tree.t0(2000, "log")).unwrap(), segment(2000));
+    let hash = stored(&tree.path("state"), spec).hash;
+    die_at(&tree.path(""), &hash, tree.t0(3000, "log"));
+    assert!(tree.t0(2000, "log").exists());
+    assert_eq!(with_state(&tree, &UNATTENDED).exits(0).kind("summary")[0]["plan"], hash);
+    assert!(!tree.t0(2000, "log").exists());
+    assert_eq!(fs::read(tree.t0(1000, "log")).unwrap(), [0_u8; 0]);
 }
 
 #[test]
