@@ -53,10 +53,16 @@ impl UnitCommands {
         }
     }
 
+    /// Checks whether the drop-in of [`Self::hold`] keeps `unit` from starting. Its dependencies still start.
+    pub(crate) fn has_drop_in(unit: &str) -> bool {
+        let [_, file] = drop_in(unit);
+        Path::new(&file).exists()
+    }
+
     /// Returns the programs, with their arguments, that undo whatever holds `unit` now and then start it.
     pub(crate) fn start(unit: &str) -> Vec<Vec<String>> {
         let [_, file] = drop_in(unit);
-        let has_drop_in = Path::new(&file).exists();
+        let has_drop_in = Self::has_drop_in(unit);
         let calls = [
             (is_masked(ADMIN_DIR, unit), vec!["systemctl", "unmask", unit]),
             (is_masked(RUNTIME_DIR, unit), vec!["systemctl", "unmask", "--runtime", unit]),

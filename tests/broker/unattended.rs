@@ -147,6 +147,21 @@ fn kafka_serves_every_record_that_a_repair_can_keep() {
 }
 
 #[test]
+fn a_broker_that_is_kept_down_is_not_recovered() {
+    let host = install("unattended-held");
+    host.run("systemctl start kafka");
+    host.wait_for_startup(1);
+    host.run(
+        r"set -e; echo KillSignal=SIGKILL >>/etc/systemd/system/kafka.service; systemctl daemon-reload; systemctl stop kafka
+        mkdir -p /run/systemd/system/kafka.service.d; cd /run/systemd/system/kafka.service.d
+        printf '[Unit]\nAssertPathExists=!/\n' >krescue.conf; systemctl daemon-reload",
+    );
+    host.run("! systemctl start kafka && systemctl is-failed krescue-recover");
+    host.run("journalctl -u krescue-recover | grep 'kept from starting'");
+    assert!(!host.home.join("data/.kafka_cleanshutdown").exists());
+}
+
+#[test]
 fn kafka_starts_after_a_hang_and_a_missing_program() {
     let host = install("unattended-faults");
     host.run("systemctl start kafka");

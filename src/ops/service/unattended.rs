@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use crate::disk::Volume;
 use crate::host::ports::is_dedicated_controller;
 use crate::host::{chosen_node, find_candidates, only_candidate, presence_of};
+use crate::observe::UnitCommands;
 use crate::ops::{Context, OpError};
 use crate::settings::{Source, Sourced};
 
@@ -38,6 +39,10 @@ pub(crate) fn await_stopped_broker(context: &Context) -> Result<bool, OpError> {
         !is_dedicated_controller(&node.broker) || context.settings.config.is_some() || chosen_node().is_some();
     if is_meant && presence_of(&node, log_dirs).is_running() {
         return Ok(false);
+    }
+    if let Some(unit) = node.unit.as_ref().filter(|unit| UnitCommands::has_drop_in(unit)) {
+        return Err(OpError::refused(format!("{unit} is kept from starting, so the repairs are left to its operator"))
+            .hint("Nothing was changed. To recover the broker now, leave out --before-start."));
     }
     // systemd orders no service after a volume that is mounted with `nofail`.
     let started = Instant::now();
