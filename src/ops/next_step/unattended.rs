@@ -10,8 +10,8 @@ use std::sync::Arc;
 use super::recovery::needs_decided_salvage;
 use super::repairs::{Candidate, partitions_of, wrong_index};
 use super::{Advisor, Step};
-use crate::engine::StoredPlan;
-use crate::log::{FindingCode, Severity};
+use crate::engine::{IndexCheck, StoredPlan};
+use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::OpError;
 use crate::ops::offline::account::{Books, Effort};
 use crate::ops::offline::gate::check_plan;
@@ -23,7 +23,7 @@ use crate::ops::preflight::split::half_splits;
 use crate::plan::loss::{Cause, LossEntry, RecordState};
 use crate::plan::preflight::{ProblemKind, StartupEffect};
 use crate::plan::salvage::choices::SalvageChoices;
-use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict, WayBack};
+use crate::plan::{OnLoss, PartitionPlan, PlanKind, Verdict, WayBack};
 use crate::present::loss::decision;
 use crate::present::offline::compare::damaged;
 use crate::present::offline::has_work;
@@ -79,10 +79,7 @@ impl Advisor<'_> {
         tried: &[Request],
     ) -> Result<Option<Step>, OpError> {
         let plan = planned.kept.plan();
-        let mut expired = planned.loss.of_cause(Cause::StartupRetention);
-        if expired.any(|entry| entry.state == RecordState::Valid)
-            && let Some(step) = self.index_repair(plan, tried)
-        {
+        if let Some(step) = self.index_repair(planned, tried) {
             return Ok(Some(step));
         }
         let is_refused = || has_work(plan) && check_plan(&self.context, self.host, plan, false).is_err();
@@ -119,12 +116,20 @@ impl Advisor<'_> {
         untried.find_map(|step| self.try_step(step, "", None).ok()?.step)
     }
 
-    /// Rebuilds the time indexes by which retention would delete records too early.
-    fn index_repair(&mut self, scan: &RecoveryPlan, tried: &[Request]) -> Option<Step> {
-        let inventory = Inventory::of(self.host, &self.host.startup());
-        let books = Books { context: &self.context, host: self.host, inventory };
-        let mut problems = books.account_of_start(scan, Effort::Full).1.problems;
-        problems.retain(|it| it.finding.code == FindingCode::IndexCorrupt && it.finding.severity >= Severity::Loss);
+    /// Rebuilds the transaction indexes that are known to be wrong, and the time indexes by which retention would delete
+    /// records too early.
+    fn index_repair(&mut self, planned: &Prepared, tried: &[Request]) -> Option<Step> {
+        let (context, host, scan) = (&self.context, self.host, planned.kept.plan());
+        let mut problems = IndexCheck::remembered(host.disk(), scan, host.usable_state_dir(context)).problems;
+        if planned.loss.of_cause(Cause::StartupRetention).any(|entry| entry.state == RecordState::Valid) {
+            let books = Books { context, host, inventory: Inventory::of(host, &host.startup()) };
+            let found = books.account_of_start(scan, Effort::Full).1.problems;
+            let deletes = |it: &Finding| it.code == FindingCode::IndexCorrupt && it.severity >= Severity::Loss;
+            problems.extend(found.into_iter().filter(|problem| deletes(&problem.finding)));
+        }
+        if problems.is_empty() {
+            return None;
+        }
         let wrong: BTreeSet<_> = problems.iter().filter_map(wrong_index).collect();
         let step = self.step(Request::RebuildIndexes(partitions_of(problems.iter()), wrong));
         self.first_applicable(vec![step], tried)

@@ -117,3 +117,14 @@ fn a_partition_that_kafka_would_replace_gets_its_topic_id_back() {
     broker.run(UNIT).exits(0);
     assert_eq!(fs::read(&file).unwrap(), right);
 }
+
+#[test]
+fn a_transaction_index_that_a_check_has_seen_is_rebuilt() {
+    let broker = Broker::sole();
+    let index = broker.file("transactions-0", 0, "txnindex");
+    let right = fs::read(&index).unwrap();
+    broker.verdict();
+    fs::remove_file(&index).unwrap();
+    broker.run(UNIT).exits(0);
+    assert_eq!(fs::read(&index).unwrap(), right);
+}
