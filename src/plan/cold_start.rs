@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::terms::{LeaderEpoch, Offset, Order, TopicPartition};
+use crate::terms::{LeaderEpoch, Offset, Order, TopicPartition, Uuid};
 
 /// The sort key for a log's recency: its last leader epoch, then its end offset.
 type LogAge = (LeaderEpoch, Offset);
@@ -23,6 +23,8 @@ type LogAge = (LeaderEpoch, Offset);
 pub(crate) struct ReplicaEnd {
     pub topic: String,
     pub partition: i32,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic_id: Option<Uuid>,
     pub dir: String,
     /// The epoch of its last leader; −1 if it knows none.
     pub leader_epoch: LeaderEpoch,
@@ -59,11 +61,36 @@ pub(crate) struct HostVote {
     pub log_epoch: LeaderEpoch,
     /// The end of its metadata log, exclusive.
     pub log_end_offset: Offset,
+    #[serde(default)]
+    pub is_controller: bool,
+    /// The number of partitions of each topic in its metadata log. `None` if krescue does not understand that log.
+    #[serde(default)]
+    pub topics: Option<BTreeMap<Uuid, usize>>,
+    /// The topics that its metadata log deletes after the newest snapshot.
+    #[serde(default)]
+    pub deleted_topics: BTreeSet<Uuid>,
 }
 
 impl HostVote {
     fn age(&self) -> LogAge {
         (self.log_epoch, self.log_end_offset)
+    }
+
+    /// Checks whether the log is known not to have the partition of `replica`.
+    fn lacks(&self, replica: &ReplicaEnd) -> bool {
+        let (Some(topics), Some(id)) = (&self.topics, replica.topic_id) else {
+            return self.log_end_offset == Offset::ZERO;
+        };
+        let count = topics.get(&id).copied().unwrap_or(0);
+        usize::try_from(replica.partition).is_ok_and(|number| number >= count)
+    }
+
+    /// Checks whether this log is a later state of `earlier`. A log that began again from nothing shares no topic.
+    fn continues(&self, earlier: &Self) -> bool {
+        let (Some(topics), Some(earlier_topics)) = (&self.topics, &earlier.topics) else {
+            return false;
+        };
+        self.age() > earlier.age() && earlier_topics.keys().any(|id| topics.contains_key(id))
     }
 }
 
@@ -127,6 +154,29 @@ pub(crate) struct QuorumOutlook {
     pub newest_end: Offset,
 }
 
+/// What gives the quorum a metadata log that has every partition. The JSON names are stable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum QuorumRepair {
+    /// A voter without a report may have such a log.
+    CompareVoters,
+    Copy,
+    Rebuild,
+}
+
+/// The partitions that the quorum would forget, because a voter that lacks them can be elected.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct MetadataGap {
+    pub partitions: Vec<String>,
+    /// The voters whose logs lack a partition, newest log first.
+    pub lacking_voters: Vec<i32>,
+    /// The voters without a report.
+    pub missing_voters: Vec<i32>,
+    /// The node with the newest of the logs that have every partition.
+    pub complete_on: Option<i32>,
+    pub repair: QuorumRepair,
+}
+
 /// One broker's entry in the startup order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct StartupSlot {
@@ -149,6 +199,8 @@ pub(crate) struct ColdStartPlan {
     pub partitions: Vec<NewestLog>,
     /// The quorum; `None` if no host has metadata.
     pub quorum: Option<QuorumOutlook>,
+    /// What must be repaired before any node starts.
+    pub metadata_gap: Option<MetadataGap>,
     /// The brokers in startup order.
     pub order: Vec<StartupSlot>,
 }
@@ -166,7 +218,72 @@ pub(crate) fn plan_cold_start(hosts: &[DownHost]) -> ColdStartPlan {
         held.iter().filter_map(|(partition, held)| newest(&hosts, partition, held)).collect();
     let quorum = quorum(&hosts);
     let order = order(&hosts, &partitions, quorum.as_ref());
-    ColdStartPlan { partitions, quorum, order }
+    let metadata_gap = metadata_gap(&hosts, quorum.as_ref());
+    ColdStartPlan { partitions, quorum, metadata_gap, order }
+}
+
+/// Compares the partition dirs of all hosts with each metadata log that can win an election.
+///
+/// A broker creates a directory only for a committed record, and Raft elects only a log that has all those. So a
+/// difference shows that voters have lost records, and never that one of them lags.
+fn metadata_gap(hosts: &BTreeMap<i32, &DownHost>, quorum: Option<&QuorumOutlook>) -> Option<MetadataGap> {
+    let mut logs: Vec<(i32, &HostVote)> =
+        hosts.iter().filter_map(|(id, host)| Some((*id, host.vote.as_ref()?))).collect();
+    logs.order_by_key(|(id, log)| (std::cmp::Reverse(log.age()), *id));
+    let voters: Vec<i32> = match quorum {
+        Some(quorum) => quorum.voters.clone(),
+        // The lost logs of a dynamic quorum were the only list of its voters.
+        None => logs.iter().filter(|(_, log)| log.is_controller).map(|(id, _)| *id).collect(),
+    };
+    let deleted: BTreeSet<Uuid> = logs.iter().flat_map(|(_, log)| &log.deleted_topics).copied().collect();
+    let unknown = |log: &HostVote| unknown_partitions(hosts, log, &deleted);
+
+    let present: Vec<(i32, &HostVote)> = logs.iter().filter(|(id, _)| voters.contains(id)).copied().collect();
+    let (_, newest) = present.first()?;
+    // A candidate needs the votes of half of the voters besides its own, and gets them only from logs that are no newer.
+    let electable = present.len().saturating_sub(voters.len() / 2).max(1);
+    let partitions: BTreeSet<_> = present.iter().take(electable).flat_map(|(_, log)| unknown(log)).collect();
+    if partitions.is_empty() {
+        return None;
+    }
+    let complete = logs.iter().find(|(_, log)| unknown(log).is_empty());
+    let missing_voters: Vec<i32> =
+        voters.into_iter().filter(|voter| !present.iter().any(|(id, _)| id == voter)).collect();
+    let repair = if !missing_voters.is_empty() {
+        QuorumRepair::CompareVoters
+    } else if complete.is_some_and(|(_, log)| log.age() >= newest.age()) {
+        QuorumRepair::Copy
+    } else {
+        QuorumRepair::Rebuild
+    };
+    Some(MetadataGap {
+        partitions: partitions.iter().map(ToString::to_string).collect(),
+        lacking_voters: present.iter().filter(|(_, log)| !unknown(log).is_empty()).map(|(id, _)| *id).collect(),
+        missing_voters,
+        complete_on: complete.map(|(id, _)| *id),
+        repair,
+    })
+}
+
+/// Returns the partitions on `hosts` that `log` lacks, although their topics were not deleted.
+fn unknown_partitions(
+    hosts: &BTreeMap<i32, &DownHost>,
+    log: &HostVote,
+    deleted: &BTreeSet<Uuid>,
+) -> BTreeSet<TopicPartition> {
+    let mut unknown = BTreeSet::new();
+    for host in hosts.values() {
+        // A snapshot names no deletion. It shows as a partition that an earlier state of the log still has.
+        let earlier = host.vote.as_ref().filter(|own| log.continues(own));
+        for replica in host.ends.iter().filter(|replica| log.lacks(replica)) {
+            let is_deleted = replica.topic_id.is_some_and(|id| deleted.contains(&id))
+                || earlier.is_some_and(|own| !own.lacks(replica));
+            if !is_deleted {
+                unknown.insert(replica.key());
+            }
+        }
+    }
+    unknown
 }
 
 fn newest(
@@ -301,6 +418,7 @@ mod tests {
         ReplicaEnd {
             topic: "orders".to_owned(),
             partition,
+            topic_id: None,
             dir: "/d1".to_owned(),
             leader_epoch: LeaderEpoch(epoch),
             log_end_offset: Offset(end),
@@ -321,6 +439,9 @@ mod tests {
                 quorum_epoch: LeaderEpoch(6),
                 log_epoch: LeaderEpoch(6),
                 log_end_offset: Offset(log_end),
+                is_controller: true,
+                topics: None,
+                deleted_topics: BTreeSet::new(),
             }),
         }
     }

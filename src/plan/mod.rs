@@ -57,7 +57,8 @@ pub(crate) use admin::{
 };
 pub(crate) use backup::{BackupFit, Headroom, SpaceLimit, WayBack};
 pub(crate) use cold_start::{
-    ColdStartPlan, DownHost, HostVote, NewestLog, QuorumOutlook, ReplicaEnd, StartupSlot, plan_cold_start,
+    ColdStartPlan, DownHost, HostVote, MetadataGap, NewestLog, QuorumOutlook, QuorumRepair, ReplicaEnd, StartupSlot,
+    plan_cold_start,
 };
 pub(crate) use content::{Content, hex, sha256};
 pub(crate) use follower::{

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use super::{ColdStartPlan, DownHost};
+use super::{ColdStartPlan, DownHost, MetadataGap};
 use crate::terms::KafkaVersion;
 
 /// The first release whose controller fences every broker by itself after a restart.
@@ -21,6 +21,8 @@ pub(crate) enum StartMethod {
     HoldBack,
     /// Any broker may lead, because starting the controllers starts brokers too, or because the release is unknown.
     Refill,
+    /// No node may start before the metadata log is repaired.
+    RepairMetadata,
 }
 
 /// A partition dir that must be replaced with the newest replica's before any broker starts.
@@ -38,11 +40,16 @@ pub(crate) struct Refill {
 pub(crate) struct StartSteps {
     pub(crate) method: StartMethod,
     pub(crate) refills: Vec<Refill>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) metadata: Option<MetadataGap>,
 }
 
 impl StartSteps {
     /// `release` is the newest one that a host reports.
     pub(crate) fn of(hosts: &[DownHost], plan: &ColdStartPlan, release: Option<KafkaVersion>) -> Self {
+        if let Some(gap) = &plan.metadata_gap {
+            return Self { method: StartMethod::RepairMetadata, refills: Vec::new(), metadata: Some(gap.clone()) };
+        }
         let voters = plan.quorum.as_ref().map(|it| &it.voters);
         let is_combined = |it: &DownHost| !it.ends.is_empty() && voters.is_some_and(|all| all.contains(&it.node_id));
         let mut lagging = plan.partitions.iter().flat_map(|it| &it.behind);
@@ -71,7 +78,7 @@ impl StartSteps {
             let first = short.clone().chain(newest.newest_on.iter().copied()).min_by_key(|id| place(*id));
             let short = short.filter(|id| match method {
                 StartMethod::Order => Some(*id) == first,
-                StartMethod::HoldBack => false,
+                StartMethod::HoldBack | StartMethod::RepairMetadata => false,
                 StartMethod::Refill => true,
             });
             refills.extend(short.filter_map(|broker| {
@@ -80,6 +87,6 @@ impl StartSteps {
                 Some(Refill { broker, host, dir, from_broker, from_host, from_dir })
             }));
         }
-        Self { method, refills }
+        Self { method, refills, metadata: None }
     }
 }

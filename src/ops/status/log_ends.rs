@@ -1,11 +1,12 @@
 //! Reads what `status --merge` compares between stopped brokers: where each partition ends, and the node's quorum
 //! state.
 
-use crate::cluster::PartitionImage;
+use crate::cluster::{MetadataImage, PartitionImage};
 use crate::engine::read_follower_logs;
 use crate::format::quorum_state::QuorumState;
 use crate::host::Host;
-use crate::plan::preflight::{SmallFile, StartupFacts};
+use crate::host::ports::has_role;
+use crate::plan::preflight::{DirState, PartitionFacts, SmallFile, StartupFacts};
 use crate::plan::{HostVote, ReplicaEnd};
 use crate::terms::LeaderEpoch;
 
@@ -22,6 +23,7 @@ pub(super) fn ends(host: &Host, facts: &StartupFacts) -> Option<Vec<ReplicaEnd>>
         elr: image.and_then(|image| image.partition(&partition)).map_or_default(eligible),
         topic: partition.topic,
         partition: partition.partition,
+        topic_id: held.topic_id,
         dir: held.log_dir.display().to_string(),
         leader_epoch: held.log.epochs.latest().unwrap_or(LeaderEpoch(-1)),
         log_end_offset: held.log.log_end,
@@ -35,13 +37,19 @@ fn eligible(partition: &PartitionImage) -> Vec<i32> {
     if partition.isr.is_empty() { partition.leader_candidates().to_vec() } else { partition.elr.to_vec() }
 }
 
-/// Returns the node's state in the controller quorum. Returns `None` unless the broker is stopped and has a metadata
-/// log.
+/// Returns the node's state in the controller quorum. Returns `None` unless the node is stopped, and its metadata
+/// log is readable or lost.
 pub(super) fn vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
     if !host.presence.is_down() {
         return None;
     }
-    let image = facts.image.as_ref()?;
+    let inspection = host.topics().inspected.as_ref().and_then(|log| log.result.as_ref().ok());
+    let replayed = inspection.map(|log| &log.replayed);
+    let empty = is_log_lost(facts).then(MetadataImage::default);
+    // Kafka loads less of a damaged log than krescue can read.
+    let image = replayed.and_then(|it| it.image.as_ref()).or(facts.image.as_deref()).or(empty.as_ref())?;
+    let is_understood = replayed.is_none_or(|it| !it.has_unknown_records());
+    let topics = image.topics().map(|(_, topic)| (topic.topic_id, topic.partitions.numbered().len()));
     let mut states = facts.dirs.iter().filter_map(|dir| match &dir.quorum_state {
         SmallFile::Bytes(bytes) => QuorumState::parse(bytes).ok(),
         _ => None,
@@ -69,5 +77,17 @@ pub(super) fn vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
         quorum_epoch: state.map_or(LeaderEpoch(-1), |state| state.leader_epoch),
         log_epoch: image.epoch,
         log_end_offset: image.next_offset,
+        is_controller: has_role(&host.candidate.broker, "controller"),
+        topics: is_understood.then(|| topics.collect()),
+        deleted_topics: replayed.iter().flat_map(|it| it.deleted_topics.keys().copied()).collect(),
     })
+}
+
+fn is_log_lost(facts: &StartupFacts) -> bool {
+    let Some(home) = facts.dirs.iter().find(|dir| Some(&dir.path) == facts.config.metadata_dir.as_ref()) else {
+        return false;
+    };
+    facts.config.is_kraft()
+        && home.state == DirState::Listed
+        && !home.partitions.iter().any(PartitionFacts::is_metadata_log)
 }

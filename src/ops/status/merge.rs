@@ -40,13 +40,15 @@ pub(crate) enum ColdStart {
 }
 
 impl ColdStart {
-    /// Checks whether the replicas differ or were not compared, or the quorum cannot form.
+    /// Checks whether the replicas differ or were not compared, or the quorum cannot form or has lost partitions.
     pub(crate) fn needs_attention(&self) -> bool {
         let Self::Compared(cluster, _) = self else {
             return true;
         };
         let quorum = cluster.quorum.as_ref();
-        differing(cluster).next().is_some() || quorum.is_some_and(|it| it.can_form == Some(false))
+        differing(cluster).next().is_some()
+            || cluster.metadata_gap.is_some()
+            || quorum.is_some_and(|it| it.can_form == Some(false))
     }
 }
 

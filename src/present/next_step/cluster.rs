@@ -24,10 +24,10 @@ pub(super) fn text(step: &ClusterStep, options: &GlobalOptions) -> String {
             CommandLine::status().merge(Placeholder::Omitted)
         ),
         ClusterStep::StartVoters => format!(
-            "Start the other voters first. This one has lost metadata records, and could help elect a leader that lacks \
-             them. If another voter has lost records too, stop all voters, and give each of those a copy of the newest \
-             log: {}",
-            CommandLine::metadata_repair().from(Placeholder::Dir).with(options)
+            "Start the other voters first, but only those whose own check allows it. This one has lost metadata records, \
+             and could help elect a leader that lacks them. If another voter has lost records too, keep all nodes stopped, \
+             and compare all hosts, which names the copy or the rebuild that they need: {}",
+            CommandLine::status().merge(Placeholder::Omitted)
         ),
         ClusterStep::Quorum(task) => controller::task_text(task, options),
         ClusterStep::AwaitLeader { brokers, partitions, give_up } => format!(

@@ -1,12 +1,13 @@
 //! Describes how to start a cluster whose brokers are all stopped: the newest replicas, the quorum and the startup order.
 
+use crate::format::quantity::short_list;
 use crate::plan::refill::{Refill, StartMethod};
-use crate::plan::{ColdStartPlan, NewestLog, QuorumOutlook, StartupSlot};
+use crate::plan::{ColdStartPlan, MetadataGap, NewestLog, QuorumOutlook, QuorumRepair, StartupSlot};
 use crate::present::metadata_check::ids_text;
 use crate::present::text::{count, offset, plural};
-use crate::terms::{CommandLine, shell};
+use crate::terms::{CommandLine, Placeholder, shell};
 
-/// How many of the partitions that a broker endangers are named.
+/// How many endangered partitions are named.
 const MAX_NAMED: usize = 3;
 
 /// Returns the partitions whose replicas do not all end at the same point.
@@ -14,8 +15,16 @@ pub(crate) fn differing(cluster: &ColdStartPlan) -> impl Iterator<Item = &Newest
     cluster.partitions.iter().filter(|it| !it.behind.is_empty())
 }
 
-/// Counts the partitions in which the replicas of the stopped brokers differ.
+/// Names the partitions that the quorum has lost, or else counts those in which the replicas differ.
 pub(crate) fn headline(cluster: &ColdStartPlan) -> String {
+    if let Some(gap) = &cluster.metadata_gap {
+        return format!(
+            "DO NOT START: the controllers can elect a leader whose metadata log lacks {}: {}. The brokers would rename \
+             those directories to -stray.",
+            plural(gap.partitions.len() as u64, "partition", "partitions"),
+            short_list(&gap.partitions, MAX_NAMED)
+        );
+    }
     let brokers = count(cluster.order.len() as u64);
     let all = plural(cluster.partitions.len() as u64, "partition", "partitions");
     match differing(cluster).count() as u64 {
@@ -89,6 +98,40 @@ pub(crate) fn quorum_lines(quorum: &QuorumOutlook) -> Vec<String> {
     lines
 }
 
+/// Returns the step that gives the quorum its partitions back.
+pub(crate) fn repair_text(gap: &MetadataGap) -> String {
+    let rebuild = CommandLine::metadata_rebuild().facts(Placeholder::Files);
+    let export = format!("Run {} > FILE on every node", CommandLine::metadata_export());
+    let newest_voter = gap.lacking_voters.first().copied().unwrap_or_default();
+    let copy = |node: i32| {
+        format!("Copy __cluster_metadata-0 and the meta.properties beside it from node {node} into a folder DIR")
+    };
+    let step = match (gap.repair, gap.complete_on) {
+        (QuorumRepair::CompareVoters, _) => format!(
+            "Merge again with the status of the missing voters ({}), which may have the whole log. If they are lost for good: \
+             {export}, and then on node {newest_voter}: {}",
+            ids_text(&gap.missing_voters),
+            rebuild.allow_missing()
+        ),
+        (QuorumRepair::Copy, Some(source)) => format!(
+            "{} on each voter that lacks partitions ({}). {export}, and then on each of those voters: {}",
+            copy(source),
+            ids_text(&gap.lacking_voters),
+            CommandLine::metadata_repair().from(Placeholder::Dir).facts(Placeholder::Files)
+        ),
+        (_, Some(source)) => format!(
+            "{} on node {newest_voter}. {export}, and then on node {newest_voter}: {}",
+            copy(source),
+            rebuild.from(Placeholder::Dir)
+        ),
+        (_, None) => format!("No node has the whole log. {export}, and then on node {newest_voter}: {rebuild}"),
+    };
+    format!(
+        "Keep all nodes stopped. If those topics were deleted on purpose, move their directories out of the log dirs, and \
+         merge again. Otherwise, repair the metadata log. {step}"
+    )
+}
+
 /// What comes before the copies of a cold start.
 pub(crate) fn refill_first() -> String {
     format!(
@@ -109,6 +152,7 @@ pub(crate) fn refill_command(refill: &Refill) -> String {
 pub(crate) fn start_text(method: StartMethod) -> String {
     match method {
         StartMethod::Order => "Start the brokers in this order, and wait until each is up:".to_owned(),
+        StartMethod::RepairMetadata => "Repair the metadata log before you start the brokers:".to_owned(),
         StartMethod::Refill => format!("Run {} on each host, and start the brokers:", CommandLine::preflight()),
         StartMethod::HoldBack => {
             format!(

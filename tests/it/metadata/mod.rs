@@ -1,6 +1,7 @@
 //! The metadata log of real nodes, and its repair. `tests/broker/metadata_repair/` starts Kafka on the results.
 
 mod backups;
+mod cold_start;
 mod copies;
 mod image;
 mod inputs;

@@ -51,7 +51,7 @@ fn write_json(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
         if let ColdStart::Compared(cluster, steps) = compared {
             let partitions = cluster.partitions.iter().map(ColdStartLine::NewestLog);
             let quorum = cluster.quorum.iter().map(ColdStartLine::QuorumOutlook);
-            let order = cluster.order.iter().map(ColdStartLine::BootPlace);
+            let order = cluster.order.iter().filter(|_| steps.metadata.is_none()).map(ColdStartLine::BootPlace);
             for line in partitions.chain(quorum).chain([ColdStartLine::ColdStart(steps)]).chain(order) {
                 write_json_line(out, &line)?;
             }
@@ -71,7 +71,7 @@ fn write_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
     }
     for compared in &merged.cold_starts {
         let text = match compared {
-            ColdStart::Compared(cluster, _) => cold_start::headline(cluster),
+            ColdStart::Compared(cluster, _) => printable(&cold_start::headline(cluster)),
             ColdStart::DuplicateId { cluster_id, broker } => {
                 cold_start::duplicate_id_text(cluster_id.as_deref(), *broker)
             }
@@ -132,6 +132,10 @@ fn write_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn Write)
         for line in cold_start::quorum_lines(quorum) {
             output::paragraph(out, 2, printable(&line))?;
         }
+    }
+    if let Some(gap) = &steps.metadata {
+        writeln!(out)?;
+        return output::next(out, cold_start::repair_text(gap));
     }
     if !steps.refills.is_empty() {
         writeln!(out)?;
