@@ -77,6 +77,10 @@ impl Connector {
         self.security.broker_login.as_deref()
     }
 
+    pub(crate) fn uses_kerberos(&self) -> bool {
+        matches!(self.security.sasl, Some(Authenticator::Kerberos(_)))
+    }
+
     /// Checks whether a login gives the other side a password or a token that it could use itself.
     pub(crate) fn reveals_secret(&self) -> bool {
         match &self.security.sasl {

@@ -143,6 +143,12 @@ impl State {
         self.access.keys().filter(|(of, _)| *of == kind).count() as u64
     }
 
+    /// Checks whether an ACL is in effect that differs from the record `value` at most in its id.
+    pub(crate) fn has_acl(&self, value: &[u8]) -> bool {
+        let mut acls = self.access.iter().filter(|((kind, _), _)| *kind == AccessKind::Acl);
+        acls.any(|(_, known)| known.get(encode::ACL_ID_END..) == value.get(encode::ACL_ID_END..))
+    }
+
     /// Returns the migration state, the quotas, what grants access, and the configs of anything but topics whose key
     /// `is_kept`.
     pub(crate) fn settings<'a>(&'a self, is_kept: impl Fn(&str) -> bool + 'a) -> impl Iterator<Item = Vec<u8>> + 'a {

@@ -8,6 +8,8 @@
 //!
 //! Batches are uncompressed, have no producer, and count their offsets from 0.
 
+use ring::digest::{SHA256, digest};
+
 use super::{PartitionRecord, Transition, Voter};
 use crate::format::control_record::ControlType;
 use crate::format::cursor::put_unsigned_varint;
@@ -154,6 +156,46 @@ pub(crate) fn fencing(broker: i32, epoch: i64, is_fenced: bool) -> Vec<u8> {
     let change: i8 = if is_fenced { 1 } else { -1 };
     let fields = Fields::record(17, 0).bytes(&broker.to_be_bytes()).bytes(&epoch.to_be_bytes());
     fields.bytes(&ONE_BYTE_WITH_TAG_0).bytes(&change.to_be_bytes()).0
+}
+
+/// The kinds of resources of an ACL, with Kafka's numbers.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum AclResource {
+    Topic = 2,
+    Group = 3,
+    Cluster = 4,
+    TransactionalId = 5,
+    DelegationToken = 6,
+    User = 7,
+}
+
+/// The permission and the operation of an ACL.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum AclRule {
+    DenyAll,
+    AllowCreate,
+    AllowDescribe,
+    AllowClusterAction,
+}
+
+/// The bytes of an `AccessControlEntryRecord` up to the end of its id.
+pub(crate) const ACL_ID_END: usize = 3 + 16;
+
+/// Returns an `AccessControlEntryRecord` for a literal name and any host. Its id is a hash of the other fields.
+pub(crate) fn acl(resource: AclResource, name: &str, principal: &str, rule: AclRule) -> Vec<u8> {
+    const LITERAL: u8 = 3;
+    const DENY: u8 = 2;
+    const ALLOW: u8 = 3;
+    let operation_and_permission = match rule {
+        AclRule::DenyAll => [2, DENY],
+        AclRule::AllowCreate => [5, ALLOW],
+        AclRule::AllowDescribe => [8, ALLOW],
+        AclRule::AllowClusterAction => [9, ALLOW],
+    };
+    let pattern = Fields(vec![resource as u8]).text(name).bytes(&[LITERAL]);
+    let entry = pattern.text(principal).text("*").bytes(&operation_and_permission).end();
+    let id = digest(&SHA256, &entry);
+    Fields::record(18, 0).bytes(id.as_ref().get(..16).unwrap_or_default()).bytes(&entry).0
 }
 
 /// Returns a `ProducerIdsRecord` that belongs to no broker, as Kafka writes it into a snapshot.

@@ -2,6 +2,7 @@
 
 use crate::disk::RealStorage;
 use crate::engine::read_replica_ends;
+use crate::host::connection::Login;
 use crate::host::metadata::{read_node, unreadable};
 use crate::host::{Host, HostAccess, SearchResult, only_candidate};
 use crate::ops::offline::gate::check_stopped;
@@ -9,6 +10,8 @@ use crate::ops::offline::{find_plan, resume_command, undo_command};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{GUARD_FILE, LocalNode, NodeFacts};
 use crate::plan::preflight::{LockFacts, METADATA_LOG_DIR};
+use crate::settings::broker_login::{PeerListener, Peers};
+use crate::settings::broker_login_ban;
 use crate::settings::input::read_input;
 use crate::terms::CommandLine;
 
@@ -68,7 +71,37 @@ pub(super) fn read_facts(context: &Context, host: &Host, node: &mut LocalNode) -
     node.check_partitions_known()?;
     let stored = host.scan_store(context, &host.spec(context));
     read_replica_ends(&RealStorage, stored.as_ref(), node).map_err(|error| unreadable(&error))?;
+    let is_broker = node.list("process.roles").any(|role| role == "broker");
+    let peers = [Peers::Controllers].into_iter().chain(is_broker.then_some(Peers::Brokers));
+    node.principals = Some(peers.map(|peers| principal(context, host, node, peers)).collect());
     Ok(node.facts(&context.host))
+}
+
+/// Returns the principal with which the node connects to its `peers`, if its settings show that.
+fn principal(context: &Context, host: &Host, node: &LocalNode, peers: Peers) -> Option<String> {
+    const ANONYMOUS: &str = "ANONYMOUS";
+    let has_setting = |end: &str| node.properties.keys().any(|key| key.ends_with(end));
+    if has_setting("principal.builder.class") {
+        return None;
+    }
+    let listener = PeerListener::of(&host.candidate.broker, peers);
+    if listener.is_plaintext() {
+        return Some(format!("User:{ANONYMOUS}"));
+    }
+    let mechanism = node.property(match peers {
+        Peers::Brokers => "sasl.mechanism.inter.broker.protocol",
+        Peers::Controllers => "sasl.mechanism.controller.protocol",
+    });
+    // A rule or a token decides the name, and not the login.
+    let is_mapped = has_setting("ssl.principal.mapping.rules") || mechanism == Some("OAUTHBEARER");
+    let is_needed = node.property("authorizer.class.name").is_some();
+    if is_mapped || !is_needed || broker_login_ban().is_some() {
+        return None;
+    }
+    let connector = Login::Broker(&host.candidate, listener).connector(context).ok()?;
+    let name = connector.broker_login().unwrap_or(ANONYMOUS);
+    // Kafka shortens a Kerberos name by rules too.
+    (!connector.uses_kerberos()).then(|| format!("User:{name}"))
 }
 
 /// Returns the facts of the stopped node, for a repair on another host.

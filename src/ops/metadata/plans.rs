@@ -1,7 +1,7 @@
 //! Makes the plans of `metadata repair`, `metadata rebuild` and `metadata quorum`.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::backup::read_backup;
 use super::inputs::{check_topic_configs, read_copy, read_other_facts};
@@ -25,6 +25,9 @@ use crate::plan::preflight::{FixInputs, LogRemedy, Role};
 use crate::plan::{PlanKind, RecoveryPlan};
 use crate::terms::{CommandLine, Placeholder};
 
+/// The value of `--backup` that keeps a rebuild from using this host's backups.
+pub(super) const NO_BACKUP: &str = "none";
+
 /// What the operator brings from other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
@@ -33,7 +36,7 @@ pub(crate) struct Sources {
     pub(crate) from: Option<PathBuf>,
     /// The files of `metadata export`.
     pub(crate) facts: Vec<PathBuf>,
-    /// The file of `metadata backup`.
+    /// The file of `metadata backup`, or [`NO_BACKUP`].
     pub(crate) backup: Option<PathBuf>,
     pub(crate) features: BTreeMap<String, i16>,
     pub(crate) allow_missing: bool,
@@ -49,6 +52,8 @@ pub(crate) struct MetadataRequest<'a> {
     host: &'a Host,
     sources: &'a Sources,
     node: LocalNode,
+    /// The backup that the plan restores.
+    backup: Option<PathBuf>,
     quarantine: PathBuf,
     /// What the plan says about the input.
     notes: Vec<Finding>,
@@ -65,7 +70,8 @@ impl<'a> MetadataRequest<'a> {
             OpError::refused("a repair of the metadata log always keeps the old directory, but there is no quarantine")
                 .hint("Name a directory outside the log dirs with --quarantine DIR.")
         })?;
-        Ok(Self { context, host, sources, node, quarantine, notes: Vec::new(), silent: Vec::new() })
+        let backup = sources.backup.clone().filter(|path| path != Path::new(NO_BACKUP));
+        Ok(Self { context, host, sources, node, backup, quarantine, notes: Vec::new(), silent: Vec::new() })
     }
 
     /// Plans the repair that fits the node's role. `refetch` empties the log even if it is undamaged.
@@ -127,10 +133,18 @@ impl<'a> MetadataRequest<'a> {
         self.finish(draft)
     }
 
-    /// Plans a new log from the partition dirs.
+    /// Plans a new log from the partition dirs. Unless the operator names a source, it uses this host's newest backup.
     pub(crate) fn rebuild(mut self) -> Result<DraftPlan, OpError> {
         self.check_quorum(MetadataMethod::Rebuild, true)?;
-        let draft = self.merge(MetadataMethod::Rebuild).map_err(|error| match &self.sources.backup {
+        if self.sources.backup.is_none() && self.sources.from.is_none() {
+            self.backup = better_backup(self.context, &self.node, Advice::Rebuild)?;
+            if let Some(path) = &self.backup {
+                let text = format!("This plan restores the newest metadata backup on this host: {}", path.display());
+                let next = format!("To rebuild without it, add --backup {NO_BACKUP}.");
+                self.notes.push(Finding::new(FindingCode::ManualStep, Severity::Warning, text).next(next));
+            }
+        }
+        let draft = self.merge(MetadataMethod::Rebuild).map_err(|error| match &self.backup {
             // A next step shows only this refusal, and must not lead away from the backup.
             Some(path) if error.code == ErrorCode::MetadataIncomplete => {
                 error.hint(format!("Then continue with: {}", restore_command(self.context, path)))
@@ -156,9 +170,8 @@ impl<'a> MetadataRequest<'a> {
     }
 
     fn merge(&mut self, method: MetadataMethod) -> Result<Draft, OpError> {
-        let advice = if method == MetadataMethod::Rebuild { Advice::Rebuild } else { Advice::Merge };
-        if let (None, None) = (&self.sources.backup, &self.sources.from)
-            && let Ok(Some(path)) = better_backup(self.context, &self.node, advice)
+        if method == MetadataMethod::Merge
+            && let Ok(Some(path)) = better_backup(self.context, &self.node, Advice::Merge)
         {
             let text = "This plan does not use the metadata backup on this host, which also has settings, ACLs and credentials.";
             let next = format!("Restore it instead: {}", restore_command(self.context, &path));
@@ -172,7 +185,7 @@ impl<'a> MetadataRequest<'a> {
         plan: impl for<'n> FnOnce(&'n LocalNode, &MergeInputs<'n>) -> Result<Draft, OpError>,
     ) -> Result<Draft, OpError> {
         check_topic_configs(self.host)?;
-        let copy = match (&self.sources.backup, &self.sources.from) {
+        let copy = match (&self.backup, &self.sources.from) {
             (Some(path), _) => Some(LogCopy::of_backup(path.clone(), read_backup(path)?)),
             (None, Some(path)) => Some(read_copy(path, &self.node)?),
             (None, None) => None,

@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::backup::{backups_in, read_backup};
+use super::plans::NO_BACKUP;
 use super::read_node;
 use crate::engine::backup_dirs;
 use crate::format::file_name::DirName;
@@ -115,7 +116,7 @@ pub(super) fn newest_backup(context: &Context, node: &LocalNode) -> Result<Optio
             .hint(format!("{}.", rights::unless_root("Run krescue as root")))
             .hint(format!(
                 "To give up the settings and ACLs instead: {}",
-                CommandLine::metadata_rebuild().with(&repeated_options(context))
+                CommandLine::metadata_rebuild().backup(NO_BACKUP).with(&repeated_options(context))
             ))),
         None => Ok(newest),
     }

@@ -35,7 +35,7 @@ pub(crate) struct NodeFacts {
 }
 
 /// The settings that a repair needs from each node. None of them is a secret.
-pub(super) const EXPORTED_SETTINGS: [&str; 14] = [
+pub(super) const EXPORTED_SETTINGS: [&str; 15] = [
     "allow.everyone.if.no.acl.found",
     "authorizer.class.name",
     "confluent.tier.feature",
@@ -49,6 +49,7 @@ pub(super) const EXPORTED_SETTINGS: [&str; 14] = [
     "offsets.topic.replication.factor",
     "remote.log.storage.system.enable",
     "share.coordinator.state.topic.num.partitions",
+    "super.users",
     "transaction.state.log.num.partitions",
 ];
 
@@ -66,6 +67,10 @@ pub(crate) struct NodeSetup {
     pub(crate) has_remote_index_cache: bool,
     /// When a segment of a partition was last written.
     pub(crate) last_write: Option<Timestamp>,
+    /// The principals with which the node connects to other nodes, or `None` for an unknown one. Older versions of
+    /// krescue did not export them.
+    #[serde(default)]
+    pub(crate) principals: Option<BTreeSet<Option<String>>>,
 }
 
 /// A node's copy of the metadata log.

@@ -45,6 +45,8 @@ pub(crate) struct LocalNode {
     pub(crate) replicas: Vec<LocalReplica>,
     /// The names of the strays that the cluster gave up. They need no repair, but a repair can still use them.
     pub(crate) obsolete_strays: BTreeSet<String>,
+    /// The principals with which the node connects to other nodes, once they have been read.
+    pub(crate) principals: Option<BTreeSet<Option<String>>>,
 }
 
 impl LocalNode {
@@ -62,6 +64,7 @@ impl LocalNode {
             diagnosis: diagnose(&startup, &log),
             replicas: replicas.collect(),
             obsolete_strays: BTreeSet::new(),
+            principals: None,
             startup,
             log,
             properties,
@@ -298,6 +301,7 @@ impl LocalNode {
             uses_scram: mechanisms.any(|(_, value)| value.to_ascii_uppercase().contains("SCRAM")),
             has_remote_index_cache: dirs.iter().any(|it| it.entry(REMOTE_LOG_INDEX_CACHE).is_some()),
             last_write: self.last_write(),
+            principals: self.principals.clone(),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::access::access;
+use super::access;
 use super::merge::MergeInputs;
 use super::node::LocalNode;
 use super::quorum::configured_endpoints;
@@ -58,7 +58,7 @@ pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec
     };
     let lost = Finding::new(FindingCode::MetadataLost, Severity::Loss, text)
         .next("After the startup, apply them again from your own records.");
-    vec![lost, access(inputs, acls)]
+    vec![lost, access::describe(inputs, acls)]
 }
 
 /// Names each topic that the log creates twice, and says what becomes of the first one's directories.

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::access::Access;
 use super::assignment::Assignment;
 use super::facts::NodeFacts;
 use super::features::{ELR_VERSION, FIRST_WITH_DIRECTORIES, choose_levels};
@@ -28,7 +29,7 @@ const PRODUCER_ID_MARGIN: i64 = 1_000_000_000;
 const MAX_MISSING_PARTITIONS: usize = 100_000;
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The topics that map keys to partitions, each with the setting for its number of partitions, 50 by default.
-const INTERNAL_TOPICS: [(&str, &str); 3] = [
+pub(super) const INTERNAL_TOPICS: [(&str, &str); 3] = [
     (OFFSETS_TOPIC, "offsets.topic.num.partitions"),
     ("__transaction_state", "transaction.state.log.num.partitions"),
     ("__share_group_state", "share.coordinator.state.topic.num.partitions"),
@@ -118,6 +119,9 @@ impl Rebuild<'_> {
         protection.check_tiering()?;
         values.extend(records.state.settings(|key| !is_marker(key)));
         values.extend(protection.suspensions.values());
+        let access = self.access(&topics)?;
+        values.extend(access.values);
+        findings.extend(access.findings);
         values.push(producer_ids_after(records, inputs.nodes(), inputs.time_after_backup())?);
         findings.extend(notes::partitions(&offline, &emptied));
         findings.extend(protection.findings());
@@ -125,6 +129,13 @@ impl Rebuild<'_> {
         let unused: Vec<_> = given.filter(|it| !topics.contains_key(it.as_str())).collect();
         findings.extend(notes::unused_settings(&unused));
         Ok(Rebuilt { values, assignment, findings })
+    }
+
+    fn access(&self, topics: &BTreeMap<&str, Topic<'_>>) -> Result<Access, Refusal> {
+        let is_chosen = self.inputs.copy.is_some() || self.authority == Authority::Records || self.known == Known::All;
+        let unrecorded: Vec<&str> =
+            topics.iter().filter(|(_, topic)| topic.recorded.is_none()).map(|(name, _)| *name).collect();
+        Access::protect(self.inputs, self.records, is_chosen && self.records.is_whole(), &unrecorded)
     }
 
     /// Raises the epochs of `record` above those in this node's own log, which may be newer than a copy.

@@ -344,6 +344,19 @@ impl Cluster {
         result.unwrap_or_else(|| panic!("{command}: {answer}")).to_owned()
     }
 
+    /// Runs a Java tool of Kafka against the listener at `address`.
+    pub(super) fn tool(&self, class: &str, address: &str, arguments: &[&str]) {
+        self.kafka.program(class).args(["--bootstrap-server", address]).args(arguments).run(class);
+    }
+
+    pub(super) fn version(&self) -> &str {
+        &self.kafka.version
+    }
+
+    pub(super) fn login_address(&self) -> String {
+        format!("127.0.0.1:{}", self.nodes[0].login_port)
+    }
+
     /// Runs krescue on a node, and checks its exit code.
     #[track_caller]
     pub(super) fn krescue(&self, id: usize, exit: i32, arguments: &[&str]) -> Answer {
@@ -404,7 +417,7 @@ impl Cluster {
 
     /// Checks that bob logs in and reads every record, and that alice logs in and may still read only `orders`.
     pub(super) fn prove_logins(&mut self) {
-        let address = format!("127.0.0.1:{}", self.nodes[0].login_port);
+        let address = self.login_address();
         let read = |user: &str, topics: &str| format!("login {address} {user} {topics}");
         assert_eq!(self.ask(&read("bob", &self.topics)), self.records);
         assert_eq!(self.ask(&read("alice", "orders")), self.ask("read orders"));

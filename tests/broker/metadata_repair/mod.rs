@@ -2,6 +2,7 @@
 //!
 //! Each case prints a row with its role, damage and repair. `KRESCUE_DAMAGE` selects cases by a part of their row.
 
+mod access;
 mod cluster;
 mod live_backup;
 mod one_voter;
@@ -28,6 +29,7 @@ for_each_version!(
     retention_after_repair::tiering_and_defaults,
     retention_after_repair::restored_backup,
     retention_after_repair::random_histories,
+    access::stays_closed,
     live_backup::ends_at_the_high_watermark,
     one_voter::only_voter,
     one_voter::standalone,

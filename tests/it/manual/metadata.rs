@@ -34,6 +34,7 @@ fn the_controller_will_not_start_or_all_topics_are_gone() {
     book.text("rebuild --backup").exits(0);
 
     fs::remove_dir_all(&log).unwrap();
+    fs::remove_dir_all(node.path("backups")).unwrap();
     node.make_stray("data1/orders-0");
     book.json("metadata rebuild").exits(3);
     book.text("metadata rebuild --apply").exits(0);

@@ -184,7 +184,7 @@ fn trusted_settings_stay_and_no_counter_goes_back() {
     node.log.lose();
     let segment = fs::File::open(node.path("data1/orders-0/00000000000000000000.log")).unwrap();
     segment.set_modified(UNIX_EPOCH + Duration::from_secs(2_000_000_000)).unwrap();
-    node.refuses(&["rebuild", "--trust-settings"], "precondition");
+    node.refuses(&["rebuild", "--backup", "none", "--trust-settings"], "precondition");
     node.apply(&["rebuild", "--backup", &backup, "--trust-settings"]);
 
     let after = node.metadata(&["show"]);
@@ -275,12 +275,12 @@ fn the_last_backup_before_each_rebuild_outlives_the_rotation() {
     };
     let mut files = vec![rotate(0), rotate(1)];
     node.log.lose();
-    node.apply(&["rebuild"]);
+    node.apply(&["rebuild", "--backup", "none"]);
     files.extend([rotate(0), rotate(1)]);
     // The broker has led the partition in its new epoch. The second rebuild gives the log the same epoch as the first.
     fs::write(node.path("data1/orders-0/leader-epoch-checkpoint"), "0\n1\n1005 0\n").unwrap();
     node.log.lose();
-    node.apply(&["rebuild"]);
+    node.apply(&["rebuild", "--backup", "none"]);
     files.extend([rotate(2), rotate(1), rotate(1)]);
     let kept: Vec<bool> = files.iter().map(|it| it.exists()).collect();
     assert_eq!(kept, [false, true, false, true, false, true, true]);

@@ -1,5 +1,6 @@
 //! The metadata log of real nodes, and its repair. `tests/broker/metadata_repair/` starts Kafka on the results.
 
+mod access;
 mod backups;
 mod cold_start;
 mod copies;

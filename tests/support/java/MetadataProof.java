@@ -11,6 +11,7 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.*;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.resource.*;
@@ -79,6 +80,10 @@ public final class MetadataProof {
             case "login" -> {
                 return login(admin, words[2], words[3], List.of(words[4].split(",")));
             }
+            case "probe" -> {
+                return probe(admin);
+            }
+            case "granted" -> until(null, () -> admin.describeTopics(List.of("orders")).allTopicNames().get().toString());
             case "more" -> produce("orders", 3, 30, 0);
             case "read" -> {
                 return until(words.length > 3 ? words[3] : null, () -> read(admin, List.of(words[2].split(","))));
@@ -266,6 +271,30 @@ public final class MetadataProof {
         } catch (TopicAuthorizationException e) {
             return "denied";
         }
+    }
+
+    /** Returns whether this client may read a topic, create one, use a group, begin a transaction and add an ACL. */
+    private static String probe(Admin admin) throws Exception {
+        List<Callable<Object>> attempts = List.of(
+            () -> read(admin, List.of("orders")),
+            () -> admin.createTopics(List.of(new NewTopic("probe", 1, (short) 1))).all().get(),
+            () -> admin.listConsumerGroupOffsets("billing").all().get(),
+            () -> admin.fenceProducers(List.of("probe")).all().get(),
+            () -> admin.createAcls(List.of(new AclBinding(new ResourcePattern(ResourceType.TOPIC, "probe", PatternType.LITERAL),
+                new AccessControlEntry("User:probe", "*", AclOperation.READ, AclPermissionType.ALLOW)))).all().get());
+        StringJoiner results = new StringJoiner(" ");
+        for (Callable<Object> attempt : attempts) {
+            try {
+                attempt.call();
+                results.add("allowed");
+            } catch (ExecutionException e) {
+                if (!(e.getCause() instanceof AuthorizationException)) {
+                    throw e;
+                }
+                results.add("denied");
+            }
+        }
+        return results.toString();
     }
 
     private static void fill(Admin admin, short replicas) throws Exception {

@@ -40,8 +40,8 @@ Examples:
 
 {plan}
 == metadata rebuild
-Keeps the topic ids and every record that can still be read. Turns retention off
-where settings may be lost. Run it on a controller, with all nodes stopped.
+Keeps the topic ids and every readable record. Where settings may be lost, it
+turns retention off and keeps access closed. Stop all nodes first.
 
 Examples:
   krescue metadata rebuild --backup metadata.backup
@@ -139,7 +139,7 @@ pub(crate) struct MetadataPlanArgs {
     /// Go on although nodes or partitions are missing
     #[arg(long, conflicts_with = "yes")]
     pub allow_missing: bool,
-    /// Restore the file that "metadata backup" wrote
+    /// Restore this backup, or "none" [default: the newest on this host]
     #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "yes"])]
     pub(crate) backup: Option<PathBuf>,
     /// Keep the recorded retention: no setting changed after the records end
