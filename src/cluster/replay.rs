@@ -5,12 +5,15 @@ use std::collections::BTreeSet;
 
 use crate::cluster::image::MetadataImage;
 use crate::cluster::release_support::{KRAFT_VERSION, newest_record_version};
-use crate::format::FormatError;
 use crate::format::control_record::ControlType;
 use crate::format::metadata_record::ResourceType;
 use crate::format::metadata_record::{MetadataRecord, RecordType, decode_kraft_version};
 use crate::format::record::Record;
+use crate::format::{Cursor, FormatError};
 use crate::terms::{KafkaVersion, Offset};
+
+/// The type of `ProducerIdsRecord`.
+pub(super) const PRODUCER_IDS: u32 = 15;
 
 /// Why Kafka cannot apply a record whose checksum is correct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +51,8 @@ pub(super) enum ReplayEvent {
     Duplicate(String),
     /// The record may shorten a topic's retention.
     Limit(NewLimit),
+    /// The record allocates the producer ids below this one.
+    NextProducerId(i64),
     /// Kafka cannot apply the record.
     Fault(ReplayFault),
 }
@@ -108,6 +113,9 @@ impl ReplayTrace {
             MetadataRecord::Other(kind) if kind.is_unknown() => decode_as_newest(value, kind)?,
             decoded => decoded,
         };
+        if kind.key == PRODUCER_IDS {
+            self.events.push((record.offset, ReplayEvent::NextProducerId(next_producer_id(value)?)));
+        }
         let is_out_of_order = match decoded {
             MetadataRecord::BeginTransaction => is_in_transaction,
             MetadataRecord::EndTransaction | MetadataRecord::AbortTransaction => !is_in_transaction,
@@ -153,6 +161,13 @@ impl ReplayTrace {
             _ => {}
         }
     }
+}
+
+/// Returns the first id that a `ProducerIdsRecord` leaves free. The frame, a broker's id and its epoch precede it.
+pub(super) fn next_producer_id(value: &[u8]) -> Result<i64, FormatError> {
+    let mut fields = Cursor::new(value);
+    fields.bytes(3 + 4 + 8)?;
+    fields.i64()
 }
 
 /// Decodes a record of an unknown version with the newest layout of its type. Kafka does not check

@@ -82,7 +82,7 @@ pub(crate) use read::metadata_dir::{
 pub(crate) use read::node_files::{read_node_files, read_quorum_state};
 pub(crate) use read::obsolete_strays::obsolete_strays;
 pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_logs};
-pub(crate) use read::replica_ends::read_replica_ends;
+pub(crate) use read::replica_ends::{ProducerSearch, read_replica_ends};
 pub(crate) use read::segment_file::read_epochs;
 pub(crate) use read::startup_facts::StartupReader;
 pub(crate) use read::txn_indexes::{IndexCheck, check_txn_indexes};

@@ -40,6 +40,7 @@ impl Loader {
             let place = || BatchLocation { file: file.to_owned(), position, offset };
             match event {
                 ReplayEvent::Limit(limit) => replayed.new_limits.extend(at.map(|at| (at, limit))),
+                ReplayEvent::NextProducerId(id) => replayed.next_producer_id = replayed.next_producer_id.max(id),
                 ReplayEvent::Duplicate(name) => {
                     replayed.duplicate_topic.get_or_insert(name);
                 }

@@ -122,6 +122,8 @@ pub(crate) struct Replayed {
     pub(crate) voters: Option<Vec<Voter>>,
     /// The ids of the registered brokers.
     pub(crate) brokers: Vec<i32>,
+    /// The first producer id that no broker has been given.
+    pub(crate) next_producer_id: i64,
     /// The retention limits that were set after the snapshot, oldest first.
     pub(crate) new_limits: Vec<(Timestamp, NewLimit)>,
     /// The topics that were deleted after the snapshot.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::release_support::{KRAFT_VERSION, METADATA_VERSION};
+use crate::cluster::replay::{PRODUCER_IDS, next_producer_id};
 use crate::cluster::{MetadataImage, PartitionImage};
 use crate::format::metadata_record::{MetadataRecord, PartitionRecord, QuotaEntity, ResourceType, Transition, encode};
 use crate::format::{Cursor, FormatError};
@@ -111,10 +112,8 @@ impl State {
                 }
                 (AccessKind::DelegationToken, fields.compact_string()?.as_bytes().to_vec())
             }
-            // ProducerIds: a broker's id and epoch, then the next producer id.
-            15 => {
-                fields.bytes(12)?;
-                self.next_producer_id = self.next_producer_id.max(fields.i64()?);
+            PRODUCER_IDS => {
+                self.next_producer_id = self.next_producer_id.max(next_producer_id(value)?);
                 return Ok(());
             }
             // ZkMigrationState.

@@ -85,25 +85,41 @@ impl SegmentTail<'_> {
         options: ReadOptions<'_>,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentEnd, DiskError> {
+        self.visit(storage, options, buffer, &mut |_, _| ())
+    }
+
+    /// Does the same, and passes each valid batch of magic 2 with its bytes to `visit`.
+    pub(super) fn visit(
+        self,
+        storage: &dyn Storage,
+        options: ReadOptions<'_>,
+        buffer: &mut WindowBuffer,
+        visit: &mut impl FnMut(&BatchHeader, &[u8]),
+    ) -> Result<SegmentEnd, DiskError> {
         // A missing or corrupt index only makes the search slower.
         let start = self.start.or_else(|| self.last_indexed_position(storage)).unwrap_or(0);
         let mut bytes = SegmentBytes::new(storage.open(self.path)?, self.path, self.len, buffer, options);
-        let end = self.walk(&mut bytes, start)?;
+        let end = self.walk(&mut bytes, start, visit)?;
         let is_index_wrong = self.start.is_none() && start > 0 && end.position == start;
         if is_index_wrong {
             bytes.rewind();
-            return self.walk(&mut bytes, 0);
+            return self.walk(&mut bytes, 0, visit);
         }
         Ok(end)
     }
 
-    fn last_indexed_position(self, storage: &dyn Storage) -> Option<u64> {
+    pub(super) fn last_indexed_position(self, storage: &dyn Storage) -> Option<u64> {
         let index = storage.open(&self.path.with_extension("index")).ok()?;
         let position = last_position_before(index.as_ref(), index.opened_len().ok()?, self.len).ok()?;
         Some(position.0)
     }
 
-    fn walk(self, bytes: &mut SegmentBytes<'_>, start: u64) -> Result<SegmentEnd, DiskError> {
+    fn walk(
+        self,
+        bytes: &mut SegmentBytes<'_>,
+        start: u64,
+        visit: &mut impl FnMut(&BatchHeader, &[u8]),
+    ) -> Result<SegmentEnd, DiskError> {
         let mut end =
             SegmentEnd { next_offset: self.base_offset, last_header: None, highest_producer_id: -1, position: start };
         let mut window: &[u8] = &[];
@@ -120,6 +136,9 @@ impl SegmentTail<'_> {
                 NextBatch::Valid { size, next_offset, header }
                     if end.position > start || next_offset > self.base_offset =>
                 {
+                    if let Some(header) = &header {
+                        visit(header, window.get(..size).unwrap_or_default());
+                    }
                     let producer_id = header.map_or(-1, |header| header.producer_id.0);
                     end.highest_producer_id = end.highest_producer_id.max(producer_id);
                     (end.next_offset, end.last_header) = (next_offset, header);

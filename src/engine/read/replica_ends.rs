@@ -1,18 +1,28 @@
-//! Reads where each replica ends, and the highest leader epoch and producer id in it, for a repair of the metadata log.
+//! Reads where each replica ends, and the highest leader epoch and producer id in it, to check or repair the metadata log.
 
 use std::collections::HashMap;
 use std::path::Path;
 
 use super::dir_facts::read_whole;
 use super::log_end::SegmentTail;
-use crate::disk::{DiskError, ReadOptions, Storage, WindowBuffer};
+use crate::disk::{DiskError, ReadOptions, Storage, WindowBuffer, map_while_waiting};
 use crate::engine::store::parallel::parallel_map;
 use crate::engine::store::scans::ScanStore;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
+use crate::format::record::{Records, plain_records};
+use crate::format::record_batch::{BatchHeader, HEADER_LEN};
+use crate::format::transaction_record::transactional_id;
 use crate::format::{offset_index, producer_snapshot};
 use crate::plan::metadata::{LocalNode, ReplicaEnd};
-use crate::plan::preflight::{PartitionFacts, SegmentFacts};
-use crate::terms::limits;
+use crate::plan::preflight::{EntryFacts, LogDirFacts, PartitionFacts, SegmentFacts};
+use crate::terms::{Timestamp, limits};
+
+/// A broker is given this many producer ids at a time.
+const PRODUCER_ID_BLOCK: i64 = 1000;
+/// A controller writes a record every 500 ms, so a crash leaves partitions that are newer than its log by less than this.
+const MAX_CRASH_LEAD_MS: i64 = 5000;
+/// How much of a segment is searched for producer ids if it is newer than that.
+const SEARCHED_BYTES: u64 = 256 << 10;
 
 /// Completes the ends of the node's replicas. It reads no more than Kafka does at its next startup.
 pub(crate) fn read_replica_ends(
@@ -31,7 +41,9 @@ pub(crate) fn read_replica_ends(
             // Kafka recovered a stray before it renamed it.
             let is_recovered = is_clean || matches!(log.parsed, DirName::Stray(_));
             read_batches(storage, stored, &dir, log, is_recovered, &mut end)?;
-            end.highest_producer_id = end.highest_producer_id.max(highest_in_snapshot(storage, &dir, log)?);
+            if let Some(snapshot) = newest_snapshot(log) {
+                end.highest_producer_id = end.highest_producer_id.max(highest_in_snapshot(storage, &dir, snapshot)?);
+            }
         }
         Ok(end)
     });
@@ -89,14 +101,93 @@ fn read_batches(
     Ok(())
 }
 
-/// Returns the highest producer id in the newest producer snapshot, or -1. Kafka discards a corrupt snapshot too.
-fn highest_in_snapshot(storage: &dyn Storage, dir: &Path, log: &PartitionFacts) -> Result<i64, DiskError> {
+/// Searches the files that were written after the last record of a metadata log for a producer id that the log never
+/// allocated.
+pub(crate) struct ProducerSearch<'a> {
+    pub(crate) storage: &'a dyn Storage,
+    pub(crate) next_producer_id: i64,
+    /// The time of the log's last record.
+    pub(crate) log_time: Timestamp,
+    pub(crate) reads_batches: bool,
+}
+
+impl ProducerSearch<'_> {
+    /// Returns the highest such id, and the name of its partition dir. Other checks report a file that cannot be read.
+    pub(crate) fn run(&self, dirs: &[LogDirFacts]) -> Option<(i64, String)> {
+        let logs = dirs.iter().flat_map(|dir| dir.logs().map(move |log| (dir, log)));
+        let logs: Vec<_> = logs.filter(|(_, log)| matches!(log.parsed, DirName::Normal(_))).collect();
+        let found = map_while_waiting(&logs, |(dir, log)| {
+            let path = dir.path.join(&log.dir_name);
+            let id = self.in_snapshot(&path, log).max(self.in_last_segment(&path, log))?;
+            Some((id, log.dir_name.clone()))
+        });
+        found.into_iter().flatten().max()
+    }
+
+    /// Returns by how many milliseconds a file is newer than the log, if it is.
+    fn lead(&self, mtime_ns: i64) -> Option<i64> {
+        let lead = (mtime_ns / 1_000_000).saturating_sub(self.log_time.0);
+        (lead > 0).then_some(lead)
+    }
+
+    /// Brokers accept any id, such as that of a producer that has failed over from another cluster. So an id shows a
+    /// loss only if it is among the next to be allocated, or was written long after the log's end.
+    fn shows_loss(&self, id: i64, lead: i64) -> bool {
+        let is_next = id < self.next_producer_id.saturating_add(PRODUCER_ID_BLOCK);
+        id >= self.next_producer_id && (is_next || lead > MAX_CRASH_LEAD_MS)
+    }
+
+    fn in_snapshot(&self, dir: &Path, log: &PartitionFacts) -> Option<i64> {
+        let snapshot = newest_snapshot(log)?;
+        let lead = self.lead(snapshot.mtime_ns)?;
+        let id = highest_in_snapshot(self.storage, dir, snapshot).ok()?;
+        self.shows_loss(id, lead).then_some(id)
+    }
+
+    fn in_last_segment(&self, dir: &Path, log: &PartitionFacts) -> Option<i64> {
+        if !self.reads_batches {
+            return None;
+        }
+        let segment = log.segments().into_iter().rfind(|segment| segment.bytes > 0)?;
+        let lead = self.lead(segment.mtime_ns)?;
+        let path = dir.join(segment_file_name(segment.base_offset, FileKind::Log));
+        let mut tail = SegmentTail { path: &path, base_offset: segment.base_offset, len: segment.bytes, start: None };
+        let searched = if lead > MAX_CRASH_LEAD_MS { SEARCHED_BYTES } else { 0 };
+        let head = SegmentTail { len: segment.bytes.saturating_sub(searched), ..tail };
+        // Without an index, the search would read the whole segment.
+        tail.start = Some(if head.len == 0 { 0 } else { head.last_indexed_position(self.storage)? });
+        let is_transaction_log = log.parsed.partition().is_some_and(|it| it.topic == "__transaction_state");
+        let mut highest = None;
+        let mut visit = |header: &BatchHeader, batch: &[u8]| {
+            let id =
+                if is_transaction_log { highest_in_transaction_states(header, batch) } else { header.producer_id.0 };
+            if self.shows_loss(id, lead) {
+                highest = highest.max(Some(id));
+            }
+        };
+        tail.visit(self.storage, ReadOptions::unlimited(false), &mut WindowBuffer::default(), &mut visit).ok()?;
+        highest
+    }
+}
+
+/// Returns the highest producer id in a batch of `__transaction_state`, or -1. Such a producer may have written nothing.
+fn highest_in_transaction_states(header: &BatchHeader, batch: &[u8]) -> i64 {
+    let payload = batch.get(HEADER_LEN..).unwrap_or_default();
+    let plain = plain_records(header, payload, limits::METADATA_BATCH.len()).unwrap_or_default();
+    let records = Records::new(header, &plain).map_while(Result::ok);
+    let ids = records.filter_map(|record| transactional_id(record.key?, record.value).ok()??.1);
+    ids.map(|id| id.0).max().unwrap_or(-1)
+}
+
+fn newest_snapshot(log: &PartitionFacts) -> Option<&EntryFacts> {
     let is_snapshot =
         |name: &str| matches!(PartitionFile::parse(name), PartitionFile::Segment { kind: FileKind::Snapshot, .. });
-    let Some(newest) = log.entries.iter().rfind(|entry| is_snapshot(&entry.name)) else {
-        return Ok(-1);
-    };
-    let bytes = read_whole(storage, &dir.join(&newest.name), limits::PRODUCER_SNAPSHOT.bytes())?;
+    log.entries.iter().rfind(|entry| is_snapshot(&entry.name))
+}
+
+/// Returns the highest producer id in a producer snapshot, or -1. Kafka discards a corrupt snapshot too.
+fn highest_in_snapshot(storage: &dyn Storage, dir: &Path, snapshot: &EntryFacts) -> Result<i64, DiskError> {
+    let bytes = read_whole(storage, &dir.join(&snapshot.name), limits::PRODUCER_SNAPSHOT.bytes())?;
     let entries = producer_snapshot::decode(&bytes).unwrap_or_default();
     Ok(entries.iter().map(|entry| entry.producer_id.0).max().unwrap_or(-1))
 }

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use crate::cluster::release_support::is_newer_than_known;
-use crate::engine::{inspect_metadata_dir, read_bootstrap_file};
+use crate::engine::{ProducerSearch, inspect_metadata_dir, read_bootstrap_file, read_broker_epoch};
 use crate::host::ports::has_role;
 use crate::host::{Host, Presence, VersionBasis, WhileRunning};
 use crate::plan::preflight::{
-    Distribution, LogContents, METADATA_LOG_DIR, MetadataLogFacts, QuorumConfig, StartupFacts,
+    Distribution, LogContents, METADATA_LOG_DIR, MetadataLogFacts, QuorumConfig, StartupFacts, Traces,
 };
 use crate::settings::BrokerConfig;
 
@@ -28,13 +28,41 @@ pub(super) fn configured_metadata_dir(host: &Host) -> Option<PathBuf> {
 pub(crate) fn metadata_log_facts(host: &Host, facts: &StartupFacts, while_running: WhileRunning) -> MetadataLogFacts {
     let home = facts.config.metadata_dir.as_ref();
     let home = home.filter(|_| facts.config.is_kraft());
-    MetadataLogFacts {
+    let mut log = MetadataLogFacts {
         quorum: quorum_config(&host.candidate.broker),
         is_release_certain: is_release_certain(host),
         installed: installed(host),
         bootstrap: home.map_or_default(|home| read_bootstrap_file(host.disk(), home)),
         contents: home.map_or(LogContents::Absent, |home| contents(host, &home.join(METADATA_LOG_DIR), while_running)),
+        traces: None,
+    };
+    log.traces = traces(host, facts, &log);
+    log
+}
+
+fn traces(host: &Host, facts: &StartupFacts, log: &MetadataLogFacts) -> Option<Traces> {
+    let LogContents::Inspected(inspection) = &log.contents else {
+        return None;
+    };
+    let replayed = &inspection.replayed;
+    let quorum = log.quorum.as_ref();
+    let voters = replayed.voters.as_ref().map(Vec::len).or(quorum.map(|it| it.static_voters.len()));
+    let can_refetch = voters > Some(1) || quorum.is_some_and(|it| !it.is_controller);
+    // A broker that runs changes its partitions after the log was read.
+    if can_refetch || !host.presence.is_down() || host.assumes_stop {
+        return None;
     }
+    let search = ProducerSearch {
+        storage: host.disk(),
+        next_producer_id: replayed.next_producer_id,
+        log_time: replayed.image.as_ref().or(facts.image.as_deref())?.timestamp,
+        reads_batches: !host.skips_batches(),
+    };
+    let clean = facts.dirs.iter().filter(|dir| dir.is_clean());
+    Some(Traces {
+        broker_epoch: clean.filter_map(|dir| read_broker_epoch(host.disk(), &dir.path)).max(),
+        unallocated_producer: search.run(&facts.dirs),
+    })
 }
 
 fn contents(host: &Host, dir: &Path, while_running: WhileRunning) -> LogContents {

@@ -152,7 +152,7 @@ fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec
         return Err(damaged());
     };
     let dir = home.path.join(METADATA_LOG_DIR);
-    if dir.join(GUARD_FILE).exists() || is_stopped && log.file_beyond_end.is_some() {
+    if dir.join(GUARD_FILE).exists() || is_stopped && (log.file_beyond_end.is_some() || node.diagnosis.lacks_end) {
         return Err(damaged());
     }
     let files = read_current_files(&RealStorage, &dir, log).map_err(|error| unreadable(&error))?;

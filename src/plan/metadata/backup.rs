@@ -242,7 +242,10 @@ impl Backup {
             Advice::Rebuild => {
                 drops_nothing || own.image.feature(METADATA_VERSION).is_none() || self.is_forgotten_by(own)
             }
-            Advice::Merge => drops_nothing && own.losses.iter().any(|it| *it < end.offset),
+            Advice::Merge => {
+                let has_lost_end = node.diagnosis.lacks_end && own.end < end;
+                drops_nothing && (has_lost_end || own.losses.iter().any(|it| *it < end.offset))
+            }
             _ => false,
         }
     }

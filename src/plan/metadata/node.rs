@@ -174,7 +174,9 @@ impl LocalNode {
 
     /// Returns whether records may be missing at the end of the log.
     pub(super) fn may_lack_end(&self) -> bool {
-        self.records.has_torn_tail || self.inspection().is_some_and(|log| log.file_beyond_end.is_some())
+        self.records.has_torn_tail
+            || self.diagnosis.lacks_end
+            || self.inspection().is_some_and(|log| log.file_beyond_end.is_some())
     }
 
     /// Returns the other brokers that the readable records name.
@@ -267,14 +269,19 @@ impl LocalNode {
 
     /// Returns the facts that other nodes need. The ends of the replicas must have been read.
     pub(crate) fn facts(&self, host: &str) -> NodeFacts {
-        let is_complete = self.inspection().is_some_and(LogInspection::is_complete);
+        let is_complete = self.inspection().is_some_and(LogInspection::is_complete) && !self.diagnosis.lacks_end;
         let mut log = log_facts(&self.records, is_complete && self.diagnosis.has_records);
+        let traces = self.log.traces.as_ref();
+        if let Some((id, _)) = traces.and_then(|it| it.unallocated_producer.as_ref()) {
+            log.next_producer_id = log.next_producer_id.max(*id);
+        }
+        let registered = traces.and_then(|it| it.broker_epoch).map(Offset);
         let entries = self.dir().into_iter().flat_map(|dir| &dir.entries);
         let named = entries.filter_map(|entry| leading_offset(&entry.name)).max();
         let voted = self.quorum_state().map(|state| state.leader_epoch.0);
         log.highest = LogEnd {
             epoch: log.end.epoch.max(voted.unwrap_or(0)),
-            offset: log.end.offset.max(named.unwrap_or_default()),
+            offset: log.end.offset.max(named.max(registered).unwrap_or_default()),
         };
         NodeFacts {
             kind: FACTS_KIND.to_owned(),

@@ -56,7 +56,7 @@ pub(crate) use leader_epochs::needs_log_epochs;
 pub(crate) use lost_identity::{ClusterIdTrace, lacks_cluster_id};
 pub(crate) use metadata_log::{
     Diagnosis, Distribution, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataLogFacts, MetadataStartup, QuorumConfig,
-    Role, diagnose,
+    Role, Traces, diagnose,
 };
 pub(crate) use obstacles::startup_obstacles;
 pub(crate) use partitions::is_index_lost;

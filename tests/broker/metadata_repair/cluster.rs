@@ -349,6 +349,11 @@ impl Cluster {
         self.kafka.program(class).args(["--bootstrap-server", address]).args(arguments).run(class);
     }
 
+    /// Takes the records that the running nodes now serve as those that must survive.
+    pub(super) fn count_records(&mut self) {
+        self.records = self.ask(&format!("read {}", self.topics));
+    }
+
     pub(super) fn version(&self) -> &str {
         &self.kafka.version
     }

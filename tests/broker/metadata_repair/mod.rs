@@ -5,6 +5,7 @@
 mod access;
 mod cluster;
 mod live_backup;
+mod lost_end;
 mod one_voter;
 mod retention_after_repair;
 mod three_voters;
@@ -31,6 +32,7 @@ for_each_version!(
     retention_after_repair::random_histories,
     access::stays_closed,
     live_backup::ends_at_the_high_watermark,
+    lost_end::new_producer,
     one_voter::only_voter,
     one_voter::standalone,
     one_voter::separate_controller,

@@ -7,6 +7,7 @@ mod copies;
 mod image;
 mod inputs;
 mod interrupted;
+mod lost_end;
 mod mistakes;
 pub(crate) mod node;
 mod refusals;

@@ -1,11 +1,12 @@
 //! Predictions for damaged segments and snapshots.
 
 use super::node::{Node, Role};
-use super::prediction::{Cause, ManualRepair, Outcome, Prediction};
+use super::prediction::{Cause, Forgotten, ManualRepair, Outcome, Prediction};
 use crate::cluster::inspection::{BadKind, Damage, DamageKind, LogInspection, SnapshotFault, Truncation};
 use crate::cluster::release_support::is_metadata_version;
-use crate::format::file_name::LEADER_EPOCH_CHECKPOINT;
+use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT};
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
+use crate::plan::preflight::{LogDirFacts, PartitionFacts};
 
 /// Returns a prediction for each damage that Kafka meets. `has_strays` says whether the node holds
 /// partitions that the metadata it loads does not know.
@@ -32,8 +33,10 @@ pub(super) fn predict<'a>(node: &Node<'a>, inspection: &'a LogInspection, has_st
         }
     }
     predictions.extend(too_high);
-    if node.has_records() && !predictions.iter().any(Prediction::breaks_replay) {
-        predictions.extend(log.end_missing());
+    // A damaged tail may or may not have held committed records. These checks can tell.
+    let is_settled = |it: &Prediction<'_>| it.breaks_replay() && it.outcome != Outcome::MayLoseMetadata;
+    if node.has_records() && !predictions.iter().any(is_settled) {
+        predictions.extend(log.end_missing().or_else(|| log.forgotten()));
     }
     predictions
 }
@@ -205,11 +208,47 @@ impl<'a> Log<'a, '_> {
         let (outcome, repair) = match self.node.role {
             Role::Voter if self.node.has_partial_quorum() => (Outcome::LosesMetadata, ManualRepair::None),
             Role::Voter | Role::Observer => (Outcome::Refetches, ManualRepair::None),
-            _ if self.has_strays || self.node.serves_other_brokers() => {
-                (Outcome::LosesMetadata, ManualRepair::RestoreCopy)
-            }
-            _ => (Outcome::MayLoseMetadata, ManualRepair::RestoreCopy),
+            Role::OnlyVoter | Role::Unknown => (Outcome::LosesMetadata, ManualRepair::RestoreCopy),
         };
         Some(Prediction::new(Cause::EndMissing { file, offset, end_offset }, outcome).repair(repair))
+    }
+
+    /// Checks whether the broker has acted on records that the only voter no longer has. A broker acts only on
+    /// committed records, and the voter syncs them first.
+    fn forgotten(&self) -> Option<Prediction<'a>> {
+        let (node, replayed) = (self.node, &self.inspection.replayed);
+        let traces = node.log.traces.as_ref()?;
+        // Unknown topics have problems of their own, whose repair covers the rest.
+        if node.role != Role::OnlyVoter || self.has_strays || node.is_of_vendor || replayed.has_unknown_records() {
+            return None;
+        }
+        let by_producer = traces.unallocated_producer.as_ref().map(|(id, dir_name)| Forgotten::ProducerId {
+            dir_name,
+            id: *id,
+            next: replayed.next_producer_id,
+        });
+        let by_leader =
+            || node.facts.dirs.iter().flat_map(LogDirFacts::logs).find_map(|log| self.newer_leader_epoch(log));
+        let by_broker = || {
+            let (epoch, end_offset) = (traces.broker_epoch?, self.inspection.end_offset);
+            // A rebuilt log has no registration, and its offsets do not continue those of the lost one.
+            let is_registered = replayed.brokers.contains(&node.facts.config.node_id?);
+            (is_registered && epoch >= end_offset.0).then_some(Forgotten::BrokerEpoch { epoch, end_offset })
+        };
+        let cause = Cause::Forgotten(by_producer.or_else(by_leader).or_else(by_broker)?);
+        Some(Prediction::new(cause, Outcome::LosesMetadata).repair(ManualRepair::RestoreCopy))
+    }
+
+    fn newer_leader_epoch(&self, log: &'a PartitionFacts) -> Option<Forgotten<'a>> {
+        let DirName::Normal(partition) = &log.parsed else {
+            return None;
+        };
+        let image = self.node.image()?;
+        if image.topic_name(log.topic_id()?)? != partition.topic {
+            return None;
+        }
+        let recorded = image.partition(partition)?.leader_epoch;
+        let epoch = leader_epoch_checkpoint::parse(log.epochs.bytes()?).ok()?.pop()?.epoch;
+        (epoch > recorded).then_some(Forgotten::LeaderEpoch { dir_name: &log.dir_name, epoch, recorded })
     }
 }

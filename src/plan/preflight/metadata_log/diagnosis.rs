@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::node::{MetadataLogFacts, Node, Role};
-use super::prediction::{ManualRepair, Outcome, Prediction};
+use super::prediction::{Cause, ManualRepair, Outcome, Prediction};
 use super::remedy::can_merge;
 use super::{misplaced, predictions, report};
 use crate::cluster::inspection::{BOOTSTRAP_FILE, BatchLocation, LogInspection};
@@ -56,6 +56,8 @@ pub(crate) struct Diagnosis {
     pub(crate) other_problem: Option<Problem>,
     /// Whether the log holds more than formatting writes.
     pub(crate) has_records: bool,
+    /// Whether other files show that the log once was longer.
+    pub(crate) lacks_end: bool,
     /// Whether the metadata is that of Confluent Server, which is never repaired.
     pub(crate) is_of_vendor: bool,
 }
@@ -71,6 +73,7 @@ pub(crate) fn diagnose(facts: &StartupFacts, log: &MetadataLogFacts) -> Diagnosi
         obstacle: misplaced(facts).pop(),
         other_problem: None,
         has_records: node.has_records(),
+        lacks_end: false,
         is_of_vendor: node.is_of_vendor,
     };
     if diagnosis.obstacle.is_some() {
@@ -78,6 +81,7 @@ pub(crate) fn diagnose(facts: &StartupFacts, log: &MetadataLogFacts) -> Diagnosi
     }
     for prediction in &predictions(&node).0 {
         diagnosis.startup = diagnosis.startup.max(startup(prediction.outcome));
+        diagnosis.lacks_end |= matches!(prediction.cause, Cause::EndMissing { .. } | Cause::Forgotten(_));
         let problem = report::problem(&node, prediction, &[]);
         match (&prediction.repair, remedy(&node, prediction)) {
             _ if matches!(prediction.outcome, Outcome::NotChecked { .. }) => {

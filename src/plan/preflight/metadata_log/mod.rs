@@ -17,7 +17,7 @@ mod report;
 mod wording;
 
 pub(crate) use diagnosis::{Diagnosis, LogRemedy, MetadataStartup, diagnose};
-pub(crate) use node::{Distribution, LogContents, MetadataLogFacts, QuorumConfig, Role};
+pub(crate) use node::{Distribution, LogContents, MetadataLogFacts, QuorumConfig, Role, Traces};
 
 use self::node::Node;
 use self::prediction::{Cause, Outcome, Prediction};

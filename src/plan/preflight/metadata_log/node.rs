@@ -26,6 +26,17 @@ pub(crate) struct MetadataLogFacts {
     /// `bootstrap.checkpoint` of the metadata log dir.
     pub(crate) bootstrap: SmallFile,
     pub(crate) contents: LogContents,
+    /// They are read only on a stopped broker that may be the only voter.
+    pub(crate) traces: Option<Traces>,
+}
+
+/// What the log dirs show of the metadata that the broker has acted on, apart from topics and leader epochs.
+#[derive(Debug, Clone)]
+pub(crate) struct Traces {
+    /// The highest epoch in the clean shutdown markers.
+    pub(crate) broker_epoch: Option<i64>,
+    /// A producer id that the log never allocated, and the partition dir that has it.
+    pub(crate) unallocated_producer: Option<(i64, String)>,
 }
 
 /// Whose build of Kafka a node runs.

@@ -70,6 +70,8 @@ pub(super) enum Cause<'a> {
         offset: Offset,
         end_offset: Offset,
     },
+    /// The broker has acted on a record that the log does not have.
+    Forgotten(Forgotten<'a>),
     Record {
         place: &'a BatchLocation,
         fault: ReplayFault,
@@ -98,6 +100,14 @@ pub(super) enum Cause<'a> {
         recorded: Uuid,
         actual: Uuid,
     },
+}
+
+/// The effect of a committed record that is lost.
+#[derive(Debug)]
+pub(super) enum Forgotten<'a> {
+    ProducerId { dir_name: &'a str, id: i64, next: i64 },
+    LeaderEpoch { dir_name: &'a str, epoch: LeaderEpoch, recorded: LeaderEpoch },
+    BrokerEpoch { epoch: i64, end_offset: Offset },
 }
 
 /// How `quorum-state` contradicts the configuration or the release.
@@ -176,6 +186,7 @@ impl<'a> Prediction<'a> {
                 | Cause::NoSnapshot { .. }
                 | Cause::Damage { .. }
                 | Cause::EndMissing { .. }
+                | Cause::Forgotten(_)
         );
         is_of_records && !matches!(self.outcome, Outcome::Normal | Outcome::Tolerated)
     }

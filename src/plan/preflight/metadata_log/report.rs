@@ -43,7 +43,8 @@ fn code(prediction: &Prediction<'_>) -> FindingCode {
         | Cause::NoSnapshot { .. }
         | Cause::Damage { .. }
         | Cause::EpochTooHigh { .. }
-        | Cause::EndMissing { .. } => FindingCode::MetadataDamaged,
+        | Cause::EndMissing { .. }
+        | Cause::Forgotten(_) => FindingCode::MetadataDamaged,
         Cause::Record { .. }
         | Cause::RecordType { .. }
         | Cause::Feature { .. }
@@ -109,6 +110,7 @@ fn locate(problem: Problem, cause: &Cause<'_>) -> Problem {
         | Cause::Unreadable(_)
         | Cause::OfVendor
         | Cause::NoRecords
+        | Cause::Forgotten(_)
         | Cause::NoMetadataVersion
         | Cause::NoVoters => None,
     };

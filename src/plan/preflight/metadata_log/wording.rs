@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use super::METADATA_LOG_DIR;
 use super::node::{LogContents, Node, Role};
-use super::prediction::{Cause, Outcome, Prediction, QuorumMismatch};
+use super::prediction::{Cause, Forgotten, Outcome, Prediction, QuorumMismatch};
 use crate::cluster::inspection::{BadKind, Damage, DamageKind, SnapshotDamage, SnapshotFault, Truncation};
 use crate::cluster::release_support::{METADATA_VERSION, first_release_with, is_newer_than_known};
 use crate::cluster::replay::ReplayFault;
@@ -86,6 +86,7 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
         Cause::EndMissing { file, offset, end_offset } => format!(
             "The end of the metadata log is missing: the log ends at offset {end_offset}, but {file} refers to offset {offset}."
         ),
+        Cause::Forgotten(forgotten) => format!("The end of the metadata log is missing: {}", forgotten_text(forgotten)),
         Cause::Record { place, fault } => {
             format!("The metadata record at offset {} {}.", place.offset, fault_text(*fault))
         }
@@ -109,6 +110,23 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
             "The quorum knows this controller by directory id {recorded}, but {META_PROPERTIES} has {actual}. \
              This controller will not be a voter."
         ),
+    }
+}
+
+fn forgotten_text(forgotten: &Forgotten<'_>) -> String {
+    match forgotten {
+        Forgotten::ProducerId { dir_name, id, next } => format!(
+            "partition {} has producer id {id}, but the log has allocated only the ids below {next}. Kafka would give \
+             that id to a new producer, and then reject or drop its records.",
+            printable(dir_name)
+        ),
+        Forgotten::LeaderEpoch { dir_name, epoch, recorded } => format!(
+            "partition {} has leader epoch {epoch}, but the log reaches only epoch {recorded}.",
+            printable(dir_name)
+        ),
+        Forgotten::BrokerEpoch { epoch, end_offset } => {
+            format!("the log ends at offset {end_offset}, but the broker last registered at offset {epoch}.")
+        }
     }
 }
 

@@ -100,13 +100,6 @@ impl Node {
         fs::write(self.path("server.properties"), text).unwrap();
     }
 
-    pub(super) fn remove_partitions(&self, names: &[&str]) {
-        for name in names {
-            let path = |dir: &str| self.path(dir).join(name);
-            fs::remove_dir_all(path("data1")).or_else(|_| fs::remove_dir_all(path("data2"))).unwrap();
-        }
-    }
-
     /// Removes everything that only a broker with partitions writes.
     pub(super) fn remove_all_partitions(&self) {
         let kept = ["meta.properties", "bootstrap.checkpoint", "__cluster_metadata-0"];

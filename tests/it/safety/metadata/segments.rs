@@ -86,9 +86,9 @@ fn damage_on_both_sides_of_the_snapshot_cannot_be_repaired_by_removing_segments(
 
 #[test]
 fn a_flipped_bit_below_the_snapshot_loses_nothing_if_only_no_ops_follow_the_snapshot() {
-    let node = Node::only_voter();
+    // A broker's partitions would show that the removed segments are missing.
+    let node = Node::controller_only();
     node.log.remove_segments(204..);
-    node.remove_partitions(&["late-0", "late-1", "last-0"]);
     node.log.flip(&segment(35), PAYLOAD, 1);
     node.finding().is(DAMAGED, "warning").at(&segment(35), 0, 35);
 }

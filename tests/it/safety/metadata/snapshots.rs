@@ -156,8 +156,7 @@ fn a_log_of_one_rebuilt_snapshot_is_safe() {
 
 #[test]
 fn a_log_that_is_older_than_a_downloaded_snapshot_is_ignored() {
-    let node = Node::only_voter();
-    node.remove_partitions(&["late-0", "late-1", "last-0"]);
+    let node = Node::controller_only();
     // Replaying the log after offset 100 would create the snapshot's topics a second time.
     node.log.write("00000000000000000100-0000000009.checkpoint", node.log.read(SNAPSHOT_193));
     node.log.remove_where(|offset, name| offset > 100 && name.contains(".checkpoint"));

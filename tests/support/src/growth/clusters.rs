@@ -80,7 +80,7 @@ impl Shape {
             if partition == 0 {
                 metadata.push((Vec::new(), topic_record(&name, id)));
             }
-            metadata.push((Vec::new(), partition_record(id, partition)));
+            metadata.push((Vec::new(), partition_record(id, partition, segments - 1)));
             write_partition(&log_dir.join(format!("{name}-{partition}")), id, segments);
         }
         append(&log_dir.join("__cluster_metadata-0"), &metadata);
@@ -196,7 +196,8 @@ pub fn topic_record(name: &str, id: [u8; 16]) -> Vec<u8> {
 }
 
 /// Encodes version 0 of a `PartitionRecord` whose only replica is broker 1.
-fn partition_record(id: [u8; 16], partition: i32) -> Vec<u8> {
+fn partition_record(id: [u8; 16], partition: i32, leader_epoch: i32) -> Vec<u8> {
+    let epochs = [leader_epoch.to_be_bytes(), [0; 4]].concat();
     let (leader, replicas) = ([0, 0, 0, 1], [2, 0, 0, 0, 1]);
-    [&[1, 3, 0][..], &partition.to_be_bytes(), &id, &replicas, &replicas, &[1, 1], &leader, &[0; 9]].concat()
+    [&[1, 3, 0][..], &partition.to_be_bytes(), &id, &replicas, &replicas, &[1, 1], &leader, &epochs, &[0]].concat()
 }
