@@ -79,7 +79,8 @@ impl<'a> MetadataRequest<'a> {
         let draft = if let Some(path) = &self.sources.from {
             let copy = read_copy(path, &self.node)?;
             let own = self.node.facts(&self.context.host);
-            plan_copy(&self.node, &own, &read_other_facts(&own, &self.sources.facts, &mut self.notes)?, copy)?
+            let others = read_other_facts(&own, &self.sources.facts, &mut self.notes)?;
+            plan_copy(&self.node, &own, &others, copy, self.sources.allow_missing)?
         } else {
             match advise(&self.node) {
                 _ if refetch && self.node.diagnosis.role == Role::OnlyVoter => {

@@ -10,12 +10,13 @@ use super::facts::{NodeFacts, ReplicaFacts};
 use super::merge::new_snapshot;
 use super::node::{LocalNode, check_known, check_release};
 use super::notes;
+use super::partitions::EPOCH_MARGIN;
 use super::quorum::own_voter;
 use super::rebuild::producer_ids_after;
 use super::refusal::{Refusal, RefusalKind, listed};
 use crate::cluster::inspection::ReadableRecords;
 use crate::cluster::release_support::{METADATA_VERSION, is_vendor_feature};
-use crate::format::file_name::QUORUM_STATE;
+use crate::format::file_name::{PartitionFile, QUORUM_STATE};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Role;
 use crate::terms::{CommandLine, Placeholder, Timestamp};
@@ -125,6 +126,27 @@ impl LogCopy {
         }
     }
 
+    /// Refuses to give a controller a copy that was compared with nothing. With an outdated ISR, it would elect a
+    /// replica that lacks records, and the others would truncate theirs.
+    fn check_compared(&self, own: &NodeFacts, others: &[NodeFacts]) -> Result<(), Refusal> {
+        let mut partitions = self.records.image.topics().flat_map(|(_, topic)| topic.partitions.values());
+        let is_replicated = partitions.any(|partition| partition.replicas.len() > 1);
+        // Kafka always keeps a segment. Only a repair, which has compared the nodes, leaves a snapshot alone.
+        let is_repaired = self.records.end.epoch >= EPOCH_MARGIN
+            && !self.files.iter().any(|(name, _)| PartitionFile::parse(name).is_log());
+        if !is_replicated || is_repaired || own.has_role("broker") || !others.is_empty() {
+            return Ok(());
+        }
+        Err(RefusalKind::Incomplete
+            .because(format!("nothing on this controller shows that the copy in {} is current", self.path.display()))
+            .hint("With an outdated copy, Kafka can elect a replica that lacks records, and the other replicas then delete theirs.")
+            .hint(format!(
+                "Run {} > FILE on every other node, stopped, and pass the files with --facts.",
+                CommandLine::metadata_export()
+            ))
+            .hint("If you have checked that no node has a newer log, add --allow-missing instead."))
+    }
+
     /// Refuses a copy from long before the node stopped. Its old retention settings could delete records.
     fn check_recent(&self, node: &LocalNode) -> Result<(), Refusal> {
         let end = self.records.timestamp();
@@ -152,6 +174,7 @@ pub(crate) fn plan_copy(
     own: &NodeFacts,
     others: &[NodeFacts],
     copy: LogCopy,
+    allow_missing: bool,
 ) -> Result<Draft, Refusal> {
     copy.check_cluster(node)?;
     let records = &copy.records;
@@ -160,6 +183,9 @@ pub(crate) fn plan_copy(
     let voters = records.voters.as_ref().map(|voters| voters.iter().map(|it| it.id).collect());
     let voters: Vec<i32> =
         voters.unwrap_or_else(|| node.log.quorum.iter().flat_map(|it| it.static_voters.clone()).collect());
+    if voters.contains(&node.id()) && !allow_missing {
+        copy.check_compared(own, others)?;
+    }
     let mut findings = Vec::new();
     let nodes = || others.iter().chain([own]);
     let ends = nodes().map(|it| it.log.highest).chain([records.end]);

@@ -15,7 +15,7 @@ use crate::format::file_name::QUORUM_STATE;
 use crate::format::quorum_state::QuorumState;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{LogRemedy, Role};
-use crate::terms::{CommandLine, LeaderEpoch};
+use crate::terms::{CommandLine, LeaderEpoch, Placeholder};
 
 /// The recommended repair. The JSON names are stable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -148,7 +148,7 @@ pub(crate) struct LeaderMetadata {
 /// Plans to replace the log with the leader's. Unless `is_forced`, an undamaged log stays if the leader knows none of
 /// the strays.
 ///
-/// An empty log is the last resort. Kafka can take the first part that it fetches for the whole log, and then renames
+/// Only a node without records of its own may start on an empty log. Kafka can take the first part that it fetches for the whole log, and then renames
 /// the partitions of newer topics to `-stray`.
 pub(crate) fn plan_refetch(node: &LocalNode, leader: LeaderMetadata, is_forced: bool) -> Result<Draft, Refusal> {
     let strays = leader.known.restore_strays(node)?;
@@ -156,17 +156,18 @@ pub(crate) fn plan_refetch(node: &LocalNode, leader: LeaderMetadata, is_forced: 
     let is_damaged = diagnosis.remedy != LogRemedy::None || !diagnosis.bad_files.is_empty();
     let changes_files = diagnosis.has_records || !diagnosis.bad_files.is_empty() || leader.files.is_some();
     let has_work = !strays.renames.is_empty() || (is_forced || is_damaged) && changes_files;
-    let manual = |text| Finding::new(FindingCode::ManualStep, Severity::Warning, text);
-    let mut findings = Vec::new();
-    if leader.files.is_none() && (has_work || !diagnosis.has_records) {
-        let text = "No controller gave its log to krescue, so the node starts without one. While it fetches the log, Kafka \
-                    can rename the partitions of the newest topics to -stray and create them empty.";
-        let next = "To avoid that, pass the controller listener's client settings with --command-config, or take a stopped \
-                    node's copy with --from DIR.";
-        findings.push(manual(text).next(next));
+    let starts_empty = leader.files.is_none() && (has_work || !diagnosis.has_records);
+    if starts_empty && node.replicas.iter().any(|replica| !replica.facts.is_empty()) {
+        return Err(RefusalKind::Quorum
+            .because("no controller gave its log to krescue, and this broker must not start without one")
+            .hint("While it fetches the log, Kafka can create its newest partitions again, empty. If it then leads them, the other replicas delete their records.")
+            .hint("Let krescue reach the controller listener, with --broker-login or --command-config FILE if that needs a login.")
+            .hint(format!("Or take the log of a stopped node: {}", CommandLine::metadata_repair().from(Placeholder::Dir))));
     }
+    let mut findings = Vec::new();
     if has_work && diagnosis.role == Role::Voter {
-        findings.push(manual("Keep all other voters up until this node has started and caught up."));
+        let text = "Keep all other voters up until this node has started and caught up.";
+        findings.push(Finding::new(FindingCode::ManualStep, Severity::Warning, text));
     }
     let change = if has_work {
         let mut files = leader.files.unwrap_or_default();

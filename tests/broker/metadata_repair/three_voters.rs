@@ -35,12 +35,14 @@ fn refetch(cluster: &mut Cluster, quorum: Quorum) -> String {
     damage("newest snapshot: truncated")(&cluster.log(3));
     cluster.refuses(3, &["repair"], "quorum_unsafe");
     cluster.start(&[1, 2]);
-    let through_broker = ["metadata", "repair", "--bootstrap", &cluster.address(2)];
-    let unreachable = "controller.quorum.voters=1@127.0.0.1:0,2@127.0.0.1:0,3@127.0.0.1:0";
-    cluster.configure(3, if quorum == Quorum::Static { unreachable } else { "" });
-    let shown = cluster.krescue(3, 3, &through_broker);
-    assert_eq!(shown.text.contains("No controller gave its log"), quorum == Quorum::Static);
-    cluster.configure(3, "");
+    if quorum == Quorum::Static {
+        // A broker answers for the quorum, but cannot supply the log.
+        cluster.configure(3, "controller.quorum.voters=1@127.0.0.1:0,2@127.0.0.1:0,3@127.0.0.1:0");
+        let refusal = cluster.refuses(3, &["repair", "--bootstrap", &cluster.address(2)], "quorum_unsafe");
+        assert!(refusal.contains("no controller gave its log"), "{refusal}");
+        cluster.configure(3, "");
+    }
+    let shown = cluster.krescue(3, 3, &["metadata", "repair"]);
     let hash = shown.lines.last().unwrap()["plan"].as_str().unwrap();
     // A plan that was safe when it was made is refused once a voter is down.
     cluster.kill(&[1]);

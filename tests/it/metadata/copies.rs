@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::Value;
 
-use super::node::{Node, ONLY_VOTER};
+use super::node::{Node, ONLY_VOTER, config};
 use super::refusals::down_voters;
 
 /// Returns a node whose log lacks the topics `late` and `last`.
@@ -91,4 +91,23 @@ fn settings_for_the_topics_of_other_nodes_are_used() {
     let unused = ran.finding("topic_config_unused");
     assert!(unused["text"].as_str().unwrap().ends_with(": ordres."), "{unused}");
     assert!(!format!("{}{}", ran.out, ran.err).contains("is not used"));
+}
+
+#[test]
+fn a_controller_takes_a_copy_with_replicated_partitions_only_after_a_comparison() {
+    let (copy, broker) = (Node::small(), Node::small().into_second_broker());
+    copy.log.lose();
+    broker.log.lose();
+    let facts = broker.export();
+    copy.apply(&["rebuild", "--facts", &facts]);
+    let controller = Node::small().into_controller();
+    controller.log.lose();
+    let from = ["repair", "--from", &log_dir(&copy)];
+    controller.metadata(&from).exits(3);
+
+    // The cluster has run on the rebuilt log, so the copy may be any earlier state.
+    copy.append(&[config(2, "orders", "segment.ms", Some("7777777"))]);
+    controller.refuses(&from, "metadata_incomplete");
+    controller.metadata(&[&from[..], &["--allow-missing"]].concat()).exits(3);
+    controller.apply(&[&from[..], &["--facts", &facts]].concat());
 }

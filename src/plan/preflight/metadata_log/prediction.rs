@@ -162,7 +162,7 @@ pub(super) enum ManualRepair<'a> {
     RemoveCoveredSegments { first_kept: &'a SegmentFile },
     /// Keep the log from this batch on, which is the first after the newest snapshot.
     KeepFrom(&'a BatchLocation),
-    /// Move the whole directory away, so that the node fetches the log again.
+    /// Replace the directory with the quorum leader's log.
     Refetch,
     /// Replace the directory with a copy from another node or from a backup.
     RestoreCopy,

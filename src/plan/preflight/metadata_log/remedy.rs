@@ -47,6 +47,7 @@ fn command_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
         ManualRepair::RemoveFile(QUORUM_STATE) if node.role == Role::Voter => {
             format!("Run {}.", CommandLine::metadata_repair())
         }
+        ManualRepair::Refetch => format!("Run {}, which fetches the log again.", CommandLine::metadata_repair()),
         ManualRepair::RestoreCopy if node.serves_other_brokers() => {
             format!(
                 "Run {} with a broker's copy, or else {}. By hand:",
@@ -164,13 +165,11 @@ fn repair_step(node: &Node<'_>, repair: &ManualRepair<'_>) -> String {
             segment_file_name(place.offset, FileKind::Log)
         ),
         ManualRepair::Refetch if node.role == Role::Voter => format!(
-            "Check that {OTHER_VOTERS_UP}. Never empty a voter while another voter is down. Then move \
-             {METADATA_LOG_DIR} out of the log dirs, keep meta.properties, and start the node: it fetches the log \
-             again. {ALL_VOTERS_DOWN}"
+            "First check that {OTHER_VOTERS_UP}. Never empty a voter while another voter is down. {ALL_VOTERS_DOWN}"
         ),
         ManualRepair::Refetch => format!(
-            "Check that {LEADER_KNOWS_TOPICS}. Then move {METADATA_LOG_DIR} out of the log dirs, keep \
-             meta.properties, and start the node: it fetches the log again."
+            "First check that {LEADER_KNOWS_TOPICS}. Do not remove {METADATA_LOG_DIR} by hand: a broker that starts \
+             without it can create its newest partitions again, empty."
         ),
         ManualRepair::RestoreCopy => format!(
             "Stop all broker-only nodes before this controller starts, because they hold the only other copies. \

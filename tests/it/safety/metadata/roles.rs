@@ -45,7 +45,7 @@ fn a_broker_does_not_fetch_a_missing_segment_again() {
         .is(DAMAGED, "loss")
         .at(&segment(228), 0, 215)
         .says("2 partition dirs to -stray: late-0, late-1.")
-        .advises("move __cluster_metadata-0 out of the log dirs");
+        .advises("Do not remove __cluster_metadata-0 by hand");
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn a_missing_snapshot_stops_a_broker() {
     let node = Node::broker_only();
     node.log.remove_segments(..164);
     node.log.remove_snapshots_below(i64::MAX);
-    node.finding().stops_startup(DAMAGED).advises("it fetches the log again");
+    node.finding().stops_startup(DAMAGED).advises("which fetches the log again");
 }
 
 #[test]
