@@ -39,7 +39,7 @@ pub(crate) fn unattended_losses(host: &Host) -> Vec<Diagnosis> {
         let account = store.saved_loss(&job.plan)?;
         let lost = account.entries.iter().filter(|it| matches!(it.cause, Cause::Plan | Cause::AlreadyLost));
         let lost: Vec<_> = lost.filter(|it| it.is_data_loss()).collect();
-        if lost.is_empty() || store.read(&job.plan).ok()?.act != PlanKind::Recover {
+        if lost.is_empty() || !matches!(store.read(&job.plan).ok()?.act, PlanKind::Recover | PlanKind::Salvage) {
             return None;
         }
         let at = date_time(job.started_at, &jiff::tz::TimeZone::system());

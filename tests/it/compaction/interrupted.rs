@@ -260,3 +260,19 @@ fn a_first_segment_without_survivors_makes_the_room_for_the_others() {
     assert_eq!(read_offsets(&host), [7, 15, 22, 23], "{summary}");
     log::assert_searches_work(&partition_dir(&host));
 }
+
+#[test]
+#[ignore = "slow"]
+fn an_unattended_recovery_removes_a_guard() {
+    if !inside() {
+        return;
+    }
+    let guarded = kill_at_each_step(full_host_with, |host, _, is_guarded| {
+        if is_guarded {
+            host.run(&format!("recover --before-start --hand-over clean {APPLY}"));
+            assert!(!has_guard(&contents(&partition_dir(host))));
+            assert_partly_compacted(&read_batches(host), "after the recovery");
+        }
+    });
+    assert!(guarded > 2);
+}
