@@ -20,6 +20,8 @@ case $* in
     while read -r size name && [ "$size" != end ]; do dd bs=1 "count=$size" "of=$HOME/pod/$name" 2>/dev/null; done
     echo ready; cat >/dev/null ;;
   *'uname -m'*) echo 'x86_64||' ;;
+  *ephemeral-storage*) printf %s "$POD_STORAGE" ;;
+  *'du -skx'*) for last; do :; done; printf '4\t/tmp/krescue\n'; [ "$last" != /cache ] || printf '2048\t/cache\n' ;;
   *'exec -i'*) cat >/dev/null ;;
   *'{range .spec.containers'*) echo 'kafka apache/kafka' ;;
   *--ignore-not-found*) [ "$LAST_LOOK" ] && printf %s "$LAST_LOOK" ;;
@@ -219,4 +221,28 @@ fn the_plugin_hangs_up_and_ends_although_its_signals_are_lost() {
     let launcher = ["sh", "-c", r#"trap '' HUP TERM CONT; exec "$@""#, "sh"];
     here.plugin_through(&launcher, &[], &["--", "status"]).exits(0);
     assert_eq!(here.read("arguments").matches(": >run.done").count(), 1);
+}
+
+#[test]
+fn the_binary_is_copied_only_if_it_fits_the_storage_limit() {
+    for (storage, fits) in [
+        ("main \n", true),
+        ("main 4Mi\n", true),
+        ("main 3Mi\n", false),
+        // A tenth of the limit stays free.
+        ("main 3300Ki\n", false),
+        ("main 2M\nmain \nmain 2e6\n", true),
+        ("main 1Mi\ninit 2Mi\ninit 2Mi\n", false),
+        ("main \ninit 1G\n", true),
+        ("main 3000000000m\n", false),
+        ("main 4Mi\ndir /cache\n", false),
+        ("main 6Mi\ndir /cache\n", true),
+    ] {
+        let here = Workstation::new();
+        here.write("binary", vec![0; 3 << 20]);
+        let launcher = ["env", "KRESCUE_BINARY=binary"];
+        let ran = here.plugin_through(&launcher, &[("POD_STORAGE", storage)], &["--", "status"]);
+        assert_eq!(ran.exit, if fits { 0 } else { 4 }, "{storage}: {}", ran.err);
+        assert_eq!(here.read("arguments").contains("mv new.$$ krescue"), fits, "{storage}");
+    }
 }
