@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::dashboard::panes::recovery::state::detail::{BytesView, Field};
 use crate::disk::{DiskAction, DiskError, ReadAt, RealStorage, Storage as _};
 use crate::format::checksum::crc32c;
+use crate::format::file_name::DirName;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::{offset_index, time_index};
 use crate::terms::{Position, limits};
@@ -22,8 +23,9 @@ pub(crate) fn read_bytes(path: PathBuf, position: Position) -> BytesView {
     if let Err(error) = fill(&mut view) {
         view.error = Some(error.message());
     }
-    // The bytes around a position in a segment can be a part of a record.
-    if crate::settings::record_view_ban().is_some() {
+    // The bytes around a position in a segment can be a part of a record. The metadata log has passwords in its records.
+    let dir = view.file.parent().and_then(Path::file_name).unwrap_or_default();
+    if crate::settings::record_view_ban().is_some() || DirName::parse(&dir.to_string_lossy()).is_cluster_metadata() {
         view.bytes.clear();
     }
     view
@@ -149,4 +151,20 @@ fn time_index_fields(here: &[u8]) -> Vec<Field> {
         return Vec::new();
     };
     vec![field("timestamp", entry.timestamp.rfc3339()), field("relativeOffset", entry.relative_offset)]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_byte_of_the_metadata_log_is_shown() {
+        let folder = tempfile::tempdir().unwrap();
+        for (dir, shown) in [("orders-0", 6), ("__cluster_metadata-0", 0)] {
+            let file = folder.path().join(dir).join("00000000000000000000.log");
+            std::fs::create_dir(file.parent().unwrap()).unwrap();
+            std::fs::write(&file, "secret").unwrap();
+            assert_eq!(read_bytes(file, Position(0)).bytes.len(), shown);
+        }
+    }
 }
