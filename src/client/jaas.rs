@@ -61,6 +61,8 @@ struct Tokens<'a> {
     /// The characters that are tokens of their own.
     signs: &'static str,
     line: usize,
+    /// Whether a text without quotes was not one word to Java's `StreamTokenizer`.
+    lacks_quotes: bool,
 }
 
 impl LoginModule {
@@ -71,6 +73,24 @@ impl LoginModule {
             Some(Token::Text(class)) => Self::read(class, &mut tokens),
             _ => Err("expected the class of a login module".to_owned()),
         }
+    }
+
+    /// Checks the value of `sasl.jaas.config` by the rules of Kafka, which are stricter than those of [`Self::parse`].
+    pub(super) fn check_like_kafka(text: &str) -> Result<(), String> {
+        const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
+        Self::parse(text)?;
+        let mut tokens = Tokens::new(text, "=;");
+        let all: Vec<Token> = std::iter::from_fn(|| tokens.next().transpose()).collect::<Result<_, _>>()?;
+        if !matches!(all.get(1), Some(Token::Text(flag)) if FLAGS.contains(&flag.to_ascii_lowercase().as_str())) {
+            return Err("expected a flag such as required after the class".to_owned());
+        }
+        if tokens.lacks_quotes {
+            return Err("a value that has a special character or starts with a digit needs quotes".to_owned());
+        }
+        if all.iter().position(|token| *token == Token::Sign(';')) != Some(all.len() - 1) {
+            return Err("expected one login module, with a semicolon at its end".to_owned());
+        }
+        Ok(())
     }
 
     /// Returns the modules of the first of the `wanted` sections that a JAAS file has.
@@ -153,10 +173,17 @@ impl LoginModule {
     }
 }
 
+/// A comment may follow a word without a space.
+fn is_java_word(text: &str) -> bool {
+    let word = text.split("/*").next().unwrap_or(text);
+    let is_letter = |c: char| c.is_ascii_alphabetic() || "_$".contains(c) || !c.is_ascii();
+    word.starts_with(is_letter) && word.chars().all(|c| is_letter(c) || c.is_ascii_digit() || ".-".contains(c))
+}
+
 impl<'a> Tokens<'a> {
     fn new(text: &'a str, signs: &'static str) -> Self {
         let chars = text.chars().peekable();
-        Self { chars, signs, line: 1 }
+        Self { chars, signs, line: 1, lacks_quotes: false }
     }
 
     fn next_char(&mut self) -> Option<char> {
@@ -183,7 +210,9 @@ impl<'a> Tokens<'a> {
                 _ => {
                     let goes_on = |c: &char| !c.is_whitespace() && !signs.contains(*c) && !matches!(c, '"' | '\'');
                     let rest = std::iter::from_fn(|| self.chars.next_if(goes_on));
-                    return Ok(Some(Token::Text(std::iter::once(first).chain(rest).collect())));
+                    let word: String = std::iter::once(first).chain(rest).collect();
+                    self.lacks_quotes |= !is_java_word(&word);
+                    return Ok(Some(Token::Text(word)));
                 }
             }
         }

@@ -93,25 +93,32 @@ impl SettingsOwner {
     }
 
     /// Opens a regular file. Anything else is refused, because opening a pipe would block.
-    pub(super) fn open_file(&self, path: &Path) -> Result<File, String> {
-        let open = || match self {
+    fn open(&self, path: &Path) -> io::Result<File> {
+        match self {
             Self::Broker { open, .. } => open(path),
             Self::Operator if path.metadata()?.is_file() => File::open(path),
             Self::Operator => Err(io::Error::other("not a regular file")),
-        };
-        open().map_err(|error| unreadable(path, &error))
+        }
     }
 
     /// Reads a small regular file.
-    pub(super) fn read_file(&self, path: &Path) -> Result<Vec<u8>, String> {
+    pub(super) fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
-        let read = self.open_file(path)?.take(MAX_FILE_LEN + 1).read_to_end(&mut bytes);
-        read.map_err(|error| unreadable(path, &error))?;
+        self.open(path)?.take(MAX_FILE_LEN + 1).read_to_end(&mut bytes)?;
         if bytes.len() as u64 > MAX_FILE_LEN {
-            let cause = format!("the file is larger than {} MiB", MAX_FILE_LEN >> 20);
-            return Err(unreadable(path, &io::Error::other(cause)));
+            return Err(io::Error::other(format!("the file is larger than {} MiB", MAX_FILE_LEN >> 20)));
         }
         Ok(bytes)
+    }
+
+    /// Works like [`Self::open`], with an error that names the file.
+    pub(super) fn open_file(&self, path: &Path) -> Result<File, String> {
+        self.open(path).map_err(|error| unreadable(path, &error))
+    }
+
+    /// Works like [`Self::read`], with an error that names the file.
+    pub(super) fn read_file(&self, path: &Path) -> Result<Vec<u8>, String> {
+        self.read(path).map_err(|error| unreadable(path, &error))
     }
 }
 

@@ -22,6 +22,7 @@ mod jaas;
 mod keys;
 mod keystore;
 pub(crate) mod linking;
+mod listener;
 #[cfg(test)]
 mod log_tests;
 pub(crate) mod message;
@@ -46,5 +47,6 @@ pub use cluster::{Client, Recipient};
 pub use error::ClientError;
 pub(crate) use error::KafkaError;
 pub(crate) use keys::{OpenFile, SettingsOwner};
+pub(crate) use listener::{Listener, ListenerEffect, ListenerFault, TlsUse};
 pub(crate) use sasl::use_kerberos_config;
 pub(crate) use security::Connector;

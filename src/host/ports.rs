@@ -183,6 +183,19 @@ pub(crate) fn controllers(broker: &BrokerConfig, ports: Ports) -> Vec<Controller
     reach(broker, key, &listed_controllers(broker, key))
 }
 
+/// Returns this node's address among the static voters, and the error, if it is not the node's listener and refuses a
+/// connection.
+pub(crate) fn unreachable_own_voter(node: &BrokerConfig) -> Option<(String, String)> {
+    if Ports::Try.unless_demo() != Ports::Try || !has_role(node, "controller") {
+        return None;
+    }
+    let id = node.node_id.as_ref()?.value;
+    let (_, address) = listed_controllers(node, STATIC_VOTERS).into_iter().rfind(|(voter, _)| *voter == Some(id))?;
+    // Without its id, the address is compared with the listeners.
+    let own = reach(node, STATIC_VOTERS, &[(None, address)]).pop()?;
+    Some((own.address, own.refused?))
+}
+
 impl Host {
     /// Calls [`reach_voters`] with the voters in this host's metadata log.
     pub(crate) fn reach_voters(&self) -> Vec<(i32, ControllerFacts)> {

@@ -2,7 +2,7 @@
 //!
 //! The choice holds for the whole process, because the dashboard's key changes it for every worker at once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::Path;
@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::broker::trim;
 use super::client::mapped_protocol;
-use super::provider::{Providers, Unresolved};
+use super::provider::{Providers, Unresolved, replace};
 use super::{BrokerConfig, SettingsError, Source, decode_properties};
 use crate::format::properties::{Properties, Property};
 use crate::terms::limits;
@@ -31,6 +31,16 @@ const TLS_KEYS: [&str; 10] = [
     "ssl.truststore.certificates",
     "ssl.truststore.location",
     "ssl.truststore.password",
+];
+/// The further settings that decide how a broker loads the keys of a listener.
+const STORE_KEYS: [&str; 7] = [
+    "security.providers",
+    "ssl.engine.factory.class",
+    "ssl.keymanager.algorithm",
+    "ssl.keystore.type",
+    "ssl.provider",
+    "ssl.trustmanager.algorithm",
+    "ssl.truststore.type",
 ];
 /// The SASL settings that a broker reads only with the prefix of both the listener and the mechanism.
 const MECHANISM_KEYS: [&str; 2] = ["sasl.jaas.config", "sasl.login.callback.handler.class"];
@@ -98,10 +108,7 @@ impl PeerListener {
             ),
         };
         let name = name.unwrap_or(PLAINTEXT).trim().to_ascii_uppercase();
-        let mapped = mapped_protocol(setting("listener.security.protocol.map").unwrap_or_default(), &name);
-        // Kafka's default map gives each protocol's name to itself, and plaintext to a controller listener.
-        let default = if PROTOCOLS.contains(&name.as_str()) { &name } else { PLAINTEXT };
-        let protocol = mapped.unwrap_or_else(|| default.to_owned());
+        let protocol = protocol_of(broker, &name);
         Self { name, protocol, mechanism: mechanism.unwrap_or("GSSAPI").to_owned() }
     }
 
@@ -110,8 +117,83 @@ impl PeerListener {
     }
 
     fn prefix(&self) -> String {
-        format!("listener.name.{}.", self.name.to_ascii_lowercase())
+        prefix_of(&self.name)
     }
+}
+
+fn prefix_of(listener: &str) -> String {
+    format!("listener.name.{}.", listener.to_ascii_lowercase())
+}
+
+fn protocol_of(broker: &BrokerConfig, listener: &str) -> String {
+    let mapped = broker.properties.get("listener.security.protocol.map").and_then(|map| mapped_protocol(map, listener));
+    // Kafka's default map gives each protocol's name to itself, and plaintext to a controller listener.
+    let default = if PROTOCOLS.contains(&listener) { listener } else { PLAINTEXT };
+    mapped.unwrap_or_else(|| default.to_owned())
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ListenerRole {
+    /// The node has no such listener, and only connects to it.
+    OfControllers,
+    Own,
+    InterBroker,
+}
+
+/// A listener with TLS or SASL that a node sets up at startup.
+#[derive(Debug)]
+pub(crate) struct SecuredListener {
+    pub(crate) name: String,
+    pub(crate) role: ListenerRole,
+    pub(crate) has_tls: bool,
+    /// The SASL mechanisms that need a JAAS entry.
+    pub(crate) mechanisms: BTreeSet<String>,
+}
+
+impl SecuredListener {
+    pub(crate) fn all(broker: &BrokerConfig) -> Vec<Self> {
+        let setting = |key: &str| broker.properties.get(key).map(String::as_str);
+        let entries = setting("listeners").unwrap_or_default().split(',');
+        let own: Vec<_> = entries.filter_map(|it| Some(it.split_once("://")?.0.trim().to_ascii_uppercase())).collect();
+        let to_brokers = PeerListener::of(broker, Peers::Brokers);
+        let to_controllers = PeerListener::of(broker, Peers::Controllers);
+        let has_controllers = !broker.uses_zookeeper() && setting("controller.listener.names").is_some();
+        let remote = (has_controllers && !own.contains(&to_controllers.name)).then_some(&to_controllers.name);
+
+        let listener = |name: &String| {
+            let role = if !own.contains(name) {
+                ListenerRole::OfControllers
+            } else if *name == to_brokers.name {
+                ListenerRole::InterBroker
+            } else {
+                ListenerRole::Own
+            };
+            let mut mechanisms = BTreeSet::new();
+            let protocol = protocol_of(broker, name);
+            if protocol.starts_with("SASL") && role != ListenerRole::OfControllers {
+                let enabled = setting(&format!("{}sasl.enabled.mechanisms", prefix_of(name)));
+                let enabled = enabled.or(setting("sasl.enabled.mechanisms")).unwrap_or("GSSAPI").split(',').map(trim);
+                mechanisms.extend(enabled.filter(|it| !it.is_empty()).map(str::to_owned));
+            }
+            if protocol.starts_with("SASL") && has_controllers && *name == to_controllers.name {
+                mechanisms.insert(to_controllers.mechanism.clone());
+            }
+            Self { name: name.clone(), role, has_tls: protocol.ends_with("SSL"), mechanisms }
+        };
+        own.iter().chain(remote).map(listener).filter(|it| it.has_tls || !it.mechanisms.is_empty()).collect()
+    }
+
+    pub(crate) fn prefix(&self) -> String {
+        prefix_of(&self.name)
+    }
+}
+
+/// The TLS settings and the JAAS entries of one listener, by their keys without the listener's prefix.
+#[derive(Default)]
+pub(crate) struct ListenerSettings {
+    pub(crate) values: Properties,
+    /// Each key as the configuration spells it, and its line.
+    pub(crate) origins: BTreeMap<String, (String, usize)>,
 }
 
 /// What a broker's JVM reads its login from.
@@ -128,9 +210,7 @@ pub(crate) struct LoginSources<'a> {
 impl LoginSources<'_> {
     /// Returns the properties of a client that connects to `listener` as the broker does.
     pub(crate) fn client_properties(&self, listener: &PeerListener) -> Result<Properties, SettingsError> {
-        let mut config = decode_properties(self.config_path, self.config)?;
-        let unwritten = |key: &str, value: &str| Property { key: key.to_owned(), value: value.to_owned(), line: 0 };
-        config.entries.extend(self.overrides.iter().map(|(key, value)| unwritten(key, value)));
+        let config = self.settings()?;
         let of_listener = listener.prefix();
         let of_mechanism = format!("{of_listener}{}.", listener.mechanism.to_ascii_lowercase());
         let find = |key: &str, prefixes: &[&str]| {
@@ -157,17 +237,12 @@ impl LoginSources<'_> {
             wanted.extend(SASL_KEYS.map(|key| (key, vec![of_mechanism.as_str(), of_listener.as_str(), ""])));
         }
 
-        let providers = Providers {
-            setting: &|key| config.get(key).map(|it| trim(it).to_owned()),
-            variable: &|name| self.variables.get(name).cloned(),
-            cwd: Some(Path::new("")),
-            read: &|path| self.provider_file(path),
-        };
         let mut entries =
             vec![unwritten("security.protocol", &listener.protocol), unwritten("sasl.mechanism", &listener.mechanism)];
         for (key, prefixes) in wanted {
             if let Some(found) = find(key, &prefixes) {
-                let value = providers.resolve(&found.key, &found.value, &self.source_of(found))?;
+                let source = self.source_of(found);
+                let value = self.with_providers(&config, |it| it.resolve(&found.key, &found.value, &source))?;
                 entries.push(Property { key: key.to_owned(), value, line: found.line });
             }
         }
@@ -176,6 +251,51 @@ impl LoginSources<'_> {
             entries.retain(|it| !it.key.starts_with("ssl.key"));
         }
         Ok(Properties { entries })
+    }
+
+    /// Returns the settings with which the broker sets up `listener`, or why only the broker can know one of them.
+    pub(crate) fn listener_settings(&self, listener: &SecuredListener) -> Result<ListenerSettings, String> {
+        let config = self.settings().map_err(|error| error.to_string())?;
+        let of_listener = |key: &str| config.property(&format!("{}{key}", listener.prefix()));
+        let of_tls = TLS_KEYS.into_iter().chain(STORE_KEYS).filter(|_| listener.has_tls);
+        let of_tls = of_tls.filter_map(|key| Some((key.to_owned(), of_listener(key).or(config.property(key))?)));
+        let of_logins = listener.mechanisms.iter().map(|it| format!("{}.sasl.jaas.config", it.to_ascii_lowercase()));
+        let of_logins = of_logins.filter_map(|key| of_listener(&key).map(|found| (key, found)));
+
+        let mut settings = ListenerSettings::default();
+        for (key, found) in of_tls.chain(of_logins) {
+            let look_up = |name: &str, address: &str| match self.with_providers(&config, |it| it.look_up(name, address))
+            {
+                Ok(value) => Ok(Some(value)),
+                // Kafka keeps the placeholder.
+                Err(Unresolved::MissingKey { .. }) => Ok(None),
+                Err(_) => Err(format!("the broker fills in {} at startup", found.key)),
+            };
+            // The command line of a unit may name variables that systemd replaces.
+            if found.line == 0 && found.value.contains(['$', '%']) {
+                return Err(format!("the broker's command line sets {}", found.key));
+            }
+            let value = replace(&found.value, look_up)?;
+            settings.origins.insert(key.clone(), (found.key.clone(), found.line));
+            settings.values.entries.push(Property { key, value, line: found.line });
+        }
+        Ok(settings)
+    }
+
+    /// Returns the settings of the file, followed by the overrides.
+    fn settings(&self) -> Result<Properties, SettingsError> {
+        let mut config = decode_properties(self.config_path, self.config)?;
+        config.entries.extend(self.overrides.iter().map(|(key, value)| unwritten(key, value)));
+        Ok(config)
+    }
+
+    fn with_providers<T>(&self, config: &Properties, call: impl FnOnce(Providers<'_>) -> T) -> T {
+        call(Providers {
+            setting: &|key| config.get(key).map(|it| trim(it).to_owned()),
+            variable: &|name| self.variables.get(name).cloned(),
+            cwd: Some(Path::new("")),
+            read: &|path| self.provider_file(path),
+        })
     }
 
     fn source_of(&self, found: &Property) -> Source {
@@ -192,6 +312,10 @@ impl LoginSources<'_> {
             Err(error) => Err(Unresolved::OutOfReach(format!("cannot read {}: {error}", path.display()))),
         }
     }
+}
+
+fn unwritten(key: &str, value: &str) -> Property {
+    Property { key: key.to_owned(), value: value.to_owned(), line: 0 }
 }
 
 /// Checks whether this node has `listener` itself, and lets its clients connect without asking who they are.

@@ -7,7 +7,7 @@ pub(super) mod certificate;
 pub(super) mod extensions;
 mod jks;
 mod pbe;
-mod pem;
+pub(super) mod pem;
 mod pkcs12;
 
 use self::asn1::{BIT_STRING, Element, INTEGER, OCTET_STRING, SEQUENCE, encode};
@@ -58,14 +58,13 @@ impl Store {
             _ if bytes.starts_with(&jks::MAGIC) => jks::read(bytes, password),
             _ if bytes.starts_with(&JCEKS_MAGIC) => Err(StoreError::Unsupported("the JCEKS format".to_owned())),
             [SEQUENCE, 0x80..=0x84, ..] => pkcs12::read(bytes, password),
-            _ => {
-                let text = String::from_utf8_lossy(bytes);
-                if text.contains(pem::BEGIN) {
-                    return pem::read(&text);
-                }
-                Err(StoreError::UnknownFormat)
-            }
+            _ if Self::is_pem(bytes) => pem::read(&String::from_utf8_lossy(bytes)),
+            _ => Err(StoreError::UnknownFormat),
         }
+    }
+
+    pub(super) fn is_pem(bytes: &[u8]) -> bool {
+        memchr::memmem::find(bytes, pem::BEGIN.as_bytes()).is_some()
     }
 
     /// Returns the certificates that a trust store vouches for. As in Java, they include those of its own keys.

@@ -32,6 +32,19 @@ pub(super) fn read(text: &str) -> Result<Store, StoreError> {
     Ok(Store { keys: keys.into_iter().collect(), trusted })
 }
 
+/// Checks for a key in one of OpenSSL's formats from before PKCS8. Kafka cannot read them.
+pub(in crate::client) fn has_traditional_key(text: &str) -> bool {
+    labels(text).any(|label| ["RSAPRIVATEKEY", "ECPRIVATEKEY", "DSAPRIVATEKEY"].contains(&label.as_str()))
+}
+
+pub(in crate::client) fn has_encrypted_key(text: &str) -> bool {
+    labels(text).any(|label| label == "ENCRYPTEDPRIVATEKEY")
+}
+
+fn labels(text: &str) -> impl Iterator<Item = String> {
+    text.split(BEGIN).skip(1).filter_map(|section| Some(section.split_once("-----")?.0.split_whitespace().collect()))
+}
+
 /// Returns the first ASN.1 element of a section. OpenSSL may append its trust settings to a certificate.
 fn decode(body: &str) -> Result<Vec<u8>, StoreError> {
     let digits: String = body.split_whitespace().collect();

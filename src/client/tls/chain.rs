@@ -20,7 +20,7 @@ const MIN_RSA_KEY_LEN: usize = 256;
 type Algorithm = &'static dyn SignatureVerificationAlgorithm;
 
 /// Checks that authorities among `sent`, in any order, lead from `server` to one of `trusted`.
-pub(super) fn check_chain(
+pub(in crate::client) fn check_chain(
     server: &Certificate<'_>,
     sent: &[Certificate<'_>],
     trusted: &[Certificate<'_>],
@@ -147,7 +147,7 @@ fn fault(certificate: &Certificate<'_>, problem: &str) -> Result<(), String> {
     Err(format!("the certificate of {} {problem}", certificate.subject))
 }
 
-pub(super) fn check_dates(certificate: &Certificate<'_>, now: Timestamp) -> Result<(), String> {
+pub(in crate::client) fn check_dates(certificate: &Certificate<'_>, now: Timestamp) -> Result<(), String> {
     if now > certificate.not_after {
         fault(certificate, &format!("expired at {}", certificate.not_after))
     } else if now < certificate.not_before {

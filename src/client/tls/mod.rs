@@ -14,12 +14,18 @@ use std::sync::Arc;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::{self, AlertDescription, CertificateError};
 
+pub(super) use self::chain::{check_chain, check_dates};
 use self::identity::Identities;
 use self::settings::{StoreSource, TRUST_STORE};
 pub(super) use self::settings::{TlsOptions, read_settings};
 use self::verify::Verifier;
 use super::config::TlsConfig;
 use super::error::ClientError;
+
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, and neither has a broker on Java 25")]
+pub(super) fn crypto_provider() -> rustls::crypto::CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
 
 /// Builds the rustls configuration. Returns the subject of the client's certificate too, if there is one.
 ///
@@ -30,8 +36,7 @@ pub(super) fn rustls_config(
     config: &TlsConfig,
     options: &TlsOptions,
 ) -> Result<(Arc<rustls::ClientConfig>, Option<String>), ClientError> {
-    #[expect(deprecated, reason = "ring has no post-quantum key exchange, and neither has a broker on Java 25")]
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(crypto_provider());
     let source = config.trust.as_ref().map(|content| StoreSource {
         prefix: TRUST_STORE,
         content,

@@ -37,38 +37,72 @@ pub(super) fn read(context: &Context, candidate: &Candidate, listener: &PeerList
         error.hint("To connect with another login, pass its client properties with --command-config FILE.")
     };
     let launch = Launches::of_candidate(context, candidate);
-    let jvm = Jvm::of(&launch, candidate, path).map_err(unusable)?;
-    let roots = launch.view().mounts.into_iter().map(|(_, on_host)| on_host).collect();
-    let files = ForeignFiles::new(Arc::clone(&jvm.user), roots);
-    let config = match input_in_memory(&launch.config) {
-        Some(derived) => Ok(derived),
-        None => files.open(&launch.config).and_then(read_settings_file),
-    };
-    let config = config.map_err(|error| unusable(format!("cannot read {}: {error}", launch.config.display())))?;
-
-    let (overrides, is_in_container, cwd) = (launch.overrides.clone(), launch.is_in_container(), jvm.cwd.clone());
-    let open: OpenFile = Arc::new(move |path| files.open(&launch.on_host(&cwd.join(path))));
-    let sources = LoginSources {
-        config_path: path,
-        config: &config,
-        overrides: &overrides,
-        variables: &jvm.variables,
-        open: &*open,
-    };
-    let mut properties = sources.client_properties(listener).map_err(|it| unusable(OpError::from(it).in_one_line()))?;
-    // The broker's own option comes last, and so wins.
-    let has_bitnami_file = is_in_container && open(Path::new(BITNAMI_JAAS_FILE)).is_ok();
-    let usual = has_bitnami_file.then(|| BITNAMI_JAAS_FILE.to_owned());
-    let fallback = usual.or_else(|| jvm_properties().get(JAAS_FILE).map(str::to_owned));
-    properties.entries.extend(fallback.map(|value| Property { key: JAAS_FILE.to_owned(), value, line: 0 }));
-    properties.entries.extend(jvm.properties.entries);
-    let owner = SettingsOwner::Broker { listener: listener.name.clone(), open };
+    let files = BrokerFiles::open(&launch, candidate, path).map_err(unusable)?;
+    let properties = files.sources().client_properties(listener);
+    let mut properties = properties.map_err(|it| unusable(OpError::from(it).in_one_line()))?;
+    properties.entries.extend(files.system_properties());
+    let owner = SettingsOwner::Broker { listener: listener.name.clone(), open: files.open };
     Connector::read(&properties, &owner, SAMPLE_TIMEOUT).map_err(|error| unusable(error.in_one_line()))
+}
+
+/// The broker's configuration, and the way to the files that it names.
+pub(super) struct BrokerFiles {
+    pub(super) open: OpenFile,
+    /// Whether `open` is known to have exactly the rights of the broker.
+    pub(super) has_brokers_rights: bool,
+    path: PathBuf,
+    config: Vec<u8>,
+    launch: Launch,
+    jvm: Jvm,
+}
+
+impl BrokerFiles {
+    pub(super) fn open(launch: &Launch, candidate: &Candidate, path: &Path) -> Result<Self, String> {
+        let jvm = Jvm::of(launch, candidate, path)?;
+        let roots = launch.view().mounts.into_iter().map(|(_, on_host)| on_host).collect();
+        let files = ForeignFiles::new(Arc::clone(&jvm.user), roots);
+        let config = match input_in_memory(&launch.config) {
+            Some(derived) => Ok(derived),
+            None => files.open(&launch.config).and_then(read_settings_file),
+        };
+        let config = config.map_err(|error| format!("cannot read {}: {error}", launch.config.display()))?;
+        let (of_files, cwd) = (launch.clone(), jvm.cwd.clone());
+        let own_id = nix::unistd::geteuid();
+        Ok(Self {
+            open: Arc::new(move |path| files.open(&of_files.on_host(&cwd.join(path)))),
+            has_brokers_rights: own_id.is_root() && jvm.named_id == Some(jvm.user.uid),
+            path: path.to_owned(),
+            config,
+            launch: launch.clone(),
+            jvm,
+        })
+    }
+
+    pub(super) fn sources(&self) -> LoginSources<'_> {
+        LoginSources {
+            config_path: &self.path,
+            config: &self.config,
+            overrides: &self.launch.overrides,
+            variables: &self.jvm.variables,
+            open: &*self.open,
+        }
+    }
+
+    /// Returns the system properties of the broker's JVM. Its own JAAS file comes last, and so wins.
+    pub(super) fn system_properties(&self) -> Vec<Property> {
+        let has_bitnami_file = self.launch.is_in_container() && (self.open)(Path::new(BITNAMI_JAAS_FILE)).is_ok();
+        let usual = has_bitnami_file.then(|| BITNAMI_JAAS_FILE.to_owned());
+        let fallback = usual.or_else(|| jvm_properties().get(JAAS_FILE).map(str::to_owned));
+        let fallback = fallback.map(|value| Property { key: JAAS_FILE.to_owned(), value, line: 0 });
+        fallback.into_iter().chain(self.jvm.properties.entries.iter().cloned()).collect()
+    }
 }
 
 /// The broker's process as it is running, or as it would be started.
 struct Jvm {
     user: Arc<User>,
+    /// The id of the user that the process, the unit or the container names.
+    named_id: Option<u32>,
     cwd: PathBuf,
     variables: BTreeMap<String, String>,
     /// The system properties.
@@ -83,13 +117,14 @@ impl Jvm {
             let user = launch.container_user().or_else(|| launch.supervisor_user(candidate))?;
             Some(User::with_groups(user.uid, user.gids))
         });
+        let named_id = named.as_ref().map(|user| user.uid);
         let user = reading_user(named, launch, candidate, config)?;
         let (cwd, variables, command_line) = match process {
             Some(process) => (process.cwd.clone(), process.variables(proc), command_line(&process)),
             None => (launch.cwd.clone(), launch.variables.clone(), Vec::new()),
         };
         let properties = broker_jvm_properties(&variables, &command_line);
-        Ok(Self { user, cwd: cwd.unwrap_or_else(|| "/".into()), variables, properties })
+        Ok(Self { user, named_id, cwd: cwd.unwrap_or_else(|| "/".into()), variables, properties })
     }
 }
 

@@ -4,6 +4,7 @@ mod broker_login;
 mod controller;
 mod hidden;
 mod identity;
+mod listeners;
 mod login;
 
 use std::path::{Path, PathBuf};
@@ -14,6 +15,7 @@ pub(crate) use identity::{ExpectedCluster, confirm_cluster};
 
 pub(crate) use self::controller::{controller_client, lacks_controller_login};
 pub(crate) use self::hidden::partitions_in;
+pub(crate) use self::listeners::{FaultyListener, listener_faults};
 #[cfg(feature = "tui")]
 pub(crate) use self::login::broker_identity;
 pub(crate) use self::login::{Login, connector_of, login_offer, uses_broker_login};

@@ -9,6 +9,7 @@ use crate::format::file_name::DirName;
 use crate::host::{Host, Presence, VersionBasis};
 use crate::ops::DataOrigin;
 use crate::ops::metadata::stopped_brokers;
+use crate::ops::preflight::config::LISTENER_OUT_OF_REACH;
 use crate::plan::loss::Unchecked;
 use crate::plan::preflight::{
     CheckSource, CheckSources, DirState, LogDirFacts, Problem, ProblemKind, SourceState, StartupFacts, not_checked,
@@ -24,6 +25,7 @@ pub(super) fn start_sources(host: &Host, reading: Reading, facts: &CheckFacts) -
     let is_reported = |kind| facts.by_rules.iter().chain(&facts.compared).any(|problem| problem.kind == kind);
     let configuration =
         if is_reported(ProblemKind::ConfigUnchecked) { SourceState::Read } else { host.configuration_state() };
+    let listeners = if is_reported(LISTENER_OUT_OF_REACH) { SourceState::OutOfReach } else { SourceState::Read };
     let needs_leaders = reading != Reading::Structure
         && host.context().whose != DataOrigin::Demo
         && facts.loss.unchecked.contains(&Unchecked::Leader)
@@ -32,6 +34,7 @@ pub(super) fn start_sources(host: &Host, reading: Reading, facts: &CheckFacts) -
     CheckSources::default()
         .with(CheckSource::Batches, batches(host, reading))
         .with(CheckSource::Configuration, configuration)
+        .with(CheckSource::Listeners, listeners)
         .with(CheckSource::Service, service(host))
         .with(CheckSource::KafkaVersion, version)
         .with(CheckSource::FreeSpace, free_space(&startup))

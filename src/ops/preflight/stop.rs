@@ -2,13 +2,15 @@
 
 use std::path::Path;
 
-use super::config::other_log_dirs_in_use;
+use super::config::{LISTENER_OUT_OF_REACH, LISTENER_UNCONFIRMED, other_log_dirs_in_use, own_voter_problem};
 use super::rules::startup_problems;
 use super::{edited_retention, isr_peers, voter_stop};
 use crate::check::verdict::{fails_next_startup, is_unreadable};
+use crate::client::Address;
 use crate::host::Host;
 use crate::host::launch::BrokerService;
 use crate::host::pod::Pod;
+use crate::host::ports::{Ports, controllers, has_role};
 use crate::log::Severity;
 use crate::ops::deleted::removed_before_stop;
 use crate::ops::diagnosis::{flapping_before_stop, quorum};
@@ -49,7 +51,7 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
         };
     }
     let mut by_rules = stop_risks(&facts, &stop);
-    let next_startup = startup_problems(host, &facts);
+    let next_startup = next_startup_problems(host, &facts);
     let log_dirs = log_dirs_state(&next_startup);
     if log_dirs != SourceState::Read {
         // The notes hold times that were computed from the readable files only.
@@ -69,6 +71,7 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
     objections.extend(flapping_before_stop(context, host, stop.min_isr).map(not_yet));
     objections.extend(of_quorum);
     objections.extend(failing_restart(host, &next_startup));
+    objections.extend(doubtful_restart(host, &next_startup));
     objections
         .extend(other_log_dirs_in_use(host).into_iter().chain(edited_retention::problem(host, &facts)).map(not_yet));
     let sources = CheckSources::default()
@@ -78,6 +81,36 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
         .with(CheckSource::Configuration, host.configuration_state())
         .with(CheckSource::Controllers, controllers);
     judge_stop(StopEvidence { by_rules, objections, sources })
+}
+
+/// Returns the problems of the next startup. A running broker keeps its connection to the controllers, so only a new one
+/// shows whether the addresses in its configuration work. [`voter_stop`] asks those of a controller.
+fn next_startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
+    let broker = &host.candidate.broker;
+    if !host.presence.is_running() || has_role(broker, "controller") {
+        return startup_problems(host, facts);
+    }
+    let controllers = controllers(broker, Ports::Try);
+    let refused = controllers.iter().filter(|it| it.refused.is_some());
+    let refused: Vec<_> = refused.flat_map(|it| Address::parse(&it.address)).collect();
+    if refused.is_empty() || !refused.iter().all(|it| host.launch.reaches_alike(it)) {
+        return startup_problems(host, facts);
+    }
+    let mut facts = facts.clone();
+    facts.config.controllers = controllers;
+    startup_problems(host, &facts)
+}
+
+/// Returns what krescue could not confirm about the listeners and the address of a running node.
+fn doubtful_restart(host: &Host, next_startup: &[Problem]) -> Vec<StopObjection> {
+    if !host.presence.is_running() {
+        return Vec::new();
+    }
+    let of_kind = |kind| next_startup.iter().filter(move |problem| problem.kind == kind).cloned();
+    let doubts = of_kind(LISTENER_UNCONFIRMED).chain(own_voter_problem(host));
+    let doubts = doubts.map(|problem| StopObjection { verdict: StopVerdict::WithCare, problem });
+    let notes = of_kind(LISTENER_OUT_OF_REACH).map(|problem| StopObjection { verdict: StopVerdict::Safe, problem });
+    doubts.chain(notes).collect()
 }
 
 /// A running broker deletes files while they are read, so a file that is gone does not count.

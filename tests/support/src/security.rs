@@ -118,3 +118,46 @@ pub fn leaked(text: &str) -> Option<&'static str> {
     let signs = ["-secret", "eyJ", "MIIE", "YW5uYT"];
     signs.into_iter().find(|sign| text.contains(sign))
 }
+
+/// A listener `OUT` with TLS or SASL, and what a real broker does with it.
+#[derive(Debug)]
+pub struct ListenerCase {
+    /// Whether Kafka starts.
+    pub starts: bool,
+    /// The verdict that krescue must give: `safe`, `care` or `refused`.
+    pub verdict: &'static str,
+    /// The lines to append to a configuration. They have the placeholders `{folder}`, `{port}` and `{controller}`.
+    pub settings: String,
+}
+
+/// Returns the cases of `tests/golden/tls/listeners.tsv`.
+pub fn listener_cases() -> Vec<ListenerCase> {
+    let case = |line: &'static str| {
+        let [outcome, verdict, protocol, settings] = line.split('\t').collect::<Vec<_>>().try_into().unwrap();
+        ListenerCase { starts: outcome == "starts", verdict, settings: listener_settings(protocol, settings) }
+    };
+    include_str!("../../golden/tls/listeners.tsv").lines().map(case).collect()
+}
+
+/// Returns the lines that add the listener `OUT`, followed by `settings` in the notation of `listeners.tsv`.
+pub fn listener_settings(protocol: &str, settings: &str) -> String {
+    let listeners = "listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller},OUT://127.0.0.1:0|\
+        advertised.listeners=PLAINTEXT://127.0.0.1:{port},OUT://127.0.0.1:0|\
+        listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUT";
+    let jaas = "listener.name.out.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule";
+    format!("{listeners}:{protocol}|{settings}")
+        .replace("{p12}", &key_store("{folder}/client.p12"))
+        .replace("{jks}", &format!("{}ssl.key.password=key-secret", key_store("{folder}/client.jks")))
+        .replace("{pem}", "ssl.keystore.type=PEM|ssl.keystore.location={folder}")
+        .replace("{peers}", "inter.broker.listener.name=OUT")
+        .replace("{trust}", &TRUST.replace("trust.jks", "{folder}/trust.jks"))
+        .replace("{file}", PROVIDERS)
+        .replace("{plain}", &format!("sasl.enabled.mechanisms=PLAIN|{jaas}"))
+        .replace('|', "\n")
+}
+
+/// Writes the files that the [`listener_cases`] name.
+pub fn write_listener_files(folder: &Path) {
+    write_stores(folder);
+    fs::write(folder.join("secrets"), "store=store-secret\n").unwrap();
+}

@@ -1,5 +1,8 @@
 //! Checks the broker's configuration before a startup.
 
+mod listeners;
+
+pub(crate) use self::listeners::{LISTENER_OUT_OF_REACH, LISTENER_UNCONFIRMED, own_voter_problem};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -7,6 +10,7 @@ use crate::format::file_name::META_PROPERTIES;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
 
+use crate::host::ports::Ports;
 use crate::host::{Host, Presence, VersionBasis, subfolder_finding};
 use crate::ops::cluster::missing;
 use crate::ops::{ErrorCode, OpError};
@@ -94,8 +98,17 @@ fn setting_problems(host: &Host) -> Vec<Problem> {
         VersionBasis::Given | VersionBasis::Detected => check.issues(host.version.version),
         VersionBasis::Assumed => check.issues_between(oldest_possible(host), host.version.version),
     };
-    let problems = issues.into_iter();
-    problems.map(|issue| problem_of(host, path, issue)).collect()
+    // One mistake gives one problem.
+    let is_rejected = issues.iter().any(|issue| issue.kind == ConfigIssueKind::Rejected);
+    let doubts_voters = issues.iter().any(|issue| issue.key == "controller.quorum.voters");
+    let mut problems: Vec<_> = issues.into_iter().map(|issue| problem_of(host, path, issue)).collect();
+    if !is_rejected {
+        problems.extend(listeners::listener_problems(host));
+    }
+    if !is_rejected && !doubts_voters && host.access().controllers == Ports::Try {
+        problems.extend(own_voter_problem(host));
+    }
+    problems
 }
 
 fn unchecked(text: &str) -> Problem {

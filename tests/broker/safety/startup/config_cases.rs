@@ -6,6 +6,7 @@
 use std::fs;
 
 use test_support::real_kafka::random::Random;
+use test_support::security::{ListenerCase, listener_cases, write_listener_files};
 
 use super::node::Node;
 use super::{Case, Kind};
@@ -90,19 +91,29 @@ const HARMLESS: [&str; 5] = [
 pub(super) fn rejected() -> Vec<Case> {
     let rejected = REJECTED.map(|text| case(text, Kind::Fatal));
     let doubtful = DOUBTFUL.map(|text| case(text, Kind::Damage));
-    rejected.into_iter().chain(doubtful).collect()
+    rejected.into_iter().chain(doubtful).chain(listeners(|it| !it.starts)).collect()
 }
 
 pub(super) fn harmless() -> Vec<Case> {
-    HARMLESS.map(|text| case(text, Kind::Harmless)).into()
+    HARMLESS.map(|text| case(text, Kind::Harmless)).into_iter().chain(listeners(|it| it.starts)).collect()
 }
 
-fn case(text: &'static str, kind: Kind) -> Case {
-    Case { name: format!("config {text:?}"), kind, change: Box::new(move |node, random| change(node, random, text)) }
+fn listeners(is_wanted: fn(&ListenerCase) -> bool) -> impl Iterator<Item = Case> {
+    listener_cases().into_iter().filter(is_wanted).map(|it| match (it.starts, it.verdict) {
+        (true, _) => case(&it.settings, Kind::Harmless),
+        (false, "refused") => case(&it.settings, Kind::Fatal),
+        (false, _) => case(&it.settings, Kind::Damage),
+    })
+}
+
+fn case(text: &str, kind: Kind) -> Case {
+    let text = text.to_owned();
+    Case { name: format!("config {text:?}"), kind, change: Box::new(move |node, random| change(node, random, &text)) }
 }
 
 fn change(node: &Node, random: &mut Random, text: &str) {
     fs::write(node.path("values"), "good=2000000\nbad=2 MB\n").unwrap();
+    write_listener_files(&node.folder);
     let (port, controller) = node.seat.ports();
     let text = text
         .replace("{provider}", FILE_PROVIDER)

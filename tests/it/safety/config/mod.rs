@@ -1,5 +1,6 @@
 //! Preflight checks the broker configuration, and its advice does no harm.
 
+mod listeners;
 mod mount_point;
 mod values;
 mod zookeeper;
