@@ -7,12 +7,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ways::WayFinder;
-use crate::cluster::TopicImage;
 use crate::disk::{ReadRateLimiter, VolumeSpace};
 use crate::engine::{CleanupFiles, PartitionOnDisk, ReadBounds, ReadGoal, staging_room};
 use crate::log::SegmentLimits;
 use crate::ops::OpError;
 use crate::ops::offline::backup_room::usable_bytes;
+use crate::ops::retention::evidence::has_other_topic_id;
 use crate::ops::state_dir::with_spare_dir;
 use crate::plan::cleanup::{
     Also, Candidates, Choices, Compaction, CompactionNeed, GroupCommits, Marks, Remedy, RemedyAction, RowName,
@@ -20,7 +20,7 @@ use crate::plan::cleanup::{
 };
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::loss::Holders;
-use crate::plan::preflight::{LogDirFacts, PartitionFacts, StartupFacts};
+use crate::plan::preflight::{LogDirFacts, StartupFacts};
 use crate::plan::retention::{LogRole, PolicyEvidence, RetainedLog};
 use crate::present::text::{bytes, plural};
 use crate::terms::{Offset, Order, Timestamp};
@@ -247,6 +247,9 @@ impl WayFinder<'_> {
         holders: &Holders,
         startup: &StartupFacts,
     ) -> Result<ReadBounds, &'static str> {
+        if has_other_topic_id(self.host, self.host.topics(), &log.facts) {
+            return Err("its topic id is not the one in the cluster metadata, so its settings are unknown");
+        }
         let evidence = log.limits.evidence;
         let is_known = evidence.policy == PolicyEvidence::Known && evidence.compaction_lag_known;
         if !is_known && !is_coordinator_topic(log) {
@@ -265,12 +268,6 @@ impl WayFinder<'_> {
         let listed = dirs.flat_map(LogDirFacts::logs).find(|listed| listed.dir_name == log.facts.dir_name);
         if listed.is_some_and(|listed| !listed.gaps.gaps.is_empty() || !listed.emptied_segments().is_empty()) {
             return Err("one of its segments has lost records");
-        }
-        let topic = self.host.topics().image.as_ref().and_then(|image| image.topic(&on_disk.partition.topic));
-        if let Some(own_id) = listed.and_then(PartitionFacts::topic_id)
-            && topic.and_then(TopicImage::assigned_id).is_some_and(|id| id != own_id)
-        {
-            return Err("its topic id is not the one in the cluster metadata, so its settings are unknown");
         }
         // A sole replica commits all its records once it leads.
         let committed = if holders.is_sole_replica() { Some(Offset(i64::MAX)) } else { on_disk.high_watermark };

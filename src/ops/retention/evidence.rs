@@ -12,7 +12,8 @@ use std::collections::BTreeSet;
 
 use super::EffectiveConfig;
 use super::tiering::{Tiering, TieringSigns};
-use crate::cluster::{ConfigSource, LogConfigValue};
+use crate::cluster::{ConfigSource, LogConfigValue, TopicImage};
+use crate::engine::topic_id;
 use crate::host::topic_file::has_unknown_key;
 use crate::host::topics::MetadataDamage;
 use crate::host::{Host, TopicSettings};
@@ -61,6 +62,9 @@ pub(crate) fn assess(
         evidence.may_have_remote_data = tiering != Tiering::None;
         for log in logs {
             log.limits.evidence = evidence;
+            if has_other_topic_id(host, topics, &log.facts) {
+                log.limits.evidence.policy = PolicyEvidence::Unknown;
+            }
             log.limits.tiered |= matches!(tiering, Tiering::Confluent | Tiering::Suspected);
         }
         if tiering == Tiering::Suspected {
@@ -96,6 +100,19 @@ pub(crate) fn assess(
     }
     assessment.findings.extend(signs.finding(&suspected));
     assessment
+}
+
+/// Checks whether a dir belongs to another topic than the one whose settings have its name. Kafka sets such a dir aside
+/// at startup, so a running broker has none.
+pub(crate) fn has_other_topic_id(host: &Host, topics: &TopicSettings, log: &LogFacts) -> bool {
+    if !host.presence.is_down() {
+        return false;
+    }
+    let topic = topics.image.as_ref().and_then(|image| image.topic(&log.topic_partition.topic));
+    let Some(assigned) = topic.and_then(TopicImage::assigned_id) else {
+        return false;
+    };
+    topic_id(host.disk(), &log.log_dir.join(&log.dir_name)).is_some_and(|id| id != assigned)
 }
 
 /// The inputs that would make the unknown settings known.

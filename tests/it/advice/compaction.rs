@@ -270,6 +270,22 @@ fn the_dir_of_an_earlier_topic_with_that_name_is_not_compacted() {
 }
 
 #[test]
+fn the_dir_of_an_earlier_topic_does_not_expire_by_the_retention_of_the_new_one() {
+    let is_deleted = |has_other_id: bool| {
+        let broker = Broker::sole();
+        install_as(&broker, "plain", &TestLog::overwritten("abcd", 2, 5));
+        if has_other_id {
+            let metadata = broker.partition("plain-0").join("partition.metadata");
+            fs::write(metadata, "version: 0\ntopic_id: MkU3OEVBNTcwNTJENDM2Qg").unwrap();
+        }
+        fs::write(broker.home().join("topics"), "plain cleanup.policy=delete,retention.ms=1000\n").unwrap();
+        broker.run(&format!("--topic-config topics cleanup --past-retention --quarantine none {APPLY}"));
+        !broker.file("plain-0", 0, "log").exists()
+    };
+    assert_eq!([false, true].map(is_deleted), [true, false]);
+}
+
+#[test]
 fn it_works_on_a_full_xfs() {
     on_a_file_system_without_a_free_block("mkfs.xfs");
 }
