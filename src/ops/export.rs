@@ -108,6 +108,9 @@ impl ExportSelection {
         let log_dirs = selection.list(replicas, below_log_start)?;
         if let Some(broker) = &candidate {
             selection.mark_compacted(context, broker, &usable);
+        } else {
+            let folders = Vec::from_iter(log_dirs.iter().cloned());
+            selection.mark_compacted(context, &owner_of(&folders), &folders);
         }
         selection.limit_rate(context, candidate, log_dirs);
         Ok(selection)
@@ -245,8 +248,7 @@ impl ExportSelection {
             return;
         }
         let log_dirs: Vec<PathBuf> = folders.into_iter().filter(|dir| dir.join(LOCK_FILE).exists()).collect();
-        let of_dirs = || BrokerConfig::of_log_dirs(Sourced::new(log_dirs.clone(), Source::Default));
-        let candidate = candidate.unwrap_or_else(|| Candidate::new("", of_dirs()));
+        let candidate = candidate.unwrap_or_else(|| owner_of(&log_dirs));
         if !log_dirs.is_empty() && !presence_of(&candidate, &log_dirs).is_down() {
             self.rate = Some(limit.value);
             self.warnings.push(format!(
@@ -255,6 +257,11 @@ impl ExportSelection {
             ));
         }
     }
+}
+
+/// Returns a broker of which only its `log_dirs` are known.
+fn owner_of(log_dirs: &[PathBuf]) -> Candidate {
+    Candidate::new("", BrokerConfig::of_log_dirs(Sourced::new(log_dirs.to_vec(), Source::Default)))
 }
 
 fn unreadable(error: DiskError) -> OpError {

@@ -85,5 +85,7 @@ fn assert_intact(host: &Host) {
     let serious: Vec<_> =
         findings.iter().filter(|it| it["partition"] == "t-0" && it["severity"] != "routine").collect();
     assert!(serious.is_empty(), "{serious:#?}");
-    host.run("export t-0").exits(0);
+    for source in ["t-0", "d1/t-0"] {
+        host.run(&format!("export {source}")).exits(0);
+    }
 }

@@ -100,13 +100,16 @@ fn a_snapshot_tells_a_save_which_transactions_are_open() {
     let home = temp.path();
     let deleted = segment(home, "t-0", 0, &[data(0, 7)]);
     rename_as_deleted(&deleted);
-    segment(home, "t-0", 1, &[commit(1, 7)]);
-    // The count, and producer 7 with its transaction from offset 0. All its other fields are 0.
-    let entries = [&1_i32.to_be_bytes()[..], &7_i64.to_be_bytes(), &[0; 38]].concat();
+    segment(home, "t-0", 1, &[commit(1, 7), commit(2, 9), abort(3, 8)]);
+    // Only the snapshot shows the transaction of producer 8. All fields after the id are 0, also the first offset.
+    let entry = |producer: i64| [&producer.to_be_bytes()[..], &[0; 38]].concat();
+    let entries = [2_i32.to_be_bytes().to_vec(), entry(7), entry(8)].concat();
     let snapshot = [&[0, 1][..], &crc32c::crc32c(&entries).to_be_bytes(), &entries].concat();
     fs::write(home.join("data/t-0/00000000000000000001.snapshot"), snapshot).unwrap();
     let saved = krescue(home, "quarantine save t --json").exits(0).lines().remove(0);
     assert_eq!(saved_offsets(home, &saved, "t"), [0]);
+    let markers = fs::read(Path::new(saved["dir"].as_str().unwrap()).join("t-0.0.markers")).unwrap();
+    assert_eq!(markers, [commit(1, 7), abort(3, 8)].concat());
 }
 
 #[test]
