@@ -12,6 +12,7 @@ use crate::engine::CommitReach;
 use crate::format::meta_properties::MetaProperties;
 use crate::format::quantity::{counted, short_list};
 use crate::host::Host;
+use crate::host::ports::is_dedicated_controller;
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::{Cause, LossAccount, RecordState};
 use crate::plan::preflight::{
@@ -89,6 +90,10 @@ impl MissingReplica {
 
 /// Returns the replicas that this broker should have and lacks.
 pub(crate) fn missing_replicas(host: &Host, facts: &StartupFacts) -> Vec<MissingReplica> {
+    // A node that has given up its broker role loads no partition, whatever is still assigned to its id.
+    if is_dedicated_controller(&host.candidate.broker) {
+        return Vec::new();
+    }
     let (Some(image), Some(node), Some(_)) = (&facts.image, facts.config.node_id, &facts.config.file) else {
         return Vec::new();
     };
