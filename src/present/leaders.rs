@@ -92,6 +92,9 @@ pub(crate) fn action_text(plan: &ClusterPlan) -> String {
 /// Says that a plan has nothing to do.
 pub(super) fn nothing_text(plan: &ClusterPlan) -> &'static str {
     match plan.action {
+        ClusterAction::Elect { .. } if !plan.notes.is_empty() => {
+            "There is nothing to elect among the partitions that krescue can see."
+        }
         ClusterAction::Elect { .. } => "There is nothing to elect: the partitions have leaders.",
         ClusterAction::Keep { .. } => "There is nothing to keep: this host saved no such change.",
         ClusterAction::ResetGroups { .. } => {

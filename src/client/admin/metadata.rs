@@ -9,7 +9,6 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::access::TopicAcl;
 use crate::client::address::Address;
 use crate::client::cluster::{BrokerNode, Client, Recipient, check_error_code};
 use crate::client::error::{ClientError, KafkaError};
@@ -95,30 +94,19 @@ impl Client {
         Ok(metadata)
     }
 
-    /// Returns whether ACLs may keep topics out of the answer to a request for all topics.
-    ///
-    /// Topics that match the same ACLs get the same answer. So one name for each ACL, and one that matches none, cover
-    /// all. A client that cannot list the ACLs tries only the latter.
-    pub(crate) async fn topics_may_be_hidden(&self) -> Result<bool, ClientError> {
-        self.is_any_topic_denied(self.topic_acls().await.ok().flatten().unwrap_or_default()).await
-    }
-
     /// Returns whether this client is proved to see every topic. Unless the cluster has no authorizer, that needs the list
     /// of the ACLs, because one of them can deny a single topic.
+    ///
+    /// Topics that match the same ACLs get the same answer. So one name for each ACL, and one that matches none, cover
+    /// all.
     pub(crate) async fn sees_all_topics(&self) -> Result<bool, ClientError> {
-        match self.topic_acls().await {
-            Ok(None) => Ok(true),
-            Ok(Some(acls)) => Ok(!self.is_any_topic_denied(acls).await?),
-            Err(_) => Ok(false),
-        }
-    }
-
-    async fn is_any_topic_denied(&self, acls: Vec<TopicAcl>) -> Result<bool, ClientError> {
-        let literal = acls.into_iter().filter(|it| it.topic != "*");
+        let Ok(acls) = self.topic_acls().await else {
+            return Ok(false);
+        };
+        let literal = acls.into_iter().flatten().filter(|it| it.topic != "*");
         let literal = literal.map(|it| it.topic + if it.prefixed { PROBE_TOPIC } else { "" });
         let names: BTreeSet<_> = literal.chain([PROBE_TOPIC.to_owned()]).collect();
-        let denied = self.denied_topics(&Vec::from_iter(names)).await?;
-        Ok(!denied.is_empty())
+        Ok(self.denied_topics(&Vec::from_iter(names)).await?.is_empty())
     }
 
     /// Returns those of `topics` that this client may not describe, whether or not they exist.

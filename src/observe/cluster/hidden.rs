@@ -18,7 +18,7 @@ pub struct HiddenTopics {
     pub topics: Vec<String>,
     /// The number of their partitions that were found.
     pub partitions: u64,
-    /// Whether more topics may be hidden: the client may not describe every topic, and a broker's disk was not listed.
+    /// Whether more topics may be hidden: the client is not proved to see all, and a disk may not have been listed.
     pub may_be_more: bool,
     /// Whether all partitions of this host's broker are known to be visible.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -53,29 +53,22 @@ pub(crate) async fn find_hidden_topics(
     local: Option<LocalPartitions>,
     broker: Option<i32>,
 ) -> Result<HiddenTopics, ClientError> {
-    let mut unlisted: BTreeSet<i32> = match broker {
-        Some(id) => BTreeSet::from([id]),
-        None => sample.brokers.keys().copied().collect(),
-    };
+    let mut is_listed = false;
     let in_scope = |id: i32| broker.is_none_or(|wanted| wanted == id);
     let mut on_disk: BTreeSet<&TopicPartition> = BTreeSet::new();
-    for (id, answer) in sample.brokers.iter().filter(|(id, _)| in_scope(**id)) {
+    for (_, answer) in sample.brokers.iter().filter(|(id, _)| in_scope(**id)) {
         // Before version 3 of DescribeLogDirs, a refusal is an empty list.
         if let Some(dirs) = answer.log_dirs.as_ref().filter(|dirs| !dirs.is_empty()) {
             let replicas = dirs.iter().flat_map(|dir| &dir.replicas);
             on_disk.extend(replicas.map(|replica| &replica.partition));
             // An offline dir reports no replicas.
-            if dirs.iter().all(|dir| dir.error.is_none()) {
-                unlisted.remove(id);
-            }
+            is_listed |= dirs.iter().all(|dir| dir.error.is_none());
         }
     }
     if let Some(local) = local.as_ref().filter(|local| in_scope(local.broker)) {
         let mut partitions = local.log_dirs.iter().flatten().flatten().peekable();
         // A new, empty disk does not show which replicas the broker is assigned.
-        if partitions.peek().is_some() && local.log_dirs.iter().all(Option::is_some) {
-            unlisted.remove(&local.broker);
-        }
+        is_listed |= partitions.peek().is_some() && local.log_dirs.iter().all(Option::is_some);
         on_disk.extend(partitions);
     }
     on_disk.retain(|partition| !sample.metadata.partitions.contains_key(partition));
@@ -83,7 +76,9 @@ pub(crate) async fn find_hidden_topics(
     names.dedup();
     // A topic that was deleted while its files stayed is unknown to the brokers, not denied.
     let denied = client.denied_topics(&names).await?;
-    let may_be_more = !unlisted.is_empty() && client.topics_may_be_hidden().await?;
+    // The cluster does not list a broker that is down, and a partition without a leader may be on no other disk.
+    let has_unlisted_disk = broker.is_none() || !is_listed;
+    let may_be_more = has_unlisted_disk && !client.sees_all_topics().await?;
     on_disk.retain(|partition| denied.contains(&partition.topic));
     Ok(HiddenTopics {
         topics: denied.into_iter().collect(),

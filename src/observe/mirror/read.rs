@@ -67,7 +67,7 @@ async fn read_facts(client: &Client, request: LiveRequest<'_>) -> Result<Cluster
         metadata: Some(metadata(&described, request.now)),
         ..ClusterFacts::default()
     };
-    if client.topics_may_be_hidden().await? {
+    if !client.sees_all_topics().await? {
         let text = "ACLs may hide topics: this client may not describe every topic";
         add_finding(&mut facts, "topics", text);
     }

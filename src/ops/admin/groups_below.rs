@@ -163,8 +163,9 @@ pub(crate) async fn all_commits(
     let mut listing = client.all_groups().await;
     found.unread.extend(listing.hidden);
     // A request for all commits of a group silently leaves out the topics that the client may not describe.
-    if partitions.is_none() && client.topics_may_be_hidden().await? {
-        let text = "ACLs may hide topics and the commits in them: this client needs Describe on all topics";
+    if partitions.is_none() && !client.sees_all_topics().await? {
+        let text =
+            "ACLs may hide topics and the commits in them: this client needs Describe on the cluster and on all topics";
         found.unread.push(text.to_owned());
     }
     found.unread.extend(listing.failures.iter().map(|(_, error)| error.in_one_line()));

@@ -37,7 +37,7 @@ impl Mirrors {
     /// Checks the ACLs only if `may_be_mirrored` holds for a topic in question.
     pub(super) async fn read(client: &Client, may_be_mirrored: bool) -> Result<Self, ClientError> {
         let facts = read_copied(client, clock::now()).await?;
-        let may_be_hidden = may_be_mirrored && client.topics_may_be_hidden().await?;
+        let may_be_hidden = may_be_mirrored && !client.sees_all_topics().await?;
         Ok(Self { copied: copied_to(&facts), facts, may_be_hidden })
     }
 

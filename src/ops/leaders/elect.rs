@@ -109,7 +109,7 @@ pub(crate) async fn plan(
         let error = OpError::refused("krescue cannot elect a leader");
         return Err(notes.into_iter().fold(error, OpError::hint));
     }
-    if named.is_empty() && client.topics_may_be_hidden().await? {
+    if named.is_empty() && !client.sees_all_topics().await? {
         notes.push("ACLs may hide more partitions without a leader.".to_owned());
     }
     let waiting = leaders::waiting_notes(&losses.better, &losses.unseen);

@@ -6,7 +6,8 @@ use crate::present::metadata::features;
 use crate::present::replicas::facts::{ClusterFacts, ClusterTotals, ReplicaForecast};
 use crate::present::text::{count, duration, plural};
 
-pub(crate) const HIDDEN_TOPICS_REMEDY: &str = "Use a principal with Describe on all topics: --command-config FILE.";
+pub(crate) const HIDDEN_TOPICS_REMEDY: &str =
+    "Use a login with Describe on the cluster and all topics: --command-config FILE.";
 
 /// Returns the state of a cluster in which ACLs may hide topics, in one line.
 pub(crate) fn state_with_hidden(facts: &ClusterFacts, hidden: &HiddenTopics) -> String {

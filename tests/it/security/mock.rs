@@ -20,6 +20,7 @@ use tokio_rustls::rustls::{RootCertStore, ServerConfig, ServerConnection, Stream
 pub(super) const METADATA: i16 = 3;
 const SASL_HANDSHAKE: i16 = 17;
 const API_VERSIONS: i16 = 18;
+const ACLS: i16 = 29;
 pub(super) const MOVE: i16 = 34;
 const SASL_AUTHENTICATE: i16 = 36;
 pub(super) const TOKEN: &str = "eyJhbGciOiJub25lIn0.e30.";
@@ -173,9 +174,9 @@ fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result
         let mut state = state.lock().unwrap();
         let body = match key {
             API_VERSIONS => {
-                let apis = [(METADATA, 4), (SASL_HANDSHAKE, 1), (MOVE, 1), (SASL_AUTHENTICATE, 1)];
+                let apis = [(METADATA, 4), (SASL_HANDSHAKE, 1), (ACLS, 1), (MOVE, 1), (SASL_AUTHENTICATE, 1)];
                 let apis = apis.map(|(key, it)| [[key, it, it].map(i16::to_be_bytes).concat(), vec![0]].concat());
-                [vec![0, 0, 5], apis.concat(), vec![0; 5]].concat()
+                [vec![0, 0, 6], apis.concat(), vec![0; 5]].concat()
             }
             SASL_HANDSHAKE => vec![0; 6],
             SASL_AUTHENTICATE => {
@@ -191,6 +192,9 @@ fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result
                     continue;
                 } else if key == MOVE {
                     vec![0; 8]
+                } else if key == ACLS {
+                    // SECURITY_DISABLED: there is no authorizer.
+                    [int(0), vec![0, 54], text(""), int(0)].concat()
                 } else {
                     let broker = [int(1), text("localhost"), int(port.into()), text("")].concat();
                     [int(0), int(1), broker, text("MkU3OEVBNTcwNTJENDM2Qg"), int(1), int(0)].concat()

@@ -63,12 +63,17 @@ fn a_client_that_cannot_list_the_acls_cannot_rule_out_a_hidden_transaction() {
     }
 }
 
+/// One ACL can deny a single topic, whose only replica may be on a broker that is down.
 #[test]
-fn describe_on_all_topics_is_enough_to_be_in_sync() {
+fn a_client_that_cannot_list_the_acls_gets_no_all_clear_about_partitions() {
     let cluster = Scripted::start();
-    cluster.script().may_describe_cluster = false;
-    let out = cluster.run("replicas --broker 2 --wait-in-sync 1h").exits(0).out;
-    assert!(out.contains("all in sync"), "{out}");
+    cluster.script().replicas = vec![2, 3];
+    for (may_list_acls, exit) in [(true, 0), (false, 3)] {
+        cluster.script().may_describe_cluster = may_list_acls;
+        for line in ["elect", "replicas", "replicas --broker 2 --wait-in-sync 1h"] {
+            cluster.run(line).exits(exit);
+        }
+    }
 }
 
 #[test]

@@ -17,11 +17,14 @@ pub const LIST_OFFSETS: i16 = 2;
 pub const METADATA: i16 = 3;
 const LIST_GROUPS: i16 = 16;
 const API_VERSIONS: i16 = 18;
+const ACLS: i16 = 29;
 const CONFIGS: i16 = 32;
 pub const LOG_DIRS: i16 = 35;
-const VERSIONS: [(i16, i16); 5] = [(LIST_OFFSETS, 5), (METADATA, 8), (LIST_GROUPS, 2), (CONFIGS, 2), (LOG_DIRS, 1)];
+const VERSIONS: [(i16, i16); 6] =
+    [(LIST_OFFSETS, 5), (METADATA, 8), (LIST_GROUPS, 2), (ACLS, 1), (CONFIGS, 2), (LOG_DIRS, 1)];
 const UNKNOWN_TOPIC: i16 = 3;
 const NOT_LEADER: i16 = 6;
+const SECURITY_DISABLED: i16 = 54;
 const NULL: i16 = -1;
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 /// The partitions of each topic.
@@ -162,6 +165,7 @@ impl Script {
             LIST_OFFSETS => self.offsets(broker, request),
             LOG_DIRS => self.log_dirs(broker, request),
             LIST_GROUPS => wire![0_i16, 0],
+            ACLS => wire![SECURITY_DISABLED, NULL, 0],
             _ => list(request.list(config).unwrap()),
         };
         // The throttle time comes first.
