@@ -27,8 +27,12 @@ pub(crate) struct ProducerTransaction {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct CoordinatedProducer {
     pub(crate) transactional_id: String,
+    pub(crate) epoch: ProducerEpoch,
     /// The partitions to which the coordinator will still write a marker.
     pub(crate) partitions: BTreeSet<TopicPartition>,
+    /// While the coordinator writes those markers, the time at which the transaction's timeout ends.
+    pub(crate) markers_due: Option<Timestamp>,
+    pub(crate) is_aborting: bool,
     /// The producer's epoch and the start of its last transaction, if that was committed.
     pub(crate) last_commit: Option<(ProducerEpoch, Timestamp)>,
 }
@@ -95,8 +99,12 @@ impl Client {
                 let numbers = topic.partitions.iter();
                 numbers.map(|number| TopicPartition::new(topic.topic.to_string(), *number))
             });
+            let due = Timestamp(state.transaction_start_time_ms.saturating_add(state.transaction_timeout_ms.into()));
             let producer = CoordinatedProducer {
+                markers_due: state.transaction_state.starts_with("Prepare").then_some(due),
+                is_aborting: state.transaction_state.as_str() == "PrepareAbort",
                 transactional_id: state.transactional_id.to_string(),
+                epoch: ProducerEpoch(state.producer_epoch),
                 partitions: partitions.collect(),
                 last_commit: (state.transaction_state.as_str() == "CompleteCommit")
                     .then_some((ProducerEpoch(state.producer_epoch), Timestamp(state.transaction_start_time_ms))),

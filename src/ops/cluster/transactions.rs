@@ -9,7 +9,7 @@ use crate::client::{Client, ClusterMetadata, CoordinatedProducer, KafkaError, Pr
 use crate::format::group_record::partition_of_group;
 use crate::ops::{ErrorCode, OpError, clock};
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState};
-use crate::terms::{LeaderEpoch, Order, ProducerId, TopicPartition};
+use crate::terms::{LeaderEpoch, Order, ProducerEpoch, ProducerId, TopicPartition};
 
 const HIDDEN_IDS: &str = "ACLs may hide it. The check needs Describe on the cluster and on all transactional ids";
 pub(crate) const STATE_TOPIC: &str = "__transaction_state";
@@ -17,6 +17,8 @@ pub(crate) const STATE_TOPIC: &str = "__transaction_state";
 pub(crate) const PARTITIONS_PER_REQUEST: usize = 500;
 /// A producer dates its first record up to this many ms before the coordinator starts the transaction.
 const START_DELAY_MS: i64 = 1000;
+/// A marker is written within this many ms after a transaction's timeout, for which Kafka looks every 10 seconds.
+const MARKER_DELAY_MS: i64 = 30_000;
 
 /// Returns the open transactions of the named topics and partitions, or of all if the list is empty.
 pub(crate) async fn inspect_transactions(client: &Client, selection: &[String]) -> Result<TransactionReport, OpError> {
@@ -135,7 +137,7 @@ impl Coordinators {
 
     fn row(&self, found: OnLeader) -> TransactionRow {
         let OnLeader { partition, leader, open } = found;
-        let (state, mut reason) = self.state(&partition, open.producer_id);
+        let (state, mut reason) = self.state(&partition, open.producer_id, open.producer_epoch);
         let known = self.producers.get(&open.producer_id);
         let seems_committed = known.is_some_and(|it| matches_last_commit(&open, it));
         if seems_committed {
@@ -156,17 +158,40 @@ impl Coordinators {
     }
 
     /// A record's timestamp proves nothing here, because its producer chooses it.
-    fn state(&self, partition: &TopicPartition, producer: ProducerId) -> (TransactionState, String) {
-        use TransactionState::{Active, Hanging, Unknown};
+    fn state(
+        &self,
+        partition: &TopicPartition,
+        producer: ProducerId,
+        epoch: ProducerEpoch,
+    ) -> (TransactionState, String) {
+        use TransactionState::{Hanging, Unknown};
         match (self.producers.get(&producer), &self.doubt) {
-            (Some(known), _) if known.partitions.contains(partition) => {
-                (Active, "its coordinator will commit or abort it".to_owned())
-            }
+            (Some(known), _) if known.partitions.contains(partition) => listed_state(known, epoch),
             (Some(_), _) => (Hanging, "its coordinator has no transaction with this partition".to_owned()),
             (None, Some(doubt)) => (Unknown, format!("no coordinator lists its producer, but {doubt}")),
             (None, None) => (Hanging, "no coordinator knows its producer".to_owned()),
         }
     }
+}
+
+/// Judges a transaction of this producer `epoch` in a partition that its coordinator lists.
+///
+/// A coordinator that has lost the end of its log knows an earlier transaction. The partition refuses that one's marker,
+/// and the coordinator then lists the partition for good.
+fn listed_state(known: &CoordinatedProducer, epoch: ProducerEpoch) -> (TransactionState, String) {
+    use TransactionState::{Active, Hanging, Unknown};
+    let is_overdue = known.markers_due.is_some_and(|due| clock::now().0.saturating_sub(due.0) > MARKER_DELAY_MS);
+    let (state, reason) = if known.epoch.0 < epoch.0 {
+        (Hanging, "its coordinator knows only an older epoch of its producer")
+    } else if !is_overdue {
+        (Active, "its coordinator will commit or abort it")
+    } else if known.is_aborting {
+        (Hanging, "its coordinator has aborted it, but cannot write the marker")
+    } else {
+        // The marker may only wait for in-sync replicas, and an abort would then discard committed records.
+        (Unknown, "its coordinator has committed it, but cannot write the marker")
+    };
+    (state, reason.to_owned())
 }
 
 /// A coordinator that restarts can complete a commit without its markers. This is no proof, because it does not keep the
@@ -218,7 +243,7 @@ fn probe_ids(partitions: i32) -> BTreeMap<i32, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::terms::{Offset, ProducerEpoch, Timestamp};
+    use crate::terms::{Offset, Timestamp};
 
     #[test]
     fn every_partition_gets_a_probe() {
@@ -245,10 +270,29 @@ mod tests {
         ] {
             let producer = CoordinatedProducer {
                 transactional_id: "billing".to_owned(),
+                epoch: ProducerEpoch(95),
+                markers_due: None,
+                is_aborting: false,
                 partitions: BTreeSet::new(),
                 last_commit: commit.map(|(epoch, start)| (ProducerEpoch(epoch), Timestamp(start))),
             };
             assert_eq!(matches_last_commit(&open, &producer), matches, "{commit:?}");
+        }
+    }
+
+    #[test]
+    fn a_decided_transaction_is_active_only_until_its_marker_is_overdue() {
+        use TransactionState::{Active, Hanging, Unknown};
+        for (is_aborting, late_ms, state) in [(true, 0, Active), (true, 600_000, Hanging), (false, 600_000, Unknown)] {
+            let known = CoordinatedProducer {
+                transactional_id: "billing".to_owned(),
+                epoch: ProducerEpoch(5),
+                markers_due: Some(Timestamp(clock::now().0 - late_ms)),
+                is_aborting,
+                partitions: BTreeSet::new(),
+                last_commit: None,
+            };
+            assert_eq!(listed_state(&known, ProducerEpoch(5)).0, state);
         }
     }
 
@@ -258,20 +302,25 @@ mod tests {
         let (ours, other) = (TopicPartition::new("t", 0), TopicPartition::new("t", 1));
         let known = CoordinatedProducer {
             transactional_id: "billing".to_owned(),
+            epoch: ProducerEpoch(5),
+            markers_due: None,
+            is_aborting: false,
             partitions: BTreeSet::from([ours.clone()]),
             last_commit: None,
         };
-        for (partition, producer, doubt, state) in [
-            (&ours, 1, None, Active),
-            (&other, 1, Some(HIDDEN_IDS), Hanging),
-            (&ours, 2, None, Hanging),
-            (&ours, 2, Some(HIDDEN_IDS), Unknown),
+        for (partition, producer, epoch, doubt, state) in [
+            (&ours, 1, 5, None, Active),
+            (&ours, 1, 4, None, Active),
+            (&ours, 1, 6, None, Hanging),
+            (&other, 1, 5, Some(HIDDEN_IDS), Hanging),
+            (&ours, 2, 5, None, Hanging),
+            (&ours, 2, 5, Some(HIDDEN_IDS), Unknown),
         ] {
             let coordinators = Coordinators {
                 producers: BTreeMap::from([(ProducerId(1), known.clone())]),
                 doubt: doubt.map(str::to_owned),
             };
-            let found = coordinators.state(partition, ProducerId(producer));
+            let found = coordinators.state(partition, ProducerId(producer), ProducerEpoch(epoch));
             assert_eq!(found.0, state, "{found:?}");
         }
     }
