@@ -143,20 +143,20 @@ fn kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
 
 /// Checks whether a startup of `age` ms can still end as the last recoveries did. If it outlives them, the limit was raised.
 pub(crate) fn is_kill_ahead(history: &History, age: i64) -> bool {
-    let latest = |lived: i64| lived.saturating_add(lived / 4).saturating_add_unsigned(JVM_START_MS);
-    killed_recoveries(history).is_some_and(|it| age <= latest(it))
+    let was_loading = |it: &Attempt| it.was_killed() && it.logs.0 < it.logs.1;
+    let were_recoveries = history.failed.last_chunk::<2>().is_some_and(|last| last.iter().all(was_loading));
+    were_recoveries && latest_end(history).is_some_and(|end| age <= end)
 }
 
-/// Returns the most ms that the last startups can have lived, if both were killed while they loaded partitions.
-fn killed_recoveries(history: &History) -> Option<i64> {
+/// Returns the age in ms by which a startup has ended, if the same limit ends it as the last two.
+pub(super) fn latest_end(history: &History) -> Option<i64> {
     let [first, last] = history.failed.last_chunk()?;
-    let was_loading = |it: &Attempt| it.was_killed() && it.logs.0 < it.logs.1;
-    match last.end {
-        _ if !was_loading(first) || !was_loading(last) => None,
-        BootEnd::Stopped { .. } => last.lasted_ms,
+    let lived = match last.end {
         // SIGKILL leaves no line in the log.
-        _ => Some(last.began?.0.saturating_sub(first.began?.0)),
-    }
+        BootEnd::Killed => last.began?.0.saturating_sub(first.began?.0),
+        _ => last.lasted_ms?,
+    };
+    Some(lived.saturating_add(lived / 4).saturating_add_unsigned(JVM_START_MS))
 }
 
 /// Names what keeps killing the log recovery, in full sentences.
@@ -212,7 +212,7 @@ enum Setting<'a> {
 type Limit<'a> = (u64, String, Setting<'a>);
 
 /// Checks whether out-of-memory kills explain the startups that ended without a message.
-fn lacks_memory(history: &History) -> bool {
+pub(super) fn lacks_memory(history: &History) -> bool {
     let supervision = &history.supervision;
     let silent = history.failed.iter().filter(|of| of.end == BootEnd::Killed).count();
     let in_cgroup = supervision.cgroup.as_ref().and_then(|of| of.oom_kills);
@@ -370,7 +370,13 @@ mod tests {
     const MIN: i64 = 60_000;
 
     fn attempt(began_min: i64, lasted_min: i64, done: u64, end: BootEnd) -> Attempt {
-        Attempt { began: Some(LineTime(began_min * MIN)), lasted_ms: Some(lasted_min * MIN), logs: (done, 400), end }
+        Attempt {
+            began: Some(LineTime(began_min * MIN)),
+            lasted_ms: Some(lasted_min * MIN),
+            logs: (done, 400),
+            end,
+            was_recovery: true,
+        }
     }
 
     fn killed_twice() -> History {

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::denied::Denials;
+use super::health::Refusals;
 use super::health::diagnosis::Diagnosis;
 use super::report::{BrokerState, Stage, StartRisk};
 use crate::check::last_stop::LastStop;
@@ -44,6 +45,8 @@ pub(crate) struct CheckFacts {
     pub(crate) loss: LossAccount,
     pub(crate) last_stop: Option<LastStop>,
     pub(crate) diagnoses: Vec<Diagnosis>,
+    /// The partitions of a stopped broker that refuse writes.
+    pub(crate) refusals: Refusals,
     pub(crate) pressure: Vec<Pressure>,
     /// What each volume must gain, so that the log cleaner has room for its copies right after the start.
     pub(crate) cleaner_needs: Vec<CleanerNeed>,

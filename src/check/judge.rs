@@ -26,6 +26,7 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
         problems,
         skipped: if facts.stage == Stage::Rules { Vec::new() } else { facts.sources.missing(START_SOURCES) },
         diagnoses: facts.diagnoses.clone(),
+        refusing: facts.refusals.worst(),
         pressure: facts.pressure.clone(),
         cleaner_needs: facts.cleaner_needs.clone(),
         loss: facts.loss.clone(),

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::check::health::Health;
 use crate::check::health::controller::ControllerSample;
 use crate::check::health::diagnosis::Diagnosis;
+use crate::check::health::{Health, PartitionState, Writes};
 use crate::check::label::Label;
 use crate::check::last_stop::LastStop;
 use crate::check::outline::Outline;
@@ -62,6 +62,8 @@ pub(crate) struct HostReport {
     pub(crate) health: Option<Health>,
     /// What is wrong with a broker that serves clients, worst first.
     pub(crate) diagnoses: Vec<Diagnosis>,
+    /// The partitions of a stopped broker that refuse writes. The health names those of a running one.
+    pub(crate) refusing: Option<PartitionState>,
     /// The state of each volume, worst first. It is empty before the scan has ended, and during a startup.
     pub(crate) pressure: Vec<Pressure>,
     /// What each volume must gain, so that the log cleaner has room for its copies right after the start.
@@ -110,6 +112,11 @@ impl HostReport {
     /// Returns the verdict on the broker in its present state.
     pub(crate) fn label(&self) -> Label {
         self.health.as_ref().map_or(Label::Start(self.assessment.verdict), |it| it.label)
+    }
+
+    /// Returns what is known about the writes of producers. A stopped broker shows only that they are refused.
+    pub(crate) fn writes(&self) -> Option<Writes> {
+        self.health.as_ref().map(|health| health.writes).or(self.refusing.map(Writes::Refused))
     }
 
     /// Returns the start that the engine of a stopped broker's container has begun.

@@ -72,17 +72,20 @@ fn controllers(ids: &[i32]) -> String {
     format!("{} {}", if ids.len() == 1 { "controller" } else { "controllers" }, short_list(ids, 4))
 }
 
-/// Returns what the metadata shows to be wrong with the brokers. It is no fault of the controller.
+/// Returns what the metadata shows to be wrong with the brokers and the partitions. It is no fault of the controller.
+#[cfg(feature = "tui")]
 pub(crate) fn cluster_trouble(log: &MetadataLogSample) -> Option<String> {
-    let fenced = match log.fenced_brokers.as_slice() {
+    let refused = log.refusals.worst().map(super::health::state_text);
+    let sentences: Vec<String> = fenced_text(log).into_iter().chain(refused).collect();
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+pub(super) fn fenced_text(log: &MetadataLogSample) -> Option<String> {
+    match log.fenced_brokers.as_slice() {
         [] => None,
         [id] => Some(format!("Broker {id} is fenced.")),
         ids => Some(format!("Brokers {} are fenced.", short_list(ids, 4))),
-    };
-    let offline = (log.offline_partitions > 0)
-        .then(|| format!("{} without a leader.", plural(log.offline_partitions, "partition is", "partitions are")));
-    let sentences: Vec<String> = fenced.into_iter().chain(offline).collect();
-    (!sentences.is_empty()).then(|| sentences.join(" "))
+    }
 }
 
 pub(crate) fn task_text(task: &QuorumTask, options: &GlobalOptions) -> String {
@@ -94,6 +97,9 @@ pub(crate) fn task_text(task: &QuorumTask, options: &GlobalOptions) -> String {
                 "Bring {} back, and stop no other controller until then. Run {status} on {hosts}.",
                 controllers(ids)
             )
+        }
+        QuorumTask::BringBackBrokers => {
+            format!("Bring back the brokers that are fenced or out of sync. Run {status} on their hosts.")
         }
         QuorumTask::CheckNetwork { leader } => {
             format!("Check this controller's server log, and its network path to controller {leader}.")
@@ -223,7 +229,7 @@ impl ControllerStatus {
                 snapshots: log.snapshots,
                 snapshot_offset: log.snapshot_offset.map(|it| it.0),
                 fenced_brokers: log.fenced_brokers.clone(),
-                offline_partitions: log.offline_partitions,
+                offline_partitions: log.refusals.leaderless,
             }),
         }
     }

@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 
-use super::controller::{self, cluster_trouble};
+use super::controller::{self, fenced_text};
 use super::pressure::{cause_text, filling_state};
 use super::replicas;
 use super::start_verdict::disk_damage_text;
@@ -35,8 +35,8 @@ pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> 
     sentences.push(statement(&health.cause, zone));
     sentences.extend(writes_text(health));
     sentences.extend(match &health.cause {
-        HealthCause::Quorum(_) => {
-            Vec::from_iter(health.node_kind.sample().and_then(|sample| cluster_trouble(sample.log.as_ref()?)))
+        HealthCause::Quorum(_) | HealthCause::Unavailable(_) => {
+            Vec::from_iter(health.node_kind.sample().and_then(|sample| fenced_text(sample.log.as_ref()?)))
         }
         HealthCause::NotChecked(_) if health.node_kind.is_controller() => vec!["All voters are in sync.".to_owned()],
         HealthCause::Launching if health.node_kind.is_controller() => Vec::new(),
@@ -188,7 +188,7 @@ fn details(cause: &HealthCause) -> Vec<String> {
     }
 }
 
-fn state_text(state: PartitionState) -> String {
+pub(crate) fn state_text(state: PartitionState) -> String {
     match state {
         PartitionState::Leaderless(count) => {
             format!(

@@ -22,6 +22,7 @@ pub(crate) fn start_headline(report: &HostReport) -> String {
         sentences.push(finding_sentence(problem.finding.statement()));
     }
     sentences.extend(statements.map(|statement| format!("{}.", capitalized(&statement))));
+    sentences.extend(report.refusing.map(super::health::state_text));
     format!("{}: {}", assessment.verdict.label(), sentences.join(" "))
 }
 

@@ -78,6 +78,8 @@ pub(crate) struct Broker {
     pub(crate) is_in_container: bool,
     /// Whether it is one of several voters, and another one does not answer.
     pub(crate) lacks_voters: bool,
+    /// Whether it is stopped, and the other brokers were not asked because they need its login.
+    pub(crate) lacks_login: bool,
     /// Whether its supervisor keeps starting it, and the facts were read as if it had been stopped.
     pub(crate) must_stop: bool,
     /// The step that must come first, because it is not certain that no broker uses the log dirs.

@@ -2,12 +2,16 @@
 //!
 //! The dashboard judges the health by newer samples than its last check had, and so asks this again for each frame.
 
+use super::Broker;
 use crate::check::health::controller::{NoLeaderView, QuorumCause};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::check::health::{Health, HealthCause};
 use crate::check::label::Label;
+use crate::check::report::HostReport;
 use crate::check::step::{ClusterStep, HostStep, NextStep, QuorumTask, ReplicaTask, StartupTask, StepKind};
+use crate::check::verdict::StartVerdict;
 use crate::observe::server_log::BootPhase;
+use crate::plan::loss::Copies;
 use crate::plan::volumes::DirState;
 use crate::terms::command_line::Subcommand;
 
@@ -34,7 +38,10 @@ pub(super) fn is_busy(health: &Health) -> bool {
 pub(crate) fn health_first(health: &Health, planned: Planned) -> Option<NextStep> {
     let own = is_first(health, planned).then(|| {
         if health.lacks_login {
-            return NextStep::from(StepKind::LogIn(Subcommand::Status)).with_code("broker_login");
+            return log_in(Subcommand::Status);
+        }
+        if health.node_kind.is_controller() && matches!(health.cause, HealthCause::Unavailable(_)) {
+            return ClusterStep::Quorum(QuorumTask::BringBackBrokers).into();
         }
         cause_step(&health.cause)
     });
@@ -52,6 +59,19 @@ pub(crate) fn health_first(health: &Health, planned: Planned) -> Option<NextStep
 /// Returns the step of the health where nothing was planned.
 pub(crate) fn health_step(health: &Health) -> NextStep {
     health_first(health, Planned::Nothing).unwrap_or(NextStep::NOTHING)
+}
+
+/// Returns the login of a stopped broker, if a loss forbids its start and the other brokers may have those records.
+pub(super) fn login_before_loss(report: &HostReport, broker: &Broker) -> Option<NextStep> {
+    if !broker.lacks_login || report.verdict() != Some(StartVerdict::DoNotStart) {
+        return None;
+    }
+    let mut losses = report.loss.entries.iter().filter(|entry| entry.is_data_loss() && !entry.accepted);
+    losses.any(|entry| entry.other_copies == Copies::Unknown).then(|| log_in(Subcommand::Preflight))
+}
+
+fn log_in(command: Subcommand) -> NextStep {
+    NextStep::from(StepKind::LogIn(command)).with_code("broker_login")
 }
 
 fn is_first(health: &Health, planned: Planned) -> bool {

@@ -104,6 +104,9 @@ fn needs_acceptance(facts: Facts<'_>, steps: &[Step]) -> bool {
 }
 
 fn repair_and_start(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+    if let Some(login) = super::health::login_before_loss(facts.report, facts.space.broker) {
+        return end_with(steps, login);
+    }
     let unrepaired = repairs::add_steps(facts, steps)?;
     start(facts, unrepaired, steps)
 }

@@ -7,9 +7,15 @@ use crate::plan::preflight::{CheckSource, CheckSources, not_checked};
 use crate::plan::volumes::DirState;
 use crate::terms::rights;
 
-/// What HEALTHY needs from the files of this host.
-pub(crate) const HEALTH_SOURCES: &[CheckSource] =
-    &[CheckSource::Metadata, CheckSource::Controllers, CheckSource::ServerLog, CheckSource::KernelLog];
+/// What HEALTHY needs besides the state of the replicas. Replicas can be in sync while no consumer gets their records,
+/// so the inventory of the disk must have been compared with what consumers get.
+pub(crate) const HEALTH_SOURCES: &[CheckSource] = &[
+    CheckSource::Metadata,
+    CheckSource::Controllers,
+    CheckSource::ServerLog,
+    CheckSource::KernelLog,
+    CheckSource::Consumers,
+];
 
 /// Only this function says HEALTHY. That needs a current and complete answer from the cluster, or on a dedicated
 /// controller from the quorum's leader. A node on this host also needs all that [`host_gap`] asks for.

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use super::Refusals;
+use super::quorum::MAX_SILENCE_SECONDS;
 use crate::observe::cluster::Quorum;
 use crate::terms::{LeaderEpoch, Offset, Order, Timestamp};
 
@@ -82,7 +84,7 @@ pub(crate) struct MetadataLogSample {
     pub(crate) fenced_brokers: Vec<i32>,
     pub(crate) topics: u64,
     pub(crate) partitions: u64,
-    pub(crate) offline_partitions: u64,
+    pub(crate) refusals: Refusals,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
@@ -155,6 +157,13 @@ pub(crate) enum QuorumCause {
 }
 
 impl ControllerSample {
+    /// Returns the metadata log, unless the cluster may have changed without it.
+    pub(super) fn current_log(&self) -> Option<&MetadataLogSample> {
+        let log = self.log.as_ref()?;
+        let is_recent = log.last_record_at.is_some_and(|at| self.at.seconds_since(at) < MAX_SILENCE_SECONDS);
+        (is_recent || matches!(self.cause(), QuorumCause::InSync { .. })).then_some(log)
+    }
+
     /// Returns the voters and then the observers, each by id.
     pub(crate) fn members(&self) -> Vec<QuorumMember> {
         let Ok(quorum) = &self.leader_view else {

@@ -20,7 +20,7 @@ use self::controller::NodeKind;
 pub(crate) use self::facts::{
     ClusterAnswer, DirSample, EmergencySetting, HealthFacts, MAX_LAUNCH_MS, ProcessPhase, Startup,
 };
-pub(crate) use self::writes::Writes;
+pub(crate) use self::writes::{Refusals, Replication, Writes};
 use super::label::Label;
 use crate::check::urgency::Urgency;
 

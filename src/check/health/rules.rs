@@ -175,16 +175,18 @@ fn stalled_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 
 /// Earlier failures are no reason to stop a startup. Only this one can show whether an unknown cause remains.
 fn after_failures(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let Startup { report, history, .. } = facts.starting()?;
+    let startup @ Startup { report, history, .. } = facts.starting()?;
     let description = crash_loop_of(report, history)?;
     // A single kill after an error is how an operator ends the loop.
     let was_ended =
         matches!(history.failed.as_slice(), [.., before, last] if last.was_killed() && !before.was_killed());
-    Some(if history.failed.iter().rev().take(2).skip(was_ended.into()).all(|it| is_overcome(it, report, facts.check)) {
-        HealthCause::FailuresOvercome { failed: history.failed.len(), progress: StartupProgress::of(report) }
-    } else {
-        HealthCause::CrashLoop { history: description }
-    })
+    Some(
+        if history.failed.iter().rev().take(2).skip(was_ended.into()).all(|it| is_overcome(it, startup, facts.check)) {
+            HealthCause::FailuresOvercome { failed: history.failed.len(), progress: StartupProgress::of(report) }
+        } else {
+            HealthCause::CrashLoop { history: description }
+        },
+    )
 }
 
 fn not_serving(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {

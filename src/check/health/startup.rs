@@ -2,6 +2,7 @@
 
 use super::Startup;
 use super::diagnosis::Diagnosis;
+use crate::check::crash_loop::{lacks_memory, latest_end};
 use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, CauseKind, Signature};
 use crate::observe::{Attempt, BootReport};
 
@@ -54,32 +55,53 @@ pub(crate) fn count_losses(problems: &[BootProblem]) -> u64 {
 
 /// Checks whether a log recovery may be ahead or under way.
 pub(super) fn may_recover(report: &BootReport, check: Option<&StartupCheck>) -> bool {
-    let mut logged = report.dirs.iter().filter_map(|it| it.unclean).peekable();
-    match logged.peek() {
-        _ if report.phase > BootPhase::Loading => false,
-        Some(_) => logged.any(|is_unclean| is_unclean),
-        None => !check.is_some_and(|it| it.is_clean),
-    }
+    report.phase <= BootPhase::Loading && !is_clean(report, check)
 }
 
-/// Checks for evidence that the startup of `report` will not end as `earlier` did. Nothing forbids that startup.
-pub(super) fn is_overcome(earlier: &Attempt, report: &BootReport, check: Option<&StartupCheck>) -> bool {
+/// Checks whether a startup is known to need no recovery. Kafka's log shows that once it has deleted the markers.
+fn is_clean(report: &BootReport, check: Option<&StartupCheck>) -> bool {
+    let mut logged = report.dirs.iter().filter_map(|it| it.unclean).peekable();
+    if logged.peek().is_none() {
+        return check.is_some_and(|it| it.is_clean);
+    }
+    logged.all(|is_unclean| !is_unclean)
+}
+
+/// Checks for evidence that `startup` will not end as `earlier` did. Nothing forbids that startup.
+pub(super) fn is_overcome(earlier: &Attempt, startup: Startup<'_>, check: Option<&StartupCheck>) -> bool {
+    let BootEnd::Died { cause } = &earlier.end else {
+        return has_outlived(earlier, startup) || skips_recovery(startup, check) && !lacks_memory(startup.history);
+    };
+    let report = startup.report;
     let (done, total) = earlier.logs;
     let was_loaded = total > 0 && done >= total;
     let is_further = !was_loaded && (report.phase > BootPhase::Loading || total == 0 && report.logs().0 > 0);
-    match &earlier.end {
-        BootEnd::Died { cause } => match CauseKind::of(cause) {
-            // A broker loads its partitions even while the controller refuses it.
-            CauseKind::Registration => report.phase > BootPhase::CatchingUp,
-            // Only the check measures the free space. A startup may get further on a volume that is still full.
-            CauseKind::Volume => check.is_some(),
-            CauseKind::Lock => is_further || check.is_some(),
-            // The preflight rules miss some causes, such as an ACL, so their silence proves nothing.
-            _ => is_further,
-        },
-        BootEnd::Stopped { .. } if total == 0 => true,
-        _ => is_further || done < total && !may_recover(report, check),
+    match CauseKind::of(cause) {
+        // A broker loads its partitions even while the controller refuses it.
+        CauseKind::Registration => report.phase > BootPhase::CatchingUp,
+        // Only the check measures the free space. A startup may get further on a volume that is still full.
+        CauseKind::Volume => check.is_some(),
+        CauseKind::Lock => is_further || check.is_some(),
+        CauseKind::Heap => has_outlived(earlier, startup),
+        // The preflight rules miss some causes, such as an ACL, so their silence proves nothing.
+        _ => is_further,
     }
+}
+
+/// A limit on the time or the memory ends each startup at another point, so getting further alone proves nothing.
+fn has_outlived(earlier: &Attempt, Startup { report, history, .. }: Startup<'_>) -> bool {
+    let (Some(began), Some(end)) = (report.began, latest_end(history)) else {
+        return false;
+    };
+    let is_further = report.phase > BootPhase::Loading || report.logs().0 > earlier.logs.0;
+    is_further && report.at.0.saturating_sub(began.0) > end
+}
+
+/// Checks whether the log dirs were recovered offline since a startup last failed to recover them.
+fn skips_recovery(Startup { report, history, .. }: Startup<'_>, check: Option<&StartupCheck>) -> bool {
+    let last_load = history.failed.iter().rfind(|attempt| attempt.logs.1 > 0);
+    let was_recovering = last_load.is_some_and(|attempt| attempt.was_recovery && attempt.logs.0 < attempt.logs.1);
+    was_recovering && is_clean(report, check)
 }
 
 /// Returns the remedy for a known exception of the broker's registration, while the startup has got no further.

@@ -6,11 +6,12 @@ use serde_json::json;
 
 use super::cluster::{ClusterHealth, Membership};
 use super::controller::tests::{LEADER, sample};
-use super::controller::{ControllerSample, NoLeaderView, NodeKind};
+use super::controller::{ControllerSample, FileTotal, MetadataLogSample, NoLeaderView, NodeKind};
 use super::diagnosis::{Diagnosis, Harm};
 use super::startup::{Hazard, Reach, StartupCheck, count_losses};
 use super::{
-    ClusterAnswer, DirSample, HEALTH_SOURCES, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup,
+    ClusterAnswer, DirSample, HEALTH_SOURCES, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Refusals,
+    Startup,
 };
 use crate::check::judge_process;
 use crate::check::label::Label;
@@ -22,7 +23,7 @@ use crate::observe::{Attempt, BootReport, History};
 use crate::plan::preflight::{CheckSources, Problem, StartupEffect};
 use crate::plan::volumes::{DirState, Pressure, SpaceFacts, VolumeLoad};
 use crate::route::health_step;
-use crate::terms::Timestamp;
+use crate::terms::{Offset, Timestamp};
 
 fn answered(answer: &ClusterHealth) -> HealthFacts<'_> {
     let sources = Some(CheckSources::read(HEALTH_SOURCES));
@@ -249,6 +250,7 @@ fn startup(phase: BootPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) 
         lasted_ms: None,
         logs: (1, 5),
         end: BootEnd::Died { cause: (*cause).to_owned() },
+        was_recovery: true,
     });
     let history = &History { failed: failed.collect(), ..History::default() };
     let check = StartupCheck { hazards, is_clean: false, stop_command: None, pid: None, lost_quorum: None };
@@ -273,6 +275,77 @@ fn a_cause_is_gone_only_once_the_facts_show_it() {
     let full = &["java.io.IOException: No space left on device"; 3];
     let still_full = vec![Hazard { reason: String::new(), reach: Reach::Whole }];
     assert!(health_step(&startup(BootPhase::CatchingUp, 101, full, still_full)).is_stop());
+}
+
+/// Returns the verdict on a startup of `age` seconds. Two startups before it began 70 s apart, and lasted 60 s.
+fn after_two(earlier: &Attempt, oom_kills: usize, phase: BootPhase, age: i64, is_clean: bool) -> Label {
+    let report = json!({
+        "at": age * 1000, "began": 0, "phase": phase, "dirs": [], "works": [], "finished": [], "segments_done": 0,
+        "troubles": [], "refused": 0, "sources": [],
+    });
+    let report: &BootReport = &serde_json::from_value(report).unwrap();
+    let at = |began| Attempt { began: Some(LineTime(began)), lasted_ms: Some(60_000), ..earlier.clone() };
+    let mut history = History { failed: vec![at(0), at(70_000)], ..History::default() };
+    history.supervision.kills =
+        vec![serde_json::from_value(json!({"pid": 7, "at_s": 1, "by_cgroup": true})).unwrap(); oom_kills];
+    let check = StartupCheck { hazards: vec![], is_clean, stop_command: None, pid: None, lost_quorum: None };
+    let startup = Startup { report, history: &history, problems: &[], watched_since: report.at, now: report.at };
+    judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None).label
+}
+
+#[test]
+fn a_limit_that_ended_the_startups_is_gone_only_after_a_change() {
+    use BootPhase::{CatchingUp, Starting};
+    let attempt = |end, logs, was_recovery| Attempt { began: None, lasted_ms: None, logs, end, was_recovery };
+    let probe = || BootEnd::Stopped { signal: "SIGTERM".to_owned() };
+    let heap = BootEnd::Died { cause: "java.lang.OutOfMemoryError: Java heap space".to_owned() };
+    for (earlier, oom_kills, phase, age, is_clean, label) in [
+        // Nothing has changed, although this startup is clean, or has got further.
+        (attempt(probe(), (0, 0), false), 0, Starting, 5, true, Label::CrashLoop),
+        (attempt(probe(), (3, 9), false), 0, Starting, 5, true, Label::CrashLoop),
+        (attempt(probe(), (8, 9), true), 0, CatchingUp, 55, false, Label::CrashLoop),
+        (attempt(BootEnd::Killed, (8, 9), true), 2, CatchingUp, 55, false, Label::CrashLoop),
+        (attempt(heap.clone(), (8, 9), true), 0, CatchingUp, 55, false, Label::CrashLoop),
+        // An offline recovery shortens the startup, but gives it no memory.
+        (attempt(BootEnd::Killed, (3, 9), true), 0, Starting, 5, true, Label::Starting),
+        (attempt(BootEnd::Killed, (3, 9), true), 2, Starting, 5, true, Label::CrashLoop),
+        // The limit was raised.
+        (attempt(probe(), (8, 9), true), 0, CatchingUp, 120, false, Label::Starting),
+        (attempt(BootEnd::Killed, (8, 9), true), 2, CatchingUp, 120, false, Label::Starting),
+        (attempt(heap, (8, 9), true), 0, CatchingUp, 120, false, Label::Starting),
+    ] {
+        assert_eq!(after_two(&earlier, oom_kills, phase, age, is_clean), label, "{earlier:?} {oom_kills} {age}");
+    }
+}
+
+#[test]
+fn a_controller_reports_refused_writes_unless_its_metadata_is_old() {
+    let in_sync = sample(2, &[LEADER, (2, 500, 0, 0), (3, 500, 0, 0)], &[]);
+    let without_login = ControllerSample { leader_view: Err(NoLeaderView::NeedsLogin), ..in_sync.clone() };
+    for (sample, age_ms, leaderless, below_min_isr, label) in [
+        (&in_sync, 0, 0, 0, Label::Healthy),
+        (&in_sync, 0, 1, 0, Label::WritesFail),
+        (&in_sync, 0, 0, 1, Label::WritesFail),
+        (&without_login, 500, 1, 0, Label::WritesFail),
+        (&without_login, 60_000, 1, 0, Label::Unknown),
+    ] {
+        let log = MetadataLogSample {
+            dir: "/m".into(),
+            log_end_offset: Offset(500),
+            last_record_at: Some(Timestamp(sample.at.0 - age_ms)),
+            segments: FileTotal::default(),
+            snapshots: FileTotal::default(),
+            snapshot_offset: None,
+            brokers: 3,
+            fenced_brokers: vec![4],
+            topics: 1,
+            partitions: 3,
+            refusals: Refusals { leaderless, below_min_isr },
+        };
+        let node_kind = NodeKind::Controller(Some(Arc::new(ControllerSample { log: Some(log), ..sample.clone() })));
+        let sources = Some(CheckSources::read(HEALTH_SOURCES));
+        assert_eq!(judge_process(&HealthFacts { node_kind, sources, ..HealthFacts::default() }, None).label, label);
+    }
 }
 
 #[test]

@@ -3,6 +3,8 @@
 use super::PartitionState;
 use super::diagnosis::{Diagnosis, Harm};
 use super::facts::HealthFacts;
+use crate::cluster::MetadataImage;
+use crate::plan::preflight::min_isr_of;
 
 /// What is known about the writes of producers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,10 +61,53 @@ impl Writes {
 
 /// Returns the worst state in which partitions refuse writes, if any do.
 pub(super) fn refusing_partitions(facts: &HealthFacts<'_>) -> Option<PartitionState> {
+    if let Some(controller) = facts.node_kind.sample() {
+        return controller.current_log()?.refusals.worst();
+    }
     let sums = facts.answer()?.sums;
-    match (sums.without_leader, sums.under_min_isr) {
-        (0, 0) => None,
-        (0, below) => Some(PartitionState::BelowMinIsr(below)),
-        (offline, _) => Some(PartitionState::Leaderless(offline)),
+    Refusals { leaderless: sums.without_leader, below_min_isr: sums.under_min_isr }.worst()
+}
+
+/// How many partitions refuse writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct Refusals {
+    pub(crate) leaderless: u64,
+    pub(crate) below_min_isr: u64,
+}
+
+/// What decides whether one partition takes writes.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Replication<'a> {
+    pub(crate) topic: &'a str,
+    pub(crate) has_leader: bool,
+    pub(crate) replicas: usize,
+    pub(crate) in_sync: usize,
+}
+
+impl Refusals {
+    /// `of_broker` is the `min.insync.replicas` of a configuration file, which applies unless `image` has one.
+    pub(crate) fn count<'a>(
+        partitions: impl Iterator<Item = Replication<'a>>,
+        image: &MetadataImage,
+        of_broker: Option<i32>,
+    ) -> Self {
+        let mut refusals = Self::default();
+        for partition in partitions {
+            if !partition.has_leader {
+                refusals.leaderless += 1;
+            } else if partition.in_sync < partition.replicas {
+                let min_isr = usize::try_from(min_isr_of(image, partition.topic, of_broker)).unwrap_or(1);
+                refusals.below_min_isr += u64::from(partition.in_sync < min_isr);
+            }
+        }
+        refusals
+    }
+
+    pub(crate) fn worst(self) -> Option<PartitionState> {
+        match (self.leaderless, self.below_min_isr) {
+            (0, 0) => None,
+            (0, below) => Some(PartitionState::BelowMinIsr(below)),
+            (offline, _) => Some(PartitionState::Leaderless(offline)),
+        }
     }
 }

@@ -125,6 +125,8 @@ pub(crate) enum QuorumTask {
     AwaitCatchUp(i32),
     AwaitElection,
     LogIn,
+    /// The quorum works, but partitions refuse writes.
+    BringBackBrokers,
 }
 
 /// What must be true before a temporary change is restored.

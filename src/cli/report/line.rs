@@ -262,7 +262,7 @@ impl Advice {
             last_stop: report.last_stop.clone().map(Box::new),
             health: report.health.as_ref().map(|it| it.label.name()),
             healthy: report.health.as_ref().map(|it| it.label == crate::check::label::Label::Healthy),
-            writes: report.health.as_ref().map(|it| it.writes.name()),
+            writes: report.writes().map(crate::check::health::Writes::name),
             health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
             saved_scan: report.saved_scan.clone(),

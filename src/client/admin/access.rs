@@ -104,7 +104,7 @@ impl Client {
     ///
     /// `ListGroups` silently leaves out groups unless the client has Describe on the cluster. `DescribeAcls` needs the same
     /// permission and reports a refusal.
-    pub(super) async fn groups_may_be_hidden(&self) -> Option<String> {
+    pub(crate) async fn groups_may_be_hidden(&self) -> Option<String> {
         let build = |_| acls_of(CLUSTER);
         let answer = self.ask(Recipient::Any, build).await;
         let cause = match answer.map(|(response, _)| KafkaError::of(response.error_code)) {

@@ -9,6 +9,7 @@ use crate::check::health::diagnosis::{DiagnosisRun, Harm};
 use crate::dashboard::event::Event;
 use crate::host::{Host, HostAccess};
 use crate::ops::diagnosis::diagnose;
+use crate::plan::preflight::CheckSource;
 
 /// The pause between two runs is this many times as long as the last run, within the two limits.
 const PAUSE_PER_RUN: u32 = 200;
@@ -37,7 +38,10 @@ impl Dashboard {
             None => world.cluster.lost.is_none() && world.cluster.facts.iter().any(|it| it.quorum.is_some()),
         };
         poll.has_seen_quorum |= has_quorum;
-        let is_alert = world.logs.diagnosed().is_none()
+        // The coordinators need some seconds after a startup.
+        let lacks_answer =
+            |run: &DiagnosisRun| has_quorum && !run.sources.missing(&[CheckSource::Consumers]).is_empty();
+        let is_alert = world.logs.diagnosed().is_none_or(lacks_answer)
             || poll.has_seen_quorum && !has_quorum
             || world.health.under_replicated > 0
             || world.logs.diagnoses().iter().any(|it| it.harm < Harm::Note);

@@ -7,10 +7,11 @@ use crate::dashboard::action::PaneId;
 use crate::dashboard::forms::service::state::{START_KEY, STOP_KEY};
 use crate::dashboard::state::{State, Subject};
 use crate::plan::ClusterRequest;
+use crate::plan::loss::Unchecked;
 use crate::present::next_step::{consumers_text, replica_purpose, replica_task, startup_task, stop_now};
 use crate::present::startup::last_stop::remedy_then_start;
 use crate::present::text::{bytes, plural};
-use crate::terms::broker_login::{LOGIN_KEY, PURPOSE};
+use crate::terms::broker_login::{LOGIN_KEY, LoginOffer, PURPOSE};
 use crate::terms::{CommandLine, shell};
 
 impl HostVerdict {
@@ -72,6 +73,9 @@ fn with_key(state: &State, step: &NextStep) -> Words {
         StepKind::Start(_) if state.shown().logs.start_verdict() == Some(StartVerdict::SafeToStart) => {
             (start_command(state), has_service.then_some(START_KEY))
         }
+        StepKind::Start(_) if lacks_login(state) => {
+            press(LOGIN_KEY, &format!("to log in and compare with the leaders, or {}", start_command(state)))
+        }
         StepKind::Start(_) => {
             let start = start_command(state);
             open(PaneId::Recovery, &format!("for details, or {start}"), &format!("read the findings, then {start}"))
@@ -109,6 +113,13 @@ fn with_key(state: &State, step: &NextStep) -> Words {
             "fix the cause, then press r to check again.",
         ),
     }
+}
+
+/// Checks whether the leaders of a stopped broker's partitions were not asked, because they need its login.
+fn lacks_login(state: &State) -> bool {
+    let loss = state.shown().logs.start_loss();
+    state.view.broker_login.offer() == LoginOffer::Connection
+        && loss.is_some_and(|loss| loss.unchecked.contains(&Unchecked::Leader))
 }
 
 /// Returns `None` for a step that reads the same on the screen as in a command's output.

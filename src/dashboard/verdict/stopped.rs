@@ -14,6 +14,7 @@ use crate::dashboard::state::{State, Subject};
 use crate::log::FindingCode;
 use crate::plan::loss::{LossEntry, Unchecked};
 use crate::plan::preflight::{ProblemKind, StartupEffect};
+use crate::present::health::state_text;
 use crate::present::prescan::{skipped_text, unused_text};
 use crate::present::pressure::{cause_text, filled_text};
 use crate::present::start_verdict::{named_cause, start_statements, unread_transactions_statement};
@@ -167,6 +168,10 @@ impl StartText {
             if !brief.contains(&unread) {
                 brief.push(unread);
             }
+        }
+        if let Some(refused) = report.refusing.map(state_text) {
+            brief.push(refused.clone());
+            sentences.push(refused);
         }
         Self { brief: brief.join(" "), sentences }
     }

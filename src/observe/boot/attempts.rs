@@ -20,6 +20,9 @@ pub struct Attempt {
     /// The number of partitions loaded, and the total.
     pub logs: (u64, u64),
     pub end: BootEnd,
+    /// Whether it had a log dir to recover.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_recovery: bool,
 }
 
 /// The earlier failed startups, and the limits that could kill the current one.
@@ -84,6 +87,7 @@ fn failed_of<'a>(over: impl Iterator<Item = &'a Boot>) -> Vec<Attempt> {
                     .map(|(began, last)| last.0 - began.0),
                 logs: boot.logs_at_signal.unwrap_or_else(|| boot.logs()),
                 end,
+                was_recovery: boot.dirs.iter().any(|dir| dir.unclean == Some(true)),
             }),
         }
     }

@@ -28,8 +28,8 @@ use crate::check::verdict::{Impact, StartVerdict};
 use crate::check::{CheckFacts, judge};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::ops::deleted::diagnose_deleted;
-use crate::ops::diagnosis::{container_failures, unattended_losses};
-use crate::ops::volumes::pressure::pressures;
+use crate::ops::diagnosis::{container_failures, refusals_while_stopped, unattended_losses};
+use crate::ops::volumes::pressure::{pressures, pressures_after_startup};
 use crate::route::{self, Planned};
 
 use crate::check::report::{BrokerState, HostReport, Stage};
@@ -160,10 +160,10 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     let starting = starting_process(host).ok().map(|_| startup::check_startup(host, &checked.by_rules, None));
     let is_forbidden = starting.iter().any(|it| !it.hazards.is_empty());
     checked.probe = probe_startup(host, &plan, is_forbidden);
-    if checked.probe.is_starting() == Some(true) {
-        facts.broker = BrokerState::Starting;
-    } else {
-        facts.pressure = pressures(context, host);
+    match checked.probe {
+        StartupProbe::Starting(_) => facts.broker = BrokerState::Starting,
+        StartupProbe::NotStarting => facts.pressure = pressures_after_startup(context, host),
+        StartupProbe::Unknown => facts.pressure = pressures(context, host),
     }
     checked.decisions = (!is_scan).then(|| OpenDecisions::of(context, host, &plan)).flatten();
     checked.plan = Some(Arc::clone(&plan));
@@ -181,6 +181,7 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
         facts.verified = verified;
         facts.sources.unread_txn_segments = 0;
     }
+    facts.refusals = refusals_while_stopped(host).unwrap_or_default();
     let sample =
         host.presence.is_running().then(|| ProcessSample::take(host, &checked.probe, starting, &facts.pressure));
     if let Some(sample) = &sample {

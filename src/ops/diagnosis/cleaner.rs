@@ -1,13 +1,18 @@
-//! Diagnoses a log cleaner that has died or given up on a partition.
+//! Diagnoses a log cleaner that is off, has died or has given up on a partition.
 
+use std::collections::BTreeSet;
 use std::time::UNIX_EPOCH;
 
 use super::RunningFacts;
 use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::cluster::ConfigSource;
 use crate::host::config_edits::broker_settings;
+use crate::mirror::GROUPS_TOPIC;
 use crate::observe::process_usage::cleaner_threads;
 use crate::observe::server_log::CleanerLog;
+use crate::ops::cluster::transactions::STATE_TOPIC;
 use crate::ops::offline::repeated_options;
+use crate::ops::retention::EffectiveConfig;
 use crate::ops::retention::host_logs::cleaner_log;
 use crate::present::text::{topic_list, with_period};
 use crate::terms::{CommandLine, TopicPartition};
@@ -16,6 +21,9 @@ use crate::terms::{CommandLine, TopicPartition};
 const RECENT_BYTES: u64 = 2 << 20;
 
 pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    if let Some(off) = disabled(facts) {
+        return Some(off);
+    }
     let began = facts.started_at.map(|it| it.0);
     let log = facts
         .log_file
@@ -38,6 +46,32 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         CommandLine::salvage().partition(first.partition.to_string()).with(&repeated_options(facts.context))
     );
     Some(Diagnosis::new("cleaner_gave_up", Harm::Upkeep, reason, step))
+}
+
+/// Reports a broker that runs without a log cleaner, although it has partitions of compacted topics.
+fn disabled(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let host = facts.host;
+    // The threads are cheaper to count than the settings are to read.
+    if facts.pid.and_then(cleaner_threads) > Some(0) {
+        return None;
+    }
+    let config = EffectiveConfig::new(&host.candidate, host.current_topics(), host.node_id(), host.version.version)
+        .without(host.config_edits());
+    let settings = config.broker_settings_with_prefix("log.cleaner.");
+    let (key, value) = [("log.cleaner.enable", "false"), ("log.cleaner.threads", "0")]
+        .into_iter()
+        .find(|(key, off)| settings.get(key).is_some_and(|value| value.trim().eq_ignore_ascii_case(off)))?;
+    let mut topics: BTreeSet<&str> = facts.inventory.partitions.iter().map(|it| it.topic.as_str()).collect();
+    topics.retain(|topic| {
+        [GROUPS_TOPIC, STATE_TOPIC].contains(topic) || config.of(topic).0.cleanup_policy.value.compacts()
+    });
+    if topics.is_empty() || config.may_be_edited(ConfigSource::Static) {
+        return None;
+    }
+    let reason =
+        format!("The log cleaner is off ({key}={value}), so Kafka never compacts {}.", topic_list(topics.into_iter()));
+    let step = format!("Remove {key} from the configuration, then restart the broker when preflight --stop allows it.");
+    Some(Diagnosis::new("cleaner_off", Harm::Upkeep, reason, step))
 }
 
 fn dead(facts: &RunningFacts<'_>, cause: Option<&str>) -> Diagnosis {

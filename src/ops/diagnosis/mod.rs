@@ -7,13 +7,12 @@ mod container;
 mod edited_config;
 mod errors;
 mod followers;
-mod lost_topics;
 mod open_files;
 mod outage;
 mod past_actions;
 pub(crate) mod quorum;
+mod served;
 pub(crate) mod throttle;
-mod transactions;
 mod writes;
 
 use std::path::{Path, PathBuf};
@@ -24,6 +23,7 @@ pub(crate) use self::container::{container_failures, left_behind_warning};
 pub(crate) use self::followers::{cause_in_sample, flapping_before_stop};
 pub(crate) use self::outage::FROZEN;
 pub(crate) use self::past_actions::unattended_losses;
+pub(crate) use self::writes::refusals_while_stopped;
 use crate::check::health::diagnosis::{Diagnosis, DiagnosisRun};
 use crate::cluster::{MetadataImage, PartitionImage};
 use crate::disk::unless_hung;
@@ -46,13 +46,11 @@ type Rule = fn(&RunningFacts<'_>) -> Vec<Diagnosis>;
 
 /// Of two diagnoses with the same harm, the earlier one gives the verdict.
 const RULES: &[Rule] = &[
-    |facts| Vec::from_iter(lost_topics::diagnose(facts)),
     |facts| Vec::from_iter(container::records_left_behind(facts)),
     |facts| Vec::from_iter(outage::leaderless(facts)),
     |facts| Vec::from_iter(open_files::diagnose(facts)),
     |facts| Vec::from_iter(container_failures(facts.host)),
     replication,
-    |facts| Vec::from_iter(transactions::diagnose(facts)),
     |facts| Vec::from_iter(cleaner::diagnose(facts)),
     |facts| Vec::from_iter(edited_config::diagnose(facts)),
     errors::tls_on_plaintext,
@@ -69,6 +67,7 @@ pub(crate) struct RunningFacts<'a> {
     log: Symptoms,
     log_state: SourceState,
     log_file: Option<PathBuf>,
+    inventory: served::Inventory,
     /// In ZooKeeper mode this is `None`, unless the command has read ZooKeeper.
     image: Option<Arc<MetadataImage>>,
 }
@@ -89,6 +88,7 @@ impl<'a> RunningFacts<'a> {
             log,
             log_state,
             log_file,
+            inventory: served::Inventory::list(host),
             image: host.current_topics().image.clone(),
         }
     }
@@ -152,6 +152,7 @@ fn last_write(dir: &Path) -> Option<Timestamp> {
 pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
     let facts = RunningFacts::read(context, host);
     let mut found = diagnose_deleted(context, host, facts.image.as_deref());
+    let mut sources = CheckSources::default();
     match outage::frozen(&facts).or_else(|| outage::hung(&facts)) {
         // Its logs are outdated, and it answers no request.
         Some(frozen) => found.push(frozen),
@@ -159,11 +160,15 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
         None if let Some(lost) = quorum::diagnose(host) => {
             found.extend(open_files::diagnose(&facts).into_iter().chain([lost]));
         }
-        None => found.extend(RULES.iter().flat_map(|rule| rule(&facts))),
+        None => {
+            let served = served::compare(&facts);
+            found.extend(RULES.iter().flat_map(|rule| rule(&facts)).chain(served.gaps));
+            sources = sources.with(CheckSource::Consumers, served.state);
+        }
     }
     found.extend(unattended_losses(host));
     found.order_by_key(|it| it.harm);
-    let sources = CheckSources::default()
+    let sources = sources
         .with(CheckSource::Metadata, host.metadata_log_state())
         .with(CheckSource::Controllers, quorum::state_file(host))
         .with(CheckSource::ServerLog, facts.log_state)

@@ -1,8 +1,10 @@
-//! Finds partitions that refuse writes because their ISR is smaller than `min.insync.replicas`.
+//! Finds partitions that refuse writes, by the log of a running broker or by the replicas of a stopped one.
 
 use super::{FollowerCause, RunningFacts};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
+use crate::check::health::{Refusals, Replication};
 use crate::cluster::PartitionImage;
+use crate::host::Host;
 use crate::observe::server_log::{RefusedWrites, Symptoms};
 use crate::ops::Context;
 use crate::ops::admin::kafka_options;
@@ -38,14 +40,50 @@ fn still_refuses(facts: &RunningFacts<'_>, partition: &TopicPartition, refused: 
     let Some(image) = &facts.image else {
         return is_ongoing;
     };
-    let configured = facts.host.candidate.broker.properties.get("min.insync.replicas");
-    let min_isr = min_isr_of(image, &partition.topic, configured.and_then(|it| it.trim().parse().ok()));
+    let min_isr = min_isr_of(image, &partition.topic, configured_min_isr(facts.host));
     // Only the broker's static value can differ from what the broker runs with.
     let is_ongoing = is_ongoing && image.topic_config(&partition.topic, "min.insync.replicas").is_none();
     let led = image.partition(partition).filter(|it| it.leader == facts.host.node_id());
     led.is_some_and(|it| {
         it.isr.len() < refused.min_isr && (is_ongoing || it.isr.len() < usize::try_from(min_isr).unwrap_or(1))
     })
+}
+
+fn configured_min_isr(host: &Host) -> Option<i32> {
+    host.candidate.broker.properties.get("min.insync.replicas")?.trim().parse().ok()
+}
+
+/// Counts the partitions of a stopped broker that refuse writes. The only broker of a cluster needs no such count.
+pub(crate) fn refusals_while_stopped(host: &Host) -> Option<Refusals> {
+    if !host.presence.is_down() {
+        return None;
+    }
+    let (id, image) = (host.node_id()?, host.topics().image.as_deref()?);
+    if let Some(cluster) = host.cluster() {
+        let own = cluster.metadata.partitions.iter().filter(|(_, known)| known.replicas.contains(&id));
+        let own = own.map(|(partition, known)| Replication {
+            topic: &partition.topic,
+            has_leader: known.leader.is_some(),
+            replicas: known.replicas.len(),
+            in_sync: known.isr.len(),
+        });
+        return Some(Refusals::count(own, image, configured_min_isr(host)));
+    }
+    // A damaged metadata log can lack the record that added a replica.
+    if !host.skips_batches() || host.topics().damage.is_some() || host.is_only_broker() {
+        return None;
+    }
+    // `status` asks nobody, and the stored ISRs are old. So it counts what fails even if all other replicas are in sync.
+    let own = image.topics().flat_map(|(topic, known)| {
+        let assignments = known.partitions.values().map(|partition| &partition.replicas);
+        assignments.filter(|replicas| replicas.contains(&id)).map(move |replicas| Replication {
+            topic,
+            has_leader: replicas.len() > 1,
+            replicas: replicas.len(),
+            in_sync: replicas.len() - 1,
+        })
+    });
+    Some(Refusals::count(own, image, configured_min_isr(host)))
 }
 
 fn shortfall(facts: &RunningFacts<'_>, state: &PartitionImage) -> Shortfall {

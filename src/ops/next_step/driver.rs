@@ -24,6 +24,7 @@ use crate::route::amount::Size;
 use crate::route::{
     self, Attempt, Attempts, Broker, ClusterState, Facts, Outcome, Route, RouteChoices, Space, Step, Unread,
 };
+use crate::terms::broker_login::LoginOffer;
 
 /// This is more than the facts that a route can ask for, and two failures of each kind of plan.
 pub(super) const MAX_ROUNDS: usize = 64;
@@ -111,6 +112,9 @@ pub(crate) fn broker_of(host: &Host) -> Broker {
         is_running: host.presence.is_running(),
         is_in_container: host.launch.is_in_container(),
         lacks_voters: false,
+        lacks_login: host.presence.is_down()
+            && host.login_offer() == LoginOffer::Connection
+            && !host.has_cluster_answer(),
         must_stop: host.assumes_stop,
         doubt: doubt.map(|error| Proposal::outside(&error).shown),
         start: service::command_line(host, ServiceAction::Start),

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::VoterClients;
 use crate::check::health::controller::{ControllerSample, FileTotal, KnownVoter, MetadataLogSample, NoLeaderView};
+use crate::check::health::{Refusals, Replication};
 use crate::client::Address;
 use crate::cluster::MetadataImage;
 use crate::disk::RealStorage;
@@ -137,7 +138,16 @@ fn log_sample(dir: &Path, image: &MetadataImage) -> MetadataLogSample {
         total.files += 1;
         total.bytes += bytes;
     }
-    let partitions = || image.topics().flat_map(|(_, topic)| topic.partitions.numbered());
+    let partitions = || {
+        image.topics().flat_map(|(topic, known)| {
+            known.partitions.values().map(move |partition| Replication {
+                topic,
+                has_leader: partition.leader.is_some(),
+                replicas: partition.replicas.len(),
+                in_sync: partition.isr.len(),
+            })
+        })
+    };
     MetadataLogSample {
         dir: dir.to_owned(),
         log_end_offset: image.next_offset,
@@ -149,6 +159,6 @@ fn log_sample(dir: &Path, image: &MetadataImage) -> MetadataLogSample {
         fenced_brokers: image.brokers().filter(|(_, broker)| broker.fenced).map(|(id, _)| id).collect(),
         topics: image.topics().count() as u64,
         partitions: partitions().count() as u64,
-        offline_partitions: partitions().filter(|(_, partition)| partition.leader.is_none()).count() as u64,
+        refusals: Refusals::count(partitions(), image, None),
     }
 }

@@ -34,6 +34,11 @@ pub(crate) fn pressures(context: &Context, host: &Host) -> Vec<Pressure> {
     read_pressures(context, host, Examine::IfTight)
 }
 
+/// Works like [`pressures`], for a caller that has seen the end of the startup, which the ports do not always show.
+pub(crate) fn pressures_after_startup(context: &Context, host: &Host) -> Vec<Pressure> {
+    host.remembered_pressures(|| worst_first(&read_volumes(context, host, Examine::IfTight, true)))
+}
+
 /// Returns the state of the volume of a log dir.
 pub(crate) fn pressure_on(context: &Context, host: &Host, dir: &Path) -> Option<Pressure> {
     pressures(context, host).into_iter().find(|it| it.holds(dir))
@@ -41,15 +46,15 @@ pub(crate) fn pressure_on(context: &Context, host: &Host, dir: &Path) -> Option<
 
 /// Works like [`pressures`]. The first call for a host decides what is examined.
 pub(crate) fn read_pressures(context: &Context, host: &Host, examine: Examine) -> Vec<Pressure> {
-    host.remembered_pressures(|| worst_first(&read_volumes(context, host, examine)))
+    host.remembered_pressures(|| worst_first(&read_volumes(context, host, examine, false)))
 }
 
 /// Works like [`read_pressures`], and also returns the last day of each volume. That costs one index file for each
 /// partition that was written in that day.
 pub(crate) fn read_pressures_and_past(context: &Context, host: &Host, examine: Examine) -> (Vec<Pressure>, Vec<Past>) {
     let mut read = None;
-    let pressures = host.remembered_pressures(|| worst_first(read.insert(read_volumes(context, host, examine))));
-    let mut volumes = read.unwrap_or_else(|| read_volumes(context, host, examine));
+    let pressures = host.remembered_pressures(|| worst_first(read.insert(read_volumes(context, host, examine, false))));
+    let mut volumes = read.unwrap_or_else(|| read_volumes(context, host, examine, false));
     for volume in &mut volumes {
         date_the_rest(&mut volume.load);
     }
@@ -62,7 +67,7 @@ fn worst_first(volumes: &[ListedVolume]) -> Vec<Pressure> {
     all
 }
 
-fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedVolume> {
+fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: bool) -> Vec<ListedVolume> {
     let changes = active_changes(context, host);
     let mut volumes =
         ListedVolume::all(host, context.now, quota(context, &changes).filter(|_| !host.presence.is_down()));
@@ -74,7 +79,8 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
     }
     add_moves(&mut volumes);
     let is_short = |it: &VolumeLoad| it.quota.is_some() || it.space.used_percent() >= NEARLY_FULL;
-    let is_wanted = examine != Examine::IfTight || volumes.iter().any(|it| is_short(&it.load) || has_history(&it.load));
+    let needs_samples = |load: &VolumeLoad| is_short(load) || has_history(load) || may_fill_by_other_files(load);
+    let is_wanted = examine != Examine::IfTight || volumes.iter().any(|it| needs_samples(&it.load));
     if is_wanted || host.topics().image.is_some() || volumes.iter_mut().any(|it| !it.load.busiest().is_empty()) {
         let topics = host.current_topics();
         add_limits(&mut volumes, host, topics);
@@ -90,7 +96,8 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine) -> Vec<ListedV
         // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.
         let may_wait = starting_process(host).is_err();
         if is_live(context) && (is_wanted || volumes.iter().any(|it| it.load.is_served && may_fill(&it.load))) {
-            watch(&mut volumes, if may_wait || examine == Examine::UntilDecided { examine } else { Examine::Once });
+            let may_watch = may_wait || has_started || examine == Examine::UntilDecided;
+            watch(&mut volumes, if may_watch { examine } else { Examine::Once });
         }
         let cleaned_up = std::cell::LazyCell::new(|| cleaned_up_topics(context, host));
         for volume in &mut volumes {
@@ -125,6 +132,11 @@ fn may_fill(load: &VolumeLoad) -> bool {
     let written = load.replicas().flat_map(|replica| replica.segments.iter().rev().take_while(is_new));
     let bytes: u64 = written.map(|segment| segment.bytes).sum();
     is_proved_by(bytes, load.space.free) || Projection::of(load).may_fill()
+}
+
+/// Only samples show that other files than Kafka's grow. Those that are too small to prove a rate raise no alarm.
+fn may_fill_by_other_files(load: &VolumeLoad) -> bool {
+    load.is_served && is_proved_by(load.other_bytes(), load.space.free)
 }
 
 /// Returns when the running broker started.

@@ -16,7 +16,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// The time between the first two samples. They decide whether more are needed.
 const PROBE: Duration = Duration::from_millis(400);
 /// The probe confirms a flood if its writes would fill the volume within this many seconds.
-const FLOOD_SECONDS: u128 = 3600;
+const FLOOD_SECONDS: u64 = 3600;
 /// Writes that would fill a volume within this many seconds are watched until they raise the alarm or end.
 const URGENT_SECONDS: u64 = 600;
 const MAX_WATCH: Duration = Duration::from_secs(35);
@@ -30,8 +30,9 @@ const MAX_FOLDER_ENTRIES: usize = 10_000;
 /// When the volumes of a running broker are sampled, and for how long.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Examine {
-    /// If one may fill by the times of its files, or an emergency quota is in effect. Without a recent sample, that
-    /// takes 0.4 seconds, or 3 if the first samples contradict the files.
+    /// If one may fill by the times of its segments or by other files, or an emergency quota is in effect. Without a
+    /// recent sample, that takes 0.4 seconds, or 3 if the first samples contradict the files. Only other files that flood
+    /// a volume are watched for longer, because they have no segments that show since when.
     IfTight,
     /// Once, by a caller that comes back for more or must not wait.
     Once,
@@ -75,9 +76,12 @@ pub(super) fn watch(volumes: &mut [ListedVolume], examine: Examine) {
                 first.push(Probe::of(&volume.load));
             }
             is_done &= match examine {
-                Examine::IfTight => {
-                    is_current || round == 1 && first.get(index).is_some_and(|it| it.confirms(&volume.load))
+                Examine::IfTight if is_current => {
+                    let is_flooded =
+                        first.get(index).is_some_and(|it| it.has_other_growth(&volume.load, URGENT_SECONDS));
+                    !(is_flooded && is_undecided(&Pressure::of(&volume.load)))
                 }
+                Examine::IfTight => round == 1 && first.get(index).is_some_and(|it| it.confirms(&volume.load)),
                 Examine::Once => true,
                 Examine::UntilDecided => is_current && !is_undecided(&Pressure::of(&volume.load)),
             };
@@ -102,22 +106,27 @@ impl Probe {
         Self { at: Instant::now(), log_bytes, other_bytes: load.other_bytes() }
     }
 
+    /// Checks whether `bytes` since this sample are a rate that uses up the free space of `load` within `seconds`.
+    fn fills_within(&self, load: &VolumeLoad, bytes: u64, seconds: u64) -> bool {
+        u128::from(bytes) * u128::from(seconds) * 1000 > u128::from(load.space.free) * self.at.elapsed().as_millis()
+    }
+
+    /// Checks whether other files than Kafka's have since grown at a rate that fills the volume within `seconds`.
+    fn has_other_growth(&self, load: &VolumeLoad, seconds: u64) -> bool {
+        self.fills_within(load, load.other_bytes().saturating_sub(self.other_bytes), seconds)
+    }
+
     /// Checks whether the growth until the sample `load` agrees with the times of the files, so that those suffice.
     fn confirms(&self, load: &VolumeLoad) -> bool {
-        let later = Self::of(load);
-        let elapsed_ms = later.at.duration_since(self.at).as_millis();
-        let fills_within =
-            |bytes: u64, seconds: u128| u128::from(bytes) * seconds * 1000 > u128::from(load.space.free) * elapsed_ms;
         // Only samples show what a quota lets through, and which other file grows.
-        if load.quota.is_some() || fills_within(later.other_bytes.saturating_sub(self.other_bytes), SOON_SECONDS.into())
-        {
+        if load.quota.is_some() || self.has_other_growth(load, SOON_SECONDS) {
             return false;
         }
-        let written = later.log_bytes.saturating_sub(self.log_bytes);
+        let written = Self::of(load).log_bytes.saturating_sub(self.log_bytes);
         if Pressure::of(load).is_soon_full() {
-            fills_within(written, SOON_SECONDS.into())
+            self.fills_within(load, written, SOON_SECONDS)
         } else {
-            !fills_within(written, FLOOD_SECONDS)
+            !self.fills_within(load, written, FLOOD_SECONDS)
         }
     }
 }

@@ -24,6 +24,8 @@ pub(crate) enum CheckSource {
     Leaders,
     Peers,
     Controllers,
+    /// What keeps consumers from reading a running broker's partitions.
+    Consumers,
 }
 
 impl CheckSource {
@@ -42,6 +44,7 @@ impl CheckSource {
             Self::Leaders => "the leaders",
             Self::Peers => "the other brokers",
             Self::Controllers => "the other controllers",
+            Self::Consumers => "some transactions or consumer groups",
         }
     }
 }

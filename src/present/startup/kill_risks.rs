@@ -78,7 +78,7 @@ mod tests {
     use crate::observe::supervisor::systemd::UnitLimits;
 
     fn attempt(seconds: i64, end: BootEnd) -> Attempt {
-        Attempt { began: None, lasted_ms: Some(seconds * 1000), logs: (1, 9), end }
+        Attempt { began: None, lasted_ms: Some(seconds * 1000), logs: (1, 9), end, was_recovery: true }
     }
 
     fn stopped() -> BootEnd {

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{ShutdownState, Status};
+use crate::check::label::Label;
 use crate::plan::volumes::Pressure;
 use crate::present::crash_cost::CrashCost;
 use crate::present::facts::Presence;
@@ -36,6 +37,9 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
         Presence::Unknown { .. } => None,
     };
     gauges.add("broker_running", "Whether a broker is running on the log dirs.", running);
+    // The label of the verdict has one name for HEALTHY and UNKNOWN.
+    let is_healthy = (running == Some(true)).then_some(status.label == Label::Healthy);
+    gauges.add("broker_healthy", "Whether the verdict on the running broker is HEALTHY.", is_healthy);
     gauges.add_labeled(
         "verdict",
         "The verdict on the broker, as a label.",

@@ -24,7 +24,7 @@ fn controller(observers: &[Fetcher]) -> Session {
         fenced_brokers: Vec::new(),
         topics: 412,
         partitions: 9_870,
-        offline_partitions: 0,
+        refusals: crate::check::health::Refusals::default(),
     };
     let quorum = sample(3, &[LEADER, (2, 416, 42, 42), (3, 500, 0, 0)], observers);
     let mut session = running();

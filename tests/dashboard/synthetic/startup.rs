@@ -187,6 +187,7 @@ fn killed_twice() -> History {
         lasted_ms: Some(60_000),
         logs: (5, 9),
         end: BootEnd::Killed,
+        was_recovery: true,
     };
     History {
         failed: vec![attempt(200_000), attempt(120_000)],

@@ -14,10 +14,12 @@ use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::stack::{self, close, replace};
 use crate::dashboard::forms::{next_step, service};
 use crate::dashboard::kit::Prompt;
+use crate::dashboard::query;
 use crate::dashboard::state::State;
 use crate::present::confirm::Phrase;
 use crate::present::route::phrase;
 use crate::present::service::ServiceAction;
+use crate::terms::broker_login::LOGIN_KEY;
 
 /// Returns why the outline cannot be run now, in full sentences.
 pub(crate) fn obstacle(state: &State) -> Option<String> {
@@ -57,6 +59,7 @@ pub(crate) fn on_action(state: &mut State, mut form: RouteForm, action: &Action,
         (Page::Details(_), Action::Back | Action::Enter | Action::Choose('d')) | (Page::Topics(..), Action::Back) => {
             form.page = Page::Steps;
         }
+        (_, Action::Choose(LOGIN_KEY)) => effects.push(Effect::Ask(query::Question::UseBrokerLogin)),
         (Page::Details(scroll), _) => stack::shift(scroll, action, usize::MAX),
         (Page::Topics(topics, cursor), Action::Enter | Action::Choose(' ' | 'x')) => {
             if let Some(topic) = topics.get(*cursor) {

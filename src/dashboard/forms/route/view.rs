@@ -32,6 +32,7 @@ use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::route::{hint_text, risk, totals};
 use crate::present::text::{duration, percent, with_period};
 use crate::terms::GlobalOptions;
+use crate::terms::broker_login::LoginOffer;
 
 const WIDTH: u16 = 100;
 /// The columns of a row before its title.
@@ -276,8 +277,10 @@ fn operator_text(step: &OutlineStep, state: &State) -> String {
 }
 
 fn keys(outline: Option<&Outline>, state: &State) -> Vec<KeyHint> {
+    let login = (state.view.broker_login.offer() != LoginOffer::Nothing).then_some(KeyHint::new("L", "Log in"));
     if state.route_run().is_some() {
-        return vec![KeyHint::new("t", "Stop after this step"), KeyHint::new("Esc", "Hide")];
+        let keys = [Some(KeyHint::new("t", "Stop after this step")), login, Some(KeyHint::new("Esc", "Hide"))];
+        return keys.into_iter().flatten().collect();
     }
     let has_steps = outline.is_some_and(|outline| outline.listed().next().is_some());
     let can_run = runnable(state).is_some() && obstacle(state).is_none();
@@ -289,6 +292,7 @@ fn keys(outline: Option<&Outline>, state: &State) -> Vec<KeyHint> {
         advice_after_route(outline, state).map(|_| KeyHint::new("R", "Next step")),
         has_steps.then_some(KeyHint::new("Enter", "Inspect")),
         (!topics(state).is_empty()).then_some(KeyHint::new("x", "Spare a topic")),
+        login,
         Some(CLOSE),
     ];
     keys.into_iter().flatten().collect()

@@ -107,3 +107,39 @@ fn a_disk_that_volumes_calls_failing_gets_no_all_clear() {
     assert!(host.run_blind("status", &file("/dev/kmsg")).out.starts_with("UNKNOWN"));
     shell("umount d1");
 }
+
+/// Returns a host whose peers need its login, and give no answer without it.
+fn secured() -> TestHost {
+    let host = TestHost::stopped();
+    host.cluster.script().cluster_id = "AAAAAAAAAAAAAAAAAAAAAg";
+    host.configure(&format!(
+        "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+         inter.broker.listener.name=PLAINTEXT\nsasl.enabled.mechanisms=PLAIN\n\
+         sasl.mechanism.inter.broker.protocol=PLAIN\nlistener.name.plaintext.plain.sasl.jaas.config={}",
+        test_support::security::login_module("PLAIN", "secret")
+    ));
+    host
+}
+
+#[test]
+fn the_login_comes_before_a_repair_that_the_leaders_may_make_needless() {
+    let host = secured();
+    host.cluster.tree.edit(&host.path(ACTIVE_SEGMENT), |bytes| bytes[100] ^= 1);
+    let code = |line: &str| host.run(line).exits(3).summary()["next_code"].clone();
+    assert_eq!(code("preflight --json"), "broker_login");
+    assert_ne!(code("--broker-login preflight --json"), "broker_login");
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn the_login_key_works_in_the_dialog_of_the_route() {
+    let host = secured();
+    host.cluster.tree.write(EPOCHS, "x");
+    let words = ["--config", CONFIG, "--kafka-version", "4.4.0"];
+    let mut terminal = test_support::program::open_terminal(&words, &host.path("."), (140, 40));
+    terminal.see("press R");
+    terminal.type_keys("R");
+    terminal.see("L Log in");
+    terminal.type_keys("L");
+    terminal.wait_for("the login", |screen| screen.lines().next().is_some_and(|line| line.contains("as anna")));
+}
