@@ -33,10 +33,10 @@ fn the_dashboard_and_its_recording_report_hidden_topics() {
     let cluster = Scripted::start();
     cluster.script().may_describe_topics = false;
     let mut terminal = replicas_pane(&cluster);
-    let screen = terminal.see("UNKNOWN: ACLs hide 1 partition (t)");
+    let screen = terminal.see("UNKNOWN: ACLs hide at least 1 partition (t)");
     assert!(!screen.contains("all in sync"), "{screen}");
     terminal.quit_with("q");
     let out = cluster.run("replay recording").out;
-    assert!(out.contains("ACLs hide 1 partition (t)"), "{out}");
+    assert!(out.contains("ACLs hide at least 1 partition (t)"), "{out}");
     assert!(!out.contains("all in sync"), "{out}");
 }
