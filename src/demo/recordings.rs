@@ -19,7 +19,7 @@ pub fn cluster_recording() -> impl Read {
 }
 
 fn unpacked(packed: &'static [u8]) -> Box<dyn Read> {
-    let decoder = ruzstd::decoding::StreamingDecoder::new(packed);
+    let decoder = zstd::Decoder::with_buffer(packed);
     // The embedded data is always valid. If it were not, the caller would report the empty recording.
     match decoder {
         Ok(decoder) => Box::new(decoder),

@@ -55,7 +55,7 @@ pub fn unpack(packed: &[u8], folder: &Path) -> Result<(), UnpackError> {
 
 fn decompress(packed: &[u8]) -> Result<Vec<u8>, UnpackError> {
     let mut archive = Vec::new();
-    ruzstd::decoding::StreamingDecoder::new(packed)
+    zstd::Decoder::with_buffer(packed)
         .map_err(|error| UnpackError::Packed(error.to_string()))?
         .take(LIMIT)
         .read_to_end(&mut archive)

@@ -258,7 +258,7 @@ mod tests {
 
     fn unpacked(packed: &[u8]) -> Vec<u8> {
         let mut bytes = Vec::new();
-        ruzstd::decoding::StreamingDecoder::new(packed).unwrap().read_to_end(&mut bytes).unwrap();
+        zstd::Decoder::with_buffer(packed).unwrap().read_to_end(&mut bytes).unwrap();
         bytes
     }
 

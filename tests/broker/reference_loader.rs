@@ -52,7 +52,7 @@ fn golden(version: &str) {
     let folder = work_folder(&format!("golden-{version}"));
     let packed = include_bytes!("../golden/recovery/cases.tar.zst");
     let mut archive = Vec::new();
-    ruzstd::decoding::StreamingDecoder::new(packed.as_slice()).unwrap().read_to_end(&mut archive).unwrap();
+    zstd::Decoder::with_buffer(packed.as_slice()).unwrap().read_to_end(&mut archive).unwrap();
     let mut cases: BTreeMap<String, Tree> = BTreeMap::new();
     for entry in entries(&archive).map(Result::unwrap) {
         let path = entry.path.trim_start_matches("./");

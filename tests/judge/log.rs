@@ -92,7 +92,7 @@ impl Batch {
             0 => return packed.to_vec(),
             1 => flate2::read::GzDecoder::new(packed).read_to_end(&mut plain),
             3 => lz4_flex::frame::FrameDecoder::new(packed).read_to_end(&mut plain),
-            4 => (ruzstd::decoding::StreamingDecoder::new(packed).unwrap()).read_to_end(&mut plain),
+            4 => zstd::Decoder::with_buffer(packed).unwrap().read_to_end(&mut plain),
             _ => {
                 let mut rest = &packed[16..];
                 while !rest.is_empty() {

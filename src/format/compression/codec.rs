@@ -163,7 +163,7 @@ pub(crate) mod tests {
                 encoder.write_all(bytes).unwrap();
                 encoder.finish().unwrap()
             }
-            Compression::Zstd => ruzstd::encoding::compress_to_vec(bytes, ruzstd::encoding::CompressionLevel::Fastest),
+            Compression::Zstd => ::zstd::encode_all(bytes, 3).unwrap(),
         }
     }
 

@@ -3,10 +3,9 @@
 use std::io::Write as _;
 
 use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
-use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
 use super::codec::{Compression, Lz4Header, decompress};
-use super::snappy;
+use super::{snappy, zstd};
 
 /// Returns `plain` compressed with `codec`, or `None` if that is no smaller.
 ///
@@ -26,7 +25,7 @@ pub(crate) fn compress(codec: Compression, plain: &[u8]) -> Option<Vec<u8>> {
             encoder.write_all(plain).ok()?;
             encoder.finish().ok()?
         }
-        Compression::Zstd => compress_to_vec(plain, CompressionLevel::Fastest),
+        Compression::Zstd => zstd::compress(plain)?,
     };
     if packed.len() >= plain.len() || decompress(codec, Lz4Header::Checked, &packed, plain.len()).ok()? != plain {
         return None;

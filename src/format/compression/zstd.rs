@@ -1,39 +1,20 @@
 //! Zstd as zstd-jni's stream reads it: frames one after the other, skippable ones skipped, checksums compared.
 
-use ruzstd::decoding::StreamingDecoder;
-use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
-
 use super::codec::{Compression, DecompressError, read_capped};
 
+/// Kafka's default `compression.zstd.level`.
+const LEVEL: i32 = 3;
+
 pub(super) fn decompress(bytes: &[u8], cap: usize) -> Result<Vec<u8>, DecompressError> {
+    let decoder =
+        zstd::Decoder::with_buffer(bytes).map_err(|error| DecompressError::corrupt(Compression::Zstd, error))?;
     let mut out = Vec::new();
-    let mut rest = bytes;
-    loop {
-        match StreamingDecoder::new(&mut rest) {
-            Ok(mut decoder) => {
-                read_capped(Compression::Zstd, &mut decoder, &mut out, cap)?;
-                let frame = decoder.into_frame_decoder();
-                let stored = frame.get_checksum_from_data();
-                if stored.is_some() && stored != frame.get_calculated_checksum() {
-                    return Err(corrupt("content checksum does not match"));
-                }
-            }
-            Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame { length, .. })) => {
-                rest = usize::try_from(length)
-                    .ok()
-                    .and_then(|length| rest.get(length..))
-                    .ok_or_else(|| corrupt("skippable frame is torn"))?;
-            }
-            Err(error) => return Err(corrupt(error)),
-        }
-        if rest.is_empty() {
-            return Ok(out);
-        }
-    }
+    read_capped(Compression::Zstd, decoder, &mut out, cap)?;
+    Ok(out)
 }
 
-fn corrupt(detail: impl std::fmt::Display) -> DecompressError {
-    DecompressError::corrupt(Compression::Zstd, detail)
+pub(super) fn compress(plain: &[u8]) -> Option<Vec<u8>> {
+    zstd::bulk::compress(plain, LEVEL).ok()
 }
 
 #[cfg(test)]
@@ -52,14 +33,14 @@ mod tests {
         assert_eq!(decompress(&FRAME, 29), Ok(plain));
         let mut damaged = FRAME;
         damaged[24] ^= 1;
-        assert_eq!(decompress(&damaged, 29), Err(corrupt("content checksum does not match")));
+        assert!(matches!(decompress(&damaged, 29), Err(DecompressError::Corrupt { .. })));
     }
 
     #[test]
     fn frames_are_joined_and_skippable_ones_skipped() {
-        let mut bytes = crate::format::compression::codec::tests::compress(Compression::Zstd, b"one");
+        let mut bytes = compress(b"one").unwrap();
         bytes.extend([0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 9, 9]);
-        bytes.extend(crate::format::compression::codec::tests::compress(Compression::Zstd, b", two"));
+        bytes.extend(compress(b", two").unwrap());
         assert_eq!(decompress(&bytes, 100), Ok(b"one, two".to_vec()));
     }
 }

@@ -17,7 +17,7 @@ use test_support::volumes::{fast_tempdir, remount_tmpfs};
 /// Kafka 4.4.0, killed under load: one node with 45 undamaged partitions of every kind.
 static SOLE: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let packed = include_bytes!("../../golden/crashed/4.4.0.tar.zst");
-    let mut decoder = ruzstd::decoding::StreamingDecoder::new(&packed[..]).unwrap();
+    let mut decoder = zstd::Decoder::with_buffer(&packed[..]).unwrap();
     let mut tar = Vec::new();
     decoder.read_to_end(&mut tar).unwrap();
     tar

@@ -1,10 +1,16 @@
 //! Which records a compaction removes, and which partitions it leaves alone.
 
 use std::fs;
+use std::ops::Range;
 use std::time::{Duration, UNIX_EPOCH};
 
+use krescue::terms::Timestamp;
+use krescue::testing::format::record::NewRecord;
+use krescue::testing::format::record_batch::{Attributes, BatchHeader, encode_batch};
+use test_support::batch::plain_header;
 use test_support::fixture::{file_name, modified, set_modified};
 use test_support::host::Host;
+use test_support::random::Random;
 
 use super::log::{self, OLD, TestLog, table};
 use super::{
@@ -47,6 +53,37 @@ fn a_search_by_time_finds_the_next_record_that_is_left() {
     assert_eq!(table(&read_batches(&host)), table(&log.batches()));
     log::assert_searches_work(&partition_dir(&host));
     assert_intact(&host);
+}
+
+#[test]
+fn a_zstd_batch_shrinks_by_about_the_share_of_its_overwritten_records() {
+    let mut random = Random::new(1);
+    let mut zstd_batch = |base: i64, keys: Range<i32>| {
+        let mut plain = Vec::new();
+        for (offset_delta, key) in (0..).zip(keys.clone()) {
+            let [user, amount, state] = [100_000, 1000, 3].map(|limit| random.below(limit));
+            let state = ["created", "paid", "shipped"][state];
+            let value = format!(r#"{{"order":{key},"user":"user-{user}","amount":{amount},"state":"{state}"}}"#);
+            NewRecord {
+                offset_delta,
+                key: Some(&key.to_be_bytes()),
+                value: Some(value.as_bytes()),
+                ..NewRecord::default()
+            }
+            .encode_into(&mut plain);
+        }
+        let header = plain_header(base, Timestamp(OLD + base), keys.end - keys.start);
+        encode_batch(&BatchHeader { attributes: Attributes(4), ..header }, &zstd::encode_all(&plain[..], 3).unwrap())
+    };
+    let host = host_with(&TestLog::new());
+    let before = zstd_batch(0, 0..10_000);
+    fs::write(host.t0(0, "log"), &before).unwrap();
+    fs::write(host.t0(10_000, "log"), zstd_batch(10_000, 0..3000)).unwrap();
+    set_high_watermark(&host, 13_000);
+    compact(&host);
+    let after = fs::read(host.t0(0, "log")).unwrap();
+    assert!(after.len() * 100 < before.len() * 75, "{} of {} bytes stay", after.len(), before.len());
+    assert_eq!(host.run("export t-0").exits(0).lines().len(), 10_000);
 }
 
 #[test]

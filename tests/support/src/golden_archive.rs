@@ -11,7 +11,7 @@ pub type Files = BTreeMap<String, Vec<u8>>;
 /// Unpacks a `.tar.zst` in memory.
 pub fn unpack(packed: &[u8]) -> Files {
     let mut tar = Vec::new();
-    ruzstd::decoding::StreamingDecoder::new(packed).unwrap().read_to_end(&mut tar).unwrap();
+    zstd::Decoder::with_buffer(packed).unwrap().read_to_end(&mut tar).unwrap();
     let mut files = Files::new();
     for entry in entries(&tar) {
         let entry = entry.unwrap();
