@@ -1,4 +1,5 @@
 import java.io.File;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
@@ -84,19 +85,24 @@ public final class CleanerBench {
         return "" + (System.nanoTime() - begin) / 1e9;
     }
 
-    /** Returns the number of records, and a hash of their offsets, keys and values. */
+    /** Returns the number of keys, and a hash of their newest offsets and values. Each segment may have one older record. */
     private static String digest(UnifiedLog log) {
         long count = 0;
-        long hash = 0;
+        long[] newest = new long[Math.toIntExact(log.logEndOffset())];
         for (LogSegment segment : log.logSegments()) {
             for (RecordBatch batch : segment.log().batches()) {
                 batch.ensureValid();
                 for (var record : batch) {
                     count++;
-                    hash = ((hash * 31 + record.offset()) * 31 + record.key().hashCode()) * 31 + record.value().hashCode();
+                    int key = Integer.parseInt(Utils.utf8(record.key()).substring("account-".length())) - 10_000_000;
+                    newest[key] = (record.offset() + 1) << 32 | Integer.toUnsignedLong(record.value().hashCode());
                 }
             }
         }
-        return count + " " + hash;
+        long keys = Arrays.stream(newest).filter(entry -> entry != 0).count();
+        if (count > keys + log.numberOfSegments()) {
+            throw new IllegalStateException(count + " records are left of " + keys + " keys");
+        }
+        return keys + " " + Arrays.hashCode(newest);
     }
 }

@@ -10,7 +10,7 @@
 //! | `KRESCUE_BENCH_DIR` | Where the logs are written |
 //!
 //! The records are uncompressed, with values of 100 bytes, and the page cache is warm. krescue's time is that of the whole
-//! command. Kafka's is only the time in its `Cleaner`. Both must leave the same records.
+//! command. Kafka's is only the time in its `Cleaner`. Both must leave the same newest record of each key.
 #![expect(
     clippy::unwrap_used,
     clippy::print_stdout,

@@ -70,10 +70,8 @@ pub(in crate::engine) struct SurveyedSegment {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct NewestBatches {
     pub(super) timestamp: Timestamp,
-    /// The position of the first of them.
-    pub(super) position: u64,
-    /// The number of the first data record from there on.
-    pub(super) record: u32,
+    pub(super) first: Place,
+    pub(super) last: Place,
 }
 
 /// The records that can be removed from the oldest segments of a log.
@@ -91,11 +89,11 @@ pub(in crate::engine) struct Survey {
 
 /// A place in the surveyed segments.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Place {
+pub(super) struct Place {
     segment: usize,
-    position: u64,
+    pub(super) position: u64,
     /// The number of the first data record from there on.
-    record: u32,
+    pub(super) record: u32,
 }
 
 impl Survey {
@@ -239,8 +237,13 @@ impl Surveyor<'_> {
             let header = batch.header();
             let records = data_records(header);
             log_end = header.next_offset();
-            if header.records_count > 0 && newest.is_none_or(|it| it.timestamp < header.max_timestamp) {
-                newest = Some(NewestBatches { timestamp: header.max_timestamp, position, record: self.records });
+            let place = Place { segment, position, record: self.records };
+            let timestamp = header.max_timestamp;
+            match &mut newest {
+                _ if header.records_count == 0 => {}
+                Some(newest) if timestamp < newest.timestamp => {}
+                Some(newest) if timestamp == newest.timestamp => newest.last = place,
+                _ => newest = Some(NewestBatches { timestamp, first: place, last: place }),
             }
             let is_beyond_bounds = header.next_offset() > self.bounds.end
                 || header.max_timestamp > self.bounds.newest
@@ -251,7 +254,6 @@ impl Surveyor<'_> {
                 return Ok(ControlFlow::Continue(()));
             }
             self.history.add(batch).map_err(|_| file.damaged_at(position))?;
-            let place = Place { segment, position, record: self.records };
             if self.undecided == place && !self.history.has_open_transaction() {
                 self.undecided = self.decisions.add(batch, &self.history, &file, place)?;
             }

@@ -4,13 +4,13 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use super::batches::{CompactionError, LogFile, LogReader};
-use super::survey::{ReadBounds, ReadGoal, Survey, SurveyedSegment};
+use super::survey::{Place, ReadBounds, ReadGoal, Survey, SurveyedSegment};
 use crate::disk::{DiskError, ReadOptions, Storage};
 use crate::format::file_name::DirName;
 use crate::format::record_batch::BatchHeader;
 use crate::log::compaction::{for_each_record, without_all_records, without_records};
 use crate::log::{IndexBuilder, SegmentLimits};
-use crate::terms::Offset;
+use crate::terms::{Offset, Timestamp};
 
 /// The new segment is handed over in pieces of about this many bytes.
 const PIECE_BYTES: usize = 1 << 20;
@@ -115,16 +115,32 @@ impl Survey {
         let Some(newest) = segment.newest else {
             return Ok(None);
         };
-        if self.removed.count(newest.record..segment.records.end) == 0 {
+        // Many batches can have the same timestamp, and the last one usually decides.
+        let found = self.removed_newest(reader, segment, newest.timestamp, newest.last)?;
+        if found.is_none() || newest.first == newest.last || self.is_disposable(segment) {
+            return Ok(found);
+        }
+        self.removed_newest(reader, segment, newest.timestamp, newest.first)
+    }
+
+    /// Returns the newest record of the batches with `timestamp` from `start` on, unless one that is as new stays.
+    fn removed_newest(
+        &self,
+        reader: &LogReader<'_>,
+        segment: &SurveyedSegment,
+        timestamp: Timestamp,
+        start: Place,
+    ) -> Result<Option<u32>, CompactionError> {
+        if self.removed.count(start.record..segment.records.end) == 0 {
             return Ok(None);
         }
-        let mut next_record = newest.record;
+        let mut next_record = start.record;
         // The order prefers a later timestamp, then a record that stays anyway, and then a later record.
         let mut best = None;
-        reader.walk(&segment.file, newest.position, |position, batch| {
+        reader.walk(&segment.file, start.position, |position, batch| {
             let numbers = self.numbers(batch.header(), next_record);
             next_record = numbers.end;
-            if batch.header().max_timestamp == newest.timestamp {
+            if batch.header().max_timestamp == timestamp {
                 let read = for_each_record(batch, numbers.start, |number, record, _| {
                     let stays = !numbers.contains(&number) || !self.removed.contains(number);
                     best = best.max(Some((record.timestamp, stays, number)));
@@ -166,7 +182,7 @@ impl Survey {
         let file = &segment.file;
         let mut new = NewSegment::new(file, limits, write);
         let (start, mut next_record) = match segment.newest {
-            Some(newest) if self.is_disposable(segment) => (newest.position, newest.record),
+            Some(newest) if self.is_disposable(segment) => (newest.last.position, newest.last.record),
             _ => (0, segment.records.start),
         };
         let valid_len = reader.walk(file, start, |position, batch| {

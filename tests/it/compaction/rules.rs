@@ -56,6 +56,18 @@ fn a_search_by_time_finds_the_next_record_that_is_left() {
 }
 
 #[test]
+fn no_overwritten_record_stays_if_another_one_has_its_timestamp() {
+    let mut log = TestLog::new();
+    log.plain("c").timestamp -= 1;
+    log.plain("a").roll().plain("a").timestamp -= 1;
+    log.plain("a").roll().plain("a");
+    let host = host_with(&log);
+    compact(&host);
+    assert_eq!(read_offsets(&host), [0, 3, 4]);
+    log::assert_searches_work(&partition_dir(&host));
+}
+
+#[test]
 fn a_zstd_batch_shrinks_by_about_the_share_of_its_overwritten_records() {
     let mut random = Random::new(1);
     let mut zstd_batch = |base: i64, keys: Range<i32>| {
