@@ -121,7 +121,7 @@ fn add_fields(value: &Value, fields: &mut BTreeSet<String>) {
         Value::Object(object) => {
             for (name, inner) in object {
                 fields.insert(name.clone());
-                let maps = ["features", "bootstrap_features", "configs", "kinds"];
+                let maps = ["features", "bootstrap_features", "configs", "kinds", "topics"];
                 if !maps.contains(&name.as_str()) {
                     add_fields(inner, fields);
                 }
@@ -255,4 +255,19 @@ fn explain_knows_every_term_of_the_glossary() {
     for row in table(&page, "# Glossary") {
         run(home.path(), &["explain", row[0]]).exits(0);
     }
+}
+
+/// `assets/explain/verdicts.txt` defines the verdicts, and the manual's table repeats it word for word.
+#[test]
+fn the_table_of_verdicts_has_the_definitions_of_explain() {
+    let page = include_str!("../../../docs/verdicts.md");
+    let entries = include_str!("../../../assets/explain/verdicts.txt").replace("\n  ", " ");
+    let row = |entry: &str| {
+        let name = entry.split_whitespace().next().unwrap().to_uppercase().replace('_', " ");
+        let meaning = entry.lines().find_map(|line| line.strip_prefix("means: ")).unwrap();
+        format!("| {name} | {meaning} |")
+    };
+    let defined: Vec<String> = entries.split("== ").skip(1).map(row).collect();
+    let table = page.lines().skip_while(|line| *line != "|---|---|").skip(1);
+    assert_eq!(table.take_while(|line| !line.is_empty()).collect::<Vec<_>>(), defined);
 }
