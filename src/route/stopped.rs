@@ -91,11 +91,15 @@ fn manual_task(step: &Step) -> Option<Task> {
     if let Step::Manual(step) = step { Some(Task::of_manual(step)) } else { None }
 }
 
-/// Checks whether a loss will still forbid the start after the check or the recovery that `steps` end with.
+/// Checks whether a loss will still forbid the start after the check or the repair that `steps` end with.
 fn needs_acceptance(facts: Facts<'_>, steps: &[Step]) -> bool {
     let is_open_loss =
         |entry: &LossEntry| (entry.cause, entry.state) == (Cause::AlreadyLost, RecordState::Missing) && !entry.accepted;
-    let is_last = |step: &Step| matches!(step, Step::Repair(Repair::Recover)) || manual_task(step) == Some(Task::Check);
+    let is_last = |step: &Step| {
+        let brings_nothing_back =
+            matches!(step, Step::Repair(Repair::Recover | Repair::Metadata | Repair::RebuildIndexes));
+        brings_nothing_back || manual_task(step) == Some(Task::Check)
+    };
     steps.last().is_some_and(is_last)
         && !steps.iter().any(|step| matches!(step, Step::Repair(Repair::AcceptLoss | Repair::Refetch)))
         && outcome(facts, Repair::AcceptLoss).is_none()

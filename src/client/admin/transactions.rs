@@ -70,6 +70,22 @@ impl Client {
         Ok(found)
     }
 
+    /// Returns the highest epoch of each producer that has ended a transaction in broker `id`'s replicas of `partitions`.
+    pub(crate) async fn transactional_epochs(
+        &self,
+        id: i32,
+        partitions: &[TopicPartition],
+    ) -> Result<BTreeMap<ProducerId, i32>, ClientError> {
+        let mut epochs = BTreeMap::new();
+        let topics = self.describe_producers(id, partitions).await?.topics;
+        let states = topics.iter().flat_map(|topic| &topic.partitions).flat_map(|answer| &answer.active_producers);
+        for state in states.filter(|state| state.coordinator_epoch >= 0) {
+            let epoch = epochs.entry(ProducerId(state.producer_id.0)).or_insert(0);
+            *epoch = state.producer_epoch.max(*epoch);
+        }
+        Ok(epochs)
+    }
+
     /// Returns those of `producers` that broker `id` coordinates. ACLs on transactional ids silently hide some.
     pub(crate) async fn coordinated_producers(
         &self,

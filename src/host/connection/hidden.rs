@@ -28,7 +28,7 @@ impl HostBroker {
 }
 
 /// Returns the current partitions of a log dir, or `None` if it cannot be listed.
-pub(crate) fn partitions_in(log_dir: &Path) -> Option<BTreeSet<TopicPartition>> {
+fn partitions_in(log_dir: &Path) -> Option<BTreeSet<TopicPartition>> {
     let entries = RealStorage.list(log_dir).ok()?.into_iter();
     let dirs = entries.filter(|entry| entry.stat.kind == EntryKind::Dir);
     let names = dirs.map(|entry| DirName::parse(&entry.name));

@@ -14,7 +14,6 @@ use std::time::Duration;
 pub(crate) use identity::{ExpectedCluster, confirm_cluster};
 
 pub(crate) use self::controller::{controller_client, lacks_controller_login};
-pub(crate) use self::hidden::partitions_in;
 pub(crate) use self::listeners::{FaultyListener, listener_faults};
 #[cfg(feature = "tui")]
 pub(crate) use self::login::broker_identity;

@@ -4,8 +4,10 @@
 //! |---|---|
 //! | A `-stray` dir | The cluster has forgotten its topic. Kafka also makes strays after a deletion or a reassignment. |
 //! | A partition | A transaction hangs in it, or a group is committed beyond its end. |
+//!
+//! A partition gets no new records from a transactional producer whose coordinator has lost that producer's last epochs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::RunningFacts;
@@ -106,7 +108,13 @@ pub(super) fn compare(facts: &RunningFacts<'_>) -> Served {
     let mut doubts = Vec::new();
     let hanging = ask(facts, STATE_TOPIC, &mut doubts, hanging_transactions);
     let beyond = ask(facts, GROUPS_TOPIC, &mut doubts, commits_beyond_cut);
-    let gaps = [forgotten_topics(facts), describe_hanging(facts, &hanging), describe_beyond(facts, beyond)];
+    let stale = if may_have_lost(facts) { ask(facts, STATE_TOPIC, &mut doubts, stale_epochs) } else { Vec::new() };
+    let gaps = [
+        forgotten_topics(facts),
+        describe_hanging(facts, &hanging),
+        describe_stale(&stale),
+        describe_beyond(facts, beyond),
+    ];
     let unchecked = "The transactions and the consumer groups were not checked";
     let state = match doubts.into_iter().min() {
         // A demo does not simulate every request.
@@ -242,6 +250,64 @@ fn describe_hanging(facts: &RunningFacts<'_>, rows: &[TransactionRow]) -> Option
     })
 }
 
+/// Checks whether a log of this host may have lost its end for good.
+fn may_have_lost(facts: &RunningFacts<'_>) -> bool {
+    let has_just_started = facts.started_at.is_some_and(|at| facts.now.0 - at.0 < AFTER_STARTUP_MS);
+    has_just_started && facts.own_partitions().any(|(_, _, it)| it.replicas.len() == 1)
+        || has_recent_cut(facts.context, facts.host.identity.cluster_id.as_deref())
+}
+
+/// Returns each transactional id whose coordinator has an older epoch than a partition of broker `id`, with the difference.
+///
+/// The partitions are asked first. A coordinator raises an epoch before any partition sees it.
+async fn stale_epochs(
+    facts: &RunningFacts<'_>,
+    client: &Client,
+    id: i32,
+    _: &mut Vec<Doubt>,
+) -> Result<Vec<(String, i32)>, Doubt> {
+    let held: Vec<_> = facts.inventory.partitions.iter().cloned().collect();
+    let mut written = BTreeMap::new();
+    for some in held.chunks(PARTITIONS_PER_REQUEST) {
+        for (producer, epoch) in client.transactional_epochs(id, some).await? {
+            let highest = written.entry(producer).or_insert(epoch);
+            *highest = epoch.max(*highest);
+        }
+    }
+    // An empty filter would list every producer.
+    if written.is_empty() {
+        return Ok(Vec::new());
+    }
+    let producers = written.keys().copied().collect();
+    let mut stale = Vec::new();
+    for coordinator in client.brokers() {
+        for (producer, known) in client.coordinated_producers(coordinator, &producers).await? {
+            let lost_epochs = written.get(&producer).map_or(0, |epoch| epoch - i32::from(known.epoch.0));
+            if lost_epochs > 0 {
+                stale.push((known.transactional_id, lost_epochs));
+            }
+        }
+    }
+    Ok(stale)
+}
+
+fn describe_stale(stale: &[(String, i32)]) -> Option<Diagnosis> {
+    let ((id, lost_epochs), others) = stale.split_first()?;
+    let more = match others.len() as u64 {
+        0 => String::new(),
+        more => format!(" {} affected too.", plural(more, "other id is", "other ids are")),
+    };
+    let id = id.escape_debug();
+    let reason = format!(
+        "Kafka refuses the writes of transactional id {id}, because its coordinator has lost the producer's last epochs.{more}"
+    );
+    let step = format!(
+        "Raise the epoch by {lost_epochs}. Each start of the producer raises it by one, and so does each call of \
+         fenceProducers in Kafka's admin client."
+    );
+    Some(Diagnosis::new("producer_epoch_lost", Harm::Outage, reason, step))
+}
+
 /// Compares the groups that broker `id` coordinates, so that all hosts together ask once about each group.
 ///
 /// If a log of this host may have lost its end, the other groups' commits in this host's partitions are compared too.
@@ -252,9 +318,7 @@ async fn commits_beyond_cut(
     doubts: &mut Vec<Doubt>,
 ) -> Result<Vec<GroupRow>, Doubt> {
     let held = &facts.inventory.partitions;
-    let has_just_started = facts.started_at.is_some_and(|at| facts.now.0 - at.0 < AFTER_STARTUP_MS);
-    let may_have_lost = has_just_started && facts.own_partitions().any(|(_, _, it)| it.replicas.len() == 1)
-        || has_recent_cut(facts.context, facts.host.identity.cluster_id.as_deref());
+    let may_have_lost = may_have_lost(facts);
     let others = client.brokers().into_iter().filter(|other| may_have_lost && *other != id);
     if client.groups_may_be_hidden().await.is_some() {
         doubts.push(Doubt::Denied);

@@ -178,6 +178,13 @@ public final class DrillClient {
             case "isr" -> {
                 return withAdmin(admin -> String.join(",", describe(admin).get(partition(words[1])).isr().stream().map(Node::idString).sorted().toList()));
             }
+            // fence TIMES: raises the epoch of the transactional producer.
+            case "fence" -> withAdmin(admin -> {
+                for (int time = 0; time < Integer.parseInt(words[1]); time++) {
+                    admin.fenceProducers(List.of("teller")).all().get();
+                }
+                return null;
+            });
             case "elect-preferred" -> withAdmin(admin -> admin.electLeaders(ElectionType.PREFERRED, null).partitions().get());
             // problems GONE_BROKER..: empty for a healthy cluster.
             case "problems" -> {

@@ -192,7 +192,8 @@ impl Case<'_> {
         let Evidence { accounts, reading, .. } = self.evidence;
         for entry in accounts.iter().flat_map(|account| &account.entries) {
             let Some(said) = entry.records else { continue };
-            if !reading.reaches(&entry.partition, i64::MAX) {
+            // The ledger does not have the records of Kafka's own topics.
+            if entry.partition.starts_with("__") || !reading.reaches(&entry.partition, i64::MAX) {
                 continue;
             }
             let (least, most) = self.missing_in(entry);

@@ -23,7 +23,7 @@ impl Scene {
             |scene| scene.remove_dirs(1, "orders audit"),
             |scene| scene.empty_inner_segments(1, "orders audit"),
             Self::remove_transaction_index,
-            |scene| scene.lose_end_of("__transaction_state-0"),
+            Self::lose_transaction_state,
             |scene| scene.lose_end_of("__cluster_metadata-0"),
             |scene| scene.lose_end_of("orders-0"),
         ];
@@ -53,6 +53,15 @@ impl Scene {
             let fault = faults.remove(self.random.below(faults.len()));
             fault(self);
         }
+    }
+
+    fn lose_transaction_state(&mut self) {
+        self.lose_end_of("__transaction_state-0");
+        self.on_advice(&["producer_epoch_lost"], |scene| {
+            let (_, rest) = scene.advice.split_once("Raise the epoch by ").unwrap();
+            let times = rest.split_once('.').unwrap().0.to_owned();
+            scene.cluster.client().run(&format!("fence {times}"));
+        });
     }
 
     /// Removes the transaction index of one segment of `payments`.
