@@ -108,11 +108,11 @@ pub(super) fn compare(facts: &RunningFacts<'_>) -> Served {
     let mut doubts = Vec::new();
     let hanging = ask(facts, STATE_TOPIC, &mut doubts, hanging_transactions);
     let beyond = ask(facts, GROUPS_TOPIC, &mut doubts, commits_beyond_cut);
-    let stale = if may_have_lost(facts) { ask(facts, STATE_TOPIC, &mut doubts, stale_epochs) } else { Vec::new() };
+    let epochs = if may_have_lost(facts) { ask(facts, STATE_TOPIC, &mut doubts, stale_epochs) } else { Vec::new() };
     let gaps = [
         forgotten_topics(facts),
         describe_hanging(facts, &hanging),
-        describe_stale(&stale),
+        describe_stale(&epochs),
         describe_beyond(facts, beyond),
     ];
     let unchecked = "The transactions and the consumer groups were not checked";

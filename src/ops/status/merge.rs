@@ -31,7 +31,7 @@ pub(crate) struct Fleet {
 /// The comparison of a stopped cluster's replicas.
 #[derive(Debug)]
 pub(crate) enum ColdStart {
-    Compared(ColdStartPlan, StartSteps),
+    Compared(Box<ColdStartPlan>, StartSteps),
     /// Two hosts report the same broker id, so nothing was compared.
     DuplicateId {
         cluster_id: Option<String>,
@@ -127,7 +127,7 @@ fn cold_starts(hosts: &mut [Host]) -> Vec<ColdStart> {
             }
             let plan = plan_cold_start(&stopped);
             let steps = StartSteps::of(&stopped, &plan, release);
-            ColdStart::Compared(plan, steps)
+            ColdStart::Compared(Box::new(plan), steps)
         })
     };
     clusters.into_iter().filter_map(compare).collect()

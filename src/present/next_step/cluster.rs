@@ -107,17 +107,17 @@ pub(super) fn text(step: &ClusterStep, options: &GlobalOptions) -> String {
         ClusterStep::ResetGroupsLater(reset) => {
             format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {reset}")
         }
-        ClusterStep::StartWithoutConsumers { consumers, start } => {
-            let command = start.as_ref().map_or_else(|| ".".to_owned(), |command| format!(": {command}"));
-            let consumers = consumers_text(consumers);
-            format!(
-                "Keep {consumers} stopped until their commits are reset, or they skip records. Start the broker{command}"
-            )
-        }
+        ClusterStep::StartWithoutConsumers { consumers, start } => start_without(consumers, start.as_deref()),
         ClusterStep::ResetAfterStart(consumers) => {
             format!("Reset the commits beyond the cut. Keep {} stopped until then.", consumers_text(consumers))
         }
     }
+}
+
+fn start_without(consumers: &Consumers, command: Option<&str>) -> String {
+    let end = command.map_or_else(|| ".".to_owned(), |command| format!(": {command}"));
+    let consumers = consumers_text(consumers);
+    format!("Keep {consumers} stopped until their commits are reset, or they skip records. Start the broker{end}")
 }
 
 pub(crate) fn consumers_text(consumers: &Consumers) -> String {

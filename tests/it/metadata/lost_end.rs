@@ -74,10 +74,11 @@ fn repair(node: &Node) {
 
 #[test]
 fn a_producer_id_that_was_never_allocated_is_skipped() {
+    type Witness<'a> = &'a dyn Fn(&Node);
     let key = [&[0, 0, 0, 1][..], b"t"].concat();
     let value = [&[0, 0][..], &10_000_i64.to_be_bytes(), &[0; 27]].concat();
     let state = NewRecord { key: Some(&key), value: Some(&value), ..NewRecord::default() };
-    let witnesses: [(i64, &dyn Fn(&Node)); 4] = [
+    let witnesses: [(i64, Witness<'_>); 4] = [
         (10_000, &|node| add_batch(node, "orders-0", 10_000, &NewRecord::default(), AT_THE_CRASH)),
         (10_000, &|node| add_batch(node, "__transaction_state-0", -1, &state, AT_THE_CRASH)),
         (10_999, &|node| add_snapshot(node, 10_999, AT_THE_CRASH)),

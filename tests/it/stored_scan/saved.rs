@@ -142,7 +142,8 @@ fn after_a_power_cut_only_committed_batches_count_as_not_fetched_again() {
             host.refetch_with_damage();
         }
         // The times of this file system have whole seconds.
-        edit(&host.segment).set_modified(SystemTime::now() + Duration::from_secs(2)).unwrap();
+        let later = SystemTime::try_from(jiff::Timestamp::now()).unwrap() + Duration::from_secs(2);
+        edit(&host.segment).set_modified(later).unwrap();
         host.shell("umount d1 && mount image d1");
         assert_eq!(host.skipped_by("preflight"), is_committed.then_some(saved));
         assert_eq!(host.finds_damage("preflight"), !is_committed);

@@ -225,8 +225,8 @@ pub(crate) fn empty_leader(
     loss: &LossAccount,
     followed: &BTreeSet<String>,
 ) -> Option<Problem> {
-    let lost = loss.of_cause(Cause::AlreadyLost).filter(|entry| entry.state == RecordState::Missing && !entry.accepted);
-    let open: BTreeSet<&String> = lost.map(|entry| &entry.partition).filter(|name| !followed.contains(*name)).collect();
+    let gone = loss.of_cause(Cause::AlreadyLost).filter(|entry| entry.state == RecordState::Missing && !entry.accepted);
+    let open: BTreeSet<&String> = gone.map(|entry| &entry.partition).filter(|name| !followed.contains(*name)).collect();
     if open.is_empty() {
         return None;
     }

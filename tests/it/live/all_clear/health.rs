@@ -11,7 +11,7 @@ use test_support::namespace::{inside, list_in_fstab, mount_tmpfs};
 use super::host::{Blindness, METADATA_LOG, SERVER_LOG, TestHost, WATERMARKS, file};
 use super::{AllClear, Fault};
 use crate::live::controller::Controller;
-use crate::live::scripted::{metadata_batch, text};
+use crate::live::scripted::{int, list, metadata_batch, text};
 
 const OTHER_TOPIC: [u8; 16] = [8; 16];
 const COORDINATOR_LOADING: i16 = 14;
@@ -104,6 +104,23 @@ fn an_open_transaction_is_healthy_only_if_a_coordinator_will_end_it() {
 }
 
 #[test]
+fn a_producer_is_healthy_only_if_its_coordinator_has_its_last_epoch() {
+    for (epoch, codes) in [(0, vec![]), (30, vec!["producer_epoch_lost".to_owned()])] {
+        let host = healthy_host();
+        create_topic(&host, "__transaction_state");
+        // This broker has the only replica of the coordinators' partition.
+        let only_here = list([int(2)]);
+        record(&host, 1, &fields![[1, 3, 0], int(0), OTHER_TOPIC, only_here, only_here, [1, 1], int(2), [0; 8]]);
+        host.cluster.script().controller = Some(Controller {
+            ended_epoch: Some(epoch),
+            transaction_state: Some("CompleteCommit"),
+            ..Controller::default()
+        });
+        assert_eq!(health(&host), (codes.is_empty(), codes));
+    }
+}
+
+#[test]
 fn a_group_is_healthy_up_to_the_log_end() {
     for (offset, codes) in [(5000, vec![]), (5001, vec!["commit_beyond_cut".to_owned()])] {
         let host = healthy_host();
@@ -187,6 +204,8 @@ fn the_peers_of_a_silent_broker_report_it_as_fenced() {
 fn without_a_login_only_a_broker_that_has_stopped_both_of_its_writers_fails_the_status() {
     let mut host = TestHost::stopped();
     host.configure("replica.high.watermark.checkpoint.interval.ms=100\nlistener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:PLAINTEXT\ninter.broker.listener.name=PLAINTEXT");
+    // This provider has the listener's keys.
+    host.configure("ssl.provider=Conscrypt");
     host.start();
     assert!(host.run("status").exits(0).out.starts_with("UNKNOWN"));
     let touch = |name| {

@@ -42,6 +42,8 @@ pub(super) struct Controller {
     pub(super) batch: Option<Vec<u8>>,
     /// The first offset of a transaction that is open on both brokers.
     pub(super) open_transaction: Option<i64>,
+    /// The epoch in which that producer has last ended a transaction. Its coordinator always has epoch 0.
+    pub(super) ended_epoch: Option<i32>,
     /// The state of its producer on the coordinator, if that knows it.
     pub(super) transaction_state: Option<&'static str>,
     /// The coordinator's answer about an id that it does not know. If it is set, `__transaction_state` exists.
@@ -122,7 +124,8 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
         PRODUCERS => {
             // Producer 7 dates its records 1970.
             let start = long(controller.open_transaction.unwrap_or(-1));
-            let producer = fields![long(7), int(0), int(0), long(1), int(-1), start];
+            let (epoch, coordinator_epoch) = controller.ended_epoch.map_or((0, -1), |epoch| (epoch, 0));
+            let producer = fields![long(7), int(epoch), int(0), long(1), int(coordinator_epoch), start];
             let code = short(controller.producers_error);
             of_t(fields![int(0), code, [0], list([producer])])
         }
