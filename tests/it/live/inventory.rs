@@ -101,6 +101,17 @@ fn an_emptied_segment_is_refetched_from_a_leader_and_not_accepted() {
 }
 
 #[test]
+fn no_recovery_hides_an_emptied_segment_before_it_can_be_refetched() {
+    let cluster = follower();
+    fs::write(cluster.tree.t0(1000, "log"), []).unwrap();
+    cluster.tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 0\n");
+    cluster.tree.tear_tail(10);
+    cluster.script().isr = vec![1, 2, 3];
+    let summary = cluster.run("preflight --json").summary();
+    assert_eq!(json!([summary["next_code"], summary["next_command"]]), json!(["other_replicas", null]));
+}
+
+#[test]
 fn a_follower_that_has_lost_its_tail_and_its_epochs_needs_no_acceptance() {
     let cluster = follower();
     cluster.tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 4500\n");
