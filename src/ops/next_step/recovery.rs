@@ -197,13 +197,13 @@ impl Advisor<'_> {
             let has_leader = answer.as_ref().is_some_and(|it| ends.iter().any(|(id, _)| Some(*id) == it.leader));
             let is_out_of_sync = answer.as_ref().is_some_and(|it| it.broker.is_some_and(|id| !it.isr.contains(&id)));
             let follows = has_leader && is_out_of_sync;
-            // A gap can be refetched as soon as the leader has dropped this broker from the ISR.
-            let can_get_back = is_at_end(entry) || has_leader;
+            // A gap can be refetched as soon as an in-sync replica leads without this broker.
+            let can_give_back = |broker| is_at_end(entry) || answer.as_ref().is_some_and(|it| it.isr.contains(&broker));
             for broker in known.others.into_iter().flatten() {
                 let list = match ends.iter().find(|(id, _)| *id == broker) {
                     None => &mut silent,
                     Some(_) if follows => continue,
-                    Some((_, end)) if Some(*end) > entry.first_offset && can_get_back => &mut ahead,
+                    Some((_, end)) if Some(*end) > entry.first_offset && can_give_back(broker) => &mut ahead,
                     Some(_) => continue,
                 };
                 list.insert(broker);

@@ -107,8 +107,12 @@ fn no_recovery_hides_an_emptied_segment_before_it_can_be_refetched() {
     cluster.tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 0\n");
     cluster.tree.tear_tail(10);
     cluster.script().isr = vec![1, 2, 3];
-    let summary = cluster.run("preflight --json").summary();
-    assert_eq!(json!([summary["next_code"], summary["next_command"]]), json!(["other_replicas", null]));
+    // The stopped broker stays leader until the controller fences it.
+    for leader in [3, 1] {
+        cluster.script().leader = leader;
+        let summary = cluster.run("preflight --json").summary();
+        assert_eq!(json!([summary["next_code"], summary["next_command"]]), json!(["other_replicas", null]));
+    }
 }
 
 #[test]
