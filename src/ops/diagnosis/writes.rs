@@ -73,7 +73,7 @@ pub(crate) fn refusals_while_stopped(host: &Host) -> Option<Refusals> {
     if !host.skips_batches() || host.topics().damage.is_some() || host.is_only_broker() {
         return None;
     }
-    // `status` asks nobody, and the stored ISRs are old. So it counts what fails even if all other replicas are in sync.
+    // `status` queries no broker, and the stored ISRs are old. It counts what fails even with all peers in sync.
     let own = image.topics().flat_map(|(topic, known)| {
         let assignments = known.partitions.values().map(|partition| &partition.replicas);
         assignments.filter(|replicas| replicas.contains(&id)).map(move |replicas| Replication {

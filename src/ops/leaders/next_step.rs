@@ -26,7 +26,6 @@ use crate::terms::CommandLine;
 /// Reading the commits or the transactions must not hold up a report on replicas for longer than this.
 const CLIENTS_TIMEOUT: Duration = Duration::from_secs(5);
 const NO_LEADER: &str = "no_leader";
-const BEYOND_CUT: &str = NextStep::BEYOND_CUT;
 const HANGING: &str = "hanging_transaction";
 
 /// Returns the reports that the operator needs after a plan with this `loss` was applied, most urgent first.
@@ -51,7 +50,7 @@ pub(crate) fn reports_after(loss: &LossAccount) -> Vec<ClientReport> {
 pub(crate) fn after_apply(context: &Context, reports: &[ClientReport]) -> NextStep {
     let code = match reports.first() {
         Some(ClientReport::Transactions) => HANGING,
-        Some(ClientReport::Groups) => BEYOND_CUT,
+        Some(ClientReport::Groups) => NextStep::BEYOND_CUT,
         None => return NextStep::NOTHING,
     };
     let reasons = reports.iter().map(|it| it.reason()).collect();
@@ -151,10 +150,10 @@ async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool
 pub(crate) async fn after_groups(route: Route<'_>, report: &GroupReport, request: &ClusterRequest) -> Option<NextStep> {
     let beyond = report.rows.iter().filter(|it| it.cut.is_some());
     beyond.clone().next()?;
-    if let Some(step) = route.propose(request, BEYOND_CUT).await {
+    if let Some(step) = route.propose(request, NextStep::BEYOND_CUT).await {
         return Some(step);
     }
     let busy = beyond.filter(|it| it.has_members == Some(true)).map(|it| it.group.clone()).collect();
     let reset = request.command_line().with(&planning_options(route.context));
-    Some(NextStep::from(ClusterStep::ResetGroups { busy, reset }).with_code(BEYOND_CUT))
+    Some(NextStep::from(ClusterStep::ResetGroups { busy, reset }).with_code(NextStep::BEYOND_CUT))
 }
