@@ -15,6 +15,7 @@ use crate::format::argument::parse_partition;
 use crate::host::HostAccess;
 use crate::host::disk_errors::has_disk_errors;
 use crate::host::{Candidate, Host, cluster_topic_settings, find_candidates, presence_of};
+use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
 use crate::present::prescan::{PassProblem, PassReport};
 use crate::terms::{CommandLine, KafkaVersion, shell};
@@ -84,11 +85,16 @@ impl FollowedBroker {
         if !presence_of(&self.candidate, self.log_dirs()).is_running() {
             return None;
         }
-        let mut spec = PlanSpec::new(self.log_dirs().to_vec(), KafkaVersion::NEWEST_KNOWN, clock::now());
-        spec.reading = Reading::Structure;
-        let listing = start_plan(spec).ok()?.join().ok()?.plan;
+        let listing = list_segments(self.log_dirs())?;
         Some(IndexCheck::continued(&RealStorage, &listing, state_dir, bytes, rate_limit))
     }
+}
+
+/// Lists the files of all partitions, for a check of their transaction indexes. It reads no batch.
+pub(super) fn list_segments(log_dirs: &[PathBuf]) -> Option<RecoveryPlan> {
+    let mut spec = PlanSpec::new(log_dirs.to_vec(), KafkaVersion::NEWEST_KNOWN, clock::now());
+    spec.reading = Reading::Structure;
+    Some(start_plan(spec).ok()?.join().ok()?.plan)
 }
 
 /// Makes a pass at once and then in each `interval`, until `stop` is set. No failure of a pass ends it.

@@ -55,6 +55,11 @@ impl HostReport {
         self.blocking().find(|problem| Cure::of(problem) == Cure::Metadata)
     }
 
+    /// Returns the closed segments that have lost all their records, even if that loss was accepted.
+    pub(crate) fn emptied_segments(&self) -> impl Iterator<Item = &Problem> {
+        self.problems.iter().filter(|problem| problem.finding.code == FindingCode::SegmentEmptied)
+    }
+
     /// Returns the problem of a metadata log that is empty, or whose end is gone.
     pub(super) fn emptied_metadata(&self) -> Option<&Problem> {
         let codes = [FindingCode::MetadataLog, FindingCode::MetadataDamaged];

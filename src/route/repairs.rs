@@ -31,6 +31,8 @@ pub(crate) enum Repair {
     RebuildIndexes,
     /// Lets Kafka fetch again the replicas whose segments were removed or emptied.
     Refetch,
+    /// Marks the offsets of emptied segments as a gap. An empty segment ends each search by time that reaches it.
+    SalvageEmptied,
     /// Deletes the empty segments after the last record.
     TruncateGap,
     /// Recovers the partitions, each with the option that loses the least.
@@ -87,6 +89,10 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
     }
     if report.problems.iter().any(needs_refetch) {
         all.push(Candidate::Plan(Repair::Refetch));
+    }
+    // A recovery would rebuild the indexes of such a segment, which show the outcome of its transactions.
+    if report.emptied_segments().next().is_some() {
+        all.push(after_scan(Repair::SalvageEmptied, FindingCode::SegmentEmptied));
     }
     if let Some(worst) = report.worst_to_recover()
         && (facts.is_scanned || worst.finding.severity >= Severity::Loss)

@@ -23,6 +23,8 @@ const PRODUCER_ID_BLOCK: i64 = 1000;
 const MAX_CRASH_LEAD_MS: i64 = 5000;
 /// How much of a segment is searched for producer ids if it is newer than that.
 const SEARCHED_BYTES: u64 = 256 << 10;
+/// The search ends with the first group of this many partitions that has such an id.
+const SEARCHED_AT_ONCE: usize = 64;
 
 /// Completes the ends of the node's replicas. It reads no more than Kafka does at its next startup.
 pub(crate) fn read_replica_ends(
@@ -112,16 +114,24 @@ pub(crate) struct ProducerSearch<'a> {
 }
 
 impl ProducerSearch<'_> {
-    /// Returns the highest such id, and the name of its partition dir. Other checks report a file that cannot be read.
+    /// Returns one such id, and the name of its partition dir. Other checks report a file that cannot be read.
     pub(crate) fn run(&self, dirs: &[LogDirFacts]) -> Option<(i64, String)> {
         let logs = dirs.iter().flat_map(|dir| dir.logs().map(move |log| (dir, log)));
         let logs: Vec<_> = logs.filter(|(_, log)| matches!(log.parsed, DirName::Normal(_))).collect();
-        let found = map_while_waiting(&logs, |(dir, log)| {
-            let path = dir.path.join(&log.dir_name);
-            let id = self.in_snapshot(&path, log).max(self.in_last_segment(&path, log))?;
-            Some((id, log.dir_name.clone()))
-        });
-        found.into_iter().flatten().max()
+        let searches: [fn(&Self, &Path, &PartitionFacts) -> Option<i64>; 2] =
+            [Self::in_snapshot, Self::in_last_segment];
+        for search in searches {
+            for some in logs.chunks(SEARCHED_AT_ONCE) {
+                let found = map_while_waiting(some, |(dir, log)| {
+                    let id = search(self, &dir.path.join(&log.dir_name), log)?;
+                    Some((id, log.dir_name.clone()))
+                });
+                if let Some(highest) = found.into_iter().flatten().max() {
+                    return Some(highest);
+                }
+            }
+        }
+        None
     }
 
     /// Returns by how many milliseconds a file is newer than the log, if it is.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use super::dir_facts::read_whole;
+use super::evidence::was_compacted;
 use crate::disk::{
     EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state, map_while_waiting,
 };
@@ -216,6 +217,7 @@ fn read_partition(
         epochs_in_log: None,
         recovery_point,
         gaps: GapSearch::default(),
+        is_gapless: matches!(gaps, Gaps::Any),
     };
     match storage.list(&path) {
         Ok(listed) => {
@@ -228,6 +230,12 @@ fn read_partition(
                 Gaps::Any => offset_gaps(storage, &path, &listed, &|| true),
                 Gaps::NotByCleaner(until) => compacted_gaps(storage, &path, &listed, until),
             };
+            if facts.is_gapless
+                && let Some(&(_, next)) = facts.emptied_segments().first()
+            {
+                let segments: Vec<_> = facts.segments().iter().map(|it| (it.base_offset, it.bytes)).collect();
+                facts.is_gapless = !was_compacted(storage, &path, &segments, next);
+            }
         }
         Err(error) => {
             facts.unreadable = Some(error.file_error());

@@ -128,6 +128,12 @@ impl IndexCheck {
         Self { problems: wrong.map(|it| it.wrong()).collect(), unread_segments: 0 }
     }
 
+    /// Checks whether an earlier check has found a wrong index in `log_dir`. It may have been rebuilt since.
+    pub(crate) fn has_found_wrong(state_dir: &Path, log_dir: &Path) -> bool {
+        let notes = AbortNotes::load(state_dir, log_dir);
+        notes.0.values().any(|note| matches!(note.compared, Some((_, Outcome::Wrong))))
+    }
+
     /// Walks about `bytes` of what earlier checks have left, and at least one segment. The broker may be running.
     /// Only partitions that show transactions are read and counted.
     pub(crate) fn continued(

@@ -61,7 +61,7 @@ fn disabled(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let (key, value) = [("log.cleaner.enable", "false"), ("log.cleaner.threads", "0")]
         .into_iter()
         .find(|(key, off)| settings.get(key).is_some_and(|value| value.trim().eq_ignore_ascii_case(off)))?;
-    let mut topics: BTreeSet<&str> = facts.inventory.partitions.iter().map(|it| it.topic.as_str()).collect();
+    let mut topics: BTreeSet<&str> = facts.dirs.partitions.iter().map(|it| it.topic.as_str()).collect();
     topics.retain(|topic| {
         [GROUPS_TOPIC, STATE_TOPIC].contains(topic) || config.of(topic).0.cleanup_policy.value.compacts()
     });

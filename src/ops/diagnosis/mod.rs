@@ -67,7 +67,7 @@ pub(crate) struct RunningFacts<'a> {
     log: Symptoms,
     log_state: SourceState,
     log_file: Option<PathBuf>,
-    inventory: served::Inventory,
+    dirs: served::PartitionDirs,
     /// In ZooKeeper mode this is `None`, unless the command has read ZooKeeper.
     image: Option<Arc<MetadataImage>>,
 }
@@ -88,7 +88,7 @@ impl<'a> RunningFacts<'a> {
             log,
             log_state,
             log_file,
-            inventory: served::Inventory::list(host),
+            dirs: served::PartitionDirs::list(host),
             image: host.current_topics().image.clone(),
         }
     }

@@ -3,7 +3,7 @@
 //! | On the disk | Consumers do not get its records if |
 //! |---|---|
 //! | A `-stray` dir | The cluster has forgotten its topic. Kafka also makes strays after a deletion or a reassignment. |
-//! | A partition | A transaction hangs in it, or a group is committed beyond its end. |
+//! | A partition | A transaction hangs in it, a transaction index is wrong, or a group is committed beyond its end. |
 //!
 //! A partition gets no new records from a transactional producer whose coordinator has lost that producer's last epochs.
 
@@ -15,7 +15,7 @@ use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::check::step::NextStep;
 use crate::client::{Client, ClientError, topic_names};
 use crate::disk::{RealStorage, unless_hung};
-use crate::engine::topic_id;
+use crate::engine::{IndexCheck, topic_id};
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::host::Host;
 use crate::host::metadata::read_node;
@@ -28,7 +28,8 @@ use crate::ops::admin::route::Route;
 use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
 use crate::ops::leaders::groups::{compare_commits, has_recent_cut};
 use crate::ops::leaders::next_step::after_groups;
-use crate::ops::offline::planning_options;
+use crate::ops::offline::{planning_options, repeated_options};
+use crate::ops::prescan::list_segments;
 use crate::ops::{DataOrigin, clock};
 use crate::plan::preflight::SourceState;
 use crate::plan::{AdminRequest, ClusterRequest, abort_command};
@@ -48,32 +49,32 @@ const MAX_GROUPS: usize = 1000;
 
 /// The partition dirs of this host.
 #[derive(Default)]
-pub(super) struct Inventory {
+pub(super) struct PartitionDirs {
     pub(super) partitions: BTreeSet<TopicPartition>,
     strays: Vec<PathBuf>,
 }
 
-impl Inventory {
+impl PartitionDirs {
     /// Leaves out a log dir that cannot be listed. The state of that dir allows no all-clear.
     pub(super) fn list(host: &Host) -> Self {
         let names_in = |dir: &Path| -> Vec<String> {
             let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
             entries.filter_map(|entry| entry.file_name().into_string().ok()).collect()
         };
-        let mut inventory = Self::default();
+        let mut dirs = Self::default();
         for dir in &host.log_dirs {
             for name in unless_hung(dir, names_in).unwrap_or_default() {
                 match DirName::parse(&name) {
                     parsed if parsed.is_cluster_metadata() => {}
                     DirName::Normal(partition) => {
-                        inventory.partitions.insert(partition);
+                        dirs.partitions.insert(partition);
                     }
-                    DirName::Stray(_) => inventory.strays.push(dir.join(name)),
+                    DirName::Stray(_) => dirs.strays.push(dir.join(name)),
                     _ => {}
                 }
             }
         }
-        inventory
+        dirs
     }
 }
 
@@ -111,6 +112,7 @@ pub(super) fn compare(facts: &RunningFacts<'_>) -> Served {
     let epochs = if may_have_lost(facts) { ask(facts, STATE_TOPIC, &mut doubts, stale_epochs) } else { Vec::new() };
     let gaps = [
         forgotten_topics(facts),
+        wrong_txn_indexes(facts),
         describe_hanging(facts, &hanging),
         describe_stale(&epochs),
         describe_beyond(facts, beyond),
@@ -144,7 +146,7 @@ fn ask<T>(
 ) -> Vec<T> {
     let host = facts.host;
     let may_exist = host.topics().is_zookeeper || facts.image.as_ref().is_some_and(|it| it.topic(topic).is_some());
-    let has_partitions = !facts.inventory.partitions.is_empty() && !is_dedicated_controller(&host.candidate.broker);
+    let has_partitions = !facts.dirs.partitions.is_empty() && !is_dedicated_controller(&host.candidate.broker);
     let Some(id) = host.node_id().filter(|_| may_exist && has_partitions) else {
         return Vec::new();
     };
@@ -173,7 +175,7 @@ fn forgotten_topics(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     // The proof lists every partition and reads the whole metadata log, so the cheap conditions come first.
     let is_unknown = |dir: &PathBuf| topic_id(&RealStorage, dir).is_some_and(|id| image.topic_name(id).is_none());
     let first_segment = host.candidate.metadata_log()?.join(segment_file_name(Offset::ZERO, FileKind::Log));
-    if facts.inventory.strays.is_empty() || !first_segment.exists() || !facts.inventory.strays.iter().any(is_unknown) {
+    if facts.dirs.strays.is_empty() || !first_segment.exists() || !facts.dirs.strays.iter().any(is_unknown) {
         return None;
     }
     let node = read_node(host).ok()?;
@@ -191,6 +193,27 @@ fn forgotten_topics(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     Some(Diagnosis::new("metadata_log", Harm::Loss, reason, step))
 }
 
+/// Reports the transaction indexes that an earlier check has found to be wrong, and that are still so.
+fn wrong_txn_indexes(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let host = facts.host;
+    let state_dir = host.usable_state_dir(facts.context)?;
+    if !host.log_dirs.iter().any(|dir| IndexCheck::has_found_wrong(state_dir, dir)) {
+        return None;
+    }
+    let wrong = IndexCheck::remembered(&RealStorage, &list_segments(&host.log_dirs)?, Some(state_dir)).problems;
+    let partitions: BTreeSet<&str> = wrong.iter().filter_map(|problem| problem.partition.as_deref()).collect();
+    if partitions.is_empty() {
+        return None;
+    }
+    let reason = format!(
+        "A transaction index of {} is missing or wrong, so consumers with read_committed can get aborted records.",
+        topic_list(partitions.into_iter())
+    );
+    let preflight = CommandLine::preflight().with(&repeated_options(facts.context));
+    let step = format!("When preflight --stop allows it, stop the broker. Then follow the steps of `{preflight}`.");
+    Some(Diagnosis::new("index_corrupt", Harm::Upkeep, reason, step))
+}
+
 /// The files do not show a transaction that began after the last roll, so broker `id` is asked about its replicas.
 async fn hanging_transactions(
     facts: &RunningFacts<'_>,
@@ -198,7 +221,7 @@ async fn hanging_transactions(
     id: i32,
     doubts: &mut Vec<Doubt>,
 ) -> Result<Vec<TransactionRow>, Doubt> {
-    let held: Vec<_> = facts.inventory.partitions.iter().cloned().collect();
+    let held: Vec<_> = facts.dirs.partitions.iter().cloned().collect();
     let mut idle = Vec::new();
     for some in held.chunks(PARTITIONS_PER_REQUEST) {
         let now = clock::now();
@@ -229,10 +252,7 @@ async fn hanging_transactions(
 fn describe_hanging(facts: &RunningFacts<'_>, rows: &[TransactionRow]) -> Option<Diagnosis> {
     let (context, (first, others)) = (facts.context, rows.split_first()?);
     let (partition, start_offset) = (first.partition.clone(), first.start_offset);
-    let more = match others.len() as u64 {
-        0 => String::new(),
-        more => format!(" {} too.", plural(more, "other hangs", "others hang")),
-    };
+    let more = others_too(others.len(), "other hangs", "others hang");
     let reason = format!(
         "A transaction hangs in {partition}, so consumers with read_committed stop at offset {}.{more}",
         offset(start_offset)
@@ -266,7 +286,7 @@ async fn stale_epochs(
     id: i32,
     _: &mut Vec<Doubt>,
 ) -> Result<Vec<(String, i32)>, Doubt> {
-    let held: Vec<_> = facts.inventory.partitions.iter().cloned().collect();
+    let held: Vec<_> = facts.dirs.partitions.iter().cloned().collect();
     let mut written = BTreeMap::new();
     for some in held.chunks(PARTITIONS_PER_REQUEST) {
         for (producer, epoch) in client.transactional_epochs(id, some).await? {
@@ -293,10 +313,7 @@ async fn stale_epochs(
 
 fn describe_stale(stale: &[(String, i32)]) -> Option<Diagnosis> {
     let ((id, lost_epochs), others) = stale.split_first()?;
-    let more = match others.len() as u64 {
-        0 => String::new(),
-        more => format!(" {} affected too.", plural(more, "other id is", "other ids are")),
-    };
+    let more = others_too(others.len(), "other id is affected", "other ids are affected");
     let id = id.escape_debug();
     let reason = format!(
         "Kafka refuses the writes of transactional id {id}, because its coordinator has lost the producer's last epochs.{more}"
@@ -317,7 +334,7 @@ async fn commits_beyond_cut(
     id: i32,
     doubts: &mut Vec<Doubt>,
 ) -> Result<Vec<GroupRow>, Doubt> {
-    let held = &facts.inventory.partitions;
+    let held = &facts.dirs.partitions;
     let may_have_lost = may_have_lost(facts);
     let others = client.brokers().into_iter().filter(|other| may_have_lost && *other != id);
     if client.groups_may_be_hidden().await.is_some() {
@@ -349,10 +366,7 @@ async fn commits_beyond_cut(
 
 fn describe_beyond(facts: &RunningFacts<'_>, rows: Vec<GroupRow>) -> Option<Diagnosis> {
     let (first, others) = rows.split_first()?;
-    let more = match others.len() as u64 {
-        0 => String::new(),
-        more => format!(" {} beyond a cut too.", plural(more, "other commit is", "other commits are")),
-    };
+    let more = others_too(others.len(), "other commit is beyond a cut", "other commits are beyond a cut");
     let reason = format!(
         "Group {} would skip records of {}: it is committed at offset {}, but that log was cut at {}.{more}",
         first.group.escape_debug(),
@@ -370,4 +384,12 @@ fn describe_beyond(facts: &RunningFacts<'_>, rows: Vec<GroupRow>) -> Option<Diag
         None => found,
     };
     Some(found.on_screen(None, "stop the group's consumers, then type :groups --reset"))
+}
+
+/// Returns the sentence that counts the `others` with the same fault, or nothing.
+fn others_too(others: usize, one: &str, many: &str) -> String {
+    if others == 0 {
+        return String::new();
+    }
+    format!(" {} too.", plural(others as u64, one, many))
 }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Advisor;
-use super::repairs::{Candidate, Situation};
-use crate::format::file_name::DirName;
+use super::repairs::{Candidate, Situation, partitions_of};
 use crate::log::{FindingCode, Severity};
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::OnLoss;
@@ -12,44 +11,55 @@ use crate::plan::loss::Cause;
 use crate::plan::preflight::LogDirFacts;
 use crate::present::leaders::names;
 use crate::route::needs_refetch;
-use crate::terms::CommandLine;
+use crate::terms::{CommandLine, TopicPartition};
 
 impl Advisor<'_> {
-    pub(super) fn refetch(&mut self, found: Situation<'_>) -> Option<Candidate> {
-        self.set_aside(found).or_else(|| self.await_leaders_of_emptied(found))
-    }
-
-    /// Waits for the brokers that may have the records of an emptied segment. A recovery would trim its index, which is
-    /// the evidence of that loss.
-    fn await_leaders_of_emptied(&self, found: Situation<'_>) -> Option<Candidate> {
-        let problems = found.report.blocking().filter(|problem| problem.finding.code == FindingCode::SegmentEmptied);
-        let emptied: BTreeSet<&String> = problems.filter_map(|problem| problem.partition.as_ref()).collect();
-        let entries = found.report.loss.of_cause(Cause::AlreadyLost).filter(|entry| emptied.contains(&entry.partition));
-        self.wait_for_others(entries, CommandLine::accept_loss().build()).map(Candidate::from)
-    }
-
     /// Sets aside the replicas whose segments were removed or emptied.
-    fn set_aside(&mut self, found: Situation<'_>) -> Option<Candidate> {
+    pub(super) fn refetch(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let cluster = self.host.cluster()?;
-        let blocking = found.report.problems.iter().filter(|it| it.finding.severity >= Severity::Loss);
-        let (removed, others): (Vec<_>, Vec<_>) = blocking.partition(|problem| needs_refetch(problem));
-        let partitions = removed.iter().filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
-        let partitions: BTreeSet<_> = partitions.filter(|it| cluster.proof(it).is_some()).collect();
+        let blocking = found.report.problems.iter().filter(|problem| problem.finding.severity >= Severity::Loss);
+        let mut partitions = partitions_of(blocking.filter(|problem| needs_refetch(problem)));
+        partitions.retain(|partition| cluster.proof(partition).is_some());
         partitions.first()?;
-        let listed: Vec<_> = partitions.iter().map(ToString::to_string).collect();
-        let mut recovery = Recovery {
-            decisions: partitions.iter().map(|it| (it.clone(), OnLoss::SetAside)).collect(),
-            ..Recovery::handing_over_clean()
-        };
-        let mut dirs = found.facts.dirs.iter().filter(|it| it.has_logs);
-        let is_settled = dirs.all(LogDirFacts::is_clean)
-            || (self.scan.as_ref()).is_some_and(|scan| !scan.partitions().any(|it| it.verdict.is_unresolved()));
-        // Other damage gets a step of its own, which then recovers the whole broker.
-        if !others.is_empty() || !is_settled {
-            recovery.hand_over = None;
-            recovery.partitions = partitions.into_iter().collect();
-        }
-        let step = self.step(Request::Recover(recovery));
-        Some(Candidate::untried(step, format!("refetch {}", names(&listed)), FindingCode::SegmentMissing))
+        let action = format!("refetch {}", names_of(&partitions));
+        let step = self.step(self.recovery_of(partitions, OnLoss::SetAside, found));
+        Some(Candidate::untried(step, action, FindingCode::SegmentMissing))
     }
+
+    /// Salvages the partitions with emptied segments, unless another broker may still have their records.
+    ///
+    /// If the salvage is refused, an acceptance settles the loss.
+    pub(super) fn salvage_emptied(&mut self, found: Situation<'_>) -> Option<Candidate> {
+        let partitions = partitions_of(found.report.emptied_segments());
+        let emptied: BTreeSet<String> = partitions.iter().map(ToString::to_string).collect();
+        let lost = found.report.loss.of_cause(Cause::AlreadyLost);
+        let open = lost.filter(|entry| !entry.accepted && emptied.contains(&entry.partition));
+        if let Some(wait) = self.wait_for_others(open, CommandLine::accept_loss().build()) {
+            return Some(wait.into());
+        }
+        let action = format!("give up the records of the emptied segments of {}", names_of(&partitions));
+        let mut step = self.step(self.recovery_of(partitions, OnLoss::Salvage, found));
+        step.context.bootstrap = step.context.bootstrap.take().or_else(|| self.donors());
+        self.try_step(step, &action, Some(FindingCode::SegmentEmptied.name())).ok().map(Candidate::from)
+    }
+
+    /// Returns a recovery with one `decision` for all `partitions`.
+    fn recovery_of(&self, partitions: Vec<TopicPartition>, decision: OnLoss, found: Situation<'_>) -> Request {
+        let decisions = partitions.iter().map(|partition| (partition.clone(), decision)).collect();
+        let mut recovery = Recovery { decisions, ..Recovery::handing_over_clean() };
+        let mut blocking = found.report.problems.iter().filter(|problem| problem.finding.severity >= Severity::Loss);
+        let mut dirs = found.facts.dirs.iter().filter(|dir| dir.has_logs);
+        let is_settled = dirs.all(LogDirFacts::is_clean)
+            || (self.scan.as_ref()).is_some_and(|scan| !scan.partitions().any(|log| log.verdict.is_unresolved()));
+        // Other damage gets a step of its own, which then recovers the whole broker.
+        if !blocking.all(needs_refetch) || !is_settled {
+            recovery.hand_over = None;
+            recovery.partitions = partitions;
+        }
+        Request::Recover(recovery)
+    }
+}
+
+fn names_of(partitions: &[TopicPartition]) -> String {
+    names(&partitions.iter().map(ToString::to_string).collect::<Vec<_>>())
 }

@@ -52,7 +52,8 @@ impl Advisor<'_> {
         (is_move || is_split || is_truncation).then_some(stored)
     }
 
-    /// Returns the next step that comes before the scan: the end of a compaction, or a fix that keeps records.
+    /// Returns the next step that comes before the scan: the end of a compaction, a fix that keeps records, or the salvage
+    /// of an emptied segment.
     pub(crate) fn unattended_fix(&mut self, tried: &[Request]) -> Option<Step> {
         let problems = startup_problems(self.host, &self.host.startup());
         let mut steps = Vec::new();
@@ -64,6 +65,12 @@ impl Advisor<'_> {
                 steps.push(*step);
             } else if deletes && !problem.fixes.is_empty() {
                 steps.push(self.step(Request::Fix));
+            } else if problem.finding.code == FindingCode::SegmentEmptied {
+                let partitions = partitions_of(std::iter::once(problem)).into_iter();
+                for partition in partitions.filter(|partition| self.is_last_copy(partition)) {
+                    let choices = SalvageChoices { no_other_copy: true, ..SalvageChoices::default() };
+                    steps.push(self.step(Request::Salvage(partition, choices)));
+                }
             }
         }
         steps.dedup_by(|a, b| a.request == b.request);

@@ -216,9 +216,11 @@ pub(super) fn new_snapshot(
             .because(format!("a metadata log claims epoch {epoch} and offset {offset}, and no higher ones exist"))
             .hint("Move the file with that number out of the log dirs."));
     };
-    // The time comes from the files, so that the same files give the same plan.
+    // The time comes from the files, so that the same files give the same plan. A partition that is newer than the snapshot
+    // would be searched for signs of a lost end.
     let formatted = node.home().and_then(|home| home.entry(META_PROPERTIES));
     let timestamp = Timestamp(formatted.map_or(0, |it| it.mtime_ns / 1_000_000)).max(node.records.timestamp());
+    let timestamp = timestamp.max(node.last_write().unwrap_or(Timestamp::NONE));
     let epoch = LeaderEpoch(new_epoch);
     Ok((metadata_snapshot_name(Offset(new_offset), epoch), encode::snapshot(epoch, timestamp, voters, values)))
 }

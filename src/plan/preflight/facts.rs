@@ -286,6 +286,8 @@ pub(crate) struct PartitionFacts {
     pub recovery_point: Offset,
     /// The offset gaps between segments. Compacted logs and logs of a running broker are not searched.
     pub gaps: GapSearch,
+    /// Whether nothing shows that the log was ever compacted, so that each closed segment has had records.
+    pub is_gapless: bool,
 }
 
 /// A segment, as far as its directory entries describe it.
@@ -307,12 +309,16 @@ impl PartitionFacts {
         Some(metadata.topic_id)
     }
 
-    /// Returns the base offset and the end of each segment that is empty although its index is not and later ones exist.
+    /// Returns the base offset and the end of each closed segment that has lost all its records.
+    ///
+    /// A compaction leaves empty segments too, with empty indexes. In other logs the index proves nothing, because a
+    /// recovery trims it.
     pub(crate) fn emptied_segments(&self) -> Vec<(Offset, Offset)> {
         let segments = self.segments();
+        let had_records = |segment: &SegmentFacts| self.is_gapless || segment.index.is_some_and(|len| len > 0);
         let pairs = segments.iter().zip(segments.iter().skip(1));
-        let emptied = pairs.filter(|(it, _)| it.bytes == 0 && it.index.is_some_and(|len| len > 0));
-        emptied.map(|(it, next)| (it.base_offset, next.base_offset)).collect()
+        let emptied = pairs.filter(|(segment, _)| segment.bytes == 0 && had_records(segment));
+        emptied.map(|(segment, next)| (segment.base_offset, next.base_offset)).collect()
     }
 
     /// Returns its segments in order.

@@ -118,7 +118,7 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                     )
                 } else if emptied.binary_search_by_key(&segment.base_offset, |it| it.0).is_ok() {
                     let text = format!(
-                        "{file} has lost its records: it is empty, but its index is not and later \
+                        "{file} has lost its records: it is empty, but later \
                          segments exist. Kafka will load it without a warning."
                     );
                     Problem::new(FindingCode::SegmentEmptied, StartupEffect::Nothing, text)

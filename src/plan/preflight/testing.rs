@@ -68,5 +68,6 @@ pub(super) fn log(name: &str, recovery_point: i64, segments: &[u64]) -> Partitio
         epochs_in_log: None,
         recovery_point: Offset(recovery_point),
         gaps: GapSearch::default(),
+        is_gapless: false,
     }
 }

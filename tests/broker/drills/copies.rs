@@ -98,8 +98,12 @@ fn drop_replicas(cluster: &mut Cluster, partition: &str) {
 
 /// Runs krescue on the host of broker 2.
 pub(super) fn krescue(cluster: &mut Cluster, words: &[&str]) -> Answer {
+    krescue_on(cluster, 2, words)
+}
+
+pub(super) fn krescue_on(cluster: &mut Cluster, id: u32, words: &[&str]) -> Answer {
     let mut command = Command::new(binary());
-    command.args(options(cluster, 2)).args(words).arg("--json");
+    command.args(options(cluster, id)).args(words).arg("--json");
     let answer = Answer::new(&command.stdin(Stdio::null()).output().unwrap());
     assert!(matches!(answer.exit, 0 | 3), "{}", answer.text);
     eprintln!("$ krescue {}\n{}", words.join(" "), answer.lines.last().unwrap());

@@ -162,6 +162,11 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
     let end = shift.work();
     let end = shift.outlast_load(end);
     let Shift { steps, accounts, mut failures, moments, .. } = shift;
+    if let Some(code) = scene.goals.required_advice
+        && scene.remedies.iter().any(|remedy| remedy.codes.contains(&code))
+    {
+        failures.add(Check::VerdictIsTrue, format!("krescue has never named {code}"));
+    }
     // A restart loop goes on emptying segments until the operator confirms its stop.
     let at_confirmation = accounts.first().filter(|_| operator == Operator::Route).map(|it| it.intact.clone());
     let intact = at_confirmation.unwrap_or(intact);

@@ -10,6 +10,9 @@ use super::broker::{Broker, HIGH_WATERMARKS, LOG_DIRS, RECOVERY_POINTS, delete_s
 /// Consumer groups have committed offsets in it. It has segments at 0, 36, 70, 101 and 137, and high watermark 166.
 const CONSUMED: &str = "consumed-0";
 
+/// An empty segment would end the searches by time, so this step follows even an acceptance.
+const SALVAGE: &str = "recover --hand-over clean --decide consumed-0=salvage";
+
 /// A loss, and the entry that describes it.
 struct Loss {
     cause: fn(&Broker),
@@ -58,8 +61,12 @@ fn only_entry(summary: &Value) -> &Value {
 fn accept(broker: &Broker) {
     let verdict = broker.verdict();
     assert_eq!(verdict["verdict"], "do_not_start");
-    assert_eq!(broker.step(&verdict).as_deref(), Some("accept-loss"));
-    broker.follow(&verdict);
+    if verdict["next_code"] == "segment_emptied" {
+        broker.run("accept-loss --apply --yes-to-all").exits(0);
+    } else {
+        assert_eq!(broker.step(&verdict).as_deref(), Some("accept-loss"));
+        broker.follow(&verdict);
+    }
     assert_ne!(broker.verdict()["verdict"], "do_not_start");
 }
 
@@ -85,8 +92,12 @@ fn an_acceptance_is_a_plan_that_is_shown_applied_by_its_hash_and_undone() {
         assert_eq!(only_entry(&applied.exits(0).summary()), entry);
         let verdict = broker.verdict();
         assert_ne!(verdict["verdict"], "do_not_start");
-        assert_eq!(verdict["next_command"], Value::Null);
-        assert!(verdict["next_text"].as_str().unwrap().ends_with("Start the broker."), "{verdict}");
+        if last.is_some() {
+            assert_eq!(broker.step(&verdict).as_deref(), Some(SALVAGE));
+        } else {
+            assert_eq!(verdict["next_command"], Value::Null);
+            assert!(verdict["next_text"].as_str().unwrap().ends_with("Start the broker."), "{verdict}");
+        }
         assert_eq!(only_entry(&verdict)["accepted"], true);
         assert_ne!(broker.result("status")["verdict"], "do_not_start");
         let again = broker.run("accept-loss --json").summary();
@@ -150,6 +161,29 @@ fn an_emptied_segment_stays_accepted_after_the_broker_has_run() {
     let file = format!("data1/{HIGH_WATERMARKS}");
     broker.write(&file, broker.read(&file));
     assert_ne!(broker.verdict()["verdict"], "do_not_start");
+}
+
+#[test]
+fn a_recovery_does_not_hide_an_emptied_segment() {
+    let broker = after(&SEGMENT);
+    for index in ["index", "timeindex"] {
+        resize(&broker.file(CONSUMED, 36, index), 0);
+    }
+    broker.run("recover --hand-over clean --apply --yes-to-all");
+    let verdict = broker.verdict();
+    assert_eq!(verdict["verdict"], "do_not_start");
+    assert_eq!(only_entry(&verdict)["first_offset"], 36);
+    assert_eq!(broker.step(&verdict).as_deref(), Some(SALVAGE));
+    broker.follow(&verdict);
+    assert_ne!(broker.verdict()["verdict"], "do_not_start");
+    assert!(fs::metadata(broker.file(CONSUMED, 36, "log")).unwrap().len() > 0);
+}
+
+#[test]
+fn an_unattended_recovery_leaves_no_emptied_segment() {
+    let broker = after(&SEGMENT);
+    broker.run("recover --before-start --hand-over clean --apply --yes-to-all").exits(3);
+    assert!(fs::metadata(broker.file(CONSUMED, 36, "log")).unwrap().len() > 0);
 }
 
 #[test]

@@ -78,7 +78,7 @@ table! {
     SwapIncomplete => OutsideIn(leave_broken_swap, "Moving the .swap file away keeps every record, and no plan does that."),
     Refused => Step(zeros_under_marker, "recover --distrust-marker --hand-over clean"),
     EndBelowHighWatermark => Step(states::lose_tail, "accept-loss"),
-    SegmentEmptied => Step(states::empty_segment, "accept-loss"),
+    SegmentEmptied => Step(states::empty_segment, SALVAGE),
     LogDir => Step(states::lose_partition, "accept-loss"),
     IndexCorrupt => AfterVerify(|it| break_index(it, 47), "verify --fix"),
     IndexMissing => Step(|it| remove(it, 47, "index"), RECOVER),

@@ -85,7 +85,10 @@ impl ScannedDamage {
     pub(super) fn first_suspect(&self, plan: &PartitionPlan) -> Option<Offset> {
         let reported = plan.findings.iter().filter(|it| is_sign(it)).filter_map(segment_of);
         let pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
-        let gaps = pairs.filter_map(|(it, next)| (it.next_offset? != next.base_offset).then_some(it.base_offset));
+        let ends_early = pairs.filter(|(segment, next)| {
+            segment.bytes == 0 || segment.next_offset.is_some_and(|end| end != next.base_offset)
+        });
+        let gaps = ends_early.map(|(segment, _)| segment.base_offset);
         reported.chain(gaps).chain(self.suspect).min()
     }
 

@@ -49,6 +49,8 @@ pub(super) struct Goals {
     pub(super) growing_since: Option<Instant>,
     /// Whether a run may stop to ask for another confirmation.
     pub(super) may_ask_again: bool,
+    /// The code of a step that krescue must give, because no client would notice the fault soon.
+    pub(super) required_advice: Option<&'static str>,
     /// The topic whose retention no step may change.
     pub(super) keeps_retention: Option<&'static str>,
     /// How long the load continues after the operator's work, if not for that operator's usual time.

@@ -1,37 +1,98 @@
 //! Mixes faults that leave files which Kafka loads without an error.
 
+use std::collections::BTreeSet;
 use std::fs;
+use std::process::Command;
 
 use nix::sys::signal::Signal;
+use test_support::real_kafka::kafka::run;
 
 use super::{Damage, Scene};
+use crate::drills::copies::krescue_on;
 use crate::drills::moments::truth::Cause;
 
 /// How many kinds of fault one run has.
 const KINDS: usize = 3;
+const KEY_STORE_PASSWORD: &str = "right-password";
+
+/// What can happen to the only broker, in the order in which the faults are made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fault {
+    OfflineCompaction,
+    RemovedDir,
+    RemovedNewDir,
+    EmptiedSegment,
+    RemovedTransactionIndex,
+    FlippedBit,
+    LostEnd,
+    LostTransactionState,
+    LostMetadataEnd,
+    LostMetadataLog,
+    WrongKeyStorePassword,
+    DisabledCleaner,
+    FullVolume,
+}
 
 impl Scene {
     pub(in crate::drills) fn damage_only_broker_at_random(&mut self) {
-        self.cluster.start();
-        self.write("orders audit payments");
-        // A commit without a leader epoch does not let the consumer notice a cut.
-        self.cluster.client().run("commit legacy 100 without-epoch orders audit");
-        self.cluster.client().run("stop");
         let signal = *self.random.pick(&[Signal::SIGKILL, Signal::SIGKILL, Signal::SIGTERM]);
-        self.cluster.node(1).stop(signal);
-        let mut faults: Vec<fn(&mut Self)> = vec![
-            |scene| scene.remove_dirs(1, "orders audit"),
-            |scene| scene.empty_inner_segments(1, "orders audit"),
-            Self::remove_transaction_index,
-            Self::lose_transaction_state,
-            |scene| scene.lose_end_of("__cluster_metadata-0"),
-            |scene| scene.lose_end_of("orders-0"),
+        let mut faults = vec![
+            Fault::OfflineCompaction,
+            Fault::RemovedDir,
+            Fault::RemovedNewDir,
+            Fault::EmptiedSegment,
+            Fault::RemovedTransactionIndex,
+            Fault::LostEnd,
+            Fault::LostTransactionState,
+            *self.random.pick(&[Fault::LostMetadataEnd, Fault::LostMetadataLog]),
+            Fault::WrongKeyStorePassword,
+            Fault::DisabledCleaner,
+            Fault::FullVolume,
         ];
         if signal == Signal::SIGKILL {
-            faults.push(|scene| scene.damage(Damage::FlippedBit, 1, "audit payments"));
+            faults.push(Fault::FlippedBit);
         }
+        let faults = BTreeSet::from_iter(self.choose_some(faults));
+        if faults.contains(&Fault::FullVolume) {
+            self.use_one_volume(1);
+        }
+        // Retention and the cleaner first run after the operator's start.
+        self.cluster.start_with(&["log.initial.task.delay.ms=3600000", "log.cleaner.backoff.ms=3600000"]);
+        self.write("orders audit payments profiles");
+        let client = self.cluster.client();
+        // A commit without a leader epoch does not let the consumer notice a cut.
+        client.run("commit legacy 100 without-epoch orders audit");
+        if faults.contains(&Fault::RemovedNewDir) {
+            client.run("create fresh 1 retention.ms=-1");
+            client.run("write 3 0 fresh");
+        }
+        client.run("stop");
+        self.cluster.node(1).stop(signal);
         self.damaged.insert((1, "orders-0".to_owned()));
-        self.apply_some(faults);
+        for fault in faults {
+            self.make(fault);
+        }
+    }
+
+    fn make(&mut self, fault: Fault) {
+        match fault {
+            Fault::OfflineCompaction => self.compact_offline("profiles-0"),
+            Fault::RemovedDir => self.remove_dirs(1, "orders audit"),
+            Fault::RemovedNewDir => self.remove_dirs(1, "fresh"),
+            Fault::EmptiedSegment => {
+                let topic = *self.random.pick(&["orders", "audit", "payments"]);
+                self.empty_inner_segments(1, topic);
+            }
+            Fault::RemovedTransactionIndex => self.remove_transaction_index(),
+            Fault::FlippedBit => self.damage(Damage::FlippedBit, 1, "audit payments"),
+            Fault::LostEnd => self.lose_end_of("orders-0"),
+            Fault::LostTransactionState => self.lose_transaction_state(),
+            Fault::LostMetadataEnd => self.lose_end_of("__cluster_metadata-0"),
+            Fault::LostMetadataLog => self.lose_metadata(),
+            Fault::WrongKeyStorePassword => self.add_listener_with_wrong_password(),
+            Fault::DisabledCleaner => self.disable_cleaner(),
+            Fault::FullVolume => self.dump_heap(),
+        }
     }
 
     pub(in crate::drills) fn damage_a_replica_at_random(&mut self) {
@@ -40,19 +101,57 @@ impl Scene {
         let killed: &[u32] = if self.random.one_in(2) { &[1, 2, 3, 4] } else { &[2] };
         self.kill(killed);
         self.rebalances_leaders = true;
-        self.apply_some(vec![
+        let faults: Vec<fn(&mut Self)> = vec![
             |scene| scene.remove_dirs(1, "orders"),
             |scene| scene.empty_inner_segments(1, "orders"),
             |scene| scene.damage(Damage::LostTail, 1, "orders"),
             Self::remove_transaction_index,
-        ]);
-    }
-
-    fn apply_some(&mut self, mut faults: Vec<fn(&mut Self)>) {
-        for _ in 0..KINDS {
-            let fault = faults.remove(self.random.below(faults.len()));
+        ];
+        for fault in self.choose_some(faults) {
             fault(self);
         }
+    }
+
+    fn choose_some<T>(&mut self, mut faults: Vec<T>) -> Vec<T> {
+        (0..KINDS).map(|_| faults.remove(self.random.below(faults.len()))).collect()
+    }
+
+    fn compact_offline(&mut self, partition: &str) {
+        let dir = self.cluster.node(1).partition_dir(partition).unwrap();
+        let (row, log_dir) = (format!("compact:{partition}"), dir.parent().unwrap().display().to_string());
+        let words = ["cleanup", "--select", &row, "--on", &log_dir, "--apply", "--yes-to-all"];
+        assert_eq!(krescue_on(&mut self.cluster, 1, &words).exit, 0);
+        self.faults.push(format!("node 1: {partition} is compacted offline"));
+    }
+
+    fn add_listener_with_wrong_password(&mut self) {
+        let node = self.cluster.node(1);
+        let store = node.folder.join("config/broker.p12");
+        let mut keytool = Command::new("keytool");
+        keytool.args(["-genkeypair", "-keyalg", "EC", "-dname", "CN=localhost", "-storepass", KEY_STORE_PASSWORD]);
+        run(keytool.arg("-keystore").arg(&store), "making a key store");
+        let clients = format!("PLAINTEXT://{},SSL://127.0.0.1:9191", node.address());
+        node.set("listeners", &format!("{clients},CONTROLLER://127.0.0.1:9101"));
+        node.set("advertised.listeners", &clients);
+        node.set("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL");
+        node.set("ssl.keystore.type", "PKCS12");
+        node.set("ssl.keystore.location", &store.display().to_string());
+        node.set("ssl.keystore.password", "wrong-password");
+        self.faults.push("node 1: the password of a key store is wrong".to_owned());
+        self.on_advice(&["config_invalid"], |scene| {
+            scene.cluster.node(1).set("ssl.keystore.password", KEY_STORE_PASSWORD);
+        });
+    }
+
+    fn disable_cleaner(&mut self) {
+        self.cluster.node(1).set("log.cleaner.enable", "false");
+        self.faults.push("node 1: the log cleaner is disabled".to_owned());
+        self.goals.required_advice = Some("cleaner_off");
+        self.on_advice(&["cleaner_off"], |scene| {
+            let node = scene.cluster.node(1);
+            node.set("log.cleaner.enable", "true");
+            node.stop(Signal::SIGTERM);
+        });
     }
 
     fn lose_transaction_state(&mut self) {
