@@ -180,6 +180,12 @@ impl ClusterEvidence {
         (self.ends.get(partition)).is_some_and(|it| it.contains_key(&broker))
     }
 
+    /// Checks whether the current ISR of `partition` has a running broker other than `own`.
+    pub(crate) fn has_peer_in_sync(&self, partition: &TopicPartition, own: Option<i32>) -> bool {
+        let mut in_sync = self.metadata.partitions.get(partition).into_iter().flat_map(|known| &known.isr);
+        in_sync.any(|id| Some(*id) != own && self.metadata.brokers.iter().any(|broker| broker.id == *id))
+    }
+
     /// Updates the partitions of which `image` shows `broker` as the only in-sync replica, although another leads by now.
     pub(crate) fn update_leaders(&self, image: &mut Arc<MetadataImage>, broker: i32) {
         for (partition, known) in &self.metadata.partitions {

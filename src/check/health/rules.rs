@@ -106,6 +106,7 @@ impl Health {
                 _ => false,
             },
             needs_attention: cause.is_local_danger()
+                || label == Label::WritesFail
                 || facts.is_serving() && filling(known, Pressure::is_tight).is_some(),
             label,
             urgency: if startup_losses > 0 { Urgency::Danger } else { urgency },

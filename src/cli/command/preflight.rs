@@ -22,7 +22,7 @@ use crate::cli::report::route::write_route;
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
 use crate::cli::value::parse_seconds;
 use crate::engine::{DraftPlan, PlanHandle, Reading};
-use crate::host::{Host, HostAccess, SearchResult};
+use crate::host::{Host, HostAccess, Network, SearchResult};
 use crate::log::Severity;
 use crate::ops::check::{CheckObserver, Checked, Depth, FailPolicy, check, exit_of};
 use crate::ops::offline::gate::check_stopped;
@@ -127,7 +127,8 @@ pub(in crate::cli) fn preflight(context: &Context, args: &PreflightArgs, out: &m
     let depth = if args.structure || wants_plan(args) { Depth::Structure } else { Depth::Batches };
     let access = match depth {
         // These two checks need the metadata log even while the broker is running. It is small.
-        _ if args.stop || args.failed.is_some() => HostAccess::METADATA,
+        _ if args.stop => HostAccess::METADATA,
+        _ if args.failed.is_some() => HostAccess { network: Network::Peers, ..HostAccess::METADATA },
         Depth::Structure => HostAccess::PREFLIGHT_STRUCTURE,
         Depth::Batches => HostAccess::PREFLIGHT,
     };

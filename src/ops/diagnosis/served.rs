@@ -277,7 +277,7 @@ fn may_have_lost(facts: &RunningFacts<'_>) -> bool {
         || has_recent_cut(facts.context, facts.host.identity.cluster_id.as_deref())
 }
 
-/// Returns each transactional id whose coordinator has an older epoch than a partition of broker `id`, with the difference.
+/// Returns each transactional id whose coordinator has an older epoch than a partition of broker `id`.
 ///
 /// The partitions are asked first. A coordinator raises an epoch before any partition sees it.
 async fn stale_epochs(
@@ -285,7 +285,7 @@ async fn stale_epochs(
     client: &Client,
     id: i32,
     _: &mut Vec<Doubt>,
-) -> Result<Vec<(String, i32)>, Doubt> {
+) -> Result<Vec<String>, Doubt> {
     let held: Vec<_> = facts.dirs.partitions.iter().cloned().collect();
     let mut written = BTreeMap::new();
     for some in held.chunks(PARTITIONS_PER_REQUEST) {
@@ -302,26 +302,24 @@ async fn stale_epochs(
     let mut stale = Vec::new();
     for coordinator in client.brokers() {
         for (producer, known) in client.coordinated_producers(coordinator, &producers).await? {
-            let lost_epochs = written.get(&producer).map_or(0, |epoch| epoch - i32::from(known.epoch.0));
-            if lost_epochs > 0 {
-                stale.push((known.transactional_id, lost_epochs));
+            if written.get(&producer).is_some_and(|epoch| *epoch > i32::from(known.epoch.0)) {
+                stale.push(known.transactional_id);
             }
         }
     }
     Ok(stale)
 }
 
-fn describe_stale(stale: &[(String, i32)]) -> Option<Diagnosis> {
-    let ((id, lost_epochs), others) = stale.split_first()?;
+/// Raising the epoch is no cure. If the coordinator's last state is within a transaction, the partitions refuse the marker,
+/// and the coordinator then refuses to start the producer.
+fn describe_stale(stale: &[String]) -> Option<Diagnosis> {
+    let (id, others) = stale.split_first()?;
     let more = others_too(others.len(), "other id is affected", "other ids are affected");
     let id = id.escape_debug();
     let reason = format!(
         "Kafka refuses the writes of transactional id {id}, because its coordinator has lost the producer's last epochs.{more}"
     );
-    let step = format!(
-        "Raise the epoch by {lost_epochs}. Each start of the producer raises it by one, and so does each call of \
-         fenceProducers in Kafka's admin client."
-    );
+    let step = "Start the producer with a transactional.id that it has not used before.";
     Some(Diagnosis::new("producer_epoch_lost", Harm::Outage, reason, step))
 }
 

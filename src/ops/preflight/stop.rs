@@ -22,7 +22,7 @@ use crate::plan::preflight::{
     StopVerdict, check_failed, failed_verdict, judge_stop, stop_risks, unknown_isr, without_metadata,
 };
 use crate::present::text::{duration, finding_sentence};
-use crate::terms::IoFailure;
+use crate::terms::{IoFailure, TopicPartition};
 
 /// The result of a check.
 #[derive(Debug)]
@@ -175,5 +175,10 @@ pub(crate) fn check_failed_dir(host: &Host, dir: &Path) -> Result<Checked, OpErr
         OpError::usage(format!("--failed: {cause}"))
             .hint("Spell the path as in log.dirs, and name server.properties with --config.")
     })?;
-    Ok(Checked { headline: failed_verdict(&facts, failed), problems })
+    let is_current = host.presence.is_running() && metadata_state(host, &facts) == SourceState::Read;
+    let is_copied = |partition: &TopicPartition| match host.cluster() {
+        Some(cluster) => cluster.has_peer_in_sync(partition, host.node_id()),
+        None => is_current,
+    };
+    Ok(Checked { headline: failed_verdict(&facts, failed, is_copied), problems })
 }

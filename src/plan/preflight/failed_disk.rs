@@ -80,7 +80,9 @@ pub(crate) fn check_failed(facts: &StartupFacts, path: &Path, view: &BrokerView)
 }
 
 /// Returns a one-line verdict on whether the partitions of a failed dir have other copies.
-pub(crate) fn failed_verdict(facts: &StartupFacts, path: &Path) -> String {
+///
+/// The metadata of a stopped broker is as old as its stop. So `is_copied` must confirm each copy that it lists.
+pub(crate) fn failed_verdict(facts: &StartupFacts, path: &Path, is_copied: impl Fn(&TopicPartition) -> bool) -> String {
     let failed = facts.dirs.iter().find(|dir| dir.path == path);
     let known = failed.zip(facts.config.node_id);
     let Some(lost) = known.and_then(|(failed, node)| on_dir(facts, failed, node)) else {
@@ -88,13 +90,19 @@ pub(crate) fn failed_verdict(facts: &StartupFacts, path: &Path) -> String {
                 only copy of some partitions."
             .to_owned();
     };
-    match lost.iter().filter(|lost| lost.in_sync.is_empty()).count() {
-        0 => "NO DATA AT RISK: every partition on the disk has another in-sync replica.".to_owned(),
-        alone => format!(
-            "KEEP THE DISK: it holds the only in-sync replica of {}. Save the data first.",
-            counted(alone, "partition")
-        ),
+    let alone = lost.iter().filter(|lost| lost.in_sync.is_empty()).count();
+    if alone > 0 {
+        let partitions = counted(alone, "partition");
+        return format!("KEEP THE DISK: it holds the only in-sync replica of {partitions}. Save the data first.");
     }
+    let unconfirmed = lost.iter().filter(|lost| !is_copied(&lost.partition)).count();
+    if unconfirmed > 0 {
+        return format!(
+            "UNKNOWN whether data is at risk: no running broker is known to have {} in sync. Keep the disk until one has.",
+            counted(unconfirmed, "partition")
+        );
+    }
+    "NO DATA AT RISK: every partition on the disk has another in-sync replica.".to_owned()
 }
 
 fn on_dir(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<Lost>> {
@@ -341,7 +349,7 @@ mod tests {
             facts.dirs[0].partitions.retain(|_| is_listed);
             facts.dirs[1].partitions.push(log("t-0", 0, &[bytes]));
             assert!(
-                failed_verdict(&facts, Path::new("/a"))
+                failed_verdict(&facts, Path::new("/a"), |_| true)
                     .starts_with("KEEP THE DISK: it holds the only in-sync replica of 1 ")
             );
         }
@@ -349,8 +357,13 @@ mod tests {
 
     #[test]
     fn a_sole_copy_counts_though_the_metadata_names_no_dir_for_it() {
-        let verdict = |isr| failed_verdict(&broker(isr), Path::new("/a"));
+        let verdict = |isr| failed_verdict(&broker(isr), Path::new("/a"), |_| true);
         assert!(verdict(vec![1]).starts_with("KEEP THE DISK: it holds the only in-sync replica of 1 "));
         assert!(verdict(vec![1, 2]).starts_with("NO DATA AT RISK"));
+    }
+
+    #[test]
+    fn a_copy_that_only_old_metadata_lists_gives_no_all_clear() {
+        assert!(failed_verdict(&broker(vec![1, 2]), Path::new("/a"), |_| false).starts_with("UNKNOWN"));
     }
 }

@@ -56,7 +56,7 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
     terminal.see("Truncated orders-0");
     terminal.see("START WITH CARE");
     terminal.see("group rdkafka has committed offset 250");
-    terminal.see("Next: press 2 for details, or start the broker.");
+    terminal.see("Next: Keep the consumers of groups java-orders, rdkafka stopped");
     assert_eq!(cuts(&krescue(kafka, &broker, "groups --json").exits(3)), expected);
 
     broker.start();

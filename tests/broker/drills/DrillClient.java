@@ -67,6 +67,7 @@ public final class DrillClient {
 
     private final String bootstrap;
     private final PrintWriter ledger;
+    private String transactionalId = "teller";
     /** The next id of a record or a transaction. */
     private final AtomicLong ids = new AtomicLong();
     private final AtomicLong acknowledged = new AtomicLong();
@@ -178,13 +179,7 @@ public final class DrillClient {
             case "isr" -> {
                 return withAdmin(admin -> String.join(",", describe(admin).get(partition(words[1])).isr().stream().map(Node::idString).sorted().toList()));
             }
-            // fence TIMES: raises the epoch of the transactional producer.
-            case "fence" -> withAdmin(admin -> {
-                for (int time = 0; time < Integer.parseInt(words[1]); time++) {
-                    admin.fenceProducers(List.of("teller")).all().get();
-                }
-                return null;
-            });
+            case "new-transactional-id" -> transactionalId += "-new";
             case "elect-preferred" -> withAdmin(admin -> admin.electLeaders(ElectionType.PREFERRED, null).partitions().get());
             // problems GONE_BROKER..: empty for a healthy cluster.
             case "problems" -> {
@@ -507,7 +502,7 @@ public final class DrillClient {
             properties.put("max.request.size", "2000000");
             properties.put("compression.type", kind.equals("lz4") ? "lz4" : "none");
             if (kind.equals("transactional")) {
-                properties.put("transactional.id", "teller");
+                properties.put("transactional.id", transactionalId);
             }
             producer = new KafkaProducer<>(properties, new ByteArraySerializer(), new ByteArraySerializer());
             producers.put(kind, producer);

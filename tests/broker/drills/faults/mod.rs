@@ -86,6 +86,8 @@ pub(super) struct Scene {
     pub(super) prescan: Option<Process>,
     /// Whether the operator recovers even a node that is too small for krescue to advise it.
     pub(super) recovers_before_start: bool,
+    /// Whether the unattended recovery runs before the operator comes.
+    pub(super) has_recovery_unit: bool,
     /// The kind of each fault, with its node.
     causes: Vec<(u32, Cause)>,
     load: Load,
@@ -113,6 +115,7 @@ impl Scene {
             spills: BTreeMap::new(),
             prescan: None,
             recovers_before_start: false,
+            has_recovery_unit: false,
             causes: Vec::new(),
             load: Load::default(),
             random: Random::new(seed),

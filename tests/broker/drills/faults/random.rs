@@ -55,6 +55,9 @@ impl Scene {
         let faults = BTreeSet::from_iter(self.choose_some(faults));
         if faults.contains(&Fault::FullVolume) {
             self.use_one_volume(1);
+            // To find what a compaction would free, each check of a full volume reads the keys of these partitions.
+            let compacted = ["profiles-0", "profiles-1", "__transaction_state-0"];
+            self.damaged.extend(compacted.map(|name| (1, name.to_owned())));
         }
         // Retention and the cleaner first run after the operator's start.
         self.cluster.start_with(&["log.initial.task.delay.ms=3600000", "log.cleaner.backoff.ms=3600000"]);
@@ -72,6 +75,7 @@ impl Scene {
         for fault in faults {
             self.make(fault);
         }
+        self.has_recovery_unit = self.random.one_in(4);
     }
 
     fn make(&mut self, fault: Fault) {
@@ -157,9 +161,7 @@ impl Scene {
     fn lose_transaction_state(&mut self) {
         self.lose_end_of("__transaction_state-0");
         self.on_advice(&["producer_epoch_lost"], |scene| {
-            let (_, rest) = scene.advice.split_once("Raise the epoch by ").unwrap();
-            let times = rest.split_once('.').unwrap().0.to_owned();
-            scene.cluster.client().run(&format!("fence {times}"));
+            scene.cluster.client().run("new-transactional-id");
         });
     }
 

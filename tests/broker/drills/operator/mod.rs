@@ -246,6 +246,9 @@ impl<'a> Shift<'a> {
             let summary = self.inspect(id, "verify")?;
             self.take_step(id, &summary)?;
         }
+        if std::mem::take(&mut self.scene.has_recovery_unit) {
+            self.run_recovery_unit(id);
+        }
         let mut has_waited = false;
         loop {
             let summary = self.inspect_after_waiting(id, "preflight")?;
@@ -288,6 +291,19 @@ impl<'a> Shift<'a> {
             let is_safe = summary["verdict"] == "safe_to_start";
             self.note_account(&summary, Occasion::Verdict { is_safe });
             return self.start(id).map(|()| true);
+        }
+    }
+
+    /// Runs the command of `krescue-recover.service`, whose failure stops nothing. Its output announces its losses.
+    fn run_recovery_unit(&mut self, id: u32) {
+        let intact = self.scene.cluster.intact();
+        let line = "recover --before-start --hand-over clean --apply --yes-to-all --json";
+        let mut command = Command::new(binary());
+        command.args(self.options(id)).args(line.split(' ')).envs(self.metering(id, line));
+        let answer = Answer::new(&command.stdin(Stdio::null()).output().unwrap());
+        eprintln!("$ krescue {line}\n{}exit {}", excerpt(&answer), answer.exit);
+        for summary in answer.lines.iter().filter(|line| line["loss_account"].is_object()) {
+            self.accounts.push(Account::parse(summary, Occasion::Plan, intact.clone()));
         }
     }
 
