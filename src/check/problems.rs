@@ -128,14 +128,23 @@ pub(crate) enum DiskDamage {
     Records { partition: String, damage: Damage, more: usize },
     /// The oldest segments of this partition are missing.
     RemovedHead(String),
+    /// A closed segment of this partition has lost all its records.
+    EmptiedSegment(String),
 }
 
 impl DiskDamage {
     pub(crate) fn of(problems: &[Problem]) -> Option<Self> {
         let mut damaged = problems.iter().filter_map(|it| it.partition.as_deref().zip(it.finding.damage));
         let Some((name, damage)) = damaged.next() else {
-            let short = problems.iter().find(|it| it.kind == ProblemKind::RemovedHead)?;
-            return short.partition.clone().map(Self::RemovedHead);
+            if let Some(short) = problems.iter().find(|it| it.kind == ProblemKind::RemovedHead) {
+                return short.partition.clone().map(Self::RemovedHead);
+            }
+            let mut emptied = problems.iter().filter(|it| it.finding.code == FindingCode::SegmentEmptied);
+            return emptied
+                .find(|it| it.finding.severity == Severity::Loss)?
+                .partition
+                .clone()
+                .map(Self::EmptiedSegment);
         };
         Some(Self::Records { partition: name.to_owned(), damage, more: damaged.count() })
     }

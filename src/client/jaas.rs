@@ -76,9 +76,9 @@ impl LoginModule {
     }
 
     /// Checks the value of `sasl.jaas.config` by the rules of Kafka, which are stricter than those of [`Self::parse`].
-    pub(super) fn check_like_kafka(text: &str) -> Result<(), String> {
+    pub(super) fn check_like_kafka(text: &str) -> Result<Self, String> {
         const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
-        Self::parse(text)?;
+        let module = Self::parse(text)?;
         let mut tokens = Tokens::new(text, "=;");
         let all: Vec<Token> = std::iter::from_fn(|| tokens.next().transpose()).collect::<Result<_, _>>()?;
         if !matches!(all.get(1), Some(Token::Text(flag)) if FLAGS.contains(&flag.to_ascii_lowercase().as_str())) {
@@ -90,7 +90,7 @@ impl LoginModule {
         if all.iter().position(|token| *token == Token::Sign(';')) != Some(all.len() - 1) {
             return Err("expected one login module, with a semicolon at its end".to_owned());
         }
-        Ok(())
+        Ok(module)
     }
 
     /// Returns the modules of the first of the `wanted` sections that a JAAS file has.

@@ -94,6 +94,15 @@ pub(crate) enum TlsUse {
     InterBroker,
 }
 
+/// Doubts a class that claims to be one of Apache Kafka's and is not. Another distribution may have it.
+fn check_class(module: &LoginModule, key: &str) -> Result<(), ListenerFault> {
+    const KNOWN: [&str; 3] = ["plain.PlainLoginModule", "scram.ScramLoginModule", "oauthbearer.OAuthBearerLoginModule"];
+    match module.class.strip_prefix("org.apache.kafka.common.security.") {
+        Some(name) if !KNOWN.contains(&name) => fault(Unconfirmed, key, "its login module is no class of Apache Kafka"),
+        _ => Ok(()),
+    }
+}
+
 impl Listener<'_> {
     /// Unlike in a client's properties, an empty value counts as set.
     fn get(&self, key: &str) -> Option<&str> {
@@ -106,7 +115,7 @@ impl Listener<'_> {
         let key = format!("{}.sasl.jaas.config", mechanism.to_ascii_lowercase());
         if let Some(text) = self.get(&key) {
             let invalid = |cause| fault(Exits, &key, format!("its JAAS entry for {mechanism} is invalid: {cause}"));
-            return LoginModule::check_like_kafka(text).or_else(invalid);
+            return LoginModule::check_like_kafka(text).map_or_else(invalid, |module| check_class(&module, &key));
         }
         let Some(file) = self.get(JAAS_FILE) else {
             let cause = format!("listener.name.{name}.{key} is not set, and no JAAS file of the broker is known");
@@ -120,7 +129,7 @@ impl Listener<'_> {
         })?;
         let sections = [&format!("{name}.KafkaServer"), "KafkaServer"];
         match LoginModule::parse_file(&String::from_utf8_lossy(&bytes), &sections) {
-            Ok(_) => Ok(()),
+            Ok(modules) => modules.iter().try_for_each(|module| check_class(module, &key)),
             Err(cause) => fault(Unconfirmed, &key, format!("the JAAS file {} is invalid: {cause}", shown(file))),
         }
     }

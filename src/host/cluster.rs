@@ -180,10 +180,10 @@ impl ClusterEvidence {
         (self.ends.get(partition)).is_some_and(|it| it.contains_key(&broker))
     }
 
-    /// Checks whether the current ISR of `partition` has a running broker other than `own`.
-    pub(crate) fn has_peer_in_sync(&self, partition: &TopicPartition, own: Option<i32>) -> bool {
-        let mut in_sync = self.metadata.partitions.get(partition).into_iter().flat_map(|known| &known.isr);
-        in_sync.any(|id| Some(*id) != own && self.metadata.brokers.iter().any(|broker| broker.id == *id))
+    /// Checks whether another member of the current ISR of `partition` has answered.
+    pub(crate) fn has_peer_in_sync(&self, partition: &TopicPartition) -> bool {
+        let known = self.metadata.partitions.get(partition);
+        known.is_some_and(|known| known.isr.iter().any(|id| self.has_answered(partition, *id)))
     }
 
     /// Updates the partitions of which `image` shows `broker` as the only in-sync replica, although another leads by now.

@@ -28,8 +28,8 @@ pub(crate) struct RemovedSegments {
     pub(crate) count: u64,
     pub(crate) bytes: u64,
     pub(crate) copies: Copies,
-    /// Whether each partition has another in-sync replica, which gets the writes after a save.
-    pub(crate) is_replicated: bool,
+    /// Whether some partition has no other in-sync replica, so that only a further save keeps its producers' writes.
+    pub(crate) needs_current_copy: bool,
     /// The command that saves them.
     pub(crate) command: String,
 }
@@ -40,7 +40,7 @@ impl RemovedSegments {
         let what = format!("removed {count} ({size}) of {}", names(&self.partitions));
         let (but, first, step) = match &self.copies {
             Copies::None => ("Only the broker's open files keep them here.", "", "Save them"),
-            Copies::Outdated(_) if !self.is_replicated => (
+            Copies::Outdated(_) if self.needs_current_copy => (
                 "The broker has written to them since the save.",
                 "stop their producers, then ",
                 "Stop their producers, then save them again",

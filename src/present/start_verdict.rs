@@ -159,6 +159,7 @@ pub(crate) fn disk_damage_text(known: &DiskDamage) -> String {
     match known {
         DiskDamage::Records { partition, damage, more } => damage_text(partition, *damage, *more),
         DiskDamage::RemovedHead(partition) => format!("The oldest segments of {partition} are missing"),
+        DiskDamage::EmptiedSegment(partition) => format!("A segment of {partition} has lost its records"),
     }
 }
 

@@ -3,14 +3,18 @@
 use std::ops::ControlFlow;
 
 use super::{PlanRun, Printer, Shown};
+use crate::cli::output::warn;
 use crate::cli::planning::ScanProgress;
 use crate::engine::PlanStore;
 use crate::host::Host;
+use crate::log::{FindingCode, Severity};
 use crate::ops::next_step::{Advisor, Step};
 use crate::ops::offline::prepare::{Planner, Prepared};
 use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::preflight::rules::startup_problems;
 use crate::ops::{Exit, OpError};
 use crate::plan::loss::Cause;
+use crate::terms::CommandLine;
 
 /// Runs the whole command. `base` is the recovery that `run` requests. Without `--apply`, only the first plan is shown.
 pub(in crate::cli) fn run_unattended(mut run: PlanRun<'_>, base: &Recovery) -> Result<Exit, OpError> {
@@ -44,7 +48,7 @@ pub(in crate::cli) fn run_unattended(mut run: PlanRun<'_>, base: &Recovery) -> R
             };
             match advisor.unattended_repair(base, &planned, &tried)? {
                 Some(repair) => repair,
-                None => return run.show(&host, &planned),
+                None => return finish(&mut run, &host, &planned),
             }
         };
         let exit = take(&mut run, &host, &step)?;
@@ -57,16 +61,33 @@ pub(in crate::cli) fn run_unattended(mut run: PlanRun<'_>, base: &Recovery) -> R
     }
 }
 
-/// Plans `step`, prints it and applies it. A loss gives exit code 3, so that the service manager reports it.
+/// Plans `step`, prints it and applies it.
 fn take(outer: &mut PlanRun<'_>, host: &Host, step: &Step) -> Result<Exit, OpError> {
     let mut run = PlanRun::new(&step.context, step.request.clone(), (outer.answers, outer.json), outer.out);
     let planned = match prepare(&mut run, host) {
         Ok(planned) => planned,
         Err(error) => return run.refuse(host, None, error.into()),
     };
+    run.unfixed_problems = outer.unfixed_problems;
+    finish(&mut run, host, &planned)
+}
+
+/// Prints a plan and applies it. A loss gives exit code 3, so that the service manager reports it.
+fn finish(run: &mut PlanRun<'_>, host: &Host, planned: &Prepared) -> Result<Exit, OpError> {
     let lost = planned.loss.of_cause(Cause::Plan).chain(planned.loss.of_cause(Cause::AlreadyLost));
-    run.unfixed_problems = outer.unfixed_problems + lost.filter(|it| it.is_data_loss() && !it.accepted).count();
-    run.show(host, &planned)
+    run.unfixed_problems += lost.filter(|it| it.is_data_loss() && !it.accepted).count();
+    if matches!(run.request, Request::Recover(_)) {
+        let problems = startup_problems(host, &host.startup());
+        let of_metadata = problems.iter().map(|problem| &problem.finding).filter(|finding| {
+            matches!(finding.code, FindingCode::MetadataLog | FindingCode::MetadataDamaged)
+                && finding.severity >= Severity::Loss
+        });
+        for finding in of_metadata {
+            warn(format!("{} Only an operator can repair that: run {}.", finding.text, CommandLine::preflight()));
+            run.unfixed_problems += 1;
+        }
+    }
+    run.show(host, planned)
 }
 
 fn prepare(run: &mut PlanRun<'_>, host: &Host) -> Result<Prepared, OpError> {

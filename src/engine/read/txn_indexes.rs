@@ -353,7 +353,10 @@ fn find_suspects<'a>(
     let logs: Vec<_> = served_logs(plan).collect();
     let of_logs = map_while_waiting(&logs, |&(log_dir, log)| {
         let mut suspects = flushed_segments(log_dir, log, memory);
+        // Kafka writes a snapshot at each roll. Whatever has deleted them all may have deleted the indexes too.
+        let lacks_snapshots = log.segments.len() > 1 && files_of(log, FileKind::Snapshot).is_empty();
         let has_sign = !files_of(log, FileKind::TxnIndex).is_empty()
+            || may_have_transactions && lacks_snapshots
             || suspects.iter().any(|it| it.note.last_abort.is_some())
             || !suspects.is_empty() && has_transactional_producer(storage, log_dir, log) == Some(true);
         if !has_sign && !may_have_transactions {

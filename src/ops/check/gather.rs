@@ -130,7 +130,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
     facts.compared.extend(replicas::empty_leader(host, &startup, &loss, &evidence.followed));
     (evidence.compared_gaps, evidence.accepted_ends) = (missing.compared_gaps, missing.accepted_ends);
     loss.merge_compared(missing.losses);
-    if let Some((problem, saved)) = copy_back(context, host, &loss) {
+    if let Some((problem, saved)) = copy_back(host, &loss, &facts.by_rules) {
         facts.compared.push(problem);
         evidence.saved = saved;
     }

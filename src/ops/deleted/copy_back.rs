@@ -1,38 +1,50 @@
 //! Finds the missing records of a stopped broker in the saves of the quarantine.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use crate::engine::Save;
 use crate::format::file_name::DirName;
 use crate::host::Host;
 use crate::log::{FindingCode, Severity};
-use crate::ops::Context;
 use crate::plan::loss::{LossAccount, RecordState};
-use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStore, Problem, ProblemKind, StartupEffect};
 use crate::present::text::topic_list;
 use crate::terms::{Offset, shell};
 
 /// Names the newest save of each missing range, unless another replica is in sync. Also returns the saved partitions.
-pub(crate) fn copy_back(context: &Context, host: &Host, loss: &LossAccount) -> Option<(Problem, BTreeSet<String>)> {
+///
+/// `problems` are those of the rules, which show whether the only voter lacks a part of its metadata log.
+pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -> Option<(Problem, BTreeSet<String>)> {
     let mut missing = loss.entries.iter().filter(|it| it.state == RecordState::Missing && !it.accepted).peekable();
-    if !host.presence.is_down() || missing.peek().is_none() {
+    let lacks_metadata = host.startup().config.metadata == MetadataStore::HereAlone
+        && problems.iter().any(|problem| {
+            let is_of_metadata =
+                matches!(problem.finding.code, FindingCode::MetadataLog | FindingCode::MetadataDamaged);
+            is_of_metadata && problem.finding.severity >= Severity::Loss
+        });
+    if !host.presence.is_down() || missing.peek().is_none() && !lacks_metadata {
         return None;
     }
-    let state_dir = context.settings.state_dir.iter();
+    let state_dir = host.context().settings.state_dir.iter();
     let saves: Vec<_> = state_dir.flat_map(|it| Save::list(&it.value)).collect();
     let is_replicated = |name: &str| {
         let state = host.topics().image.as_ref()?.partition(DirName::parse(name).partition()?)?;
         Some(state.isr.iter().any(|id| Some(*id) != host.node_id()))
     };
+    let command_for = |dir: &Path, is_missed: &dyn Fn(Offset) -> bool| {
+        let (_, copy) = saves.iter().filter_map(|save| save.copy_for(dir, is_missed)).max()?;
+        Some(format!("cp -rnT --preserve=timestamps {} {}", shell::quote_path(copy), shell::quote_path(dir)))
+    };
     let mut commands = BTreeMap::new();
+    if let Some(dir) = host.candidate.metadata_log().filter(|_| lacks_metadata) {
+        commands.extend(command_for(&dir, &|_| true).map(|command| (METADATA_LOG_DIR, command)));
+    }
     for entry in missing.filter(|it| is_replicated(&it.partition) != Some(true)) {
         let is_missed =
             |base: Offset| entry.first_offset <= Some(base) && entry.last_offset.is_none_or(|last| base <= last);
         for dir in host.log_dirs.iter().map(|it| it.join(&entry.partition)) {
-            if let Some((_, copy)) = saves.iter().filter_map(|it| it.copy_for(&dir, is_missed)).max() {
-                let (from, to) = (shell::quote_path(copy), shell::quote_path(dir));
-                commands.insert(entry.partition.as_str(), format!("cp -rnT --preserve=timestamps {from} {to}"));
-            }
+            commands.extend(command_for(&dir, &is_missed).map(|command| (entry.partition.as_str(), command)));
         }
     }
     if commands.is_empty() {

@@ -19,10 +19,10 @@ use crate::format::partition_metadata::PartitionMetadata;
 use crate::host::Host;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
+use crate::plan::preflight::{METADATA_LOG_DIR, Problem, ProblemKind, StartupEffect};
 use crate::present::cleanup::request::CleanupAsk;
 use crate::present::deleted::{Copies, DeletedTopics, RemovedSegments};
-use crate::terms::{CommandLine, Uuid, shell};
+use crate::terms::{CommandLine, TopicPartition, Uuid, shell};
 
 fn save_command(context: &Context, topic: Option<&str>) -> String {
     let line = CommandLine::quarantine_save().each(topic, |line, topic| line.topic(shell::name_argument(topic)));
@@ -70,10 +70,14 @@ fn removed_segments(context: &Context, host: &Host, image: Option<&MetadataImage
     segments.retain(DeletedSegment::is_served);
     segments.first()?;
     let partitions: BTreeSet<_> = segments.iter().filter_map(|it| it.dir_name().partition().cloned()).collect();
+    let has_peer = |partition: &TopicPartition| {
+        let known = image.and_then(|image| image.partition(partition));
+        known.zip(host.node_id()).is_some_and(|(known, node)| known.isr.iter().any(|id| *id != node))
+    };
+    // No producer writes the metadata log, and a controller never stops writing it.
+    let is_metadata = |partition: &TopicPartition| partition.to_string() == METADATA_LOG_DIR;
     Some(RemovedSegments {
-        is_replicated: image.zip(host.node_id()).is_some_and(|(image, node)| {
-            partitions.iter().all(|it| image.partition(it).is_some_and(|it| it.isr.iter().any(|id| *id != node)))
-        }),
+        needs_current_copy: partitions.iter().any(|partition| !has_peer(partition) && !is_metadata(partition)),
         partitions: partitions.iter().map(ToString::to_string).collect(),
         count: segments.len() as u64,
         bytes: segments.iter().map(|it| it.stat.len).sum(),

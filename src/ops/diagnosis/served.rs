@@ -114,8 +114,9 @@ pub(super) fn compare(facts: &RunningFacts<'_>) -> Served {
         forgotten_topics(facts),
         wrong_txn_indexes(facts),
         describe_hanging(facts, &hanging),
-        describe_stale(&epochs),
         describe_beyond(facts, beyond),
+        // This one outlasts its cure, so it must not hide the step of another.
+        describe_stale(&epochs),
     ];
     let unchecked = "The transactions and the consumer groups were not checked";
     let state = match doubts.into_iter().min() {
@@ -320,7 +321,7 @@ fn describe_stale(stale: &[String]) -> Option<Diagnosis> {
         "Kafka refuses the writes of transactional id {id}, because its coordinator has lost the producer's last epochs.{more}"
     );
     let step = "Start the producer with a transactional.id that it has not used before.";
-    Some(Diagnosis::new("producer_epoch_lost", Harm::Outage, reason, step))
+    Some(Diagnosis::new("producer_epoch_lost", Harm::Risk, reason, step))
 }
 
 /// Compares the groups that broker `id` coordinates, so that all hosts together ask once about each group.

@@ -175,9 +175,11 @@ pub(crate) fn check_failed_dir(host: &Host, dir: &Path) -> Result<Checked, OpErr
         OpError::usage(format!("--failed: {cause}"))
             .hint("Spell the path as in log.dirs, and name server.properties with --config.")
     })?;
-    let is_current = host.presence.is_running() && metadata_state(host, &facts) == SourceState::Read;
+    let is_current = host.presence.is_running()
+        && metadata_state(host, &facts) == SourceState::Read
+        && isr_peers::state(host, &facts) == SourceState::Read;
     let is_copied = |partition: &TopicPartition| match host.cluster() {
-        Some(cluster) => cluster.has_peer_in_sync(partition, host.node_id()),
+        Some(cluster) => cluster.has_peer_in_sync(partition),
         None => is_current,
     };
     Ok(Checked { headline: failed_verdict(&facts, failed, is_copied), problems })

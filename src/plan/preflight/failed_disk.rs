@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::BrokerView;
 use super::access::chown_owner;
-use super::facts::{LogDirFacts, StartupFacts};
+use super::facts::{LogDirFacts, MetadataStore, StartupFacts};
 use super::identity::format_command;
 use super::kind::ProblemKind;
 use super::problem::{Problem, StartupEffect, effect_text, offline};
@@ -94,6 +94,9 @@ pub(crate) fn failed_verdict(facts: &StartupFacts, path: &Path, is_copied: impl 
     if alone > 0 {
         let partitions = counted(alone, "partition");
         return format!("KEEP THE DISK: it holds the only in-sync replica of {partitions}. Save the data first.");
+    }
+    if facts.config.metadata == MetadataStore::HereAlone && facts.config.metadata_dir.as_deref() == Some(path) {
+        return "KEEP THE DISK: it holds the metadata log of the only voter. Save it first.".to_owned();
     }
     let unconfirmed = lost.iter().filter(|lost| !is_copied(&lost.partition)).count();
     if unconfirmed > 0 {
@@ -325,6 +328,7 @@ mod tests {
         failed.meta = SmallFile::Bytes(meta.into());
         let mut facts = facts(vec![failed, log_dir("/b", false, vec![log("u-0", 0, &[1])])]);
         facts.config.node_id = Some(1);
+        facts.config.metadata = MetadataStore::Quorum;
         facts.image = Some(Arc::new(image_of(&[("t", isr), ("u", vec![1])])));
         facts
     }
@@ -360,6 +364,14 @@ mod tests {
         let verdict = |isr| failed_verdict(&broker(isr), Path::new("/a"), |_| true);
         assert!(verdict(vec![1]).starts_with("KEEP THE DISK: it holds the only in-sync replica of 1 "));
         assert!(verdict(vec![1, 2]).starts_with("NO DATA AT RISK"));
+    }
+
+    #[test]
+    fn the_metadata_log_of_the_only_voter_is_a_sole_copy() {
+        let mut facts = broker(vec![1, 2]);
+        facts.config.metadata = MetadataStore::HereAlone;
+        facts.config.metadata_dir = Some("/a".into());
+        assert!(failed_verdict(&facts, Path::new("/a"), |_| true).starts_with("KEEP THE DISK"));
     }
 
     #[test]

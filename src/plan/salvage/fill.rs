@@ -30,7 +30,8 @@ pub(crate) struct Gap {
     pub(super) may_lack_segment: bool,
     /// The leader epochs of the valid batches before and after the range.
     epochs: [Option<LeaderEpoch>; 2],
-    /// The largest timestamp of the valid batch before the range. Without it, lookups by time can fail.
+    /// The largest timestamp of the valid batch before the range, or 0 at the start of the log. A search by time ends in
+    /// the first segment that is new enough, and Kafka dates a segment without a timestamp by its file.
     timestamp: Timestamp,
 }
 
@@ -63,7 +64,7 @@ impl Gap {
             may_lack_segment: range.after.is_none()
                 && offsets.saturating_mul(min_bytes_per_offset.min(MARKER_SIZE)) > range.len,
             epochs: [range.epoch_before, range.after.map(|it| it.partition_leader_epoch)],
-            timestamp: before.map_or(Timestamp::NONE, |it| it.max_timestamp),
+            timestamp: before.map_or(Timestamp(0), |it| it.max_timestamp),
         }
     }
 

@@ -66,7 +66,7 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
     let groups = || krescue(kafka, &broker, "groups --json");
     assert_eq!(cuts(&eventually(groups, |it| cuts(it).len() == 3)), expected);
     let reset = "groups --group rdkafka --reset";
-    plan_on_screen(&mut terminal, "Next: type :groups", reset);
+    plan_on_screen(&mut terminal, "then type :groups --reset", reset);
     apply_on_screen(terminal, "Applied: ");
     assert_eq!(librdkafka(&broker), "100");
     assert_eq!(cuts(&groups()), [Some(100), None, None]);

@@ -187,6 +187,15 @@ fn an_unattended_recovery_leaves_no_emptied_segment() {
 }
 
 #[test]
+fn an_unattended_recovery_reports_a_loss_that_it_cannot_repair() {
+    let lost_metadata = Broker::sole();
+    fs::remove_dir_all(lost_metadata.partition("__cluster_metadata-0")).unwrap();
+    for broker in [after(&TAIL), lost_metadata] {
+        broker.run("recover --before-start --hand-over clean --apply --yes-to-all").exits(3);
+    }
+}
+
+#[test]
 fn an_acceptance_outlasts_a_recovery() {
     for loss in sweep::slice([TAIL, SEGMENT, PARTITION], 3) {
         let broker = after(&loss);

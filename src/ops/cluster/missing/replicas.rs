@@ -67,7 +67,8 @@ impl MissingReplica {
             Standing::InSync => {
                 // With --log-dirs the operator may have left a log dir out on purpose.
                 let sees_all = host.presence.is_down() && host.candidate.has_configured_log_dirs();
-                sees_all && self.is_proved() && !self.has_running_peer(host)
+                let is_refetched = host.cluster().is_some_and(|cluster| cluster.has_peer_in_sync(&self.partition));
+                sees_all && self.is_proved() && !is_refetched
             }
             Standing::OutOfSync => false,
         }
@@ -76,15 +77,6 @@ impl MissingReplica {
     /// Checks whether a witness shows that it has existed.
     pub(crate) fn is_proved(&self) -> bool {
         matches!(self.absence, Absence::DroppedLogDir | Absence::Removed)
-    }
-
-    /// Checks whether another member of the current ISR has answered. Kafka then fetches the replica again.
-    fn has_running_peer(&self, host: &Host) -> bool {
-        let Some(cluster) = host.cluster() else {
-            return false;
-        };
-        let known = cluster.metadata.partitions.get(&self.partition);
-        known.is_some_and(|known| known.isr.iter().any(|id| cluster.has_answered(&self.partition, *id)))
     }
 }
 

@@ -6,11 +6,13 @@ pub(crate) use self::listeners::{LISTENER_OUT_OF_REACH, LISTENER_UNCONFIRMED, ow
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use crate::cluster::inspection::AccessKind;
 use crate::format::file_name::META_PROPERTIES;
 use crate::host::config_edits::dropped_log_dirs;
 use crate::log::{FindingCode, Severity};
 
-use crate::host::ports::Ports;
+use crate::host::metadata::read_node;
+use crate::host::ports::{Ports, has_role};
 use crate::host::{Host, Presence, VersionBasis, subfolder_finding};
 use crate::ops::cluster::missing;
 use crate::ops::{ErrorCode, OpError};
@@ -104,11 +106,33 @@ fn setting_problems(host: &Host) -> Vec<Problem> {
     let mut problems: Vec<_> = issues.into_iter().map(|issue| problem_of(host, path, issue)).collect();
     if !is_rejected {
         problems.extend(listeners::listener_problems(host));
+        problems.extend(locked_out(host));
     }
     if !is_rejected && !doubts_voters && host.access().controllers == Ports::Try {
         problems.extend(own_voter_problem(host));
     }
     problems
+}
+
+/// Reports a node whose own authorizer denies everything, and so the registration of its broker too.
+fn locked_out(host: &Host) -> Option<Problem> {
+    let broker = &host.candidate.broker;
+    let setting = |key: &str| broker.properties.get(key).map_or("", |value| value.trim());
+    let allows_nobody = setting("authorizer.class.name") == "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+        && setting("super.users").is_empty()
+        && ["", "false"].contains(&setting("allow.everyone.if.no.acl.found"));
+    let is_combined = has_role(broker, "broker") && has_role(broker, "controller");
+    if !allows_nobody || !is_combined || host.launch.is_config_derived {
+        return None;
+    }
+    let node = read_node(host).ok()?;
+    if node.records.state.count(AccessKind::Acl) > 0 || !node.records.is_whole() {
+        return None;
+    }
+    let text = "The authorizer denies every request, because super.users is empty and the cluster has no ACL. The broker cannot \
+                register with its controller, and Kafka exits.";
+    let problem = Problem::new(FindingCode::ConfigInvalid, StartupEffect::Exits, text);
+    Some(Problem { kind: CONFIG, ..problem.next("Add the principal of each broker and controller to super.users.") })
 }
 
 fn unchecked(text: &str) -> Problem {

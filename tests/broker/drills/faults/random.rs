@@ -7,6 +7,7 @@ use std::process::Command;
 use nix::sys::signal::Signal;
 use test_support::real_kafka::kafka::run;
 
+use super::files::filled_segments;
 use super::{Damage, Scene};
 use crate::drills::copies::krescue_on;
 use crate::drills::moments::truth::Cause;
@@ -83,10 +84,7 @@ impl Scene {
             Fault::OfflineCompaction => self.compact_offline("profiles-0"),
             Fault::RemovedDir => self.remove_dirs(1, "orders audit"),
             Fault::RemovedNewDir => self.remove_dirs(1, "fresh"),
-            Fault::EmptiedSegment => {
-                let topic = *self.random.pick(&["orders", "audit", "payments"]);
-                self.empty_inner_segments(1, topic);
-            }
+            Fault::EmptiedSegment => self.empty_closed_segment(),
             Fault::RemovedTransactionIndex => self.remove_transaction_index(),
             Fault::FlippedBit => self.damage(Damage::FlippedBit, 1, "audit payments"),
             Fault::LostEnd => self.lose_end_of("orders-0"),
@@ -118,6 +116,16 @@ impl Scene {
 
     fn choose_some<T>(&mut self, mut faults: Vec<T>) -> Vec<T> {
         (0..KINDS).map(|_| faults.remove(self.random.below(faults.len()))).collect()
+    }
+
+    /// Empties the first segment of a partition, or any other but the last.
+    fn empty_closed_segment(&mut self) {
+        let topic = *self.random.pick(&["orders", "audit", "payments"]);
+        let partition = self.choose_partitions(1, topic, |_| true).remove(0);
+        let files = filled_segments(&self.cluster.node(1).partition_dir(&partition).unwrap());
+        let number = if self.random.one_in(3) { 0 } else { self.random.below(files.len() - 1) };
+        fs::File::create(&files[number]).unwrap();
+        self.record(1, Cause::LostWrites, &format!("{partition}: segment {number} of {} is empty", files.len()));
     }
 
     fn compact_offline(&mut self, partition: &str) {

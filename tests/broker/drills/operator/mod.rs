@@ -336,8 +336,12 @@ impl<'a> Shift<'a> {
         if (code == "stop_producers" || text.starts_with("Stop the producers")) && self.scene.pause_flood() {
             return self.count_step(id, "stop the flood".to_owned()).map(|()| true);
         }
+        // `status` prints each diagnosis with its own step.
+        let diagnoses = summary["diagnoses"].as_array().into_iter().flatten();
+        let mut codes = std::iter::once(code).chain(diagnoses.filter_map(|diagnosis| diagnosis["next_code"].as_str()));
         let remedies = &mut self.scene.remedies;
-        let Some(index) = remedies.iter().position(|it| it.codes.contains(&code)) else {
+        let remedy_for = |code| Some((code, remedies.iter().position(|remedy| remedy.codes.contains(&code))?));
+        let Some((code, index)) = codes.find_map(remedy_for) else {
             return Ok(false);
         };
         let remedy = remedies.remove(index);

@@ -23,7 +23,7 @@ const NUMERIC_KEYS: [&str; 6] = [
 const FILE_PROVIDER: &str = "config.providers=file\n\
     config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n";
 
-const REJECTED: [&str; 38] = [
+const REJECTED: [&str; 39] = [
     "log.retention.ms=7d",
     "log.retention.hours=168 # a week",
     "message.max.bytes=3.145728e+07",
@@ -63,6 +63,7 @@ const REJECTED: [&str; 38] = [
     "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SSL\ninter.broker.listener.name=PLAINTEXT\n\
      ssl.keystore.location={folder}/missing.jks\nssl.keystore.password=secret",
     "log.dirs={folder}/data2,{folder}/data1",
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\ninitial.broker.registration.timeout.ms=10000",
 ];
 
 /// Changes that krescue cannot be sure about, or that only one of the releases rejects.

@@ -28,6 +28,8 @@ const TOPIC_SEGMENT: Target = ("metadata segment with a new topic", |node, rando
     segments(node).1.into_iter().find(has_topic).unwrap()
 });
 const LAST_SEGMENT: Target = ("last metadata segment", |node, _| segments(node).1.pop().unwrap());
+/// It is empty after a kill that has followed a roll.
+const ACTIVE_SEGMENT: Target = ("active metadata segment", |node, _| files(node, "log").pop().unwrap());
 const SNAPSHOT: Target = ("newest snapshot", |node, _| files(node, "checkpoint").pop().unwrap());
 const OLD_SNAPSHOT: Target = ("older snapshot", |node, _| files(node, "checkpoint").into_iter().nth_back(1).unwrap());
 const METADATA_INDEX: Target = ("metadata index", |node, random| random.pick(&files(node, "index")).clone());
@@ -137,7 +139,7 @@ pub(super) fn harmless() -> Vec<Case> {
         Kind::Harmless,
         &[
             (OLD_SEGMENT, &[REMOVED]),
-            (LAST_SEGMENT, &[ZERO_TAIL]),
+            (ACTIVE_SEGMENT, &[ZERO_TAIL]),
             (OLD_SNAPSHOT, &[FLIPPED]),
             (QUORUM_STATE, &[REMOVED]),
             (METADATA_EPOCHS, &[EMPTIED]),
