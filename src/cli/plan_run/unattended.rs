@@ -74,15 +74,15 @@ fn take(outer: &mut PlanRun<'_>, host: &Host, step: &Step) -> Result<Exit, OpErr
 
 /// Prints a plan and applies it. A loss gives exit code 3, so that the service manager reports it.
 fn finish(run: &mut PlanRun<'_>, host: &Host, planned: &Prepared) -> Result<Exit, OpError> {
-    let lost = planned.loss.of_cause(Cause::Plan).chain(planned.loss.of_cause(Cause::AlreadyLost));
-    run.unfixed_problems += lost.filter(|it| it.is_data_loss() && !it.accepted).count();
+    // A gap stays for as long as its segment, and must not fail every start.
+    let lost_ends = planned.loss.of_cause(Cause::AlreadyLost).filter(|entry| entry.last_offset.is_none());
+    let lost = planned.loss.of_cause(Cause::Plan).chain(lost_ends);
+    run.unfixed_problems += lost.filter(|entry| entry.is_data_loss() && !entry.accepted).count();
     if matches!(run.request, Request::Recover(_)) {
         let problems = startup_problems(host, &host.startup());
-        let of_metadata = problems.iter().map(|problem| &problem.finding).filter(|finding| {
-            matches!(finding.code, FindingCode::MetadataLog | FindingCode::MetadataDamaged)
-                && finding.severity >= Severity::Loss
-        });
-        for finding in of_metadata {
+        let codes = [FindingCode::MetadataLog, FindingCode::MetadataDamaged, FindingCode::SegmentEmptied];
+        let findings = problems.iter().map(|problem| &problem.finding);
+        for finding in findings.filter(|finding| codes.contains(&finding.code) && finding.severity >= Severity::Loss) {
             warn(format!("{} Only an operator can repair that: run {}.", finding.text, CommandLine::preflight()));
             run.unfixed_problems += 1;
         }

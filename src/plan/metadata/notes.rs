@@ -99,11 +99,17 @@ pub(super) fn missing_nodes(nodes: &BTreeSet<i32>) -> Option<Finding> {
 
 pub(super) fn brokers_included(brokers: &BTreeSet<i32>) -> Finding {
     let text = format!(
-        "Partitions that the records lack come from the directories of {}. A lost last partition of such a topic cannot be noticed.",
+        "Partitions that the records lack come from the directories of {}. A lost last partition of such a topic is noticed only if the checkpoints of this node name it.",
         nodes_text(brokers)
     );
     warning(FindingCode::FactsMissing, text)
         .next("If the cluster has other brokers, pass their facts with --facts before you apply this plan.")
+}
+
+pub(super) fn lost_topics(names: &BTreeSet<&str>) -> Option<Finding> {
+    names.first()?;
+    let text = format!("These topics have no directory left, and will not exist: {}.", listed(names));
+    Some(Finding::new(FindingCode::FactsMissing, Severity::Loss, text))
 }
 
 /// Names the partitions that wait for a missing broker, and those that start empty.

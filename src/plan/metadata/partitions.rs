@@ -25,6 +25,8 @@ pub(super) struct Topic<'a> {
     pub(super) recorded: Option<&'a TopicImage>,
     /// The replicas of each partition, at most one for each node.
     pub(super) holders: BTreeMap<i32, Vec<Holder<'a>>>,
+    /// The highest partition that only a checkpoint still names, or -1.
+    pub(super) last_checkpointed: i32,
 }
 
 /// Whether the partition dirs or the readable records are right where they differ.
@@ -81,14 +83,19 @@ pub(super) fn topics<'a>(
         }
         dirs.entry((name, replica.partition, node)).or_default().push(replica);
     }
-    let recorded =
-        |topic: &'a TopicImage| Topic { id: topic.topic_id, recorded: Some(topic), holders: BTreeMap::new() };
+    let recorded = |topic: &'a TopicImage| Topic {
+        id: topic.topic_id,
+        recorded: Some(topic),
+        holders: BTreeMap::new(),
+        last_checkpointed: -1,
+    };
     let mut topics: BTreeMap<&str, Topic<'a>> = image.topics().map(|(name, it)| (name, recorded(it))).collect();
     for ((name, number, node), dirs) in dirs {
         let Some(replica) = choose_dir(node, &dirs, |dir| *dir)? else {
             continue;
         };
-        let unrecorded = || Topic { id: replica.topic_id, recorded: None, holders: BTreeMap::new() };
+        let unrecorded =
+            || Topic { id: replica.topic_id, recorded: None, holders: BTreeMap::new(), last_checkpointed: -1 };
         let topic = topics.entry(name).or_insert_with(unrecorded);
         if topic.id != replica.topic_id {
             if authority == Authority::Records {

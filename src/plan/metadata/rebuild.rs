@@ -20,8 +20,8 @@ use crate::cluster::inspection::{ReadableRecords, feature_values};
 use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::metadata_record::{PartitionRecord, Transition, encode};
 use crate::log::Finding;
-use crate::plan::preflight::Role;
-use crate::terms::{CommandLine, ProducerId};
+use crate::plan::preflight::{History, LogDirFacts, Role};
+use crate::terms::{CommandLine, ProducerId, TopicPartition};
 
 /// Producer ids continue this far above the highest known one. Ids that wrote nothing recent leave no trace on disk.
 const PRODUCER_ID_MARGIN: i64 = 1_000_000_000;
@@ -83,7 +83,19 @@ impl Rebuild<'_> {
         if inputs.backup_time().is_some() {
             findings.extend(reconcile(&mut topics, records, inputs, &brokers));
         }
-        findings.extend(self.check_missing(&topics, &brokers)?);
+        let vanished = self.vanished(&topics);
+        for partition in &vanished {
+            if let Some(topic) = topics.get_mut(partition.topic.as_str()) {
+                topic.last_checkpointed = topic.last_checkpointed.max(partition.partition);
+            }
+        }
+        let lost_topics: BTreeSet<&str> = vanished
+            .iter()
+            .map(|partition| partition.topic.as_str())
+            .filter(|name| !topics.contains_key(name))
+            .collect();
+        findings.extend(self.check_missing(&topics, &brokers, &lost_topics)?);
+        findings.extend(notes::lost_topics(&lost_topics));
         let (features, about_levels) = choose_levels(self.node, inputs, records)?;
         findings.extend(about_levels);
         let level = |name: &str| features.get(name).copied().unwrap_or(0);
@@ -138,6 +150,23 @@ impl Rebuild<'_> {
         Access::protect(self.inputs, self.records, is_chosen && self.records.is_whole(), &unrecorded)
     }
 
+    /// Returns the partitions that only this node's checkpoints still name.
+    fn vanished(&self, topics: &BTreeMap<&str, Topic<'_>>) -> BTreeSet<TopicPartition> {
+        if self.authority == Authority::Records {
+            return BTreeSet::new();
+        }
+        let mut served = History::of(&self.node.startup).served;
+        for log in self.node.startup.dirs.iter().flat_map(LogDirFacts::logs) {
+            if let Some(partition) = log.parsed.partition() {
+                served.remove(partition);
+            }
+        }
+        served.retain(|partition| {
+            topics.get(partition.topic.as_str()).is_none_or(|topic| partition.partition > topic.last_partition())
+        });
+        served
+    }
+
     /// Raises the epochs of `record` above those in this node's own log, which may be newer than a copy.
     fn pass_own_epochs(&self, topic: &str, record: &mut PartitionRecord) {
         let own = self.node.records.image.topic(topic);
@@ -150,7 +179,7 @@ impl Rebuild<'_> {
     fn partition_count(&self, name: &str, topic: &Topic<'_>) -> i32 {
         let internal = INTERNAL_TOPICS.iter().find(|(it, _)| *it == name && topic.recorded.is_none());
         let configured = internal.map_or(0, |(_, key)| self.number(key, 50));
-        topic.last_partition().saturating_add(1).max(configured)
+        topic.last_partition().max(topic.last_checkpointed).saturating_add(1).max(configured)
     }
 
     /// Returns a setting of the brokers, which create the internal topics. This node's own stands in if none sets it.
@@ -164,6 +193,7 @@ impl Rebuild<'_> {
         &self,
         topics: &BTreeMap<&str, Topic<'_>>,
         brokers: &BTreeSet<i32>,
+        lost_topics: &BTreeSet<&str>,
     ) -> Result<Vec<Finding>, Refusal> {
         let export = format!(
             "Run {} > FILE on every other node, stopped, and pass the files with --facts.",
@@ -206,6 +236,12 @@ impl Rebuild<'_> {
         }
         if !missing.is_empty() {
             gaps.push(format!("no node has a directory for {}", listed(&missing)));
+        }
+        if !lost_topics.is_empty() {
+            gaps.push(format!(
+                "no node has a directory of these topics, which a checkpoint names: {}",
+                listed(lost_topics)
+            ));
         }
         let wanted = usize::try_from(self.number("offsets.topic.replication.factor", 3)).unwrap_or(0);
         let offsets = topics.get(OFFSETS_TOPIC).filter(|it| it.recorded.is_none());

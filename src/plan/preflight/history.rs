@@ -14,6 +14,8 @@ use crate::terms::TopicPartition;
 pub(crate) struct History {
     listed: BTreeSet<TopicPartition>,
     written: BTreeSet<TopicPartition>,
+    /// The partitions in the high watermarks. The other checkpoints can keep the entry of a deleted partition.
+    pub(crate) served: BTreeSet<TopicPartition>,
     /// Whether every log dir has its high watermarks, which list all of its partitions.
     is_complete: bool,
 }
@@ -47,6 +49,7 @@ impl History {
                     // The rules ask only about partitions without records on disk.
                     if !past.is_of_deleted_dir(|| Some(CurrentDir::Absent), || *is_copy == Some(true)) {
                         history.written.extend((offset.0 > 0).then(|| partition.clone()));
+                        history.served.extend((file.name == HIGH_WATERMARK_CHECKPOINT).then(|| partition.clone()));
                         history.listed.insert(partition);
                     }
                 }

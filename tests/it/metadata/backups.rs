@@ -148,6 +148,7 @@ fn a_restore_follows_the_disks_and_lists_the_changes() {
     for dir in dirs_of("payments-") {
         fs::remove_dir_all(dir).unwrap();
     }
+    node.keep_high_watermarks(|line| !line.starts_with("payments "));
     copy_tree(&node.path("data1/orders-0"), &node.path("data1/orders-3"));
     let moved = Node::small().into_second_broker();
     moved.log.lose();

@@ -51,10 +51,22 @@ impl Node {
 
     /// Returns the node with the partitions of `orders` only, and without indexes and producer snapshots.
     pub(super) fn small() -> Self {
-        Self::with(|path| {
+        let node = Self::with(|path| {
             let is_needed = path.matches('/').count() < 2 || path.contains("/orders-") || path.contains("/__cluster_");
             is_needed && !["index", ".snapshot"].iter().any(|end| path.ends_with(end))
-        })
+        });
+        node.keep_high_watermarks(|line| line.starts_with("orders "));
+        node
+    }
+
+    /// Removes the other entries, as Kafka does when it deletes a topic.
+    pub(super) fn keep_high_watermarks(&self, keeps: impl Fn(&str) -> bool) {
+        for file in ["data1", "data2"].map(|dir| self.path(dir).join("replication-offset-checkpoint")) {
+            let all = fs::read_to_string(&file).unwrap();
+            let kept: Vec<_> = all.split_inclusive('\n').skip(2).filter(|line| keeps(line)).collect();
+            fs::write(&file, format!("0\n{}\n{}", kept.len(), kept.concat())).unwrap();
+            fs::File::open(file).unwrap().set_modified(UNIX_EPOCH).unwrap();
+        }
     }
 
     fn with(keeps: impl Fn(&str) -> bool) -> Self {

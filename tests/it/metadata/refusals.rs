@@ -96,6 +96,17 @@ fn a_missing_partition_is_named() {
 }
 
 #[test]
+fn a_checkpoint_shows_a_missing_last_partition_and_a_missing_topic() {
+    let node = lost();
+    let checkpoint = node.path("data1/replication-offset-checkpoint");
+    for (entry, named) in [("orders 5 10", "orders-5"), ("refunds 0 10", "refunds")] {
+        fs::write(&checkpoint, format!("0\n1\n{entry}\n")).unwrap();
+        let refusal = node.refuses(&["rebuild"], "metadata_incomplete");
+        assert!(refusal.contains(named), "{refusal}");
+    }
+}
+
+#[test]
 fn two_directories_for_one_partition_are_refused() {
     let node = lost();
     copy_tree(&node.path("data1/orders-0"), &node.path("data2/orders-0"));

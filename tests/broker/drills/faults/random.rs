@@ -53,7 +53,12 @@ impl Scene {
         if signal == Signal::SIGKILL {
             faults.push(Fault::FlippedBit);
         }
-        let faults = BTreeSet::from_iter(self.choose_some(faults));
+        let mut faults = BTreeSet::from_iter(self.choose_some(faults));
+        // A new topic that loses its dir and its metadata too may leave no trace.
+        let loses_metadata = faults.contains(&Fault::LostMetadataEnd) || faults.contains(&Fault::LostMetadataLog);
+        if loses_metadata && faults.remove(&Fault::RemovedNewDir) {
+            faults.insert(Fault::RemovedDir);
+        }
         if faults.contains(&Fault::FullVolume) {
             self.use_one_volume(1);
             // To find what a compaction would free, each check of a full volume reads the keys of these partitions.
@@ -89,8 +94,14 @@ impl Scene {
             Fault::FlippedBit => self.damage(Damage::FlippedBit, 1, "audit payments"),
             Fault::LostEnd => self.lose_end_of("orders-0"),
             Fault::LostTransactionState => self.lose_transaction_state(),
-            Fault::LostMetadataEnd => self.lose_end_of("__cluster_metadata-0"),
-            Fault::LostMetadataLog => self.lose_metadata(),
+            Fault::LostMetadataEnd => {
+                self.lose_end_of("__cluster_metadata-0");
+                self.allow_missing_dirs("repair");
+            }
+            Fault::LostMetadataLog => {
+                self.lose_metadata();
+                self.allow_missing_dirs("rebuild");
+            }
             Fault::WrongKeyStorePassword => self.add_listener_with_wrong_password(),
             Fault::DisabledCleaner => self.disable_cleaner(),
             Fault::FullVolume => self.dump_heap(),
@@ -126,6 +137,13 @@ impl Scene {
         let number = if self.random.one_in(3) { 0 } else { self.random.below(files.len() - 1) };
         fs::File::create(&files[number]).unwrap();
         self.record(1, Cause::LostWrites, &format!("{partition}: segment {number} of {} is empty", files.len()));
+    }
+
+    /// krescue asks whether another node has the dirs that this one lacks. The operator knows that there is none.
+    fn allow_missing_dirs(&mut self, repair: &'static str) {
+        self.on_advice(&["metadata_incomplete"], move |scene| {
+            krescue_on(&mut scene.cluster, 1, &["metadata", repair, "--allow-missing", "--apply", "--yes-to-all"]);
+        });
     }
 
     fn compact_offline(&mut self, partition: &str) {
