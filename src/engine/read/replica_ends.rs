@@ -118,20 +118,8 @@ impl ProducerSearch<'_> {
     pub(crate) fn run(&self, dirs: &[LogDirFacts]) -> Option<(i64, String)> {
         let logs = dirs.iter().flat_map(|dir| dir.logs().map(move |log| (dir, log)));
         let logs: Vec<_> = logs.filter(|(_, log)| matches!(log.parsed, DirName::Normal(_))).collect();
-        let searches: [fn(&Self, &Path, &PartitionFacts) -> Option<i64>; 2] =
-            [Self::in_snapshot, Self::in_last_segment];
-        for search in searches {
-            for some in logs.chunks(SEARCHED_AT_ONCE) {
-                let found = map_while_waiting(some, |(dir, log)| {
-                    let id = search(self, &dir.path.join(&log.dir_name), log)?;
-                    Some((id, log.dir_name.clone()))
-                });
-                if let Some(highest) = found.into_iter().flatten().max() {
-                    return Some(highest);
-                }
-            }
-        }
-        None
+        first_found(&logs, |dir, log| self.in_snapshot(dir, log))
+            .or_else(|| first_found(&logs, |dir, log| self.in_last_segment(dir, log)))
     }
 
     /// Returns by how many milliseconds a file is newer than the log, if it is.
@@ -178,6 +166,20 @@ impl ProducerSearch<'_> {
         tail.visit(self.storage, ReadOptions::unlimited(false), &mut WindowBuffer::default(), &mut visit).ok()?;
         highest
     }
+}
+
+/// Searches `logs` in groups. Returns the highest id of the first group that has one, and the name of its partition dir.
+fn first_found(
+    logs: &[(&LogDirFacts, &PartitionFacts)],
+    search: impl Fn(&Path, &PartitionFacts) -> Option<i64> + Sync,
+) -> Option<(i64, String)> {
+    logs.chunks(SEARCHED_AT_ONCE).find_map(|group| {
+        let found = map_while_waiting(group, |(dir, log)| {
+            let id = search(&dir.path.join(&log.dir_name), log)?;
+            Some((id, log.dir_name.clone()))
+        });
+        found.into_iter().flatten().max()
+    })
 }
 
 /// Returns the highest producer id in a batch of `__transaction_state`, or -1. Such a producer may have written nothing.
