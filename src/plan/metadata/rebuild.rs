@@ -94,7 +94,7 @@ impl Rebuild<'_> {
             .map(|partition| partition.topic.as_str())
             .filter(|name| !topics.contains_key(name))
             .collect();
-        findings.extend(self.check_missing(&topics, &brokers, &lost_topics)?);
+        findings.extend(self.check_missing(&topics, &brokers)?);
         findings.extend(notes::lost_topics(&lost_topics));
         let (features, about_levels) = choose_levels(self.node, inputs, records)?;
         findings.extend(about_levels);
@@ -193,7 +193,6 @@ impl Rebuild<'_> {
         &self,
         topics: &BTreeMap<&str, Topic<'_>>,
         brokers: &BTreeSet<i32>,
-        lost_topics: &BTreeSet<&str>,
     ) -> Result<Vec<Finding>, Refusal> {
         let export = format!(
             "Run {} > FILE on every other node, stopped, and pass the files with --facts.",
@@ -236,12 +235,6 @@ impl Rebuild<'_> {
         }
         if !missing.is_empty() {
             gaps.push(format!("no node has a directory for {}", listed(&missing)));
-        }
-        if !lost_topics.is_empty() {
-            gaps.push(format!(
-                "no node has a directory of these topics, which a checkpoint names: {}",
-                listed(lost_topics)
-            ));
         }
         let wanted = usize::try_from(self.number("offsets.topic.replication.factor", 3)).unwrap_or(0);
         let offsets = topics.get(OFFSETS_TOPIC).filter(|it| it.recorded.is_none());

@@ -99,11 +99,14 @@ fn a_missing_partition_is_named() {
 fn a_checkpoint_shows_a_missing_last_partition_and_a_missing_topic() {
     let node = lost();
     let checkpoint = node.path("data1/replication-offset-checkpoint");
-    for (entry, named) in [("orders 5 10", "orders-5"), ("refunds 0 10", "refunds")] {
-        fs::write(&checkpoint, format!("0\n1\n{entry}\n")).unwrap();
-        let refusal = node.refuses(&["rebuild"], "metadata_incomplete");
-        assert!(refusal.contains(named), "{refusal}");
-    }
+    fs::write(&checkpoint, "0\n1\norders 5 10\n").unwrap();
+    let refusal = node.refuses(&["rebuild"], "metadata_incomplete");
+    assert!(refusal.contains("orders-5"), "{refusal}");
+
+    fs::write(&checkpoint, "0\n1\nrefunds 0 10\n").unwrap();
+    let findings = node.metadata(&["rebuild"]).exits(3).kind("finding");
+    let lost = findings.iter().find(|finding| finding["text"].as_str().unwrap().contains("refunds")).unwrap();
+    assert_eq!([&lost["code"], &lost["severity"]], ["facts_missing", "loss"]);
 }
 
 #[test]
