@@ -139,12 +139,9 @@ impl DiskDamage {
             if let Some(short) = problems.iter().find(|it| it.kind == ProblemKind::RemovedHead) {
                 return short.partition.clone().map(Self::RemovedHead);
             }
-            let mut emptied = problems.iter().filter(|it| it.finding.code == FindingCode::SegmentEmptied);
-            return emptied
-                .find(|it| it.finding.severity == Severity::Loss)?
-                .partition
-                .clone()
-                .map(Self::EmptiedSegment);
+            let mut losses = problems.iter().filter(|problem| problem.finding.severity == Severity::Loss);
+            let emptied = losses.find(|problem| problem.finding.code == FindingCode::SegmentEmptied)?;
+            return emptied.partition.clone().map(Self::EmptiedSegment);
         };
         Some(Self::Records { partition: name.to_owned(), damage, more: damaged.count() })
     }

@@ -94,11 +94,11 @@ pub(crate) enum TlsUse {
     InterBroker,
 }
 
-/// Doubts a class that claims to be one of Apache Kafka's and is not. Another distribution may have it.
+/// Warns of an unknown login module in Kafka's own package. It is no error, because another distribution may have it.
 fn check_class(module: &LoginModule, key: &str) -> Result<(), ListenerFault> {
     const KNOWN: [&str; 3] = ["plain.PlainLoginModule", "scram.ScramLoginModule", "oauthbearer.OAuthBearerLoginModule"];
     match module.class.strip_prefix("org.apache.kafka.common.security.") {
-        Some(name) if !KNOWN.contains(&name) => fault(Unconfirmed, key, "its login module is no class of Apache Kafka"),
+        Some(name) if !KNOWN.contains(&name) => fault(Unconfirmed, key, "its login module may be misspelled"),
         _ => Ok(()),
     }
 }

@@ -10,6 +10,7 @@ use crate::host::Host;
 use crate::log::{FindingCode, Severity};
 use crate::ops::next_step::{Advisor, Step};
 use crate::ops::offline::prepare::{Planner, Prepared};
+use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::preflight::rules::startup_problems;
 use crate::ops::{Exit, OpError};
@@ -83,7 +84,8 @@ fn finish(run: &mut PlanRun<'_>, host: &Host, planned: &Prepared) -> Result<Exit
         let codes = [FindingCode::MetadataLog, FindingCode::MetadataDamaged, FindingCode::SegmentEmptied];
         let findings = problems.iter().map(|problem| &problem.finding);
         for finding in findings.filter(|finding| codes.contains(&finding.code) && finding.severity >= Severity::Loss) {
-            warn(format!("{} Only an operator can repair that: run {}.", finding.text, CommandLine::preflight()));
+            let preflight = CommandLine::preflight().with(&repeated_options(run.context));
+            warn(format!("{} To repair that, stop the broker and run: {preflight}", finding.text));
             run.unfixed_problems += 1;
         }
     }

@@ -37,7 +37,7 @@ pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -
         Some(format!("cp -rnT --preserve=timestamps {} {}", shell::quote_path(copy), shell::quote_path(dir)))
     };
     let mut commands = BTreeMap::new();
-    if let Some(dir) = host.candidate.metadata_log().filter(|_| lacks_metadata) {
+    if lacks_metadata && let Some(dir) = host.candidate.metadata_log() {
         commands.extend(command_for(&dir, &|_| true).map(|command| (METADATA_LOG_DIR, command)));
     }
     for entry in missing.filter(|it| is_replicated(&it.partition) != Some(true)) {
