@@ -166,6 +166,17 @@ impl Candidates<'_> {
 
     /// Adds rows to `marks` until the volume gains `target` bytes. A marked move that no volume has room for is unmarked.
     pub(crate) fn select(&self, target: u64, choices: &Choices, marks: &Marks) -> Selection {
+        let selection = self.select_in_order(target, choices, marks);
+        if selection.plan.missing == 0 || choices.is_lossless || !choices.also.contains(&Also::Replicas) {
+            return selection;
+        }
+        // Kafka fetches a dropped replica again, so its oldest records can free more than the whole of it.
+        let keeping_replicas = self.select_in_order(target, &choices.clone().without(Also::Replicas), marks);
+        if keeping_replicas.gain > selection.gain { keeping_replicas } else { selection }
+    }
+
+    /// Uses up each kind of row before the next, the least loss first.
+    fn select_in_order(&self, target: u64, choices: &Choices, marks: &Marks) -> Selection {
         let mut selector = Selector::new(*self, target);
         for at in &marks.stale {
             selector.take_stale(*at);
@@ -608,6 +619,16 @@ mod tests {
         assert_eq!(volume.select(15, &Choices::default()), "a-0:2");
         let by_hand = Choices { rows: vec!["file:/dump".parse().unwrap()], ..Choices::all(false) };
         assert_eq!(volume.select(41, &by_hand), "file:/dump");
+    }
+
+    #[test]
+    fn a_replica_is_not_dropped_if_only_its_records_are_enough() {
+        let replica =
+            RemedyAction::Replica { partition: partition("a"), log_dir: "/d1".into(), leader: 2, refetch: 19 };
+        let mut volume = Volume { logs: vec![log("a", 0, 1)], ..Volume::default() };
+        volume.others.ways = vec![Remedy::new(replica, 30)];
+        assert_eq!(volume.select(11, &Choices::all(false)), "replica:a-0");
+        assert_eq!(volume.select(12, &Choices::all(false)), "a-0:2");
     }
 
     #[test]
