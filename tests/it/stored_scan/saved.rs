@@ -163,6 +163,7 @@ fn a_truncation_in_the_server_log_costs_a_scan_of_its_segment() {
         host.tree.write("logs/server.log", format!("[2026-11-30 08:00:00,000] INFO {line} (kafka.log.UnifiedLog)\n"));
         let recover = "recover --config server.properties";
         if is_inside {
+            assert_eq!(host.skipped_by(recover), Some(saved), "a truncation before the scan");
             host.refetch_with_damage();
             assert!(host.finds_damage(recover));
         } else {

@@ -173,12 +173,13 @@ impl<'a> OpenSegment<'a> {
         if snapshots.clone().any(|snapshot| !evidence.snapshots.contains(snapshot)) {
             return true;
         }
-        if place.logged_truncations.iter().any(|offset| scanned.contains(offset)) {
+        let was_written = self.opened.version.mtime_ns != prefix.version.mtime_ns;
+        // The log does not tell whether a truncation came before the scan.
+        if was_written && place.logged_truncations.iter().any(|offset| scanned.contains(offset)) {
             return true;
         }
         // While the page cache lives, it has the right bytes even if they were written again.
         let has_lost_cache = evidence.mount != place.mount;
-        let was_written = self.opened.version.mtime_ns != prefix.version.mtime_ns;
         let is_uncommitted = |offset: Offset| offset >= evidence.high_watermark;
         let can_truncate_unseen =
             is_uncommitted(place.base_offset) || snapshots.any(|(offset, _)| is_uncommitted(*offset));
