@@ -154,13 +154,15 @@ impl<'a> Volume<'a> {
         &self.pressure.projection
     }
 
-    /// Checks whether a limit of the last day makes it last, as far as the history of its writes shows.
+    /// Checks whether a limit makes it last, as far as the history of its writes shows. That is a limit of the last day,
+    /// or that of a flood, which another host may have set.
     ///
     /// That limit has left it nearly full, so the first minutes of any other writes would ask for more.
-    fn is_held_by_new_limit(&self) -> bool {
+    fn is_held_by_limit(&self) -> bool {
+        let has_limit = self.pressure.limit_age.is_some() || self.projection().limited_flood().is_some();
         let lasts = self.pressure.full_in().is_none_or(|seconds| seconds >= RESCUE_SECONDS);
         // A quota hides what the producers need.
-        self.pressure.limit_age.is_some() && self.pressure.quota_age.is_none() && lasts
+        has_limit && self.pressure.quota_age.is_none() && lasts
     }
 
     /// Checks whether its rates are unknown until its replicas are in sync, and it has the time for that.
@@ -233,7 +235,7 @@ impl<'a> Planner<'a> {
             let may_lose = justifies_loss(&volume) || has_danger && volume.fills_at(peak(&volume));
             if is_rescue {
                 if may_lose && peak(&volume) > self.enough(volume) {
-                    self.make_fit(volume, !volume.is_held_by_new_limit());
+                    self.make_fit(volume, !volume.is_held_by_limit());
                 }
                 self.await_rescue(volume);
             } else if percent(&volume) >= NEARLY_FULL && volume.budget.limit_due_in().is_none() {

@@ -53,7 +53,15 @@ pub(super) fn start(state: &mut State, outline: Arc<Outline>, effects: &mut Effe
 impl ActiveRun {
     pub(super) fn new(outline: Arc<Outline>, is_for_limits: bool) -> Self {
         let run = Run::new(Consent::new(outline));
-        Self { run, is_for_limits, phase: Phase::Checking, since: None, asked_at: None, awaited: None }
+        Self {
+            run,
+            is_for_limits,
+            phase: Phase::Checking,
+            since: None,
+            asked_at: None,
+            awaited: None,
+            has_retried_limit: false,
+        }
     }
 
     /// Checks whether the broker was started by the run, or may have been by the operator at its request.
@@ -289,6 +297,7 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
                 }
             }
         }
+        RouteEvent::Ended(RunEnd::Failed(cause)) => on_step_failed(state, cause, effects),
         RouteEvent::Ended(how) => end(state, how, effects),
     }
 }
@@ -339,7 +348,7 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, e
         return;
     }
     if let Some(cause) = failure {
-        return end(state, RunEnd::Failed(cause.to_owned()), effects);
+        return on_step_failed(state, cause.to_owned(), effects);
     }
     let step = finish_step(state);
     if state.route_run().is_none() {
@@ -351,6 +360,18 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, e
     if job.is_none() {
         effects.push(Effect::Route(RouteTask::CheckAgain));
     }
+}
+
+/// Ends the run. A limit is planned once more, because the run of another host may have set it at the same moment.
+fn on_step_failed(state: &mut State, cause: String, effects: &mut Effects) {
+    let Some(active) = &mut state.view.route.run else { return };
+    let is_limit = active.phase.step().is_some_and(|step| step.task == Task::Limit);
+    if !is_limit || active.has_retried_limit {
+        return end(state, RunEnd::Failed(cause), effects);
+    }
+    active.has_retried_limit = true;
+    (active.phase, active.since, active.asked_at) = (Phase::Checking, Some(state.now), Some(state.now));
+    effects.push(Effect::Route(RouteTask::CheckAgain));
 }
 
 /// Moves `step` from the outline to the steps that were taken.

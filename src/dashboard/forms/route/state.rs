@@ -65,6 +65,8 @@ pub(crate) struct ActiveRun {
     pub(crate) asked_at: Option<Timestamp>,
     /// The step that it has waited for, and that is done once the check names another.
     pub(crate) awaited: Option<OutlineStep>,
+    /// Whether a limit has failed, and was planned again.
+    pub(crate) has_retried_limit: bool,
 }
 
 #[derive(Debug, Clone)]
