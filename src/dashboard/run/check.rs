@@ -63,7 +63,7 @@ pub(super) struct AutoCheck {
     renew_at: Option<Instant>,
     /// The request that is planned when the check has ended.
     pub(super) waiting: Option<PlanRequest>,
-    /// The log dirs that were tight, full or offline when the advice was last compared with them, and whether each was full.
+    /// The log dirs that were at risk, full or offline when the advice was last compared with them, and whether each was full.
     short_of_space: Vec<(PathBuf, bool)>,
     /// Whether the advice for those log dirs rests on an earlier inspection.
     is_space_outdated: bool,
@@ -338,8 +338,8 @@ impl Dashboard {
     pub(super) fn watch_space(&mut self) {
         let world = &self.state.world;
         let rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
-        let is_tight = |row| !self.is_broker_down() && pressure(&self.state, row).is_some_and(|it| it.is_tight());
-        let short = rows.filter(|&row| row.is_exhausted() || row.state == DirState::Offline || is_tight(row));
+        let needs_step = |row| !self.is_broker_down() && pressure(&self.state, row).is_some_and(|it| is_at_risk(&it));
+        let short = rows.filter(|&row| row.is_exhausted() || row.state == DirState::Offline || needs_step(row));
         let short: Vec<_> = short.map(|row| (row.facts.dir.clone(), row.is_exhausted())).collect();
         let is_free = world.running().is_none() && !self.is_inspecting() && self.replay.is_none();
         if short == self.check.short_of_space && !self.check.is_space_outdated || !is_free {
