@@ -162,11 +162,16 @@ fn relieve_served_volumes(space: Space<'_>, steps: &mut Vec<Step>) -> Stage<Opti
     let next = advice.into_iter().next();
     if let Some(Step::Manual(step)) = rescue.first()
         && step.has_code(SpaceStep::STOP_PRODUCERS)
-        && matches!(next, Some(Step::Relieve(_)))
-        && !has_flood
     {
-        // The route has no plan for ordinary growth, and the sooner the lasting one is applied, the shorter the stop.
-        rescue.clear();
+        match &next {
+            // The route has no plan for ordinary growth, and the sooner the lasting one is applied, the shorter the stop.
+            Some(Step::Relieve(_)) if !has_flood => rescue.clear(),
+            // Nothing else makes the room that the producers wait for.
+            Some(Step::Manual(step)) if matches!(step.on_volume(), Some(SpaceStep::EnlargeVolume { .. })) => {
+                rescue.push(step.clone().into());
+            }
+            _ => {}
+        }
     }
     steps.append(&mut rescue);
     ControlFlow::Continue(next)

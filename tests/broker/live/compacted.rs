@@ -169,7 +169,9 @@ fn tombstones(host: &mut SmallBroker) {
     assert_eq!(host.ways("table"), [] as [Value; 0]);
 
     host.leave_free(15 * MIB);
-    let ways = host.ways("table");
+    assert!(host.ways("table").iter().any(|way| way["what"] == "compaction_lag"), "{}", host.list());
+    // While the writes above count as a lasting rate, there is a row for that too.
+    let ways = eventually(|| host.ways("table"), |ways| ways.iter().all(|way| way["what"] != "keep_compacted"));
     let [way] = &ways[..] else { panic!("{ways:?}") };
     assert_eq!([&way["what"], &way["class"]], ["compaction_lag", "B"], "{way}");
     assert_eq!(way["best"], true);
@@ -251,10 +253,19 @@ fn new_keys(host: &mut SmallBroker) {
 
     host.admin.run(&format!("create orders 1 {COMPACTED}"));
     let mut first_keys = (0..11_000).step_by(250);
-    let status = loop {
-        let first = first_keys.next().unwrap_or_else(|| panic!("no alarm before the cleaner's copy fills the volume"));
+    // A check takes seconds, and a longer pause would end the rate. So each check follows a write.
+    let mut write = |host: &mut SmallBroker| {
+        let first = first_keys.next().expect("no alarm before the cleaner's copy fills the volume");
         host.admin.run(&format!("produce-keys orders {} {first} 250 250 1000", now_ms()));
+    };
+    let status = loop {
+        write(host);
         let status = host.status();
+        eprintln!("{} {}", status["health_text"], status["next_text"]);
+        // Without the delay of its old files, the cleaner needs less room, and the volume lasts longer.
+        if status["next_code"] == "keep_compacted" {
+            host.apply(&status["next_command"]);
+        }
         // In its first ten seconds, the route takes any rate for a burst.
         if status["health"] == "disk_filling" && status["route"].to_string().contains("Enlarge the volume") {
             break status;
@@ -262,8 +273,11 @@ fn new_keys(host: &mut SmallBroker) {
     };
     eprintln!("{}: {} bytes raised the alarm: {status}", host.kafka.version, host.bytes("orders", ".log"));
     assert!(status["health_text"].as_str().unwrap().contains("orders"), "{status}");
+    write(host);
     assert_eq!(host.outlook(), "full");
+    write(host);
     assert_eq!(host.ways("orders"), [] as [Value; 0]);
+    write(host);
     assert!(host.list().contains("cleanup.policy=compact,delete"), "{}", host.list());
 }
 
