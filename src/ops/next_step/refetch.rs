@@ -27,8 +27,6 @@ impl Advisor<'_> {
     }
 
     /// Salvages the partitions with emptied segments, unless another broker may still have their records.
-    ///
-    /// If the salvage is refused, an acceptance settles the loss.
     pub(super) fn salvage_emptied(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let partitions = partitions_of(found.report.emptied_segments());
         let emptied: BTreeSet<String> = partitions.iter().map(ToString::to_string).collect();
@@ -40,7 +38,7 @@ impl Advisor<'_> {
         let action = format!("give up the records of the emptied segments of {}", names_of(&partitions));
         let mut step = self.step(self.recovery_of(partitions, OnLoss::Salvage, found));
         step.context.bootstrap = step.context.bootstrap.take().or_else(|| self.donors());
-        self.try_step(step, &action, Some(FindingCode::SegmentEmptied.name())).ok().map(Candidate::from)
+        Some(Candidate::untried(step, action, FindingCode::SegmentEmptied))
     }
 
     /// Returns a recovery with one `decision` for all `partitions`.

@@ -3,6 +3,7 @@
 use std::fs;
 
 use serde_json::{Value, json};
+use test_support::namespace::inside;
 use test_support::sweep;
 
 use super::broker::{Broker, HIGH_WATERMARKS, LOG_DIRS, RECOVERY_POINTS, delete_segment, losses, resize};
@@ -184,6 +185,19 @@ fn an_unattended_recovery_leaves_no_emptied_segment() {
     let broker = after(&SEGMENT);
     broker.run("recover --before-start --hand-over clean --apply --yes-to-all").exits(3);
     assert!(fs::metadata(broker.file(CONSUMED, 36, "log")).unwrap().len() > 0);
+}
+
+#[test]
+fn a_full_volume_does_not_replace_the_salvage_of_an_emptied_segment_with_an_acceptance() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    (SEGMENT.cause)(&broker);
+    broker.fill_volume(0);
+    assert_eq!(broker.verdict()["next_code"], "no_space");
+    broker.fill_volume(50 << 20);
+    assert_eq!(broker.step(&broker.verdict()).as_deref(), Some(SALVAGE));
 }
 
 #[test]
