@@ -33,6 +33,11 @@ impl PartitionImage {
         let first = lists.into_iter().find(|list| !list.is_empty());
         first.map_or(&[], |list| list)
     }
+
+    /// Checks whether the ISR has a member other than `broker`.
+    pub(crate) fn has_other_in_sync(&self, broker: i32) -> bool {
+        self.isr.iter().any(|id| *id != broker)
+    }
 }
 
 /// The partitions of a topic by number.

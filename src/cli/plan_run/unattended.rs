@@ -7,14 +7,12 @@ use crate::cli::output::warn;
 use crate::cli::planning::ScanProgress;
 use crate::engine::PlanStore;
 use crate::host::Host;
-use crate::log::{FindingCode, Severity};
+use crate::ops::next_step::unattended::{losses_for_the_operator, lost_ranges};
 use crate::ops::next_step::{Advisor, Step};
 use crate::ops::offline::prepare::{Planner, Prepared};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
-use crate::ops::preflight::rules::startup_problems;
 use crate::ops::{Exit, OpError};
-use crate::plan::loss::Cause;
 use crate::terms::CommandLine;
 
 /// Runs the whole command. `base` is the recovery that `run` requests. Without `--apply`, only the first plan is shown.
@@ -75,17 +73,11 @@ fn take(outer: &mut PlanRun<'_>, host: &Host, step: &Step) -> Result<Exit, OpErr
 
 /// Prints a plan and applies it. A loss gives exit code 3, so that the service manager reports it.
 fn finish(run: &mut PlanRun<'_>, host: &Host, planned: &Prepared) -> Result<Exit, OpError> {
-    // A gap stays for as long as its segment, and must not fail every start.
-    let lost_ends = planned.loss.of_cause(Cause::AlreadyLost).filter(|entry| entry.last_offset.is_none());
-    let lost = planned.loss.of_cause(Cause::Plan).chain(lost_ends);
-    run.unfixed_problems += lost.filter(|entry| entry.is_data_loss() && !entry.accepted).count();
+    run.unfixed_problems += lost_ranges(&planned.loss);
     if matches!(run.request, Request::Recover(_)) {
-        let problems = startup_problems(host, &host.startup());
-        let codes = [FindingCode::MetadataLog, FindingCode::MetadataDamaged, FindingCode::SegmentEmptied];
-        let findings = problems.iter().map(|problem| &problem.finding);
-        for finding in findings.filter(|finding| codes.contains(&finding.code) && finding.severity >= Severity::Loss) {
+        for problem in losses_for_the_operator(host) {
             let preflight = CommandLine::preflight().with(&repeated_options(run.context));
-            warn(format!("{} To repair that, stop the broker and run: {preflight}", finding.text));
+            warn(format!("{} To repair that, stop the broker and run: {preflight}", problem.finding.text));
             run.unfixed_problems += 1;
         }
     }

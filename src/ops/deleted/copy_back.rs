@@ -17,12 +17,9 @@ use crate::terms::{Offset, shell};
 /// `problems` are those of the rules, which show whether the only voter lacks a part of its metadata log.
 pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -> Option<(Problem, BTreeSet<String>)> {
     let mut missing = loss.entries.iter().filter(|it| it.state == RecordState::Missing && !it.accepted).peekable();
-    let lacks_metadata = host.startup().config.metadata == MetadataStore::HereAlone
-        && problems.iter().any(|problem| {
-            let is_of_metadata =
-                matches!(problem.finding.code, FindingCode::MetadataLog | FindingCode::MetadataDamaged);
-            is_of_metadata && problem.finding.severity >= Severity::Loss
-        });
+    let startup = host.startup();
+    let lacks_metadata =
+        startup.config.metadata == MetadataStore::HereAlone && problems.iter().any(Problem::is_metadata_loss);
     if !host.presence.is_down() || missing.peek().is_none() && !lacks_metadata {
         return None;
     }
@@ -30,14 +27,15 @@ pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -
     let saves: Vec<_> = state_dir.flat_map(|it| Save::list(&it.value)).collect();
     let is_replicated = |name: &str| {
         let state = host.topics().image.as_ref()?.partition(DirName::parse(name).partition()?)?;
-        Some(state.isr.iter().any(|id| Some(*id) != host.node_id()))
+        Some(state.has_other_in_sync(host.node_id()?))
     };
     let command_for = |dir: &Path, is_missed: &dyn Fn(Offset) -> bool| {
         let (_, copy) = saves.iter().filter_map(|save| save.copy_for(dir, is_missed)).max()?;
         Some(format!("cp -rnT --preserve=timestamps {} {}", shell::quote_path(copy), shell::quote_path(dir)))
     };
     let mut commands = BTreeMap::new();
-    if lacks_metadata && let Some(dir) = host.candidate.metadata_log() {
+    if lacks_metadata && let Some(home) = &startup.config.metadata_dir {
+        let dir = home.join(METADATA_LOG_DIR);
         commands.extend(command_for(&dir, &|_| true).map(|command| (METADATA_LOG_DIR, command)));
     }
     for entry in missing.filter(|it| is_replicated(&it.partition) != Some(true)) {

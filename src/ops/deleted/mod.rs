@@ -72,7 +72,7 @@ fn removed_segments(context: &Context, host: &Host, image: Option<&MetadataImage
     let partitions: BTreeSet<_> = segments.iter().filter_map(|it| it.dir_name().partition().cloned()).collect();
     let has_peer = |partition: &TopicPartition| {
         let known = image.and_then(|image| image.partition(partition));
-        known.zip(host.node_id()).is_some_and(|(known, node)| known.isr.iter().any(|id| *id != node))
+        known.zip(host.node_id()).is_some_and(|(known, node)| known.has_other_in_sync(node))
     };
     // No producer writes the metadata log, and a controller never stops writing it.
     let is_metadata = |partition: &TopicPartition| partition.to_string() == METADATA_LOG_DIR;

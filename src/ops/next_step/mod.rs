@@ -16,7 +16,7 @@ mod refusal;
 mod repairs;
 mod salvage;
 mod served;
-mod unattended;
+pub(crate) mod unattended;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

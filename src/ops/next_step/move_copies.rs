@@ -72,8 +72,7 @@ fn copies_of<'a>(facts: &StartupFacts, partitions: &'a BTreeSet<TopicPartition>)
 
 /// Returns the step that makes `copy` the current replica, unless Kafka can fetch the partition.
 fn put_back(facts: &StartupFacts, partition: &TopicPartition, copy: &Path) -> Option<Proposal> {
-    let isr = &facts.image.as_ref()?.partition(partition)?.isr;
-    if isr.iter().any(|id| Some(*id) != facts.config.node_id) {
+    if facts.image.as_ref()?.partition(partition)?.has_other_in_sync(facts.config.node_id?) {
         return None;
     }
     // In the log dir with the highest checkpointed high watermark, the next check can count the records that it lacks.

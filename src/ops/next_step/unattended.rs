@@ -11,6 +11,7 @@ use super::recovery::needs_decided_salvage;
 use super::repairs::{Candidate, partitions_of, wrong_index};
 use super::{Advisor, Step};
 use crate::engine::{IndexCheck, StoredPlan};
+use crate::host::Host;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::OpError;
 use crate::ops::offline::account::{Books, Effort};
@@ -20,8 +21,8 @@ use crate::ops::offline::prepare::Prepared;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::preflight::rules::startup_problems;
 use crate::ops::preflight::split::half_splits;
-use crate::plan::loss::{Cause, LossEntry, RecordState};
-use crate::plan::preflight::{ProblemKind, StartupEffect};
+use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
+use crate::plan::preflight::{Problem, ProblemKind, StartupEffect};
 use crate::plan::salvage::choices::SalvageChoices;
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, Verdict, WayBack};
 use crate::present::loss::decision;
@@ -180,6 +181,25 @@ impl Advisor<'_> {
         let holders = self.host.holders()(partition);
         holders.is_sole_replica() || holders.evidence.is_some_and(|it| it.others().next().is_none())
     }
+}
+
+/// Counts the ranges of records that a plan gives up, and the lost ends that nobody has accepted.
+///
+/// A gap is left out. It stays for as long as its segment, and must not fail every start.
+pub(crate) fn lost_ranges(loss: &LossAccount) -> usize {
+    let lost_ends = loss.of_cause(Cause::AlreadyLost).filter(|entry| entry.last_offset.is_none());
+    let lost = loss.of_cause(Cause::Plan).chain(lost_ends);
+    lost.filter(|entry| entry.is_data_loss() && !entry.accepted).count()
+}
+
+/// Returns the losses that no unattended step has repaired, and that a recovery leaves as they are.
+pub(crate) fn losses_for_the_operator(host: &Host) -> Vec<Problem> {
+    let mut problems = startup_problems(host, &host.startup());
+    problems.retain(|problem| {
+        let is_emptied = problem.finding.code == FindingCode::SegmentEmptied;
+        problem.is_metadata_loss() || is_emptied && problem.finding.severity >= Severity::Loss
+    });
+    problems
 }
 
 /// Returns the sets of decisions to try, best first. The host's policy may forbid a loss, and a salvage needs space.

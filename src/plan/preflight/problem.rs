@@ -86,6 +86,12 @@ impl Problem {
         }
     }
 
+    /// Checks whether the metadata log has lost records, and no other voter is known to make up for that.
+    pub(crate) fn is_metadata_loss(&self) -> bool {
+        let is_of_metadata = matches!(self.finding.code, FindingCode::MetadataLog | FindingCode::MetadataDamaged);
+        is_of_metadata && self.finding.severity >= Severity::Loss
+    }
+
     /// Sets the error that the text starts with.
     pub(super) fn caused_by(self, error: Option<&FileError>) -> Self {
         Self { finding: self.finding.caused_by(error), ..self }

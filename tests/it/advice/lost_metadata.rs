@@ -1,12 +1,15 @@
-//! A full volume on which Kafka has emptied its metadata log.
+//! The only voter has lost its metadata log, mostly because Kafka has emptied it on a full volume.
 
 use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::process::Command;
 
 use serde_json::Value;
 use test_support::fixture::edit;
+use test_support::lock::hold_lock;
 use test_support::namespace::inside;
 
-use super::broker::{Broker, METADATA, losses, next_command, resize};
+use super::broker::{Broker, LOG_DIRS, METADATA, losses, next_command, resize};
 
 fn empty_the_log(broker: &Broker) {
     resize(&broker.file(METADATA, 0, "log"), 0);
@@ -45,6 +48,23 @@ fn follow_all(broker: &Broker) -> Vec<Value> {
         }
         broker.follow(&summary);
     }
+}
+
+#[test]
+fn a_removed_log_that_was_saved_is_copied_back_and_not_rebuilt() {
+    let broker = Broker::sole();
+    let (dir, segment) = (broker.partition(METADATA), broker.file(METADATA, 0, "log"));
+    let records = fs::read(&segment).unwrap();
+    let held = (LOG_DIRS.map(|name| hold_lock(&broker.path(name))), File::open(&segment).unwrap());
+    fs::remove_dir_all(&dir).unwrap();
+    broker.run("quarantine save").exits(0);
+    drop(held);
+
+    let verdict = broker.verdict();
+    let (_, command) = verdict["next_text"].as_str().unwrap().split_once("check again: ").expect("a copy back");
+    assert!(Command::new("sh").args(["-c", command]).current_dir(broker.home()).status().unwrap().success());
+    assert_eq!(fs::read(&segment).unwrap(), records);
+    assert!(!broker.run("preflight --json").codes().contains(&"metadata_log".to_owned()));
 }
 
 #[test]
