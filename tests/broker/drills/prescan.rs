@@ -96,7 +96,7 @@ fn cut_power_under_load(scene: &mut Scene, topics: &str) {
     compare_with_full_scan(scene);
 }
 
-fn start_service(scene: &mut Scene) {
+pub(super) fn start_service(scene: &mut Scene) {
     let mut command = Command::new(binary());
     command.args(options(&mut scene.cluster, scene.victim)).stdin(Stdio::null());
     command.args(["prescan", "--json", "--interval", "2s"]);
@@ -109,7 +109,7 @@ fn signal_service(scene: &Scene, signal: Signal) {
 }
 
 /// Waits for the end of a pass that begins after this call.
-fn await_pass(scene: &mut Scene) {
+pub(super) fn await_pass(scene: &mut Scene) {
     let service = scene.prescan.as_mut().unwrap();
     let passes = |service: &Process| service.output().matches(r#""kind":"pass""#).count();
     let before = passes(service);

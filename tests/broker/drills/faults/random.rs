@@ -11,6 +11,7 @@ use super::files::filled_segments;
 use super::{Damage, Scene};
 use crate::drills::copies::krescue_on;
 use crate::drills::moments::truth::Cause;
+use crate::drills::prescan::{await_pass, start_service};
 
 /// How many kinds of fault one run has.
 const KINDS: usize = 3;
@@ -76,12 +77,33 @@ impl Scene {
             client.run("write 3 0 fresh");
         }
         client.run("stop");
+        if self.random.one_in(3) {
+            self.save_a_scan();
+        }
         self.cluster.node(1).stop(signal);
         self.damaged.insert((1, "orders-0".to_owned()));
         for fault in faults {
             self.make(fault);
         }
+        if self.random.one_in(3) {
+            self.rotate_server_log();
+        }
         self.has_recovery_unit = self.random.one_in(4);
+    }
+
+    /// The faults that follow make the scan outdated.
+    fn save_a_scan(&mut self) {
+        start_service(self);
+        await_pass(self);
+        self.prescan.take().unwrap().stop(Signal::SIGTERM);
+        self.faults.push("node 1: a scan is saved".to_owned());
+    }
+
+    fn rotate_server_log(&mut self) {
+        let log = self.cluster.node(1).folder.join("logs/server.log");
+        fs::rename(&log, log.with_extension("log.2026-01-01-00")).unwrap();
+        fs::File::create(log).unwrap();
+        self.faults.push("node 1: the server log is rotated".to_owned());
     }
 
     fn make(&mut self, fault: Fault) {
