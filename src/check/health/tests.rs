@@ -16,7 +16,7 @@ use super::{
 use crate::check::judge_process;
 use crate::check::label::Label;
 use crate::check::step::StepKind;
-use crate::log::FindingCode;
+use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::{BrokerVolume, InSyncIn};
 use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, LineTime};
 use crate::observe::{Attempt, BootReport, History};
@@ -61,6 +61,7 @@ fn refused_writes_have_their_own_label_and_the_released_name() {
         let health = judge_process(&facts, None);
         assert_eq!((health.label, health.writes.name()), (Label::WritesFail, "refused"));
         assert_eq!(health.label.name(), "degraded");
+        assert!(health.needs_attention);
         let headline = crate::present::health::health_headline(&health);
         assert_eq!(headline.split('.').next(), Some("DEGRADED: WRITES FAIL"));
     }
@@ -363,4 +364,11 @@ fn a_dedicated_controller_is_healthy_only_with_its_leaders_answer_and_its_own_fi
         let node_kind = NodeKind::Controller(sample.cloned().map(Arc::new));
         assert_eq!(judge_process(&HealthFacts { node_kind, sources, ..HealthFacts::default() }, None).label, label);
     }
+}
+
+#[test]
+fn an_emptied_segment_is_not_healthy_until_its_loss_is_settled() {
+    let emptied = Problem::new(FindingCode::SegmentEmptied, StartupEffect::Nothing, "").partition("orders-0");
+    let label = |severity| judge_process(&answered(&in_sync()), Some(&[emptied.clone().severity(severity)])).label;
+    assert_eq!([Severity::Loss, Severity::Routine].map(label), [Label::Degraded, Label::Healthy]);
 }

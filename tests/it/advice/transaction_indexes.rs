@@ -154,6 +154,21 @@ fn a_partition_that_no_longer_shows_its_transactions_is_counted() {
     assert_restored(missing);
 }
 
+#[test]
+fn indexes_that_are_lost_together_with_all_snapshots_are_rebuilt() {
+    let broker = Broker::sole();
+    let missing = without_indexes(&broker, SMALL);
+    for file in fs::read_dir(broker.partition(SPARSE)).unwrap() {
+        let path = file.unwrap().path();
+        if path.extension().is_some_and(|ending| ending == "txnindex" || ending == "snapshot") {
+            fs::remove_file(path).unwrap();
+        }
+    }
+    assert_ne!(broker.verdict()["verdict"], "safe_to_start");
+    follow_to_the_start(&broker, "without snapshots");
+    assert_restored(missing);
+}
+
 #[cfg(feature = "tui")]
 #[test]
 #[ignore = "slow"]
