@@ -62,8 +62,9 @@ fn jmx_exporter_and_jolokia_report_loaded_partitions() {
     let mut told = Vec::new();
     for (at, url) in urls.iter().enumerate() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
+        // If the watch found the process, it would follow that after the end of the log.
         command
-            .args(["watch", "--log", "-", "--json", "--metrics", url])
+            .args(["--log-dirs", "none", "watch", "--log", "-", "--json", "--metrics", url])
             .env_remove("XDG_STATE_HOME")
             .stdin(Stdio::piped());
         let mut watch = Process::spawn(&mut command, &folder.join(format!("watch-{at}")));
