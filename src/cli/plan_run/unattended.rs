@@ -7,7 +7,7 @@ use crate::cli::output::warn;
 use crate::cli::planning::ScanProgress;
 use crate::engine::PlanStore;
 use crate::host::Host;
-use crate::ops::next_step::unattended::{losses_for_the_operator, lost_ranges};
+use crate::ops::next_step::unattended::{count_lost_ranges, losses_for_the_operator};
 use crate::ops::next_step::{Advisor, Step};
 use crate::ops::offline::prepare::{Planner, Prepared};
 use crate::ops::offline::repeated_options;
@@ -73,7 +73,7 @@ fn take(outer: &mut PlanRun<'_>, host: &Host, step: &Step) -> Result<Exit, OpErr
 
 /// Prints a plan and applies it. A loss gives exit code 3, so that the service manager reports it.
 fn finish(run: &mut PlanRun<'_>, host: &Host, planned: &Prepared) -> Result<Exit, OpError> {
-    run.unfixed_problems += lost_ranges(&planned.loss);
+    run.unfixed_problems += count_lost_ranges(&planned.loss);
     if matches!(run.request, Request::Recover(_)) {
         for problem in losses_for_the_operator(host) {
             let preflight = CommandLine::preflight().with(&repeated_options(run.context));

@@ -122,9 +122,10 @@ fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> 
         prose.clickable(Target::Key(KeyCode::Char(verdict.key.unwrap_or(VERDICT_KEY))));
         prose
     };
-    // The plan that the key opens says what the step deletes.
-    let action = beginnings(text, ", ").last().filter(|_| verdict.key == Some('R') && text.starts_with("press R to "));
-    let parts = beginnings(text, ". ").chain(beginnings(text, ": ").last()).chain(action);
+    // The plan that R opens repeats what a limit deletes.
+    let without_effect = beginnings(text, ", which ").chain(beginnings(text, ", beyond which "));
+    let without_effect = without_effect.filter(|_| verdict.key == Some('R'));
+    let parts = beginnings(text, ". ").chain(beginnings(text, ": ").last()).chain(without_effect);
     let shortened = parts.map(|it| step(&format!("{it}. Press {VERDICT_KEY} for the rest.")));
     // The plan that the key opens repeats a remark in brackets.
     let without_remark = beginnings(text, " (").take(1).filter(|_| verdict.key == Some('R') && text.ends_with(")."));

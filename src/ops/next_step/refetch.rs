@@ -27,18 +27,18 @@ impl Advisor<'_> {
     }
 
     /// Salvages the partitions with emptied segments, unless another broker may still have their records.
-    pub(super) fn salvage_emptied(&mut self, found: Situation<'_>) -> Option<Candidate> {
+    pub(super) fn salvage_emptied(&mut self, found: Situation<'_>) -> Candidate {
         let partitions = partitions_of(found.report.emptied_segments());
         let emptied: BTreeSet<String> = partitions.iter().map(ToString::to_string).collect();
         let lost = found.report.loss.of_cause(Cause::AlreadyLost);
         let open = lost.filter(|entry| !entry.accepted && emptied.contains(&entry.partition));
         if let Some(wait) = self.wait_for_others(open, CommandLine::accept_loss().build()) {
-            return Some(wait.into());
+            return wait.into();
         }
         let action = format!("give up the records of the emptied segments of {}", names_of(&partitions));
         let mut step = self.step(self.recovery_of(partitions, OnLoss::Salvage, found));
         step.context.bootstrap = step.context.bootstrap.take().or_else(|| self.donors());
-        Some(Candidate::untried(step, action, FindingCode::SegmentEmptied))
+        Candidate::untried(step, action, FindingCode::SegmentEmptied)
     }
 
     /// Returns a recovery with one `decision` for all `partitions`.

@@ -127,7 +127,7 @@ impl Advisor<'_> {
             Repair::RestoreFromMove => self.restore_from_move(found).map(Candidate::from),
             Repair::RebuildIndexes => self.indexes(report),
             Repair::Refetch => self.refetch(found),
-            Repair::SalvageEmptied => self.salvage_emptied(found),
+            Repair::SalvageEmptied => Some(self.salvage_emptied(found)),
             Repair::TruncateGap => self.gap_at_end(report),
             Repair::Recover => self.recovery(report),
             Repair::AcceptLoss => self.acceptance(report),

@@ -183,13 +183,13 @@ impl Advisor<'_> {
     }
 }
 
-/// Counts the ranges of records that a plan gives up, and the lost ends that nobody has accepted.
+/// Counts the ranges of records that a plan gives up, and the lost ends that the operator has not accepted.
 ///
 /// A gap is left out. It stays for as long as its segment, and must not fail every start.
-pub(crate) fn lost_ranges(loss: &LossAccount) -> usize {
+pub(crate) fn count_lost_ranges(loss: &LossAccount) -> usize {
     let lost_ends = loss.of_cause(Cause::AlreadyLost).filter(|entry| entry.last_offset.is_none());
-    let lost = loss.of_cause(Cause::Plan).chain(lost_ends);
-    lost.filter(|entry| entry.is_data_loss() && !entry.accepted).count()
+    let ranges = loss.of_cause(Cause::Plan).chain(lost_ends);
+    ranges.filter(|entry| entry.is_data_loss() && !entry.accepted).count()
 }
 
 /// Returns the losses that no unattended step has repaired, and that a recovery leaves as they are.

@@ -88,7 +88,7 @@ impl ServedVolume<'_> {
         hastening.extend(rows(&|it| self.compaction_lag(it, least)));
         let (mut with_room, without_room): (Vec<_>, Vec<_>) =
             hastening.into_iter().partition(|row| self.has_room_for(row));
-        // The settings that last take the place of those for a single run, if they cause a run now.
+        // A row of lasting settings replaces the rows for a single run of the cleaner, if it frees space now.
         let bounded: Vec<Remedy> =
             with_room.iter().filter(|row| row.bounds_growth() && row.freed > 0).cloned().collect();
         with_room.retain(|row| row.bounds_growth() || bounded.iter().all(|other| other.topic() != row.topic()));

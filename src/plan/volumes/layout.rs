@@ -487,7 +487,7 @@ impl Projection {
         let topics = self.sources.iter().filter(|source| source.cause.topic().is_some());
         let fastest = topics.max_by(|a, b| a.rate.sustained().total_cmp(&b.rate.sustained()))?;
         let kept = fastest.seconds_in(fastest.limits.bytes?)?;
-        // Without a time limit, Kafka's default is the measure.
+        // A topic without a time limit is compared with Kafka's default retention, which is a week.
         let wanted = fastest.limits.ms.map_or(float(WEEK_SECONDS), |ms| float(ms) / 1000.0);
         if kept > wanted * LIMITED_FLOOD_SHARE {
             return None;

@@ -20,6 +20,7 @@ use crate::present::facts::Presence;
 use crate::present::service::ServiceAction;
 use crate::route::consent::{Consent, Excess};
 use crate::route::run::{Decision, Halt, Run, next_step};
+use crate::terms::Timestamp;
 
 /// A running broker is checked again after this many ms, or after this many times what its last check took.
 const RECHECK_MS: i64 = 3_000;
@@ -62,6 +63,11 @@ impl ActiveRun {
             awaited: None,
             has_retried_limit: false,
         }
+    }
+
+    /// Makes the next decision wait for a check that ends after `now`.
+    fn await_check(&mut self, now: Timestamp) {
+        (self.phase, self.since, self.asked_at) = (Phase::Checking, Some(now), Some(now));
     }
 
     /// Checks whether the broker was started by the run, or may have been by the operator at its request.
@@ -321,7 +327,7 @@ fn finish_step(state: &mut State) -> Option<OutlineStep> {
     let active = state.view.route.run.as_mut()?;
     let step = active.phase.step()?.clone();
     active.run.on_taken(&step, state.now);
-    (active.phase, active.since, active.asked_at) = (Phase::Checking, Some(state.now), Some(state.now));
+    active.await_check(state.now);
     Some(step)
 }
 
@@ -362,7 +368,7 @@ pub(crate) fn on_applied(state: &mut State, hash: &str, failure: Option<&str>, e
     }
 }
 
-/// Ends the run. A limit is planned once more, because the run of another host may have set it at the same moment.
+/// Ends the run, unless a limit has failed for the first time. Another host's run may have set it at the same moment.
 fn on_step_failed(state: &mut State, cause: String, effects: &mut Effects) {
     let Some(active) = &mut state.view.route.run else { return };
     let is_limit = active.phase.step().is_some_and(|step| step.task == Task::Limit);
@@ -370,7 +376,7 @@ fn on_step_failed(state: &mut State, cause: String, effects: &mut Effects) {
         return end(state, RunEnd::Failed(cause), effects);
     }
     active.has_retried_limit = true;
-    (active.phase, active.since, active.asked_at) = (Phase::Checking, Some(state.now), Some(state.now));
+    active.await_check(state.now);
     effects.push(Effect::Route(RouteTask::CheckAgain));
 }
 

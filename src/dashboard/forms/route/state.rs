@@ -54,6 +54,7 @@ pub(crate) enum Preview {
 
 /// A confirmed route.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct ActiveRun {
     pub(crate) run: Run,
     /// Whether only the limits that wait for the broker were confirmed. The operator takes the other steps.
