@@ -1,6 +1,6 @@
 //! The banner at each stage of the check.
 
-use test_support::namespace::inside;
+use test_support::namespace::{inside, mount_tmpfs};
 
 use super::event_loop::{EventLoop, folder};
 use crate::check::report::Stage;
@@ -131,6 +131,9 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
         return;
     }
     let folder = folder();
+    // The usage of the machine's disk must not change the step.
+    let other_dir = folder.path().join("data2");
+    mount_tmpfs(&other_dir, "size=1g");
     let full = crate::demo::fill_disk(folder.path(), crate::demo::write_crashed, Ok).unwrap();
     let mut session = EventLoop::over(folder, full.tree);
     // The volume is unmounted before its folder is removed.
@@ -158,6 +161,7 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     assert_eq!(world.plan.as_ref().unwrap().plan.act, PlanKind::CleanUp);
     let top = session.dashboard.state.view.top();
     assert!(matches!(top, Some(crate::dashboard::forms::overlay::Overlay::Plan(_))), "{top:?}");
+    rustix::mount::unmount(&other_dir, rustix::mount::UnmountFlags::DETACH).unwrap();
 }
 
 #[test]
