@@ -118,6 +118,12 @@ impl Health {
             startup_losses,
         }
     }
+
+    /// Checks whether it names a problem that only a check of the files finds.
+    pub(crate) fn has_file_fault(&self) -> bool {
+        let mut causes = std::iter::once(&self.cause).chain(&self.also);
+        causes.any(|cause| matches!(cause, HealthCause::CannotWrite(_) | HealthCause::Damaged(_)))
+    }
 }
 
 fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {

@@ -1,4 +1,4 @@
-//! Schedules the automatic check of a stopped broker, and fits the operator's requests around it.
+//! Schedules the automatic check of a broker, and fits the operator's requests around it.
 //!
 //! The scan of the check stays in memory, so that a plan reads again only the partitions that are damaged or have changed.
 
@@ -11,6 +11,7 @@ use super::workers::advice::Offered;
 use super::workers::check::{CheckWorker, RunningCheck};
 use super::workers::inspect::{Purpose, with_current_time};
 use super::workers::message::{CheckMessage, Reported};
+use crate::check::health::Health;
 use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::Stage;
 use crate::dashboard::event::Event;
@@ -27,7 +28,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::volumes::DirState;
 use crate::present::facts::LogDirFacts;
-use crate::route::is_at_risk;
+use crate::route::{Planned, is_at_risk};
 use crate::terms::Timestamp;
 
 /// The step for a running broker's volume is chosen again after this pause, or after this many times what it took.
@@ -150,14 +151,22 @@ impl Dashboard {
         (self.check.started_at, self.check.renew_at) = (Some(Instant::now()), None);
     }
 
-    /// Checks a running broker again while a volume is tight, because producers and Kafka's deletions change its step.
+    /// Checks the files of a serving broker after each inspection, as `status` does. Checks them again while they need a
+    /// step, because producers, Kafka's deletions and the operator change that step.
     pub(super) fn renew_step(&mut self) {
         let is_resuming = self.state.route().end.is_some() && route::open::is_open(&self.state);
         let is_free = !self.is_inspecting() && (self.state.view.overlays.is_empty() || is_resuming);
         let is_due = self.check.renew_at.take_if(|at| is_free && *at <= Instant::now());
-        if is_due.is_some() {
+        if is_due.is_some() || is_free && self.is_serving_unchecked() {
             self.check_running_broker();
         }
+    }
+
+    fn is_serving_unchecked(&self) -> bool {
+        let world = &self.state.world;
+        let is_serving = world.booting().is_none() && world.logs.diagnosed().is_some();
+        let lacks_report = world.logs.report().is_none() && *world.logs.check_stage() == CheckStage::Preparing;
+        is_serving && lacks_report && !self.check.is_pending()
     }
 
     /// Has a running broker checked, unless that is under way.
@@ -233,8 +242,15 @@ impl Dashboard {
             let is_tight =
                 reported.report.pressure.iter().any(is_at_risk) || reported.report.next_step().on_volume().is_some();
             let has_route = self.host.as_ref().is_some_and(|host| self.has_route_left(host));
-            let started = self.check.started_at.filter(|_| (is_tight || has_route) && stage == Stage::Complete);
-            self.check.renew_at = started.map(|at| Instant::now() + RENEWAL_PAUSE.max(at.elapsed() * PAUSE_PER_CHECK));
+            let has_plan = reported.advice.as_ref().is_some_and(|advice| advice.planned != Planned::Nothing);
+            let has_file_fault = reported.report.health.as_ref().is_some_and(Health::has_file_fault);
+            self.check.renew_at = None;
+            if stage == Stage::Complete
+                && (is_tight || has_route || has_plan || has_file_fault)
+                && let Some(started) = self.check.started_at
+            {
+                self.check.renew_at = Some(Instant::now() + RENEWAL_PAUSE.max(started.elapsed() * PAUSE_PER_CHECK));
+            }
         }
         let scan = reported.plan.filter(|_| stage > Stage::Rules && self.is_check_scanning());
         self.check.advised = reported.offered;

@@ -74,6 +74,21 @@ fn a_stopped_brokers_panes_follow_a_deletion_and_events_lists_each_verdict() {
 }
 
 #[test]
+fn the_verdict_on_a_running_broker_follows_an_emptied_segment() {
+    let tree = Tree::t4();
+    let segment = tree.t0(1000, "log");
+    let records = fs::read(&segment).unwrap();
+    fs::write(&segment, "").unwrap();
+    let _lock = hold_lock_as_broker(&tree.path("d1"));
+    let mut terminal = open(&tree, &["d1"]);
+    terminal.see("DEGRADED  A segment of t-0 has lost its records");
+    fs::write(&segment, records).unwrap();
+    terminal.wait_for("the restored segment", |it| !it.contains("DEGRADED"));
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
+
+#[test]
 fn the_verdict_follows_a_log_dir_that_vanishes_returns_and_goes_offline() {
     let tree = Tree::t4();
     tree.add_log_dir("d2", 2);
