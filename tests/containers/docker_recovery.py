@@ -78,7 +78,7 @@ def full_volume(layout, restart):
         terminal.type(terminal.expect(READY + r"To confirm, type: +(.*?) *│")[1])
         terminal.press("Enter")
         terminal.expect(r"Freed \d")
-        terminal.expect("START WITH CARE|SAFE TO START")
+        terminal.expect("^ +(START WITH CARE|SAFE TO START)")
         terminal.press("B")
         terminal.expect(rf"\$ docker start {broker.container}")
         confirm(terminal)
