@@ -68,6 +68,7 @@ def full_volume(layout, restart):
         terminal.expect(f"docker stop .*{broker.container}")
         confirm(terminal)
         wait_for("the stop", lambda: broker.status() == "exited")
+        topic_bytes = sum(it.stat().st_size for it in broker.log_dir.glob("orders-0/*.log"))
         terminal.expect("DO NOT START")
         terminal.expect(r"Next: press [FR]")
         terminal.press("F")
@@ -85,7 +86,8 @@ def full_volume(layout, restart):
         terminal.expect("HEALTHY|DISK FILLING", timeout=240)
         terminal.press("q")
         assert terminal.exit_code() == 0
-    assert announced * 1000 < (amount + 1) * MIB < 32 * MIB, f"{announced} records were deleted to free {amount} MiB"
+    assert announced * 1000 < (amount + 1) * MIB, f"{announced} records were deleted to free {amount} MiB"
+    assert amount * MIB < topic_bytes * 3 / 4 + MIB, f"a flood must keep a quarter of its {topic_bytes} bytes, but lost {amount} MiB"
     broker.check_serves(lost=range(announced))
     assert broker.inspect()["RestartCount"] == 0
     assert broker.inspect()["HostConfig"]["RestartPolicy"]["Name"] == restart
