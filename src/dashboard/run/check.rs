@@ -108,6 +108,10 @@ impl Dashboard {
         // The problems of the next startup are listed only on request.
         (self.check.listing, self.check.listed_problems) = (if is_for_route { Vec::new() } else { listing }, None);
         self.check.due = ((is_wanted || is_for_route) && !self.is_check_scanning()).then_some(host);
+        // The inspection has cancelled any check that was renewing the report on a running broker.
+        if !is_wanted && self.state.world.logs.report().is_some() {
+            self.check.renew_at = Some(Instant::now());
+        }
         self.start_due_check();
     }
 

@@ -84,6 +84,10 @@ fn the_verdict_on_a_running_broker_follows_an_emptied_segment() {
     terminal.see("DEGRADED  A segment of t-0 has lost its records");
     fs::write(&segment, records).unwrap();
     terminal.wait_for("the restored segment", |it| !it.contains("DEGRADED"));
+    // A new partition starts an inspection, and a check follows it.
+    fs::write(&segment, "").unwrap();
+    tree.add_partition("d1", "t-1", 1);
+    terminal.see("DEGRADED  A segment of t-0 has lost its records");
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }
