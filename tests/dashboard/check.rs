@@ -161,7 +161,7 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     assert_eq!(world.plan.as_ref().unwrap().plan.act, PlanKind::CleanUp);
     let top = session.dashboard.state.view.top();
     assert!(matches!(top, Some(crate::dashboard::forms::overlay::Overlay::Plan(_))), "{top:?}");
-    rustix::mount::unmount(&other_dir, rustix::mount::UnmountFlags::DETACH).unwrap();
+    nix::mount::umount2(&other_dir, nix::mount::MntFlags::MNT_DETACH).unwrap();
 }
 
 #[test]
