@@ -34,6 +34,8 @@ use crate::terms::Timestamp;
 /// The step for a running broker's volume is chosen again after this pause, or after this many times what it took.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(5);
 const PAUSE_PER_CHECK: u32 = 8;
+/// Other advice can stay for days, and each check fetches the metadata of the whole cluster.
+const ADVICE_PAUSE: Duration = Duration::from_mins(1);
 
 /// The state of the automatic check outside of the screen's state.
 #[derive(Default)]
@@ -60,7 +62,7 @@ pub(super) struct AutoCheck {
     pub(super) advised: Option<Box<Offered>>,
     started_at: Option<Instant>,
     cluster: ClusterChange,
-    /// When the step for a running broker's volume is out of date.
+    /// When the report on a running broker is out of date.
     renew_at: Option<Instant>,
     /// The request that is planned when the check has ended.
     pub(super) waiting: Option<PlanRequest>,
@@ -248,12 +250,14 @@ impl Dashboard {
             let has_route = self.host.as_ref().is_some_and(|host| self.has_route_left(host));
             let has_plan = reported.advice.as_ref().is_some_and(|advice| advice.planned != Planned::Nothing);
             let has_file_fault = reported.report.health.as_ref().is_some_and(Health::has_file_fault);
+            let is_urgent = is_tight || has_route || has_file_fault;
             self.check.renew_at = None;
             if stage == Stage::Complete
-                && (is_tight || has_route || has_plan || has_file_fault)
+                && (is_urgent || has_plan)
                 && let Some(started) = self.check.started_at
             {
-                self.check.renew_at = Some(Instant::now() + RENEWAL_PAUSE.max(started.elapsed() * PAUSE_PER_CHECK));
+                let pause = if is_urgent { RENEWAL_PAUSE } else { ADVICE_PAUSE };
+                self.check.renew_at = Some(Instant::now() + pause.max(started.elapsed() * PAUSE_PER_CHECK));
             }
         }
         let scan = reported.plan.filter(|_| stage > Stage::Rules && self.is_check_scanning());

@@ -44,7 +44,7 @@ fn preflight_and_a_plan_fetch_the_metadata_once_whichever_peers_are_frozen() {
 #[cfg(feature = "tui")]
 mod dashboard {
     use super::*;
-    use test_support::lock::hold_lock;
+    use test_support::lock::{hold_lock, hold_lock_as_broker};
     use test_support::program::open_terminal;
     use test_support::terminal::Terminal;
 
@@ -79,7 +79,7 @@ mod dashboard {
     #[ignore = "slow"]
     fn a_host_with_one_partition_of_every_topic_describes_them_in_turns() {
         let (cluster, folder) = start(Layout { topics: 120, topics_here: 120, partitions_here: 1, ..SMALL });
-        let _lock = hold_lock(&folder.path().join("data"));
+        let _lock = hold_lock_as_broker(&folder.path().join("data"));
         let opened = std::time::Instant::now();
         let mut terminal = open_terminal(&HOST, folder.path(), (200, 50));
         terminal.see("This broker: 120 partitions");
