@@ -183,7 +183,7 @@ fn details(cause: &HealthCause) -> Vec<String> {
             Vec::from_iter(out_of_reach_text(out_of_reach).map(|text| text + "."))
         }
         HealthCause::Projecting => vec!["Measuring how its volumes grow.".to_owned()],
-        HealthCause::Awaited => vec!["Asking the cluster about its replicas.".to_owned()],
+        HealthCause::Awaited => vec!["Checking its replicas and its files.".to_owned()],
         _ => Vec::new(),
     }
 }

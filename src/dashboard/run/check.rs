@@ -62,14 +62,14 @@ pub(super) struct AutoCheck {
     pub(super) advised: Option<Box<Offered>>,
     started_at: Option<Instant>,
     cluster: ClusterChange,
-    /// When the report on a running broker is out of date.
+    /// Whether no check has started since the last result was discarded.
+    is_outdated: bool,
+    /// When the check of a running broker is repeated.
     renew_at: Option<Instant>,
     /// The request that is planned when the check has ended.
     pub(super) waiting: Option<PlanRequest>,
     /// The log dirs that were at risk, full or offline when the advice was last compared with them, and whether each was full.
     short_of_space: Vec<(PathBuf, bool)>,
-    /// Whether the advice for those log dirs rests on an earlier inspection.
-    is_space_outdated: bool,
 }
 
 /// Compares the cluster's samples with the answer that the last check used.
@@ -106,14 +106,8 @@ impl Dashboard {
     /// Lets the check follow a listing. A scan that is under way continues, because it may have read for hours.
     pub(super) fn on_listed(&mut self, host: Arc<Host>, listing: Vec<LogDirFacts>) {
         let is_wanted = self.check.is_requested || !host.presence.is_running();
-        let is_for_route = !is_wanted && self.has_route_left(&host);
-        // The problems of the next startup are listed only on request.
-        (self.check.listing, self.check.listed_problems) = (if is_for_route { Vec::new() } else { listing }, None);
-        self.check.due = ((is_wanted || is_for_route) && !self.is_check_scanning()).then_some(host);
-        // The inspection has cancelled any check that was renewing the report on a running broker.
-        if !is_wanted && self.state.world.logs.report().is_some() {
-            self.check.renew_at = Some(Instant::now());
-        }
+        (self.check.listing, self.check.listed_problems) = (listing, None);
+        self.check.due = (is_wanted && !self.is_check_scanning()).then_some(host);
         self.start_due_check();
     }
 
@@ -154,25 +148,21 @@ impl Dashboard {
             is_cancelled: Arc::default(),
         };
         self.check.worker = Some(worker.start());
-        (self.check.started_at, self.check.renew_at) = (Some(Instant::now()), None);
+        (self.check.started_at, self.check.renew_at, self.check.is_outdated) = (Some(Instant::now()), None, false);
     }
 
-    /// Checks the files of a serving broker after each inspection, as `status` does. Checks them again while they need a
-    /// step, because producers, Kafka's deletions and the operator change that step.
+    /// Checks the files of a running broker after each inspection, as `status` does, but not during Kafka's startup.
+    /// Checks them again while they need a step, because producers, Kafka's deletions and the operator change that step.
     pub(super) fn renew_step(&mut self) {
-        let is_resuming = self.state.route().end.is_some() && route::open::is_open(&self.state);
-        let is_free = !self.is_inspecting() && (self.state.view.overlays.is_empty() || is_resuming);
-        let is_due = self.check.renew_at.take_if(|at| is_free && *at <= Instant::now());
-        if is_due.is_some() || is_free && self.is_serving_unchecked() {
-            self.check_running_broker();
-        }
-    }
-
-    fn is_serving_unchecked(&self) -> bool {
         let world = &self.state.world;
         let is_serving = world.booting().is_none() && world.logs.diagnosed().is_some();
-        let lacks_report = world.logs.report().is_none() && *world.logs.check_stage() == CheckStage::Preparing;
-        is_serving && lacks_report && !self.check.is_pending()
+        let is_resuming = self.state.route().end.is_some() && route::open::is_open(&self.state);
+        // A dialog keeps the step that it was opened for.
+        let may_renew = self.state.view.overlays.is_empty() || is_resuming;
+        let is_due = self.check.renew_at.is_some_and(|at| at <= Instant::now());
+        if !self.check.is_pending() && (self.check.is_outdated && is_serving || is_due && may_renew) {
+            self.check_running_broker();
+        }
     }
 
     /// Has a running broker checked, unless that is under way.
@@ -181,6 +171,7 @@ impl Dashboard {
             && !self.is_inspecting()
             && let Some(running) = self.host.clone().filter(|it| it.presence.is_running())
         {
+            // The problems of the next startup are listed only on request.
             self.check.listing.clear();
             self.check.due = Some(running);
         }
@@ -229,7 +220,7 @@ impl Dashboard {
                 self.inspect_new_presence();
             }
             CheckMessage::Failed(cause) => {
-                self.check.worker = None;
+                (self.check.worker, self.check.renew_at) = (None, Some(Instant::now() + ADVICE_PAUSE));
                 self.update(Event::CheckFailed(cause.clone()));
                 self.fail_waiting_request(cause);
             }
@@ -309,6 +300,7 @@ impl Dashboard {
         if !self.is_check_scanning() {
             (self.check.due, self.check.worker, self.check.scanned) = (None, None, None);
             self.check.id += 1;
+            self.check.is_outdated = true;
         }
     }
 
@@ -353,11 +345,6 @@ impl Dashboard {
         }
     }
 
-    /// Makes a running broker's next step be chosen again, from a new inspection.
-    pub(super) fn forget_space(&mut self) {
-        self.check.is_space_outdated = !self.is_broker_down() && !self.check.short_of_space.is_empty();
-    }
-
     /// Asks the preflight rules again when a volume has filled up or has space again, because they decide the verdict.
     pub(super) fn watch_space(&mut self) {
         let world = &self.state.world;
@@ -366,14 +353,13 @@ impl Dashboard {
         let short = rows.filter(|&row| row.is_exhausted() || row.state == DirState::Offline || needs_step(row));
         let short: Vec<_> = short.map(|row| (row.facts.dir.clone(), row.is_exhausted())).collect();
         let is_free = world.running().is_none() && !self.is_inspecting() && self.replay.is_none();
-        if short == self.check.short_of_space && !self.check.is_space_outdated || !is_free {
+        if short == self.check.short_of_space || !is_free {
             return;
         }
         let is_full = short.iter().any(|(_, is_full)| *is_full);
         if self.host.as_ref().is_some_and(|it| it.presence.is_running()) {
-            // The problems of the next startup are listed only on request.
-            self.check.listing.clear();
-            self.check.due = self.host.clone();
+            self.discard_check_result();
+            self.check_running_broker();
         } else {
             match world.logs.advice().and(world.logs.report()).map(|it| it.full_dir().is_some()) {
                 None => return,
@@ -384,7 +370,7 @@ impl Dashboard {
                 Some(_) => {}
             }
         }
-        (self.check.short_of_space, self.check.is_space_outdated) = (short, false);
+        self.check.short_of_space = short;
     }
 
     /// Ends the scan before the program exits.

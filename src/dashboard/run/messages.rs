@@ -133,7 +133,6 @@ impl Dashboard {
         if has_changed {
             self.update(Event::HostChanged);
         }
-        self.forget_space();
         self.polled_at = Instant::now();
     }
 

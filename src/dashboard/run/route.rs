@@ -117,7 +117,7 @@ impl Dashboard {
         }
     }
 
-    /// Checks whether a run was left unfinished, or a limit waits. A running broker then needs a check unasked.
+    /// Checks whether a run was left unfinished, or a limit waits. A running broker is then checked often.
     pub(super) fn has_route_left(&self, host: &Host) -> bool {
         self.state.route().end.as_ref().is_some_and(|end| *end != RunEnd::Finished)
             || pending::limits(&self.context, host).is_ok_and(|limits| !limits.is_empty())

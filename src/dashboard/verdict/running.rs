@@ -1,7 +1,7 @@
 //! Gives the rules of a starting or running broker the dashboard's newest samples, and words their verdict.
 
 use super::wording::dir_label;
-use super::{CauseKind, HostVerdict};
+use super::{CauseKind, CheckStage, HostVerdict};
 use crate::check::health::cluster::{ClusterHealth, Membership};
 use crate::check::health::controller::NodeKind;
 use crate::check::health::diagnosis::Diagnosis;
@@ -11,7 +11,7 @@ use crate::check::health::{
 };
 use crate::check::judge_process;
 use crate::check::label::Label;
-use crate::check::step::NextStep;
+use crate::check::step::{NextStep, StepKind};
 use crate::dashboard::panes::replicas::scope::local_broker;
 use crate::dashboard::panes::volumes::text::pressure;
 use crate::dashboard::state::boot::Boot;
@@ -24,7 +24,7 @@ use crate::plan::preflight::CheckSources;
 use crate::present::admin::report::readable_description;
 use crate::present::facts::Presence;
 use crate::present::health::{health_sentences, statement};
-use crate::present::text::{clock, recent_age};
+use crate::present::text::{clock, recent_age, sentence};
 use crate::present::urgency::Urgency;
 use crate::route::{Planned, health_first};
 use crate::terms::Timestamp;
@@ -123,17 +123,25 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     } else if is_unrecorded {
         let reason = "The broker is running. The recording has no answer from the cluster up to this point.";
         HostVerdict::new(Label::Unknown, reason)
+    } else if let CheckStage::Failed(cause) = world.logs.check_stage()
+        && health.label == Label::Checking
+    {
+        HostVerdict::new(Label::Unknown, "The broker is running, but the check of its files failed.")
+            .before(&sentence(cause))
+            .with_step(state, &StepKind::CheckAgain { has_cause: false }.into())
     } else {
         verdict
     }
 }
 
+/// Returns `None` until both the diagnosis and the check of the files have ended.
 fn sources(world: &World) -> Option<CheckSources> {
     if !world.logs.has_check() {
         // A recording has no logs to read, so it is judged by its samples.
         return Some(CheckSources::read(HEALTH_SOURCES));
     }
-    Some(world.logs.diagnosed()?.sources.clone())
+    let diagnosed = world.logs.diagnosed().filter(|_| !world.logs.awaits_step())?;
+    Some(diagnosed.sources.clone())
 }
 
 /// A sample from before the startup says nothing about the running controller.

@@ -86,6 +86,16 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
     session.event(Event::Report(Arc::new(report), Some(Arc::new(advice))));
 }
 
+/// Ends a check of a running broker's files that finds nothing.
+pub(super) fn end_running_check(session: &mut Session) {
+    let facts = CheckFacts { stage: Stage::Complete, broker: BrokerState::Running, ..CheckFacts::default() };
+    let (step, at) = (NextStep::NOTHING, session.state.now);
+    let report = judge(&facts, None).with_next(Some(step.clone()));
+    let advice =
+        Advice { step, planned: Planned::Nothing, can_open: false, repairs: Vec::new(), is_recovery: false, at };
+    session.event(Event::Report(Arc::new(report), Some(Arc::new(advice))));
+}
+
 /// Runs a check whose preflight rules find nothing.
 pub(super) fn check(session: &mut Session, scan: RecoveryPlan) {
     begin_check(session, Vec::new());

@@ -88,6 +88,7 @@ impl Broker {
         self.session.event(Event::Volumes(Ok(Arc::new(VolumesFacts { report, dirs_done: 2, dirs_total: 2, at: NOW }))));
         let sources = CheckSources::read(HEALTH_SOURCES);
         self.session.event(Event::Diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources }));
+        super::fixtures::end_running_check(&mut self.session);
         self.sample();
         self.answer(|_| ());
     }

@@ -27,8 +27,8 @@ use crate::present::start_verdict::disk_damage_text;
 use crate::terms::TopicPartition;
 
 use super::fixtures::{
-    HASH, NOW, begin_check, broker, crc, dirs, end_check, listed, listing, plan, plan_like_kafka, plan_of_cuts,
-    plan_of_indexes, plan_of_nothing, progress,
+    HASH, NOW, begin_check, broker, crc, dirs, end_check, end_running_check, listed, listing, plan, plan_like_kafka,
+    plan_of_cuts, plan_of_indexes, plan_of_nothing, progress,
 };
 use super::screen_state::verdict;
 use super::screens::keep;
@@ -362,9 +362,23 @@ fn an_unknown_presence_is_no_all_clear() {
     assert!(verdict(&session).starts_with("START WITH CARE: It is unknown whether the broker is running."));
 }
 
-/// Ends a diagnosis that has read these sources, and has found nothing.
+/// Ends a diagnosis that has read these sources, and the check of the files. Neither has found anything.
 fn diagnose(session: &mut Session, read: &[CheckSource]) {
     session.event(Event::Diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources: CheckSources::read(read) }));
+    end_running_check(session);
+}
+
+#[test]
+fn healthy_needs_a_finished_check_of_the_files() {
+    let mut session = running();
+    sample(&mut session, &[1, 2, 3], &[1, 2, 3]);
+    let sources = CheckSources::read(HEALTH_SOURCES);
+    session.event(Event::Diagnosed(DiagnosisRun { diagnoses: Vec::new(), sources }));
+    assert_label(&session, "CHECKING");
+    session.event(Event::CheckFailed("a worker died".to_owned()));
+    assert!(verdict(&session).starts_with("UNKNOWN: ") && verdict(&session).contains("worker died"));
+    end_running_check(&mut session);
+    assert_label(&session, "HEALTHY");
 }
 
 #[test]
