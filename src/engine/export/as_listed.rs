@@ -3,14 +3,27 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::disk::{DiskAction, DiskError, DiskView, ReadAt, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 
 pub(super) struct AsListed<'a> {
-    pub(super) storage: &'a dyn Storage,
+    storage: &'a dyn Storage,
     /// The inode and the length of each file.
-    pub(super) files: &'a BTreeMap<PathBuf, (u64, u64)>,
+    files: &'a BTreeMap<PathBuf, (u64, u64)>,
+    is_outdated: AtomicBool,
+}
+
+impl<'a> AsListed<'a> {
+    pub(super) fn new(storage: &'a dyn Storage, files: &'a BTreeMap<PathBuf, (u64, u64)>) -> Self {
+        Self { storage, files, is_outdated: AtomicBool::new(false) }
+    }
+
+    /// Checks whether a file could not be opened because the broker has deleted or replaced it.
+    pub(super) fn is_outdated(&self) -> bool {
+        self.is_outdated.load(Ordering::Relaxed)
+    }
 }
 
 impl DiskView for AsListed<'_> {
@@ -34,7 +47,11 @@ impl DiskView for AsListed<'_> {
             }
         }
         // Some file systems have no stable inode numbers.
-        if now.is_some_and(|it| it.len != len) {
+        let is_replaced = now.is_some_and(|it| it.len != len);
+        if is_replaced || opened.as_ref().is_err_and(DiskError::is_not_found) {
+            self.is_outdated.store(true, Ordering::Relaxed);
+        }
+        if is_replaced {
             let cause = io::Error::other("the broker replaced this file during the export");
             return Err(DiskError::new(DiskAction::Read, path, cause));
         }

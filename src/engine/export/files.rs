@@ -186,6 +186,14 @@ impl ExportSource {
         })
     }
 
+    /// Lists the dir again. Returns `None` if that fails, or finds the same files.
+    pub(super) fn listed_again(&self, storage: &dyn Storage) -> Option<Self> {
+        let listed = Self::list(storage, &self.dir, self.partition.clone(), &ExportCheckpoints::default()).ok()?;
+        let Self { keeps_ambiguous, log_start, high_watermark, recovery_point, dirty_from, .. } = *self;
+        let again = Self { keeps_ambiguous, log_start, high_watermark, recovery_point, dirty_from, ..listed };
+        (again.files != self.files).then_some(again)
+    }
+
     /// Notes that the topic is compacted. The cleaner's checkpoint shows that only after its first complete run.
     pub(crate) fn set_compacted(&mut self) {
         self.dirty_from.get_or_insert(Offset::ZERO);

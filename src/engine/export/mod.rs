@@ -14,13 +14,14 @@ use std::path::{Path, PathBuf};
 use foldhash::HashSet;
 use serde::Serialize;
 
+use self::as_listed::AsListed;
 pub(crate) use self::files::{ExportCheckpoints, ExportSource};
 pub(crate) use self::lines::RecordLines;
 pub(crate) use self::reader::Part;
 use self::reader::Reader;
 pub(in crate::engine) use self::transactions::markers_path;
 use self::transactions::{Excluded, Lookahead, Uncommitted, is_transactional_data};
-use crate::disk::{DiskError, ReadRateLimiter, Storage};
+use crate::disk::{DiskError, DiskView as _, ReadRateLimiter, Storage};
 use crate::format::legacy_message::{LegacyHeader, MessageSet};
 use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
@@ -177,39 +178,71 @@ impl ExportSource {
         filter: &ExportFilter,
         sink: &mut dyn ExportSink,
     ) -> io::Result<ExportCounts> {
-        let storage = &as_listed::AsListed { storage, files: &self.files };
+        let counts = ExportCounts { above_high_watermark: self.high_watermark.map(|_| 0), ..ExportCounts::default() };
+        let mut tally = Tally { reported: HashSet::default(), counts };
+        let mut rest = self.export_listed(storage, limiter, filter, sink, &mut tally)?;
+        while let Some(Rest { source, filter }) = rest {
+            rest = source.export_listed(storage, limiter, &filter, sink, &mut tally)?;
+        }
+        Ok(tally.counts)
+    }
+
+    /// Exports the listed files, up to the first one that the broker's cleaner has replaced.
+    fn export_listed(
+        &self,
+        storage: &dyn Storage,
+        limiter: &ReadRateLimiter,
+        filter: &ExportFilter,
+        sink: &mut dyn ExportSink,
+        tally: &mut Tally,
+    ) -> io::Result<Option<Rest>> {
+        let listed = &AsListed::new(storage, &self.files);
         let first = self.wanted_pieces(filter).start;
-        let mut reader = Reader::new(storage, limiter, self, first);
+        let mut reader = Reader::new(listed, limiter, self, first);
         let log_start = self.log_start.filter(|_| !filter.below_log_start);
         let mut export = Export {
             source: self,
+            listed,
             filter,
             sink,
             log_start: log_start.unwrap_or(Offset(i64::MIN)),
             lookahead: Lookahead::new(reader.fork(first)),
-            reported: HashSet::default(),
-            counts: ExportCounts { above_high_watermark: self.high_watermark.map(|_| 0), ..ExportCounts::default() },
+            tally,
+            rest: None,
         };
         reader.misfits = self.keeps_ambiguous.then_some(filter);
         loop {
             let piece = reader.next;
             if reader.read_next(&mut |part| export.take(piece, part))?.is_break() {
-                return Ok(export.counts);
+                return Ok(export.rest);
             }
         }
     }
 }
 
-/// The export of one partition.
+/// What an export has counted and reported so far.
+struct Tally {
+    /// The ends of the transactions that were reported as skipped.
+    reported: HashSet<Offset>,
+    counts: ExportCounts,
+}
+
+/// What is left to export from a new listing.
+struct Rest {
+    source: ExportSource,
+    filter: ExportFilter,
+}
+
+/// The export of one listing of a partition.
 struct Export<'a> {
     source: &'a ExportSource,
+    listed: &'a AsListed<'a>,
     filter: &'a ExportFilter,
     sink: &'a mut dyn ExportSink,
     log_start: Offset,
     lookahead: Lookahead<'a>,
-    /// The ends of the transactions that were reported as skipped.
-    reported: HashSet<Offset>,
-    counts: ExportCounts,
+    tally: &'a mut Tally,
+    rest: Option<Rest>,
 }
 
 impl Export<'_> {
@@ -221,6 +254,10 @@ impl Export<'_> {
             Part::Batch { header, position, bytes } => (self.batch(piece, header, bytes)?, position, bytes),
             Part::Legacy { header, position, bytes } => (self.message(header, bytes)?, position, bytes),
             Part::Lost { skipped, .. } => {
+                if skipped.reason == SkipReason::Unreadable && skipped.first_offset.is_some_and(|it| self.moves_on(it))
+                {
+                    return Ok(ControlFlow::Break(()));
+                }
                 self.skip(&skipped);
                 return Ok(ControlFlow::Continue(()));
             }
@@ -238,7 +275,20 @@ impl Export<'_> {
                 ..skipped
             });
         }
-        Ok(ControlFlow::Continue(()))
+        Ok(if self.rest.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+    }
+
+    /// Leaves the offsets from `start` on to a new listing, if the files have changed and still begin at or before it.
+    /// Otherwise retention has deleted those offsets, and the export reports that.
+    fn moves_on(&mut self, start: Offset) -> bool {
+        if !self.listed.is_outdated() {
+            return false;
+        }
+        let again = self.source.listed_again(self.listed.base());
+        let again = again.filter(|source| source.pieces.first().is_some_and(|it| it.base_offset <= start));
+        let offsets = start.max(self.filter.offsets.start)..self.filter.offsets.end;
+        self.rest = again.map(|source| Rest { source, filter: ExportFilter { offsets, ..self.filter.clone() } });
+        self.rest.is_some()
     }
 
     /// Reports a loss, unless it is outside the wanted offsets.
@@ -277,6 +327,9 @@ impl Export<'_> {
         } else {
             None
         };
+        if excluded.as_ref().is_some_and(|it| it.why == Uncommitted::Unknown) && self.moves_on(header.base_offset) {
+            return Ok(None);
+        }
         for record in Records::new(header, &plain).flatten() {
             if !self.selects(record.offset, record.timestamp) {
                 continue;
@@ -327,21 +380,21 @@ impl Export<'_> {
         // A range without an end includes the largest timestamp too.
         let is_in_time = timestamp >= times.start && (timestamp < times.end || times.end.0 == i64::MAX);
         let is_wanted = is_in_time && self.filter.offsets.contains(&offset);
-        self.counts.below_log_start += u64::from(is_wanted && offset < self.log_start);
+        self.tally.counts.below_log_start += u64::from(is_wanted && offset < self.log_start);
         is_wanted && offset >= self.log_start
     }
 
     /// Counts a record that is not committed. Unless its transaction was aborted, that is reported once.
     fn exclude(&mut self, header: &BatchHeader, excluded: &Excluded) {
         let (count, reason) = match excluded.why {
-            Uncommitted::Aborted => (&mut self.counts.aborted_records, None),
-            Uncommitted::Open => (&mut self.counts.open_records, Some(SkipReason::OpenTransaction)),
-            Uncommitted::Unknown => (&mut self.counts.unknown_records, Some(SkipReason::UnknownTransaction)),
+            Uncommitted::Aborted => (&mut self.tally.counts.aborted_records, None),
+            Uncommitted::Open => (&mut self.tally.counts.open_records, Some(SkipReason::OpenTransaction)),
+            Uncommitted::Unknown => (&mut self.tally.counts.unknown_records, Some(SkipReason::UnknownTransaction)),
         };
         *count += 1;
         let Range { start, end } = excluded.offsets;
         if let Some(reason) = reason
-            && self.reported.insert(end)
+            && self.tally.reported.insert(end)
         {
             self.sink.skipped(&Skipped {
                 producer_id: Some(header.producer_id.0),
@@ -351,8 +404,8 @@ impl Export<'_> {
     }
 
     fn emit(&mut self, record: &ExportedRecord<'_>) -> io::Result<()> {
-        self.counts.records += 1;
-        if let Some(count) = &mut self.counts.above_high_watermark {
+        self.tally.counts.records += 1;
+        if let Some(count) = &mut self.tally.counts.above_high_watermark {
             *count += u64::from(Some(record.offset) >= self.source.high_watermark);
         }
         self.sink.record(record)

@@ -209,7 +209,7 @@ impl ExportSource {
         limiter: &ReadRateLimiter,
         is_saved: impl Fn(Offset) -> bool,
     ) -> io::Result<Vec<(Offset, Vec<u8>)>> {
-        let storage = &AsListed { storage, files: &self.files };
+        let storage = &AsListed::new(storage, &self.files);
         let reader = Reader::new(storage, limiter, self, 0);
         let mut found = Vec::new();
         let mut end = 0;

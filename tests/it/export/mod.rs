@@ -3,6 +3,7 @@
 mod damage;
 mod deleted;
 mod format;
+mod live;
 mod sources;
 
 use std::fs;
