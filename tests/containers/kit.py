@@ -213,7 +213,10 @@ class Oracle:
         ledger, served = self.ledger[topic, partition], self.consume(topic, partition)
         for offset, value in served.items():
             is_known = value == ledger[offset] if offset in ledger else value in self.unacknowledged
-            assert is_known, f"{topic}-{partition} has a wrong record at offset {offset}"
+            assert is_known, (
+                f"{topic}-{partition} has a wrong record at offset {offset}. Was that offset acknowledged? {offset in ledger}. "
+                f"The record was acknowledged at the offsets {[at for at, it in ledger.items() if it == value]}."
+            )
         return sorted(ledger.keys() - served.keys())
 
     def check(self, topic, partition=0, lost=()):
