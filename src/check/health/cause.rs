@@ -56,6 +56,7 @@ pub(crate) enum HealthCause {
         hazard: String,
         stop: Option<String>,
         pid: Option<u32>,
+        is_in_loop: bool,
     },
     /// A limit will end this startup before its recovery is done.
     KillAhead {
@@ -159,12 +160,14 @@ impl HealthCause {
     pub(super) fn verdict(&self) -> (Label, Urgency) {
         let usual = |label: Label| (label, label.urgency());
         match self {
-            Self::ForbiddenStartup { .. }
+            Self::ForbiddenStartup { is_in_loop: false, .. }
             | Self::KillAhead { .. }
             | Self::CannotRegister { .. }
             | Self::StalledStartup { .. }
             | Self::AwaitsQuorum(_) => (Label::Starting, Urgency::Danger),
-            Self::DoomedLoop { .. } | Self::CrashLoop { .. } => usual(Label::CrashLoop),
+            Self::ForbiddenStartup { is_in_loop: true, .. } | Self::DoomedLoop { .. } | Self::CrashLoop { .. } => {
+                usual(Label::CrashLoop)
+            }
             Self::FailuresOvercome { .. } | Self::Starting(_) | Self::Launching => usual(Label::Starting),
             Self::Stopping => usual(Label::Stopping),
             Self::OtherKrescue(_) => (Label::DO_NOT_START, Urgency::Busy),

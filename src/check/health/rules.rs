@@ -136,6 +136,7 @@ fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         hazard: hazard.reason.clone(),
         stop: check.stop_command.clone(),
         pid: check.pid,
+        is_in_loop: facts.startup.is_some_and(|it| crash_loop_of(it.report, it.history).is_some()),
     })
 }
 

@@ -278,6 +278,16 @@ fn a_cause_is_gone_only_once_the_facts_show_it() {
     assert!(health_step(&startup(BootPhase::CatchingUp, 101, full, still_full)).is_stop());
 }
 
+#[test]
+fn a_forbidden_startup_after_two_failed_ones_is_a_crash_loop() {
+    for (failures, label) in [(1, Label::Starting), (2, Label::CrashLoop)] {
+        let full = vec!["java.io.IOException: No space left on device"; failures];
+        let still_full = vec![Hazard { reason: String::new(), reach: Reach::Whole }];
+        let health = startup(BootPhase::Loading, 101, &full, still_full);
+        assert_eq!((health.label, health_step(&health).is_stop()), (label, true));
+    }
+}
+
 /// Returns the verdict on a startup of `age` seconds. Two startups before it began 70 s apart, and lasted 60 s.
 fn after_two(earlier: &Attempt, oom_kills: usize, phase: BootPhase, age: i64, is_clean: bool) -> Label {
     let report = json!({
