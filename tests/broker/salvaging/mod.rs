@@ -24,7 +24,9 @@ use self::damage::{KINDS, Kind, Segments, damage, has_committed, missing_records
 use crate::recovery_equivalence::each_seed;
 use crate::reference_loader::work_folder;
 
-const SETTINGS: [&str; 9] = [
+const SETTINGS: [&str; 10] = [
+    // Retention deletes a first segment that has lost all its records. Each replica does so at another time.
+    "log.retention.ms=-1",
     "offsets.topic.num.partitions=10",
     "transaction.state.log.num.partitions=1",
     "log.index.size.max.bytes=8192",
