@@ -115,7 +115,7 @@ fn a_startup_on_a_full_volume_is_stopped_until_there_is_space() {
     let host = full_host();
     log_startups(host.home(), DISK_FULL, &[60, 40]);
     let _broker = start(host.home(), &BEGUN);
-    let status = assert_advice(host.home(), Some("starting"), "Stop the broker now");
+    let status = assert_advice(host.home(), Some("crash_loop"), "Stop the broker now");
     assert_eq!(status["next_code"], "stop_broker");
     assert_eq!(watched(host.home())["next"], status["next_text"]);
 
