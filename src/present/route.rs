@@ -110,6 +110,7 @@ pub(crate) fn risk(outline: &Outline) -> (&'static str, Tone) {
         return (label, tone);
     }
     let tone = match worst.class() {
+        Class::A if outline.has(Task::Check) => return ("Loss not known yet", Tone::Warn),
         Class::A => Tone::Good,
         Class::B => Tone::Warn,
         Class::C => Tone::Danger,
@@ -409,5 +410,19 @@ impl RouteFields {
             ends: outline.ends.iter().map(end).collect(),
             hints: outline.hints.iter().map(|hint| hint_text(hint, &GlobalOptions::NONE).0).collect(),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_route_that_has_yet_to_check_the_batches_promises_nothing() {
+        let label = |task| {
+            let steps = vec![OutlineStep::new(Task::Stop, String::new()), OutlineStep::new(task, String::new())];
+            risk(&Outline { steps, ..Outline::default() }).0
+        };
+        assert_eq!([Task::Start, Task::Check].map(label), ["No data loss", "Loss not known yet"]);
     }
 }
