@@ -1,8 +1,10 @@
 //! The banner at each stage of the check.
 
+use test_support::lock::hold_lock_as_broker;
 use test_support::namespace::{inside, mount_tmpfs};
 
 use super::event_loop::{EventLoop, folder};
+use crate::check::health::Health;
 use crate::check::report::Stage;
 use crate::dashboard::action::Operation;
 use crate::dashboard::effect::Effect;
@@ -162,6 +164,22 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
     let top = session.dashboard.state.view.top();
     assert!(matches!(top, Some(crate::dashboard::forms::overlay::Overlay::Plan(_))), "{top:?}");
     nix::mount::umount2(&other_dir, nix::mount::MntFlags::MNT_DETACH).unwrap();
+}
+
+#[test]
+fn a_running_broker_without_an_alarm_is_checked_again_after_a_long_pause() {
+    let mut locks = Vec::new();
+    let mut session =
+        EventLoop::open(|it| locks.extend(["data1", "data2"].map(|dir| hold_lock_as_broker(&it.join(dir)))));
+    let opened = std::time::Instant::now();
+    session.tick_until(|world| world.logs.advice().is_some());
+    let renew_at = session.dashboard.check.renew_at.unwrap();
+    assert!(renew_at >= opened + std::time::Duration::from_mins(1), "{:?}", session.banner());
+
+    std::fs::write(session.folder.path().join("data1/payments-1/00000000000000000282.log"), "").unwrap();
+    session.dashboard.check.renew_at = Some(opened);
+    session.tick_until(|world| world.logs.report().unwrap().health.as_ref().is_some_and(Health::has_file_fault));
+    assert!(session.banner().reason().contains("payments-1"), "{:?}", session.banner());
 }
 
 #[test]

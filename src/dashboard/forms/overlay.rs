@@ -88,6 +88,11 @@ impl Overlay {
         matches!(self, Self::Plan(_))
     }
 
+    /// Checks whether it only shows text, so that nothing in it depends on the newest check.
+    pub(crate) fn is_text(&self) -> bool {
+        matches!(self, Self::Help { .. } | Self::Lines { .. })
+    }
+
     /// Checks whether this is one of the forms that [`stack`](super::stack) handles. At most one of them is open.
     pub(crate) fn is_form(&self) -> bool {
         match self {

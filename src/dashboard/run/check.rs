@@ -15,6 +15,7 @@ use crate::check::health::Health;
 use crate::check::health::cluster::ClusterBasis;
 use crate::check::report::Stage;
 use crate::dashboard::event::Event;
+use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::route;
 use crate::dashboard::panes::volumes::text::pressure;
 use crate::dashboard::state::plan_request::PlanRequest;
@@ -28,14 +29,15 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, ProblemKind};
 use crate::plan::volumes::DirState;
 use crate::present::facts::LogDirFacts;
-use crate::route::{Planned, is_at_risk};
+use crate::route::is_at_risk;
 use crate::terms::Timestamp;
 
 /// The step for a running broker's volume is chosen again after this pause, or after this many times what it took.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(5);
 const PAUSE_PER_CHECK: u32 = 8;
-/// Other advice can stay for days, and each check fetches the metadata of the whole cluster.
-const ADVICE_PAUSE: Duration = Duration::from_mins(1);
+/// The same without an alarm. That can last for days, and each check fetches the metadata of the whole cluster.
+const CALM_PAUSE: Duration = Duration::from_mins(1);
+const CALM_PAUSE_PER_CHECK: u32 = 50;
 
 /// The state of the automatic check outside of the screen's state.
 #[derive(Default)]
@@ -65,7 +67,7 @@ pub(super) struct AutoCheck {
     /// Whether no check has started since the last result was discarded.
     is_outdated: bool,
     /// When the check of a running broker is repeated.
-    renew_at: Option<Instant>,
+    pub(super) renew_at: Option<Instant>,
     /// The request that is planned when the check has ended.
     pub(super) waiting: Option<PlanRequest>,
     /// The log dirs that were at risk, full or offline when the advice was last compared with them, and whether each was full.
@@ -152,13 +154,13 @@ impl Dashboard {
     }
 
     /// Checks the files of a running broker after each inspection, as `status` does, but not during Kafka's startup.
-    /// Checks them again while they need a step, because producers, Kafka's deletions and the operator change that step.
+    /// Checks them again from time to time, because no poll sees that a segment has lost its records.
     pub(super) fn renew_step(&mut self) {
         let world = &self.state.world;
         let is_serving = world.booting().is_none() && world.logs.diagnosed().is_some();
         let is_resuming = self.state.route().end.is_some() && route::open::is_open(&self.state);
         // A dialog keeps the step that it was opened for.
-        let may_renew = self.state.view.overlays.is_empty() || is_resuming;
+        let may_renew = self.state.view.overlays.iter().all(Overlay::is_text) || is_resuming;
         let is_due = self.check.renew_at.is_some_and(|at| at <= Instant::now());
         if !self.check.is_pending() && (self.check.is_outdated && is_serving || is_due && may_renew) {
             self.check_running_broker();
@@ -220,7 +222,7 @@ impl Dashboard {
                 self.inspect_new_presence();
             }
             CheckMessage::Failed(cause) => {
-                (self.check.worker, self.check.renew_at) = (None, Some(Instant::now() + ADVICE_PAUSE));
+                (self.check.worker, self.check.renew_at) = (None, Some(Instant::now() + CALM_PAUSE));
                 self.update(Event::CheckFailed(cause.clone()));
                 self.fail_waiting_request(cause);
             }
@@ -239,17 +241,14 @@ impl Dashboard {
             let is_tight =
                 reported.report.pressure.iter().any(is_at_risk) || reported.report.next_step().on_volume().is_some();
             let has_route = self.host.as_ref().is_some_and(|host| self.has_route_left(host));
-            let has_plan = reported.advice.as_ref().is_some_and(|advice| advice.planned != Planned::Nothing);
             let has_file_fault = reported.report.health.as_ref().is_some_and(Health::has_file_fault);
-            let is_urgent = is_tight || has_route || has_file_fault;
-            self.check.renew_at = None;
-            if stage == Stage::Complete
-                && (is_urgent || has_plan)
-                && let Some(started) = self.check.started_at
-            {
-                let pause = if is_urgent { RENEWAL_PAUSE } else { ADVICE_PAUSE };
-                self.check.renew_at = Some(Instant::now() + pause.max(started.elapsed() * PAUSE_PER_CHECK));
-            }
+            let took = self.check.started_at.map_or_default(|at| at.elapsed());
+            let pause = if is_tight || has_route || has_file_fault {
+                RENEWAL_PAUSE.max(took * PAUSE_PER_CHECK)
+            } else {
+                CALM_PAUSE.max(took * CALM_PAUSE_PER_CHECK)
+            };
+            self.check.renew_at = Some(Instant::now() + pause);
         }
         let scan = reported.plan.filter(|_| stage > Stage::Rules && self.is_check_scanning());
         self.check.advised = reported.offered;

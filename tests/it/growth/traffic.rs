@@ -98,8 +98,8 @@ mod dashboard {
         script.exchanges.clear();
         drop(script);
         terminal.see("1 offline");
-        // The whole metadata is also requested once a minute.
-        let most = 1 + usize::from(opened.elapsed().as_secs() >= 60);
+        // The whole metadata is also requested once a minute, by the sampler and by the check.
+        let most = 1 + 2 * usize::from(opened.elapsed().as_secs() >= 60);
         assert!((1..=most).contains(&count(&cluster, is_whole_metadata)));
     }
 }

@@ -82,8 +82,13 @@ fn the_verdict_on_a_running_broker_follows_an_emptied_segment() {
     let _lock = hold_lock_as_broker(&tree.path("d1"));
     let mut terminal = open(&tree, &["d1"]);
     terminal.see("DEGRADED  A segment of t-0 has lost its records");
+    terminal.type_keys("?");
+    let is_alarm = |screen: &str| screen.contains("DEGRADED  A segment of t-0");
+    terminal.wait_for("the alarm above the help", |it| it.contains("Esc Close") && is_alarm(it));
     fs::write(&segment, records).unwrap();
-    terminal.wait_for("the restored segment", |it| !it.contains("DEGRADED"));
+    terminal.wait_for("the restored segment", |it| it.contains("Esc Close") && !is_alarm(it));
+    terminal.type_keys("\x1b");
+    terminal.wait_for("the end of the help", |it| !it.contains("Esc Close"));
     // A new partition starts an inspection, and a check follows it.
     fs::write(&segment, "").unwrap();
     tree.add_partition("d1", "t-1", 1);
