@@ -64,7 +64,7 @@ fn sign_of_loop(state: &State) -> Option<CrashLoop> {
     {
         let cause = if logs.crash_loop().is_none() { stopped::cause_of_loop(state) } else { String::new() };
         let is_forbidden = logs.start_verdict() == Some(StartVerdict::DoNotStart);
-        return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: state.now });
+        return Some(CrashLoop { cause, is_forbidden, stop: stop.clone(), seen_at: advice.at });
     }
     let Some(boot) = world.booting().filter(|boot| logs.is_after_own_stop(boot.seen)) else {
         return quick_failures(state);
