@@ -102,8 +102,12 @@ impl Judge<'_> {
         // While the host changes, a command can meet a state that is too short for the dashboard.
         let is_steady = self.settled_period(now.at).is_some_and(|it| match it.truth.phase {
             Phase::Changing => false,
-            // The broker is stopped for only a second between two startups.
-            Phase::RestartLoop => !START_VERDICTS.contains(&now.said.label.as_str()),
+            // The broker is stopped for only a second between two startups. The banner must keep CRASH LOOP through all
+            // phases of a loop, of which a command meets one.
+            Phase::RestartLoop => {
+                !START_VERDICTS.contains(&now.said.label.as_str())
+                    && near.iter().all(|it| it.said.label != "CRASH LOOP")
+            }
             _ => true,
         });
         if is_steady && !agrees && !self.is_forecast(now) {

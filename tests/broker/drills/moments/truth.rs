@@ -4,6 +4,8 @@
 const FENCING: u64 = 12;
 /// The seconds until a leader drops a follower from the ISR, with a `replica.lag.time.max.ms` of 10 s.
 const ISR_SHRINK: u64 = 15;
+/// The seconds until the next restart is overdue. Nothing else shows that the drill's supervisor was stopped.
+const OVERDUE: u64 = 12;
 pub(super) const START_VERDICTS: &[&str] = &["SAFE TO START", "START WITH CARE", "DO NOT START"];
 const FULL: &str = r"\bfull\b|space|\bfree\b";
 
@@ -126,6 +128,7 @@ impl Truth {
         name: "stopped, with a full disk",
         phase: Phase::Fault,
         labels: &["DO NOT START"],
+        timeout: OVERDUE,
         ..Self::FULL_DISK_LOOP
     };
 
