@@ -10,9 +10,13 @@
 //! A null value removes its key.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use crate::format::cursor::{Cursor, FormatError};
+use crate::format::file_name::DirName;
 use crate::format::group_record::Reader;
+use crate::format::record::NewRecord;
+use crate::format::record_batch::{BatchHeader, encode_batch};
 use crate::terms::{ProducerId, Timestamp};
 
 /// Kafka's names of the states, by their ids.
@@ -26,6 +30,26 @@ const STATES: [&str; 8] = [
     "Dead",
     "PrepareEpochFence",
 ];
+
+/// Checks whether `dir` is a partition dir of `__transaction_state`.
+pub(crate) fn is_transaction_log(dir: &Path) -> bool {
+    let name = DirName::parse(&dir.file_name().unwrap_or_default().to_string_lossy());
+    name.partition().is_some_and(|it| it.topic == "__transaction_state")
+}
+
+/// Returns a batch with the offsets of `header` that changes nothing in the log in `dir`. It is usually empty.
+///
+/// Kafka 3.9.1 never finishes loading a transaction log with a segment that ends in an empty batch. That log gets a
+/// tombstone for the empty transactional id, which no producer can have.
+pub(crate) fn encode_placeholder(header: &BatchHeader, dir: &Path) -> Vec<u8> {
+    if !is_transaction_log(dir) {
+        return encode_batch(&BatchHeader { base_timestamp: Timestamp::NONE, records_count: 0, ..*header }, &[]);
+    }
+    let tombstone = NewRecord { key: Some(&[0; 4]), offset_delta: header.last_offset_delta, ..NewRecord::default() };
+    let mut records = Vec::new();
+    tombstone.encode_into(&mut records);
+    encode_batch(&BatchHeader { base_timestamp: header.max_timestamp, records_count: 1, ..*header }, &records)
+}
 
 /// The state of a transactional id (`TransactionLogValue`).
 #[derive(Debug)]

@@ -198,7 +198,7 @@ impl Survey {
                 let smaller = without_records(batch, numbers.start, |number| self.removed.contains(number));
                 new.add_batch(&smaller.map_err(|error| file.undecodable(position, &error))?)?;
             } else if is_last || self.history.keeps_batch_in(header.base_offset..header.next_offset()) {
-                new.add_batch(&without_all_records(header))?;
+                new.add_batch(&without_all_records(header, reader.dir))?;
             }
             Ok(ControlFlow::Continue(()))
         })?;

@@ -11,7 +11,7 @@ use crate::engine::store::scans::ScanStore;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
-use crate::format::transaction_record::transactional_id;
+use crate::format::transaction_record::{is_transaction_log, transactional_id};
 use crate::format::{offset_index, producer_snapshot};
 use crate::plan::metadata::{LocalNode, ReplicaEnd};
 use crate::plan::preflight::{EntryFacts, LogDirFacts, PartitionFacts, SegmentFacts};
@@ -154,7 +154,7 @@ impl ProducerSearch<'_> {
         let head = SegmentTail { len: segment.bytes.saturating_sub(searched), ..tail };
         // Without an index, the search would read the whole segment.
         tail.start = Some(if head.len == 0 { 0 } else { head.last_indexed_position(self.storage)? });
-        let is_transaction_log = log.parsed.partition().is_some_and(|it| it.topic == "__transaction_state");
+        let is_transaction_log = is_transaction_log(dir);
         let mut highest = None;
         let mut visit = |header: &BatchHeader, batch: &[u8]| {
             let id =

@@ -2,9 +2,12 @@
 //!
 //! The new batch keeps its base offset, last offset, leader epoch, producer and base sequence, as with Kafka's cleaner.
 
+use std::path::Path;
+
 use crate::format::compression::{Compression, compress};
 use crate::format::record::{Record, RecordError, Records, plain_records};
 use crate::format::record_batch::{Batch, BatchHeader, TimestampType, encode_batch};
+use crate::format::transaction_record::encode_placeholder;
 use crate::terms::{Timestamp, limits};
 
 /// Calls `visit` with each record of `batch` and its uncompressed bytes. The first record has the number `first`.
@@ -54,8 +57,8 @@ pub(crate) fn without_records(
     Ok(encode_batch(&header, &plain))
 }
 
-/// Returns the empty batch that takes the place of the one with this header.
-pub(crate) fn without_all_records(header: &BatchHeader) -> Vec<u8> {
+/// Returns the batch that takes the place of the one with this header, in the log in `dir`.
+pub(crate) fn without_all_records(header: &BatchHeader, dir: &Path) -> Vec<u8> {
     let attributes = header.attributes.with_compression(Compression::None).without_delete_horizon();
-    encode_batch(&BatchHeader { attributes, base_timestamp: Timestamp::NONE, records_count: 0, ..*header }, &[])
+    encode_placeholder(&BatchHeader { attributes, ..*header }, dir)
 }

@@ -5,12 +5,14 @@
 //! librdkafka hangs on padding.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use super::{RestoredMarker, TransactionOutcome};
 use crate::format::control_record::{ControlType, EndTransactionMarker};
 use crate::format::producer_snapshot::SnapshotEntry;
 use crate::format::record::NewRecord;
 use crate::format::record_batch::{Attributes, BatchHeader, MAGIC, encode_batch};
+use crate::format::transaction_record::encode_placeholder;
 use crate::log::{DamagedRange, SegmentContext};
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
@@ -96,16 +98,17 @@ impl Gap {
     }
 }
 
-/// Returns the batches for a gap. `producers` are the idempotent producers whose last batch is in it: an empty batch
+/// Returns the batches for a gap in `dir`. `producers` are the idempotent producers whose last batch is in it: an empty batch
 /// with their last sequence number lets them continue.
 pub(crate) fn filling(
+    dir: &Path,
     log: &SegmentContext,
     gap: &Gap,
     markers: &[RestoredMarker],
     producers: &[SnapshotEntry],
 ) -> Vec<u8> {
     let mut batches = BTreeMap::new();
-    batches.insert(gap.last, encode_batch(&gap.empty_header(log, gap.last), &[]));
+    batches.insert(gap.last, encode_placeholder(&gap.empty_header(log, gap.last), dir));
     for producer in producers {
         let header = BatchHeader {
             producer_id: producer.producer_id,

@@ -129,3 +129,15 @@ fn a_dropped_log_without_leader_epochs_gets_that_of_its_filling() {
     assert_eq!(read(&tree, 0)[12..16], [0; 4]);
     assert_eq!(fs::read_to_string(checkpoint).unwrap(), "0\n1\n0 0\n");
 }
+
+#[test]
+fn a_transaction_log_does_not_end_in_an_empty_batch() {
+    let tree = after(LOSSES[2]);
+    fs::rename(tree.path("d1/t-0"), tree.path("d1/__transaction_state-0")).unwrap();
+    tree.write("d1/recovery-point-offset-checkpoint", "0\n1\n__transaction_state 0 0\n");
+    tree.write("d1/replication-offset-checkpoint", "0\n1\n__transaction_state 0 900\n");
+    krescue(&tree, &[&["salvage", "__transaction_state-0", "--no-other-copy"][..], &APPLY[..]].concat()).exits(3);
+    let log = fs::read(tree.path("d1/__transaction_state-0/00000000000000000000.log")).unwrap();
+    // One record of 10 bytes: three zeros, a key with version 0 and an empty id, a null value, and no header.
+    assert_eq!(log[57..], [0, 0, 0, 1, 20, 0, 0, 0, 8, 0, 0, 0, 0, 1, 0]);
+}

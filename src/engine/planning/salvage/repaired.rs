@@ -1,6 +1,7 @@
 //! Turns the repairs of a partition into new files, and checks that Kafka's recovery accepts them.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use super::inspect::{DamagedSegment, Inspection, Replacement};
 use super::{Failure, SalvageInputs, SalvageSpec, txn_indexes};
@@ -218,7 +219,7 @@ impl<'a> Planner<'a> {
         let first_base = self.target.segments.first().map(|(base, _)| *base);
         Salvage {
             ranges,
-            rewrites: found.segments.iter().map(|it| rewrite(it, found, markers)).collect(),
+            rewrites: found.segments.iter().map(|it| rewrite(self.source.dir, it, found, markers)).collect(),
             log_start: self.target.inputs.log_start_or_zero().max(first_base.unwrap_or_default()),
             is_exact: self.target.is_gapless
                 && (!transactions.exist() || transactions.gaps.iter().all(|it| it.only_batch.is_some())),
@@ -294,12 +295,12 @@ impl<'a> Planner<'a> {
     }
 }
 
-fn rewrite(segment: &DamagedSegment, found: &Inspection<'_>, markers: &Markers) -> Rewrite {
+fn rewrite(dir: &Path, segment: &DamagedSegment, found: &Inspection<'_>, markers: &Markers) -> Rewrite {
     let fill = |gap: &Gap| {
         let markers: Vec<_> = markers.range(gap.first..=gap.last).map(|(_, it)| *it).collect();
         let producers = found.transactions.last_batches.range(gap.first..=gap.last);
         let producers: Vec<_> = producers.map(|(_, it)| *it).collect();
-        Part::New(Content::new(filling(&found.log, gap, &markers, &producers)))
+        Part::New(Content::new(filling(dir, &found.log, gap, &markers, &producers)))
     };
     let mut parts = Vec::new();
     let mut position = 0;
