@@ -79,7 +79,11 @@ pub(crate) fn salvage(
     let is_same =
         |a: &Batch, b: &Batch| a.base == b.base && (a.bytes[17..] == b.bytes[17..] || a.records() == b.records());
     let is_about_epochs = |it: &Alarm| it.code == "leader_epochs_changed";
-    for batch in batches.iter().filter(|it| it.has_data()) {
+    // Kafka 3.9.1 cannot load an empty batch at the end of a transaction log's segment. These bytes are one record, which
+    // deletes the empty transactional id.
+    let tombstone = [0, 0, 0, 1, 20, 0, 0, 0, 8, 0, 0, 0, 0, 1, 0];
+    let is_placeholder = |it: &Batch| partition.name.starts_with("__transaction_state-") && it.bytes[57..] == tombstone;
+    for batch in batches.iter().filter(|it| it.has_data() && !is_placeholder(it)) {
         let at = batch.base;
         match partition.batches.iter().find(|it| is_same(it, batch)) {
             None => wrong.push(format!("salvage invents a batch at offset {at}")),
