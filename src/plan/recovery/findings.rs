@@ -139,6 +139,14 @@ pub(super) fn stale_last_entry(index: &str, fails_startup: bool) -> Finding {
         .next(format!("Rebuild the index with {}.", CommandLine::verify().fix()))
 }
 
+/// Returns the finding for the offset `index` of an empty last segment, if it still has entries.
+pub(super) fn index_of_empty_segment(index: &str) -> Finding {
+    let text = "The last segment is empty, but its offset index has entries. Kafka would keep them, and refuse writes.";
+    Finding::new(FindingCode::IndexCorrupt, Severity::Loss, text)
+        .file(index)
+        .next(format!("Rebuild the index with {}.", CommandLine::verify().fix()))
+}
+
 /// Returns the finding for a deleted later segment, with its valid bytes and records.
 pub(super) fn segment_dropped(
     scan: Option<&SegmentScan>,

@@ -204,23 +204,29 @@ impl Recovery {
             if segment.len > 0 {
                 state.findings.push(findings::end_not_found(target, base, segment.len, &file));
                 state.loss.add(LossReason::SegmentEmptied, segment.len, None);
+            } else if (from, target) != (Position(0), base) && self.checks_indexes() {
+                state.findings.push(findings::index_of_empty_segment(&index));
             }
             return Ok(base);
         };
         Ok(end)
     }
 
-    /// Returns the end of a cleanly closed segment that lacks nothing, unless Kafka's exact result was requested.
+    /// A wrong index of a cleanly closed log is reported, unless Kafka's exact result was requested.
+    fn checks_indexes(&self) -> bool {
+        self.inputs.is_clean() && self.inputs.on_loss == OnLoss::Ask && self.inputs.truncation.is_none()
+    }
+
+    /// Returns the end of a cleanly closed segment that lacks nothing.
     fn end_of_intact_segment(&self, state: &mut State, base: Offset) -> Result<Option<Offset>, Interrupt> {
-        let inputs = &self.inputs;
-        if !inputs.is_clean() || inputs.on_loss != OnLoss::Ask || inputs.truncation.is_some() {
+        if !self.checks_indexes() {
             return Ok(None);
         }
         let Some(scan) = self.facts.scan(base) else {
             return Err(Interrupt::Need(Need::Scan(self.scan_request(state, base).into_iter().collect())));
         };
         let is_intact = scan.stop == ScanStop::EndOfFile && !scan.goes_back && !scan.signs.has_odd_header;
-        Ok((is_intact && Some(scan.next_offset) == inputs.recovery_point).then_some(scan.next_offset))
+        Ok((is_intact && Some(scan.next_offset) == self.inputs.recovery_point).then_some(scan.next_offset))
     }
 
     fn check_high_watermark(&self, state: &mut State, log_end: Offset) {

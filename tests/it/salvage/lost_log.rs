@@ -141,3 +141,14 @@ fn a_transaction_log_does_not_end_in_an_empty_batch() {
     // One record of 10 bytes: three zeros, a key with version 0 and an empty id, a null value, and no header.
     assert_eq!(log[57..], [0, 0, 0, 1, 20, 0, 0, 0, 8, 0, 0, 0, 0, 1, 0]);
 }
+
+#[test]
+fn the_old_index_of_an_emptied_last_segment_is_rebuilt_before_a_clean_start() {
+    let tree = after(LOSSES[2]);
+    tree.write("d1/.kafka_cleanshutdown", "");
+    let has_old_index = || krescue(&tree, &["preflight"]).out.contains("its offset index has entries");
+    assert!(has_old_index());
+    krescue(&tree, &[&["verify", "--fix"][..], &APPLY[..]].concat());
+    assert_eq!(fs::metadata(tree.t0(0, "index")).unwrap().len(), 0);
+    assert!(!has_old_index());
+}
