@@ -45,6 +45,7 @@ pub(crate) fn encode_placeholder(header: &BatchHeader, dir: &Path) -> Vec<u8> {
     if !is_transaction_log(dir) {
         return encode_batch(&BatchHeader { base_timestamp: Timestamp::NONE, records_count: 0, ..*header }, &[]);
     }
+    // The key has the version 0, and an id of length 0.
     let tombstone = NewRecord { key: Some(&[0; 4]), offset_delta: header.last_offset_delta, ..NewRecord::default() };
     let mut records = Vec::new();
     tombstone.encode_into(&mut records);

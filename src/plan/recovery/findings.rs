@@ -139,9 +139,12 @@ pub(super) fn stale_last_entry(index: &str, fails_startup: bool) -> Finding {
         .next(format!("Rebuild the index with {}.", CommandLine::verify().fix()))
 }
 
-/// Returns the finding for the offset `index` of an empty last segment, if it still has entries.
-pub(super) fn index_of_empty_segment(index: &str) -> Finding {
-    let text = "The last segment is empty, but its offset index has entries. Kafka would keep them, and refuse writes.";
+/// Returns the finding for an `index` of the last segment that still has entries for lost records.
+pub(super) fn index_beyond_end(index: &str, end: Offset) -> Finding {
+    let text = format!(
+        "The log ends at offset {end}, but this index has later entries. Kafka would keep them, and then refuse writes \
+         or miss new records in a search by time."
+    );
     Finding::new(FindingCode::IndexCorrupt, Severity::Loss, text)
         .file(index)
         .next(format!("Rebuild the index with {}.", CommandLine::verify().fix()))

@@ -12,8 +12,8 @@ use super::producers::Producers;
 use super::state::{Phase, Segment, State, name_of};
 use super::truncate::Ends;
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT};
-use crate::format::offset_index;
 use crate::format::quantity::size_text;
+use crate::format::{offset_index, time_index};
 use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, ScanStop, Severity, WalkUntil};
 use crate::plan::virtual_dir::VirtualFile;
 use crate::plan::{Content, LossReason, OnLoss};
@@ -200,16 +200,30 @@ impl Recovery {
                 .at(walked.end),
             );
         }
-        let Some(end) = walked.next_offset else {
-            if segment.len > 0 {
-                state.findings.push(findings::end_not_found(target, base, segment.len, &file));
-                state.loss.add(LossReason::SegmentEmptied, segment.len, None);
-            } else if (from, target) != (Position(0), base) && self.checks_indexes() {
-                state.findings.push(findings::index_of_empty_segment(&index));
-            }
+        if walked.next_offset.is_none() && segment.len > 0 {
+            state.findings.push(findings::end_not_found(target, base, segment.len, &file));
+            state.loss.add(LossReason::SegmentEmptied, segment.len, None);
             return Ok(base);
-        };
+        }
+        let end = walked.next_offset.unwrap_or(base);
+        if self.checks_indexes() {
+            let is_beyond = (from, target) != (Position(0), base) && target >= end;
+            let stale = if is_beyond { Some(index) } else { self.time_index_beyond(state, base, end)? };
+            state.findings.extend(stale.map(|name| findings::index_beyond_end(&name, end)));
+        }
         Ok(end)
+    }
+
+    /// Returns the name of the last segment's time index, if the log has lost its end and that index has not.
+    fn time_index_beyond(&self, state: &State, base: Offset, end: Offset) -> Result<Option<String>, Interrupt> {
+        if self.inputs.recovery_point <= Some(end) {
+            return Ok(None);
+        }
+        let name = name_of(base, FileKind::TimeIndex);
+        let bytes = self.bytes(state, &name)?;
+        // The entries of a preallocated file are zeros.
+        let last = time_index::decode(&bytes).rfind(|entry| entry.timestamp.0 > 0);
+        Ok(last.is_some_and(|entry| base.plus(i64::from(entry.relative_offset)) >= end).then_some(name))
     }
 
     /// A wrong index of a cleanly closed log is reported, unless Kafka's exact result was requested.

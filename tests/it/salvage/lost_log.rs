@@ -143,12 +143,18 @@ fn a_transaction_log_does_not_end_in_an_empty_batch() {
 }
 
 #[test]
-fn the_old_index_of_an_emptied_last_segment_is_rebuilt_before_a_clean_start() {
-    let tree = after(LOSSES[2]);
-    tree.write("d1/.kafka_cleanshutdown", "");
-    let has_old_index = || krescue(&tree, &["preflight"]).out.contains("its offset index has entries");
-    assert!(has_old_index());
-    krescue(&tree, &[&["verify", "--fix"][..], &APPLY[..]].concat());
-    assert_eq!(fs::metadata(tree.t0(0, "index")).unwrap().len(), 0);
-    assert!(!has_old_index());
+fn an_index_with_entries_for_lost_records_is_rebuilt_before_a_clean_start() {
+    for kind in ["index", "timeindex"] {
+        let tree = after(LOSSES[2]);
+        tree.write("d1/.kafka_cleanshutdown", "");
+        tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 1000\n");
+        if kind == "timeindex" {
+            tree.edit(&tree.t0(0, "index"), Vec::clear);
+        }
+        let has_old_index = || krescue(&tree, &["preflight"]).out.contains("this index has later entries");
+        assert!(has_old_index(), "{kind}");
+        krescue(&tree, &[&["verify", "--fix"][..], &APPLY[..]].concat());
+        assert_eq!(fs::metadata(tree.t0(0, kind)).unwrap().len(), 0, "{kind}");
+        assert!(!has_old_index(), "{kind}");
+    }
 }
