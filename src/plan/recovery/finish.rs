@@ -208,8 +208,8 @@ impl Recovery {
         let end = walked.next_offset.unwrap_or(base);
         if self.checks_indexes() {
             let is_beyond = (from, target) != (Position(0), base) && target >= end;
-            let stale = if is_beyond { Some(index) } else { self.time_index_beyond(state, base, end)? };
-            state.findings.extend(stale.map(|name| findings::index_beyond_end(&name, end)));
+            let outdated = if is_beyond { Some(index) } else { self.time_index_beyond(state, base, end)? };
+            state.findings.extend(outdated.map(|name| findings::index_beyond_end(&name, end)));
         }
         Ok(end)
     }
