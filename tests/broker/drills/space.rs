@@ -4,7 +4,8 @@ use nix::sys::signal::Signal;
 
 use super::judge::Unavoidable;
 
-drill!(full_of_topics, One, Outage, [dashboard_4_4_0], |scene| {
+// Kafka alone either fails again, or starts with the space of a segment that it has emptied.
+drill!(full_of_topics, One, LossOrOutage, [dashboard_4_4_0], |scene| {
     scene.use_one_volume(1);
     scene.cluster.start();
     scene.fill_until_offline();
