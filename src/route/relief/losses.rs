@@ -146,7 +146,10 @@ impl<'a> Planner<'a> {
             layout.peaks().get(volume.index).is_some_and(|peak| *peak <= self.enough(volume))
         };
         let is_repeated = list.logs.iter().any(|log| volume.pressure.is_restrained(&log.topic_partition.topic));
-        let seconds = if is_repeated && volume.list.is_some() { REPEAT_SECONDS } else { RESCUE_SECONDS };
+        // A deletion would take most of the history of a volume that is still half empty, and gain little time.
+        let is_half_empty = volume.budget.used() < volume.budget.total / 2;
+        let can_wait = volume.list.is_some() && (is_repeated || is_half_empty);
+        let seconds = if can_wait { REPEAT_SECONDS } else { RESCUE_SECONDS };
         let (mut too_few, mut enough) = (0, volume.budget.total / MAX_DELETED_DIVISOR);
         if lasts(0, &choices, seconds) || !lasts(enough, &choices, DELETION_SECONDS) {
             return None;

@@ -28,7 +28,7 @@ const FULL_DIVISOR: u64 = 400;
 const ENOUGH_PERCENT: u64 = NEARLY_FULL - 2;
 /// Before the alarm, only a volume that will reach this usage is a reason for a lasting loss.
 const FILLS_PERCENT: u64 = 95;
-/// Once a rescue has deleted records, the next one waits until only this many seconds are left.
+/// A second deletion, or one on a served volume that is half empty, waits until only this many seconds are left.
 const REPEAT_SECONDS: u64 = RESCUE_SECONDS / 2;
 /// A file that may be needed is worth a question if it is enough, or has one part in this many of the volume.
 pub(super) const QUESTION_DIVISOR: u64 = 5;
