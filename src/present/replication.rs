@@ -118,6 +118,19 @@ pub(crate) enum Shortfall {
     Unknown,
 }
 
+/// Describes the writes that fail because an index of these `partitions` has entries beyond the log end.
+pub(crate) fn appends_fail(partitions: &[&TopicPartition], preflight: &CommandLine) -> Diagnosis {
+    let reason = format!(
+        "Kafka cannot append to {}. An index still has entries for records that the log has lost.",
+        short_list(partitions, 3)
+    );
+    let step = format!(
+        "See what a stop costs with preflight --stop, and stop the broker. Then follow the steps of `{preflight}`."
+    );
+    Diagnosis::new(Diagnosis::WRITES_REFUSED, Harm::Outage, reason, step)
+        .on_screen(None, "stop the broker, then follow the steps that appear here.")
+}
+
 /// `lower` is the command that lowers `min.insync.replicas` of the first partition's topic.
 pub(crate) fn writes_refused(
     partitions: &[&TopicPartition],

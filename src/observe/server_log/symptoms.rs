@@ -103,6 +103,8 @@ pub(crate) struct Symptoms {
     /// The failed fetches, by the id of the leader.
     pub(crate) failed_fetches: BTreeMap<i32, FailedFetches>,
     pub(crate) refused_writes: BTreeMap<TopicPartition, RefusedWrites>,
+    /// The writes that failed because an index has entries beyond the log end.
+    pub(crate) failed_appends: BTreeMap<TopicPartition, Recurrence>,
     pub(crate) failed_partitions: BTreeMap<TopicPartition, FailedPartition>,
     /// The other errors, with the newest last.
     pub(crate) errors: Vec<LoggedError>,
@@ -139,7 +141,7 @@ impl Symptoms {
         found.close_line();
         let zone = found.last.and_then(|last| zone_ms(last, written_at)).unwrap_or(0);
         let fetches = found.failed_fetches.values_mut().map(|it| &mut it.times);
-        let writes = found.refused_writes.values_mut().map(|it| &mut it.times);
+        let writes = found.refused_writes.values_mut().map(|it| &mut it.times).chain(found.failed_appends.values_mut());
         let errors = found.errors.iter_mut().map(|it| &mut it.times);
         let failed = found.failed_partitions.values_mut().map(|it| &mut it.times);
         for times in found.isr_exits.times_mut().chain(failed).chain(fetches).chain(writes).chain(errors) {
@@ -250,9 +252,9 @@ impl Symptoms {
         };
         let separator = if message.is_empty() || exception.is_empty() { "" } else { ": " };
         let text = format!("{message}{separator}{exception}");
-        if self.refused_write(&text).or_else(|| self.failed_fetch(&text)).is_some()
-            || level == Level::Warn && exception.is_empty()
-        {
+        let filed =
+            self.refused_write(&text).or_else(|| self.failed_append(&text)).or_else(|| self.failed_fetch(&text));
+        if filed.is_some() || level == Level::Warn && exception.is_empty() {
             return;
         }
         let kind = CauseKind::of(&text);
@@ -277,6 +279,23 @@ impl Symptoms {
             let refused = self.refused_writes.entry(partition).or_default();
             refused.min_isr = min_isr;
             refused.times.add(at);
+        }
+        Some(())
+    }
+
+    /// Kafka logs other failed appends in the same way, but a producer can cause those.
+    fn failed_append(&mut self, text: &str) -> Option<()> {
+        let rest = after(text, "Error processing append operation on partition ")?;
+        let (name, exception) = rest.split_once(": ")?;
+        if !exception.contains("InvalidOffsetException: Attempt to append an offset") {
+            return None;
+        }
+        // Newer releases put the topic's id before the name.
+        let (topic, number) = name.rsplit(':').next()?.rsplit_once('-')?;
+        let partition = TopicPartition::new(topic, number.parse().ok()?);
+        let at = self.now();
+        if self.failed_appends.len() < MAX_KEPT || self.failed_appends.contains_key(&partition) {
+            self.failed_appends.entry(partition).or_default().add(at);
         }
         Some(())
     }

@@ -50,6 +50,7 @@ const RULES: &[Rule] = &[
     |facts| Vec::from_iter(outage::leaderless(facts)),
     |facts| Vec::from_iter(open_files::diagnose(facts)),
     |facts| Vec::from_iter(container_failures(facts.host)),
+    |facts| Vec::from_iter(writes::old_indexes(facts)),
     replication,
     |facts| Vec::from_iter(cleaner::diagnose(facts)),
     |facts| Vec::from_iter(edited_config::diagnose(facts)),

@@ -1,6 +1,6 @@
 //! Finds partitions that refuse writes, by the log of a running broker or by the replicas of a stopped one.
 
-use super::{FollowerCause, RunningFacts};
+use super::{FollowerCause, RunningFacts, last_write};
 use crate::check::health::diagnosis::{Diagnosis, Harm};
 use crate::check::health::{Refusals, Replication};
 use crate::cluster::PartitionImage;
@@ -8,9 +8,10 @@ use crate::host::Host;
 use crate::observe::server_log::{RefusedWrites, Symptoms};
 use crate::ops::Context;
 use crate::ops::admin::kafka_options;
+use crate::ops::offline::repeated_options;
 use crate::plan::preflight::min_isr_of;
-use crate::present::replication::{Shortfall, alter_topics, writes_refused};
-use crate::terms::TopicPartition;
+use crate::present::replication::{Shortfall, alter_topics, appends_fail, writes_refused};
+use crate::terms::{CommandLine, Recurrence, TopicPartition};
 
 /// Producers retry at least this often, in ms, so a refusal that the metadata does not confirm is over by then.
 const MAX_SILENCE_MS: i64 = 10_000;
@@ -47,6 +48,29 @@ fn still_refuses(facts: &RunningFacts<'_>, partition: &TopicPartition, refused: 
     led.is_some_and(|it| {
         it.isr.len() < refused.min_isr && (is_ongoing || it.isr.len() < usize::try_from(min_isr).unwrap_or(1))
     })
+}
+
+/// Returns the writes that fail because an index has entries beyond the log end.
+pub(super) fn old_indexes(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let failing = facts.log.failed_appends.iter().filter(|(partition, times)| still_fails(facts, partition, times));
+    old_indexes_of(facts.context, &Vec::from_iter(failing.map(|(partition, _)| partition)))
+}
+
+/// Every write fails until the segment rolls, so a change of the log after the last error ends the fault.
+fn still_fails(facts: &RunningFacts<'_>, partition: &TopicPartition, times: &Recurrence) -> bool {
+    let name = partition.to_string();
+    let Some(written) = facts.host.log_dirs.iter().find_map(|dir| last_write(&dir.join(&name))) else {
+        return false;
+    };
+    // A failed write also changes the segment, and can be newer than the lines that were read.
+    written.seconds_since(times.last()) == 0 || times.is_ongoing(facts.now, MAX_SILENCE_MS)
+}
+
+fn old_indexes_of(context: &Context, partitions: &[&TopicPartition]) -> Option<Diagnosis> {
+    if partitions.is_empty() {
+        return None;
+    }
+    Some(appends_fail(partitions, &CommandLine::preflight().with(&repeated_options(context))))
 }
 
 fn configured_min_isr(host: &Host) -> Option<i32> {
@@ -98,6 +122,10 @@ fn lower(connection: &str, partitions: &[&TopicPartition], min_isr: usize) -> St
 }
 
 pub(super) fn in_log(context: &Context, log: &Symptoms) -> Option<Diagnosis> {
+    old_indexes_of(context, &Vec::from_iter(log.failed_appends.keys())).or_else(|| refused_in_log(context, log))
+}
+
+fn refused_in_log(context: &Context, log: &Symptoms) -> Option<Diagnosis> {
     let recent = log.refused_writes.iter().filter(|(_, it)| it.times.is_ongoing(log.now(), MAX_SILENCE_MS));
     let (partitions, refusals): (Vec<_>, Vec<_>) = recent.unzip();
     let min_isr = refusals.first()?.min_isr;

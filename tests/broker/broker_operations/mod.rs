@@ -20,6 +20,7 @@ mod balance;
 mod diagnoses;
 mod free_while_running;
 mod groups;
+mod old_index;
 mod replication;
 mod stuck_follower;
 mod tiered;

@@ -7,6 +7,7 @@ use super::server_log::logs;
 
 const UNKNOWN_HOST: &str = include_str!("../../golden/server-logs/running/unknown-host.txt");
 const MIN_ISR: &str = include_str!("../../golden/server-logs/running/min-isr.txt");
+const OLD_INDEX: &str = include_str!("../../golden/server-logs/running/old-index.txt");
 const SHRINK: &str = include_str!("../../golden/server-logs/running/shrink.txt");
 
 fn watch(log: &str) -> RunOutput {
@@ -24,6 +25,7 @@ fn an_excerpt_is_diagnosed_and_is_no_startup() {
     for (log, code) in [
         (UNKNOWN_HOST, "leader_unreachable"),
         (MIN_ISR, "writes_refused"),
+        (OLD_INDEX, "writes_refused"),
         (SHRINK, "follower_behind"),
         (SHRINK.repeat(3).as_str(), "isr_flapping"),
     ] {

@@ -144,6 +144,30 @@ fn a_cleaner_that_is_off_is_healthy_only_without_compacted_topics() {
     }
 }
 
+#[test]
+fn an_old_index_fails_the_status_until_the_log_has_changed() {
+    let failure = include_str!("../../../golden/server-logs/running/old-index.txt");
+    let failure = failure.split_once("] ").unwrap().1.trim_end();
+    let by_producer = failure.replace("InvalidOffsetException: Attempt to append an offset", "InvalidRecordException:");
+    // The ages of the error and of the last write are in minutes.
+    for (error, error_age, write_age, is_refused) in
+        [(failure, 0, 0, true), (failure, 5, 5, true), (failure, 5, 1, false), (&by_producer, 0, 0, false)]
+    {
+        let host = healthy_host();
+        let now = jiff::ZonedDateTime::now();
+        let logged_at = &now - Duration::from_mins(error_age);
+        host.append(SERVER_LOG, format!("{} {error}\n", logged_at.strftime("[%Y-%m-%d %H:%M:%S,%3f]")).as_bytes());
+        // The time zone of the log is inferred from its last line.
+        host.log("INFO Rolled new log segment at offset 9 in 1 ms. (kafka.log.LocalLog)");
+        let written_at = SystemTime::try_from(now.timestamp()).unwrap() - Duration::from_mins(write_age);
+        for entry in fs::read_dir(host.path("d1/t-0")).unwrap() {
+            set_modified(&entry.unwrap().path(), written_at);
+        }
+        let codes = Vec::from_iter(is_refused.then(|| "writes_refused".to_owned()));
+        assert_eq!(health(&host), (!is_refused, codes), "{error_age} {write_age}");
+    }
+}
+
 const FAULTS: &[Fault] = &[
     Fault { name: "the strays of a forgotten topic", cause: |host| add_stray(host), shown_by: &[file(METADATA_LOG)] },
     Fault {
