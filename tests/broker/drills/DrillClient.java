@@ -34,6 +34,7 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ListTopicsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.OffsetSpec;
+import org.apache.kafka.clients.admin.RecordsToDelete;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
@@ -44,7 +45,14 @@ import org.apache.kafka.common.ElectionType;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.acl.AccessControlEntry;
+import org.apache.kafka.common.acl.AclBinding;
+import org.apache.kafka.common.acl.AclOperation;
+import org.apache.kafka.common.acl.AclPermissionType;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.resource.PatternType;
+import org.apache.kafka.common.resource.ResourcePattern;
+import org.apache.kafka.common.resource.ResourceType;
 import org.apache.kafka.common.TopicPartitionInfo;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
@@ -136,7 +144,7 @@ public final class DrillClient {
             // fill ROUNDS RECORD_BYTES TOPIC
             case "fill" -> {
                 for (int round = 0; round < Integer.parseInt(words[1]); round++) {
-                    write(partitionsOf(List.of(words[3])), Integer.parseInt(words[2]), 0, false);
+                    write(partitionsOf(List.of(words[3])), Integer.parseInt(words[2]), 0, round % 3 == 1);
                 }
             }
             // load RECORD_BYTES TOPIC_OR_PARTITION..: writes in the background, until a write fails or "stop" ends it.
@@ -160,6 +168,14 @@ public final class DrillClient {
                 return "" + timeouts;
             }
             case "retention-runs" -> ledger.println(words[0]);
+            // delete-records PARTITION BELOW_OFFSET
+            case "delete-records" -> {
+                var request = Map.of(partition(words[1]), RecordsToDelete.beforeOffset(Long.parseLong(words[2])));
+                withAdmin(admin -> admin.deleteRecords(request).all().get());
+                ledger.println("deleted " + words[1] + " " + words[2]);
+            }
+            // allow-all-but PRINCIPAL TOPIC
+            case "allow-all-but" -> withAdmin(admin -> admin.createAcls(allowAllBut(words[1], words[2])).all().get());
             case "stop" -> stop();
             // commit GROUP PERCENT with-epoch|without-epoch TOPIC..: the group reads that part of each partition.
             case "commit" -> commit(words[1], Integer.parseInt(words[2]), words[3].equals("with-epoch"), rest.subList(3, rest.size()));
@@ -204,6 +220,17 @@ public final class DrillClient {
         settings.forEach(setting -> configs.put(setting.split("=")[0], setting.split("=")[1]));
         withAdmin(admin -> admin.createTopics(List.of(new NewTopic(topic, assignment).configs(configs))).all().get());
         return assignment.size();
+    }
+
+    private static List<AclBinding> allowAllBut(String principal, String topic) {
+        var allow = new AccessControlEntry(principal, "*", AclOperation.ALL, AclPermissionType.ALLOW);
+        var deny = new AccessControlEntry(principal, "*", AclOperation.ALL, AclPermissionType.DENY);
+        return List.of(
+            new AclBinding(new ResourcePattern(ResourceType.CLUSTER, "kafka-cluster", PatternType.LITERAL), allow),
+            new AclBinding(new ResourcePattern(ResourceType.GROUP, "*", PatternType.LITERAL), allow),
+            new AclBinding(new ResourcePattern(ResourceType.TRANSACTIONAL_ID, "*", PatternType.LITERAL), allow),
+            new AclBinding(new ResourcePattern(ResourceType.TOPIC, "*", PatternType.LITERAL), allow),
+            new AclBinding(new ResourcePattern(ResourceType.TOPIC, topic, PatternType.LITERAL), deny));
     }
 
     /** Writes a batch to each partition, and returns the last offset of each. The topic "payments" gets a transaction. */

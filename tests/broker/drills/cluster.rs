@@ -38,6 +38,8 @@ pub(super) struct Cluster {
     pub(super) shape: Shape,
     pub(super) folder: PathBuf,
     pub(super) observer: Option<Observer>,
+    /// The client properties that the operator passes to krescue.
+    pub(super) login: Option<PathBuf>,
     /// How long the problems may stay the same while the cluster heals.
     pub(super) settle_time: Duration,
     /// The controller comes first.
@@ -68,6 +70,7 @@ impl Cluster {
             nodes: nodes.collect(),
             client: None,
             observer: None,
+            login: None,
             settle_time: SETTLED,
         }
     }

@@ -162,9 +162,7 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
     let end = shift.work();
     let end = shift.outlast_load(end);
     let Shift { steps, accounts, mut failures, moments, .. } = shift;
-    if let Some(code) = scene.goals.required_advice
-        && scene.remedies.iter().any(|remedy| remedy.codes.contains(&code))
-    {
+    if let Some(code) = scene.missing_advice() {
         failures.add(Check::VerdictIsTrue, format!("krescue has never named {code}"));
     }
     // A restart loop goes on emptying segments until the operator confirms its stop.

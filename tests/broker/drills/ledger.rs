@@ -6,6 +6,7 @@
 //! acked ID PARTITION OFFSET
 //! transaction ID committing|committed|aborted
 //! committed GROUP PARTITION OFFSET
+//! deleted PARTITION BELOW_OFFSET
 //! retention-runs
 //! repaired
 //! ```
@@ -32,7 +33,7 @@ pub(super) enum Lifetime {
     Kept,
     /// It is older than its topic's retention.
     Expired,
-    /// A later record has the same key, so compaction may delete it. Or retention was free to delete it before the fault.
+    /// A later record has the same key, so compaction may delete it. Or it could be deleted before the fault.
     Superseded,
 }
 
@@ -98,6 +99,12 @@ impl Ledger {
                 ["retention-runs"] => {
                     let records = ledger.records.values_mut();
                     for record in records.filter(|it| it.lifetime == Lifetime::Expired) {
+                        record.lifetime = Lifetime::Superseded;
+                    }
+                }
+                ["deleted", partition, end] => {
+                    let records = ledger.records.values_mut().filter(|record| record.partition == partition);
+                    for record in records.filter(|record| record.offset.is_some_and(|offset| offset < number(end))) {
                         record.lifetime = Lifetime::Superseded;
                     }
                 }

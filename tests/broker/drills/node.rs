@@ -123,6 +123,20 @@ impl Node {
         self.folder.join("config/server.properties")
     }
 
+    /// Adds a listener for clients, which is named after its `protocol`.
+    pub(super) fn add_listener(&self, protocol: &str, port: u16) {
+        let config = fs::read_to_string(self.config()).unwrap();
+        let listener = format!("{protocol}://127.0.0.1:{port}");
+        for (key, entry) in [
+            ("listeners", &listener),
+            ("advertised.listeners", &listener),
+            ("listener.security.protocol.map", &format!("{protocol}:{protocol}")),
+        ] {
+            let old = config.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('=')).unwrap();
+            self.set(key, &format!("{old},{entry}"));
+        }
+    }
+
     /// Sets `key` in its config.
     pub(super) fn set(&self, key: &str, value: &str) {
         let old = fs::read_to_string(self.config()).unwrap();

@@ -1,5 +1,6 @@
 //! What a drill can do to its cluster. Every choice comes from the seed.
 
+mod acls;
 mod disks;
 mod files;
 mod growth;
@@ -7,6 +8,7 @@ mod load;
 mod periods;
 mod processes;
 mod random;
+mod saved;
 mod spill;
 mod volume;
 
@@ -49,8 +51,10 @@ pub(super) struct Goals {
     pub(super) growing_since: Option<Instant>,
     /// Whether a run may stop to ask for another confirmation.
     pub(super) may_ask_again: bool,
-    /// The code of a step that krescue must give, because no client would notice the fault soon.
-    pub(super) required_advice: Option<&'static str>,
+    /// The codes of the steps that krescue must give before an all-clear, because no client would notice the fault soon.
+    pub(super) required_advice: Vec<&'static str>,
+    /// The deleted records that an export must still get from the quarantine.
+    pub(super) save: Option<saved::Save>,
     /// The topic whose retention no step may change.
     pub(super) keeps_retention: Option<&'static str>,
     /// How long the load continues after the operator's work, if not for that operator's usual time.
@@ -88,6 +92,8 @@ pub(super) struct Scene {
     pub(super) recovers_before_start: bool,
     /// Whether the unattended recovery runs before the operator comes.
     pub(super) has_recovery_unit: bool,
+    /// A fault that begins once the operator has started a broker.
+    pub(super) after_start: Option<fn(&mut Self)>,
     /// The kind of each fault, with its node.
     causes: Vec<(u32, Cause)>,
     load: Load,
@@ -116,6 +122,7 @@ impl Scene {
             prescan: None,
             recovers_before_start: false,
             has_recovery_unit: false,
+            after_start: None,
             causes: Vec::new(),
             load: Load::default(),
             random: Random::new(seed),
@@ -127,6 +134,12 @@ impl Scene {
     pub(super) fn on_advice(&mut self, codes: &'static [&'static str], action: impl FnOnce(&mut Self) + 'static) {
         let action = Box::new(action);
         self.remedies.push(Remedy { codes, action });
+    }
+
+    /// Returns a required step that the operator has not got yet.
+    pub(super) fn missing_advice(&self) -> Option<&'static str> {
+        let mut required = self.goals.required_advice.iter().copied();
+        required.find(|code| self.remedies.iter().any(|remedy| remedy.codes.contains(code)))
     }
 
     pub(super) fn record(&mut self, id: u32, cause: Cause, fault: &str) {

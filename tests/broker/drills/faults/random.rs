@@ -20,6 +20,7 @@ const KEY_STORE_PASSWORD: &str = "right-password";
 /// What can happen to the only broker, in the order in which the faults are made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Fault {
+    SavedRecords,
     OfflineCompaction,
     RemovedDir,
     RemovedNewDir,
@@ -32,13 +33,16 @@ enum Fault {
     LostMetadataLog,
     WrongKeyStorePassword,
     DisabledCleaner,
+    HiddenTopics,
     FullVolume,
+    GrowingFile,
 }
 
 impl Scene {
     pub(in crate::drills) fn damage_only_broker_at_random(&mut self) {
         let signal = *self.random.pick(&[Signal::SIGKILL, Signal::SIGKILL, Signal::SIGTERM]);
         let mut faults = vec![
+            Fault::SavedRecords,
             Fault::OfflineCompaction,
             Fault::RemovedDir,
             Fault::RemovedNewDir,
@@ -49,7 +53,9 @@ impl Scene {
             *self.random.pick(&[Fault::LostMetadataEnd, Fault::LostMetadataLog]),
             Fault::WrongKeyStorePassword,
             Fault::DisabledCleaner,
+            Fault::HiddenTopics,
             Fault::FullVolume,
+            Fault::GrowingFile,
         ];
         if signal == Signal::SIGKILL {
             faults.push(Fault::FlippedBit);
@@ -60,14 +66,28 @@ impl Scene {
         if loses_metadata && faults.remove(&Fault::RemovedNewDir) {
             faults.insert(Fault::RemovedDir);
         }
-        if faults.contains(&Fault::FullVolume) {
+        if faults.contains(&Fault::FullVolume) || faults.contains(&Fault::GrowingFile) {
             self.use_one_volume(1);
+        }
+        if faults.contains(&Fault::FullVolume) {
             // To find what a compaction would free, each check of a full volume reads the keys of these partitions.
             let compacted = ["profiles-0", "profiles-1", "__transaction_state-0"];
             self.damaged.extend(compacted.map(|name| (1, name.to_owned())));
         }
-        // Retention and the cleaner first run after the operator's start.
-        self.cluster.start_with(&["log.initial.task.delay.ms=3600000", "log.cleaner.backoff.ms=3600000"]);
+        if faults.contains(&Fault::HiddenTopics) {
+            self.use_authorizer();
+        }
+        // The cleaner first runs after the operator's start. So does retention, unless a fault needs it.
+        if faults.contains(&Fault::SavedRecords) {
+            self.cluster.start_with(&["log.segment.delete.delay.ms=60000", "log.cleaner.backoff.ms=3600000"]);
+            self.cluster.client().run("retention-runs");
+            self.delete_and_save();
+        } else {
+            self.cluster.start_with(&["log.initial.task.delay.ms=3600000", "log.cleaner.backoff.ms=3600000"]);
+        }
+        if faults.contains(&Fault::HiddenTopics) && self.random.one_in(2) {
+            self.deny_one_topic();
+        }
         self.write("orders audit payments profiles");
         let client = self.cluster.client();
         // A commit without a leader epoch does not let the consumer notice a cut.
@@ -108,6 +128,8 @@ impl Scene {
 
     fn make(&mut self, fault: Fault) {
         match fault {
+            // This one needs the running broker.
+            Fault::SavedRecords => {}
             Fault::OfflineCompaction => self.compact_offline("profiles-0"),
             Fault::RemovedDir => self.remove_dirs(1, "orders audit"),
             Fault::RemovedNewDir => self.remove_dirs(1, "fresh"),
@@ -126,7 +148,9 @@ impl Scene {
             }
             Fault::WrongKeyStorePassword => self.add_listener_with_wrong_password(),
             Fault::DisabledCleaner => self.disable_cleaner(),
+            Fault::HiddenTopics => self.log_in_as_guest(),
             Fault::FullVolume => self.dump_heap(),
+            Fault::GrowingFile => self.after_start = Some(Self::grow_a_file),
         }
     }
 
@@ -182,10 +206,7 @@ impl Scene {
         let mut keytool = Command::new("keytool");
         keytool.args(["-genkeypair", "-keyalg", "EC", "-dname", "CN=localhost", "-storepass", KEY_STORE_PASSWORD]);
         run(keytool.arg("-keystore").arg(&store), "making a key store");
-        let clients = format!("PLAINTEXT://{},SSL://127.0.0.1:9191", node.address());
-        node.set("listeners", &format!("{clients},CONTROLLER://127.0.0.1:9101"));
-        node.set("advertised.listeners", &clients);
-        node.set("listener.security.protocol.map", "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL");
+        node.add_listener("SSL", 9191);
         node.set("ssl.keystore.type", "PKCS12");
         node.set("ssl.keystore.location", &store.display().to_string());
         node.set("ssl.keystore.password", "wrong-password");
@@ -198,7 +219,7 @@ impl Scene {
     fn disable_cleaner(&mut self) {
         self.cluster.node(1).set("log.cleaner.enable", "false");
         self.faults.push("node 1: the log cleaner is disabled".to_owned());
-        self.goals.required_advice = Some("cleaner_off");
+        self.goals.required_advice.push("cleaner_off");
         self.on_advice(&["cleaner_off"], |scene| {
             let node = scene.cluster.node(1);
             node.set("log.cleaner.enable", "true");

@@ -53,6 +53,9 @@ impl Shift<'_> {
             self.check_commits();
         }
         self.check_retention();
+        if let Err(text) = self.scene.check_save() {
+            self.failures.add(Check::LossIsLeast, text);
+        }
         let goals = &self.scene.goals;
         for plan in self.plans.iter().filter(|it| it.iter().any(|word| goals.needless.contains(&word.as_str()))) {
             self.failures.add(Check::PlansFit, format!("a plan is needless: {}", plan.join(" ")));

@@ -311,6 +311,11 @@ impl<'a> Shift<'a> {
         for id in self.scene.cluster.running_brokers() {
             for command in ["status", "replicas"] {
                 let summary = self.inspect_after_waiting(id, command)?;
+                if summary["healthy"] == true
+                    && let Some(code) = self.scene.missing_advice()
+                {
+                    self.failures.add(Check::VerdictIsTrue, format!("{command} said HEALTHY before {code}"));
+                }
                 let has_key = self.scene.is_under_load() && next_command(&summary).is_some();
                 if has_key && self.press_key(id, &summary)? || self.take_step(id, &summary)? {
                     self.note_projection(id, &summary);
@@ -417,6 +422,9 @@ impl<'a> Shift<'a> {
         node.launch_with(&[], meter.for_kafka());
         node.wait_until_up().map_err(|_| self.report_failed(id))?;
         self.declare_up();
+        if let Some(fault) = self.scene.after_start.take() {
+            fault(self.scene);
+        }
         let passes = meter.finish();
         let text = format!("node {id}: {passes:?}");
         eprintln!("{text}");
@@ -496,7 +504,8 @@ pub(super) fn options(cluster: &mut Cluster, id: u32) -> Vec<String> {
     let node = cluster.node(id);
     let [config, state] = [node.config(), node.folder.join("state")].map(|it| it.display().to_string());
     let options = ["--config", &config, "--kafka-version", &version, "--state-dir", &state];
-    options.map(str::to_owned).to_vec()
+    let login = cluster.login.iter().map(|file| format!("--command-config={}", file.display()));
+    options.map(str::to_owned).into_iter().chain(login).collect()
 }
 
 /// Returns the lines of an answer that an operator reads: all but the inventory and the harmless notes.
