@@ -140,7 +140,7 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<Option
             },
         };
         if matches!(manual.on_host(), Some(HostStep::AllowSalvage { .. })) {
-            // Damage that stays does not forbid the start, so whatever does comes first.
+            // Most damage that stays does not forbid the start, so whatever does comes first.
             unrepaired = Some(manual);
         } else if still_blocking(report, steps).next().is_some() {
             // What Kafka makes of the partitions depends on the small files and on the metadata log.
@@ -152,17 +152,21 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage<Option
     if has_plan {
         return ControlFlow::Continue(None);
     }
-    settle_the_rest(facts, steps)?;
+    settle_the_rest(facts, steps, unrepaired.as_ref())?;
     let has_damage = report.serious().any(|problem| Impact::of(problem) == Impact::Damage);
     ControlFlow::Continue(if has_damage { unrepaired } else { None })
 }
 
-/// Adds the step for what forbids the start although no repair is left.
-fn settle_the_rest(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
+/// Adds the step for what forbids the start although no repair is left. `unrepaired` is the step of a refused repair.
+fn settle_the_rest(facts: Facts<'_>, steps: &mut Vec<Step>, unrepaired: Option<&NextStep>) -> Stage {
     let report = facts.report;
     let blocking: Vec<_> = still_blocking(report, steps).collect();
     if let Some(problem) = blocking.iter().find(|problem| Cure::of(problem) != Cure::Accept) {
-        return end_with_manual(facts, steps, NextStep::fix(problem));
+        let step = match unrepaired {
+            Some(step) if allows_salvage_of(step, problem) => step.clone(),
+            _ => NextStep::fix(problem),
+        };
+        return end_with_manual(facts, steps, step);
     }
     let Some(loss) = blocking.first() else {
         return ControlFlow::Continue(());
@@ -174,6 +178,14 @@ fn settle_the_rest(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
         return end_with_manual(facts, steps, NextStep::fix(loss));
     }
     ControlFlow::Continue(())
+}
+
+/// Checks whether `step` names what the salvage of the damage in `problem` needs.
+fn allows_salvage_of(step: &NextStep, problem: &Problem) -> bool {
+    let Some(HostStep::AllowSalvage { partition, .. }) = step.on_host() else {
+        return false;
+    };
+    problem.finding.damage.is_some() && problem.partition.as_ref() == Some(partition)
 }
 
 /// Returns the problems that forbid the start, apart from those that `steps` make room for.

@@ -118,6 +118,10 @@ impl Trials<'_> {
             _ if scanned.findings.iter().any(Finding::survives_startup) => {
                 "Changes nothing. Consumers and followers get stuck at the damage."
             }
+            // No checksum covers a base offset, so no recovery trims such a batch.
+            _ if scanned.findings.iter().any(|it| it.code == FindingCode::BaseOffsetCorrupt) => {
+                "Changes nothing. Consumers can skip or repeat records at the damage."
+            }
             // The damage is at the end and above the high watermark, where any recovery trims it.
             _ => {
                 options.retain(|it| it.outcome.is_ok() && it.lost() == Count::Exact(0));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use test_support::real_kafka::admin::Admin;
 use test_support::real_kafka::broker::Broker;
-use test_support::real_kafka::kafka::Kafka;
+use test_support::real_kafka::kafka::{Kafka, run};
 
 use super::diagnoses::status;
 use super::{krescue, partition_dir};
@@ -45,21 +45,30 @@ fn old_index(kafka: &Arc<Kafka>, folder: &Path) {
 
     broker.start();
     admin.wait_for("state t 0", "1 1");
-    assert!(write(&broker) < WRITES);
+    let accepted = write(&broker);
+    assert!(accepted < WRITES);
     assert_eq!(status(kafka, &broker, Some("writes_refused"))["writes"], "refused");
 
     // Kafka cannot close such a log cleanly.
     broker.kill();
-    for _ in 0..4 {
-        let Some(words) = check(&broker)["next_command"].as_array().cloned() else { break };
-        // `krescue` adds the four words of the global options itself.
-        let line = Vec::from_iter(words.iter().skip(4).map(|word| word.as_str().unwrap())).join(" ");
+    let apply = |line: &str| {
         let applied = krescue(kafka, &broker, &format!("{line} --apply --yes-to-all"));
         assert!(matches!(applied.exit, 0 | 3), "{}", applied.out);
-    }
+    };
+    // `krescue` adds the four words of the global options itself.
+    let words = check(&broker)["next_command"].as_array().unwrap()[4..].to_vec();
+    apply(&Vec::from_iter(words.iter().map(|word| word.as_str().unwrap())).join(" "));
+    // Kafka has appended each failed write with the same offset.
+    let advice = check(&broker)["next_text"].to_string();
+    assert!(advice.contains("salvage with --drop-ambiguous"), "{advice}");
+    apply("salvage t-0 --drop-ambiguous");
     assert_ne!(check(&broker)["verdict"], "do_not_start");
     broker.start();
     admin.wait_for("state t 0", "1 1");
     assert_eq!(write(&broker), WRITES);
+    let consumer = ["-b", &broker.bootstrap(), "-C", "-t", "t", "-e", "-q", "-f", "%o\n"];
+    let offsets = String::from_utf8(run(Command::new("kcat").args(consumer), "consuming").stdout).unwrap();
+    let offsets: Vec<u64> = offsets.lines().map(|line| line.parse().unwrap()).collect();
+    assert!(offsets.is_sorted_by(|a, b| a < b) && offsets.len() >= accepted + WRITES, "{offsets:?}");
     status(kafka, &broker, None);
 }

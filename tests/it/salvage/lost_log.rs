@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 use test_support::apply::contents;
-use test_support::fixture::{BATCH, SEGMENT, Tree, indexes, segment};
+use test_support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, indexes, segment};
 use test_support::program::RunOutput;
 
 use super::{APPLY, krescue, ranges, read, salvage};
@@ -157,4 +157,25 @@ fn an_index_with_entries_for_lost_records_is_rebuilt_before_a_clean_start() {
         assert_eq!(fs::metadata(tree.t0(0, kind)).unwrap().len(), 0, "{kind}");
         assert!(!has_old_index(), "{kind}");
     }
+}
+
+#[test]
+fn the_batches_of_failed_writes_get_a_step_that_allows_the_start() {
+    // With such an index, Kafka appends each write at the same offset before it fails.
+    let tree = after(|tree| {
+        let failed_write = |number| {
+            let mut spec = BatchSpec::new(1000);
+            spec.timestamp += number;
+            spec.encode()
+        };
+        tree.edit(&tree.t0(0, "log"), |bytes| bytes.extend((1..=3).flat_map(failed_write)));
+    });
+    let check = || krescue(&tree, &["preflight"]).summary();
+    krescue(&tree, &[&["recover", "--hand-over", "clean"][..], &APPLY[..]].concat());
+    let blocked = check();
+    assert_eq!(blocked["verdict"], "do_not_start");
+    assert!(blocked["next_text"].as_str().unwrap().contains("salvage with --drop-ambiguous"), "{blocked}");
+    salvage(&tree, &["--drop-ambiguous", "--no-other-copy"]);
+    assert_eq!(read(&tree, 0).len(), SEGMENT + BATCH);
+    assert_ne!(check()["verdict"], "do_not_start");
 }
