@@ -9,8 +9,8 @@ use crate::ops::offline::prepare::{Observer, Planner, Purpose};
 use crate::ops::offline::request::Request;
 use crate::ops::offline::salvage::refusals;
 use crate::plan::loss::Count;
-use crate::plan::salvage::TransactionOutcome;
 use crate::plan::salvage::choices::SalvageChoices;
+use crate::plan::salvage::{TransactionOutcome, count};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan};
 use crate::present::offline::options::Repair;
 use crate::present::text::plural;
@@ -103,7 +103,8 @@ impl Advisor<'_> {
             // Only the salvage knows where the log ended.
             let cut = scanned.log_end_offset.filter(|it| best.decision == OnLoss::LikeKafka && *it < end);
             let truncated = cut.map_or(0, |it| end.0.abs_diff(it.0));
-            salvage.lost_records() < counted.max(truncated)
+            // The records of an undecided transaction get no COMMIT either way.
+            count(&salvage.lost_offsets()) < counted.max(truncated)
         });
         keeps_more.then(|| (step, action(partition, &choices)))
     }
@@ -116,9 +117,9 @@ impl Advisor<'_> {
 }
 
 fn action(partition: &TopicPartition, choices: &SalvageChoices) -> String {
-    let count = choices.transactions.len() as u64;
-    let aborts = (count > 0).then(|| {
-        let transactions = plural(count, "transaction", "transactions");
+    let decided = choices.transactions.len() as u64;
+    let aborts = (decided > 0).then(|| {
+        let transactions = plural(decided, "transaction", "transactions");
         format!(", and abort {transactions} whose outcome no file shows")
     });
     let batches = match (choices.keeps_ambiguous, choices.drops_ambiguous) {

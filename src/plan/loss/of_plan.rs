@@ -113,7 +113,12 @@ impl<'a> LogLosses<'a> {
                         LossEntry { bytes: ranges.next().map_or(0, |it| it.len), ..exact_if(salvage.is_exact, entry) };
                     self.open_at_log_end(entry)
                 });
-                dropped.chain(self.tail(None)).collect()
+                let hidden = salvage.markers().filter_map(|marker| {
+                    let records = marker.hidden_records?.get();
+                    let entry = self.range(marker.first_offset, marker.offset, Cause::Plan, RecordState::Valid);
+                    Some(LossEntry { count: Count::Exact(records), valid_records: Some(records), ..entry })
+                });
+                hidden.chain(dropped).chain(self.tail(None)).collect()
             }
             Verdict::Nothing | Verdict::Recover => self.recovery(None),
             Verdict::Skipped { .. } => self.recorded_cut().into_iter().collect(),

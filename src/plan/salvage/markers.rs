@@ -10,6 +10,7 @@
 //! | committed | It ended or commits later, and a complete `.txnindex` has no entry for it. |
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::num::NonZeroU64;
 use std::ops::Range;
 
 use super::transactions::{Crossing, ProducerState};
@@ -126,6 +127,11 @@ impl Transactions {
                     if marker.is_decided {
                         unused.remove(&first);
                         decided.insert(offset);
+                        if outcome == TransactionOutcome::Abort {
+                            // The count includes an earlier transaction that ended in a gap.
+                            let records = it.crossing.before.open_records.min(offset.0.abs_diff(first.0));
+                            marker.hidden_records = NonZeroU64::new(records);
+                        }
                     }
                     markers.insert(offset, marker);
                 }
@@ -256,5 +262,6 @@ fn marker(
         coordinator_epoch: state.coordinator_epoch,
         first_offset,
         is_decided: false,
+        hidden_records: None,
     }
 }

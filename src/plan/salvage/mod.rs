@@ -14,6 +14,7 @@ mod steps;
 mod transactions;
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU64;
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
@@ -54,9 +55,10 @@ impl Salvage {
         ranges.flat_map(|it| it.lost(self.log_start)).collect()
     }
 
-    /// Returns the number of lost offsets, which is the most records that are lost.
+    /// Returns the most records that are lost: one for each lost offset, and those that a chosen ABORT hides.
     pub(crate) fn lost_records(&self) -> u64 {
-        count(&self.lost_offsets())
+        let hidden = self.markers().filter_map(|marker| marker.hidden_records);
+        count(&self.lost_offsets()).saturating_add(hidden.map(NonZeroU64::get).sum())
     }
 
     /// Returns the size of the ranges whose records are lost.
@@ -68,12 +70,16 @@ impl Salvage {
 
     /// Checks whether each of these transactions, named by its first offset, gets a marker with this outcome.
     pub(crate) fn follows(&self, decisions: &BTreeMap<Offset, TransactionOutcome>) -> bool {
-        let markers = self.ranges.iter().flat_map(|range| match &range.repair {
+        let written: BTreeMap<_, _> = self.markers().map(|it| (it.first_offset, it.outcome)).collect();
+        decisions.iter().all(|(first, outcome)| written.get(first) == Some(outcome))
+    }
+
+    /// Returns the markers that it writes.
+    pub(crate) fn markers(&self) -> impl Iterator<Item = &RestoredMarker> {
+        self.ranges.iter().flat_map(|range| match &range.repair {
             RangeRepair::Drop { markers } => markers.as_slice(),
             RangeRepair::Copy { .. } | RangeRepair::Correct { .. } => &[],
-        });
-        let written: BTreeMap<_, _> = markers.map(|it| (it.first_offset, it.outcome)).collect();
-        decisions.iter().all(|(first, outcome)| written.get(first) == Some(outcome))
+        })
     }
 
     pub(crate) fn rewrite_of(&self, file: &str) -> Option<&Rewrite> {
@@ -167,6 +173,9 @@ pub(crate) struct RestoredMarker {
     pub(crate) first_offset: Offset,
     /// Whether the operator chose the outcome, because no file shows it.
     pub(crate) is_decided: bool,
+    /// The intact records that a chosen ABORT hides from consumers, although they may have been committed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) hidden_records: Option<NonZeroU64>,
 }
 
 /// The new contents of a segment.

@@ -16,6 +16,8 @@ pub(super) struct ProducerState {
     pub(super) coordinator_epoch: i32,
     /// The first offset and the last surviving offset of its open transaction.
     pub(super) open: Option<[Offset; 2]>,
+    /// The surviving records of that transaction.
+    pub(super) open_records: u64,
     /// The number of gaps before that batch.
     gaps_before: usize,
     /// Its latest crossing, until a marker follows.
@@ -89,8 +91,10 @@ impl Transactions {
         if !header.attributes.is_control() {
             let first = state.open.map_or(header.base_offset, |[first, _]| first);
             state.open = Some([first, header.last_offset()]);
+            state.open_records += u64::try_from(header.records_count).unwrap_or(0);
             return;
         }
+        state.open_records = 0;
         let ends_data = state.open.take().is_some() && !has_crossed;
         let crossing = state.crossing.take();
         let Some(marker) = marker else { return };
@@ -164,7 +168,7 @@ impl Transactions {
 
 impl ProducerState {
     pub(super) fn new(epoch: ProducerEpoch, gaps_before: usize) -> Self {
-        Self { epoch, coordinator_epoch: 0, open: None, gaps_before, crossing: None }
+        Self { epoch, coordinator_epoch: 0, open: None, open_records: 0, gaps_before, crossing: None }
     }
 
     fn cross(&self, producer_id: ProducerId, gaps: usize, next: Option<BatchHeader>) -> Crossing {

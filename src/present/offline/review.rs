@@ -134,6 +134,9 @@ pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk 
         {
             data_loss("The damaged records are dropped. Every valid batch is kept.")
         }
+        (Some(Class::C), PlanKind::Salvage) if super::salvage::hides_records(plan) => data_loss(
+            "It aborts a transaction that may have been committed. Consumers with read_committed skip its records.",
+        ),
         (Some(Class::C), _) => data_loss("Valid records are deleted from this broker."),
     };
     let is_forward = has_work(plan) && plan.undoes.is_none();

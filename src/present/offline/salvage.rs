@@ -17,6 +17,12 @@ pub(crate) fn loses_records(plan: &RecoveryPlan) -> bool {
         || salvaged(plan).any(|(_, salvage)| salvage.lost_records() > 0)
 }
 
+/// Checks whether a salvage of the plan aborts a transaction whose outcome is unknown.
+pub(super) fn hides_records(plan: &RecoveryPlan) -> bool {
+    let mut markers = salvaged(plan).flat_map(|(_, salvage)| salvage.markers());
+    markers.any(|marker| marker.hidden_records.is_some())
+}
+
 /// Says what the repairs do, as a sentence: `Corrects 1 batch and drops 2 damaged ranges.`
 pub(crate) fn repairs_text(salvage: &Salvage) -> String {
     let (mut copied, mut corrected, mut dropped, mut markers) = (0, 0, 0, 0);

@@ -150,9 +150,9 @@ fn an_index_that_is_unflushed_emptied_deleted_or_lacks_an_abort_proves_no_commit
 fn the_operator_decides_an_unknown_outcome_and_no_other() {
     let known = tree("dadc", 1, &[[0, 1]]);
     salvage(&known, &["--transaction", "0=commit"]).exits(4);
-    for (decision, letters, entries) in [("0=commit", "dcd", 0), ("0=abort", "dad", 1)] {
+    for (decision, letters, entries, exit) in [("0=commit", "dcd", 0, 0), ("0=abort", "dad", 1, 3)] {
         let tree = tree(letters, 1, &[]);
-        salvage(&tree, &["--transaction", decision]).exits(0);
+        salvage(&tree, &["--transaction", decision]).exits(exit);
         assert_eq!(read(&tree, 0), log(letters));
         let index = fs::read(tree.t0(0, "txnindex")).unwrap_or_default();
         let listed: Vec<_> = txn_index::decode(&index).map(|it| [it.first_offset.0, it.last_offset.0]).collect();
@@ -240,7 +240,15 @@ fn the_next_step_aborts_an_unknown_transaction_rather_than_truncate_valid_record
     let words = summary["next_command"].as_array().unwrap();
     let step = json!(["salvage", "t-0", "--transaction", "0=abort"]);
     assert!(words.ends_with(step.as_array().unwrap()), "{summary}");
-    let ran = salvage(&tree, &["--transaction", "0=abort"]).exits(0);
+    let ran = salvage(&tree, &["--transaction", "0=abort"]).exits(3);
+    // The transaction was committed, so its record is lost for consumers.
+    for account in [&summary["route"]["loss_account"], &ran.summary()["loss_account"]] {
+        let entry = &account["entries"][0];
+        assert_eq!(
+            [&entry["first_offset"], &entry["records"], &entry["cause"]],
+            [&json!(0), &json!(1), &json!("plan")]
+        );
+    }
     assert!(ran.out.contains("--transaction 0=commit"), "{}", ran.out);
     assert_eq!(read(&tree, 0), log("daddd"));
 }
