@@ -33,6 +33,8 @@ pub(crate) enum CauseKind {
     MinIsr,
     /// A peer sent TLS to a plaintext listener.
     TlsOnPlaintext,
+    /// A coordinator could not decode its partition of `__transaction_state` or `__consumer_offsets`.
+    CoordinatorState,
     #[default]
     Other,
 }

@@ -179,9 +179,11 @@ impl Symptoms {
         } else if message.ends_with("Kafka Server started")
             || message.ends_with("] started") && message.contains("[KafkaServer ")
         {
-            // The fetchers begin before the startup ends.
+            // The fetchers and the coordinators begin before the startup ends.
             let failed_partitions = std::mem::take(&mut self.failed_partitions);
-            *self = Self { is_serving: true, is_known_up, failed_partitions, ..Self::default() };
+            let mut errors = std::mem::take(&mut self.errors);
+            errors.retain(|error| error.kind == CauseKind::CoordinatorState);
+            *self = Self { is_serving: true, is_known_up, failed_partitions, errors, ..Self::default() };
         }
         self.last = time;
         if self.is_starting {

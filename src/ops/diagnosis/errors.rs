@@ -18,6 +18,11 @@ pub(super) fn tls_on_plaintext(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     ongoing.and_then(known).into_iter().collect()
 }
 
+/// Reports a coordinator that serves with a part of its state. Kafka logs that once, and does not load it again.
+pub(super) fn coordinator_state(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
+    Vec::from_iter(facts.log.error(CauseKind::CoordinatorState).and_then(known))
+}
+
 /// Returns the known errors, newest first. Without any, it quotes the newest unknown one.
 pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
     let mut found: Vec<_> = log.errors.iter().rev().filter_map(known).collect();

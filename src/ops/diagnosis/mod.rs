@@ -54,6 +54,7 @@ const RULES: &[Rule] = &[
     replication,
     |facts| Vec::from_iter(cleaner::diagnose(facts)),
     |facts| Vec::from_iter(edited_config::diagnose(facts)),
+    errors::coordinator_state,
     errors::tls_on_plaintext,
     past_actions::settings,
 ];

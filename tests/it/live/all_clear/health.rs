@@ -195,6 +195,17 @@ const FAULTS: &[Fault] = &[
         shown_by: &[file(SERVER_LOG), file(METADATA_LOG)],
     },
     Fault {
+        name: "a coordinator that could not load its partition",
+        cause: |host| {
+            host.log(
+                "ERROR [Transaction State Manager 2]: Error loading transactions from transaction log \
+                 __transaction_state-0 (kafka.coordinator.transaction.TransactionStateManager)\n\
+                 org.apache.kafka.common.InvalidRecordException: Found invalid record structure",
+            );
+        },
+        shown_by: &[file(SERVER_LOG)],
+    },
+    Fault {
         name: "a lost quorum",
         cause: |host| {
             let state = r#"{"leaderId":-1,"leaderEpoch":4,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}"#;
