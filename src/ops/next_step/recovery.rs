@@ -7,6 +7,7 @@ use super::{Advisor, Proposal, Step, by_hand};
 use crate::check::step::{ClusterStep, NextStep};
 use crate::format::file_name::DirName;
 use crate::host::cluster::peers;
+use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::OpError;
 use crate::ops::offline::options::repair_options;
 use crate::ops::offline::prepare::{Planner, Purpose};
@@ -54,7 +55,7 @@ impl Advisor<'_> {
             let distrusting = Recovery { distrusts_marker: true, ..base.clone() };
             self.scan = None;
             let again = self.scan_for(&distrusting)?;
-            if unloadable(&again) < unloadable(&scan) {
+            if untrimmed(&again) < untrimmed(&scan) {
                 (*base, scan) = (distrusting, again);
             }
             self.scan = Some(Arc::clone(&scan));
@@ -133,7 +134,8 @@ impl Advisor<'_> {
 
     /// Checks whether the last search found no option for any partition, although Kafka cannot load one.
     pub(super) fn is_beyond_repair(&self) -> bool {
-        self.scan.as_deref().is_some_and(|it| unloadable(it) > 0) && self.repairs.iter().all(|it| it.best().is_none())
+        self.scan.as_deref().is_some_and(|scan| scan.partitions().any(is_unloadable))
+            && self.repairs.iter().all(|it| it.best().is_none())
     }
 
     fn scan_for(&mut self, base: &Recovery) -> Result<Arc<RecoveryPlan>, OpError> {
@@ -244,18 +246,24 @@ pub(super) fn needs_decided_salvage(log: &PartitionPlan, ours: Option<&Partition
         && lost_by(ours).any(|it| it.state != RecordState::Replica)
 }
 
-/// Checks whether Kafka cannot load a partition under a clean shutdown marker, which keeps it from trimming the damage.
+/// Checks whether a partition is unusable under a clean shutdown marker, which keeps Kafka from trimming the damage.
 fn fails_under_marker(scan: &RecoveryPlan) -> bool {
     let clean = scan.log_dirs.iter().filter(|dir| dir.stop == StopState::Clean);
-    clean.flat_map(|dir| &dir.partitions).any(is_unloadable)
+    clean.flat_map(|dir| &dir.partitions).any(is_untrimmed)
+}
+
+/// Checks whether Kafka cannot load `log`, or would append after an incomplete batch.
+pub(super) fn is_untrimmed(log: &PartitionPlan) -> bool {
+    let stays = |it: &Finding| it.code == FindingCode::TornTail && it.severity == Severity::Loss && !it.is_cut();
+    is_unloadable(log) || log.findings.iter().any(stays)
+}
+
+fn untrimmed(scan: &RecoveryPlan) -> usize {
+    scan.partitions().filter(|log| is_untrimmed(log)).count()
 }
 
 fn is_unloadable(log: &PartitionPlan) -> bool {
     matches!(log.verdict, Verdict::Refused { .. })
-}
-
-fn unloadable(scan: &RecoveryPlan) -> usize {
-    scan.partitions().filter(|log| is_unloadable(log)).count()
 }
 
 fn action(base: &Recovery, chosen: &[(&PartitionRepairs, OnLoss)]) -> String {

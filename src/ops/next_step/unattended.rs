@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::recovery::needs_decided_salvage;
+use super::recovery::{is_untrimmed, needs_decided_salvage};
 use super::repairs::{Candidate, partitions_of, wrong_index};
 use super::{Advisor, Step};
 use crate::engine::{IndexCheck, StoredPlan};
@@ -232,5 +232,5 @@ fn is_truncated(log: &PartitionPlan) -> bool {
 }
 
 fn is_left_to_kafka(log: &PartitionPlan) -> bool {
-    is_truncated(log) || matches!(log.verdict, Verdict::Refused { .. })
+    is_truncated(log) || is_untrimmed(log)
 }

@@ -4,7 +4,7 @@ use crate::format::file_name::FileKind;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Piece, ScanStop, Searched, SegmentScan, Severity, TailReport};
 use crate::plan::LogConfig;
-use crate::terms::{CommandLine, Offset};
+use crate::terms::{CommandLine, Offset, Position};
 
 use super::state::name_of;
 
@@ -137,6 +137,19 @@ pub(super) fn stale_last_entry(index: &str, fails_startup: bool) -> Finding {
     Finding::new(FindingCode::IndexCorrupt, severity, text)
         .file(index)
         .next(format!("Rebuild the index with {}.", CommandLine::verify().fix()))
+}
+
+/// Returns the finding for a cleanly closed last segment of `len` bytes whose batches `end` before that.
+pub(super) fn untrimmed_tail(file: &str, end: Position, len: u64) -> Finding {
+    let text = format!(
+        "The file has {} of extra data after the last batch. After a clean shutdown, Kafka appends after that data, and \
+         consumers cannot read the new records.",
+        size_text(len - end.0)
+    );
+    Finding::new(FindingCode::TornTail, Severity::Loss, text)
+        .file(file)
+        .at(end)
+        .next(format!("Trim it with {}.", CommandLine::recover().hand_over("clean").distrust_marker()))
 }
 
 /// Returns the finding for an `index` of the last segment that still has entries for lost records.

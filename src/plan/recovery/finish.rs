@@ -12,7 +12,6 @@ use super::producers::Producers;
 use super::state::{Phase, Segment, State, name_of};
 use super::truncate::Ends;
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT};
-use crate::format::quantity::size_text;
 use crate::format::{offset_index, time_index};
 use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, ScanStop, Severity, WalkUntil};
 use crate::plan::virtual_dir::VirtualFile;
@@ -186,19 +185,7 @@ impl Recovery {
             return Err(refused(format!("{file}: {cause}; startup fails{marker}")));
         }
         if walked.end.0 < segment.len {
-            state.findings.push(
-                Finding::new(
-                    FindingCode::TornTail,
-                    Severity::Warning,
-                    format!(
-                        "The file has {} of extra data after the last batch. Kafka does not trim \
-                         it after a clean shutdown.",
-                        size_text(segment.len - walked.end.0)
-                    ),
-                )
-                .file(file.clone())
-                .at(walked.end),
-            );
+            state.findings.push(findings::untrimmed_tail(&file, walked.end, segment.len));
         }
         if walked.next_offset.is_none() && segment.len > 0 {
             state.findings.push(findings::end_not_found(target, base, segment.len, &file));

@@ -128,3 +128,22 @@ fn a_transaction_index_that_a_check_has_seen_is_rebuilt() {
     broker.run(UNIT).exits(0);
     assert_eq!(fs::read(&index).unwrap(), right);
 }
+
+#[test]
+fn an_incomplete_last_batch_is_trimmed_in_spite_of_a_clean_shutdown() {
+    for is_unattended in [false, true] {
+        let broker = Broker::sole();
+        states::stop_cleanly(&broker);
+        let last = states::segment(&broker, PLAIN, 179);
+        states::tear_tail(&broker);
+        let verdict = broker.verdict();
+        assert_eq!(verdict["verdict"], "do_not_start");
+        if is_unattended {
+            broker.run(UNIT);
+        } else {
+            broker.follow(&verdict);
+        }
+        assert_eq!(fs::read(&last.path).unwrap().len(), last.len, "{is_unattended}");
+        assert_eq!(broker.verdict()["verdict"], "safe_to_start");
+    }
+}
