@@ -214,7 +214,8 @@ impl Case<'_> {
     }
 
     /// Returns the bounds of the number of missing records among the offsets of `entry`. They differ by what the ledger
-    /// cannot know: transaction markers, unacknowledged records, and what compaction had deleted.
+    /// cannot know: transaction markers, unacknowledged records, and what compaction had deleted. krescue cannot know
+    /// that a transaction which it aborts was aborted anyway.
     fn missing_in(&self, entry: &Entry) -> (usize, usize) {
         let offsets = entry.offsets();
         let missing = self.missing.iter().filter(|(record, offset)| {
@@ -223,7 +224,12 @@ impl Case<'_> {
         let is_certain = |it: &&(&Record, i64)| it.0.lifetime != Lifetime::Superseded;
         let unlisted = self.evidence.ledger.unlisted_offsets(&entry.partition);
         let unlisted = unlisted.iter().filter(|it| offsets.contains(it));
-        (missing.clone().filter(is_certain).count(), missing.count() + unlisted.count())
+        let ledger = &self.evidence.ledger;
+        let hidden = ledger.acknowledged().filter(|(record, offset)| {
+            let is_in_entry = record.partition == entry.partition && offsets.contains(offset);
+            is_in_entry && self.present.contains(&record.id) && ledger.outcome(record) == Outcome::Aborted
+        });
+        (missing.clone().filter(is_certain).count(), missing.count() + unlisted.count() + hidden.count())
     }
 
     fn check_least(&mut self) {

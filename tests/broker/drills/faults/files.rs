@@ -65,6 +65,20 @@ impl Scene {
         }
     }
 
+    /// Ends the last segment of the victim's `partition` at any byte.
+    pub(super) fn tear_end_of(&mut self, partition: &str) {
+        let dir = self.cluster.node(self.victim).partition_dir(partition).unwrap();
+        let files = filled_segments(&dir);
+        if self.random.one_in(2) {
+            return self.damage_one_of(&files, Damage::LostTail, partition);
+        }
+        // Kafka does not notice a cut after the last index entry.
+        let file = File::options().write(true).open(files.last().unwrap()).unwrap();
+        let bytes = self.random.between(1, 70) as u64;
+        file.set_len(file.metadata().unwrap().len() - bytes).unwrap();
+        self.record(self.victim, Cause::LostWrites, &format!("{partition}: the last {bytes} bytes are cut"));
+    }
+
     /// Ends the last segment of the victim's `partition` before one of its batches. It may be the metadata log.
     pub(in crate::drills) fn lose_end_of(&mut self, partition: &str) {
         let node = self.cluster.node(self.victim);

@@ -136,6 +136,7 @@ impl Scene {
             Fault::EmptiedSegment => self.empty_closed_segment(),
             Fault::RemovedTransactionIndex => self.remove_transaction_index(),
             Fault::FlippedBit => self.damage(Damage::FlippedBit, 1, "audit payments"),
+            Fault::LostEnd if self.random.one_in(2) => self.tear_end_of("orders-0"),
             Fault::LostEnd => self.lose_end_of("orders-0"),
             Fault::LostTransactionState => self.lose_transaction_state(),
             Fault::LostMetadataEnd => {

@@ -58,7 +58,9 @@ impl Scene {
         const NAME: &str = "export.out";
         let path = self.volumes[&self.victim].mount_point.join(NAME);
         File::create(&path).unwrap();
-        let spill = Spill::at_rate(path, SIZE / SECONDS_TO_FILL);
+        let spill = Spill::at_rate(path.clone(), SIZE / SECONDS_TO_FILL);
+        // The first seconds look like any short burst, which must raise no alarm.
+        self.cluster.wait_until("the file has grown", |_| path.metadata().unwrap().len() > SIZE / 16);
         self.record(self.victim, Cause::OtherFiles, &format!("{NAME} grows"));
         self.goals.required_advice.push("no_space");
         self.on_advice(&["no_space"], |scene| {

@@ -18,6 +18,7 @@ use super::account::{Account, Occasion};
 use super::cluster::Cluster;
 use super::faults::Scene;
 use super::judge::{Check, FLOOD, Failures};
+use super::ledger::Outcome;
 use super::moments::Tally;
 use super::moments::truth::Truth;
 use super::node::POLL_INTERVAL;
@@ -331,7 +332,7 @@ impl<'a> Shift<'a> {
         // The operator does not wait for a broker that is lost for good.
         let has_lost_broker = self.scene.cluster.nodes.iter().any(|node| node.is_gone);
         let election = (has_lost_broker && summary["next_code"] == "no_leader").then(|| command_in_text(summary));
-        if let Some(command) = next_command(summary).or(election.flatten()) {
+        if let Some(command) = next_command(summary).or(election.flatten()).or_else(|| self.decision(id, summary)) {
             self.apply(id, &command)?;
             return Ok(true);
         }
@@ -357,6 +358,19 @@ impl<'a> Shift<'a> {
         let running = self.scene.cluster.ids(true);
         self.started.retain(|id| running.contains(id));
         Ok(true)
+    }
+
+    /// Answers a question about the outcome of a transaction, which the application knows.
+    fn decision(&mut self, id: u32, summary: &Value) -> Option<Vec<String>> {
+        let (partition, question) = summary["next_text"].as_str()?.strip_prefix("Cannot salvage ")?.split_once(':')?;
+        let first: i64 = question.split_once("--transaction ")?.1.split_once('=')?.0.parse().ok()?;
+        let ledger = self.scene.cluster.ledger();
+        let (record, _) =
+            ledger.acknowledged().find(|(record, offset)| record.partition == partition && *offset == first)?;
+        let outcome = if ledger.outcome(record) == Outcome::Committed { "commit" } else { "abort" };
+        let mut command = self.options(id);
+        command.extend(["salvage".to_owned(), partition.to_owned(), format!("--transaction={first}={outcome}")]);
+        Some(command)
     }
 
     /// Reads the plan of `command`, and applies it.
