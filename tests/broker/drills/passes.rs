@@ -16,7 +16,7 @@ use super::node::Node;
 /// From this many unflushed bytes on, the operator must be told to recover even an undamaged node.
 pub(super) const LARGE: u64 = 1 << 30;
 /// A command finds a segment's end by reading from its last index entry. That cost does not grow with the data, but it is
-/// a third of a small drill's segments. There, krescue's reads up to this size do not count.
+/// a third of a small drill's segments. There, krescue's reads up to this size do not count, nor those of a larger last batch.
 const LOOKUP_BYTES: u64 = 8 << 10;
 const MARKER: &str = ".kafka_cleanshutdown";
 
@@ -27,6 +27,8 @@ pub(super) type Environment = Vec<(&'static str, OsString)>;
 pub(super) struct Meter {
     folder: PathBuf,
     sizes: BTreeMap<PathBuf, u64>,
+    /// The size of the last batch of each segment, on a small node.
+    last_batches: BTreeMap<PathBuf, u64>,
     pub(super) has_saved_scan: bool,
     /// Whether the operator has applied a recovery.
     pub(super) is_recovered: bool,
@@ -65,8 +67,16 @@ impl Meter {
         });
         let files = dirs.flat_map(|dir| unflushed(&dir, segments(&dir)));
         let sizes = files.map(|it| (it.canonicalize().unwrap(), it.metadata().unwrap().len()));
+        let sizes: BTreeMap<_, _> = sizes.collect();
+        let mut last_batches = BTreeMap::new();
+        if sizes.values().sum::<u64>() < LARGE {
+            for path in sizes.keys() {
+                let last = batches(&fs::read(path).unwrap()).pop();
+                last_batches.extend(last.map(|batch| (path.clone(), batch.length as u64)));
+            }
+        }
         let meter =
-            Self { folder: node.folder.clone(), sizes: sizes.collect(), has_saved_scan: false, is_recovered: false };
+            Self { folder: node.folder.clone(), sizes, last_batches, has_saved_scan: false, is_recovered: false };
         for program in ["krescue", "kafka"] {
             File::create(meter.log(program)).unwrap();
         }
@@ -86,11 +96,13 @@ impl Meter {
         // A cleanup copies the segments that it deletes to the quarantine.
         self.sizes.retain(|path, _| path.exists());
         let unflushed = self.sizes.values().sum();
-        let lookup = if unflushed < LARGE { LOOKUP_BYTES } else { 0 };
+        let is_lookup = |bytes, path: &Path| {
+            unflushed < LARGE && (bytes <= LOOKUP_BYTES || self.last_batches.get(path) == Some(&bytes))
+        };
         let passes = Passes {
             unflushed,
-            by_krescue: self.bytes_read("krescue", lookup),
-            by_kafka: self.bytes_read("kafka", 0),
+            by_krescue: self.bytes_read("krescue", is_lookup),
+            by_kafka: self.bytes_read("kafka", |_, _| false),
             is_recovered: self.is_recovered,
         };
         let is_complete = passes.by_kafka > 0 && passes.by_krescue + passes.by_kafka >= passes.unflushed;
@@ -113,12 +125,13 @@ impl Meter {
         ]
     }
 
-    /// Adds up the reads of more than `above` bytes.
-    fn bytes_read(&self, program: &str, above: u64) -> u64 {
+    /// Adds up the reads, except each that `is_lookup` by its size and file.
+    fn bytes_read(&self, program: &str, is_lookup: impl Fn(u64, &Path) -> bool) -> u64 {
         let text = fs::read_to_string(self.log(program)).unwrap();
         let reads = text.lines().map(|line| line.split_once(' ').unwrap());
-        let counted = reads.filter(|(_, path)| self.sizes.contains_key(Path::new(path)));
-        counted.map(|(bytes, _)| bytes.parse::<u64>().unwrap()).filter(|it| *it > above).sum()
+        let reads = reads.map(|(bytes, path)| (bytes.parse::<u64>().unwrap(), Path::new(path)));
+        let counted = reads.filter(|&(bytes, path)| self.sizes.contains_key(path) && !is_lookup(bytes, path));
+        counted.map(|(bytes, _)| bytes).sum()
     }
 }
 
