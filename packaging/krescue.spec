@@ -33,6 +33,7 @@ cp -a %{staged}/usr %{buildroot}
 /usr/lib/systemd/system/krescue-metadata-backup.timer
 /usr/lib/systemd/system/krescue-prescan.service
 /usr/lib/systemd/system/krescue-recover.service
+/usr/lib/systemd/system/krescue-verify-skipped.service
 /usr/share/krescue
 /usr/share/bash-completion/completions/krescue
 /usr/share/fish/vendor_completions.d/krescue.fish

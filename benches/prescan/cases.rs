@@ -67,7 +67,7 @@ pub(crate) fn compare(folder: &Path, rounds: u64, record_bytes: u64) {
         start_before_mount(&node, case);
 
         let start = disk.bytes_read();
-        node.step("recover", &node.words("recover --hand-over clean --apply --yes-to-all --json"));
+        node.step("recover", &node.words("recover --apply --yes-to-all --json"));
         let recovered = disk.bytes_read();
         node.load();
         let loaded = disk.bytes_read();

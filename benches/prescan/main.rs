@@ -1,4 +1,4 @@
-//! Measures what `prescan` saves after a crash, and what it costs a real broker before one.
+//! Measures the recovery after a crash with and without `prescan`, and what that service costs a real broker.
 //!
 //! `cargo bench --bench prescan [-- NAME.. ROUNDS RECORD_SIZE]`, such as `-- cost 1 4100B`. `KRESCUE_BINARY` names another
 //! binary, and `KRESCUE_OLDER_BINARY` the one that ran before an upgrade.
@@ -6,6 +6,7 @@
 //!
 //! | Name | Figures | A round |
 //! |---|---|---|
+//! | `without` | Bytes read and time until the logs are loaded, if `prescan` has not run | Two crashes, and Kafka's own recovery |
 //! | `crash` | Bytes read and time until the logs are loaded | Two crashes, and Kafka's own recovery |
 //! | `cases` | Bytes read after a torn tail, many transactions, a late mount and an upgrade | One crash of each kind |
 //! | `cost` | The service's CPU time, memory, disk reads and state | One pass, after 3 GB of writes |
@@ -42,7 +43,7 @@ use test_support::bench::slow_disk::SlowDisk;
 
 use processes::{Producer, Service};
 
-const NAMES: [&str; 6] = ["crash", "cases", "cost", "pinned", "latency", "saturated"];
+const NAMES: [&str; 7] = ["without", "crash", "cases", "cost", "pinned", "latency", "saturated"];
 const MB: u64 = 1_000_000;
 /// Kafka's default from 4.0 on.
 const RECOVERY_THREADS: u32 = 2;
@@ -66,7 +67,7 @@ fn main() {
     for name in names {
         println!("{name}: one record of {record_bytes} B in each batch");
         in_folder(name, |folder| match name {
-            "crash" => crash(folder, rounds.unwrap_or(1), record_bytes),
+            "crash" | "without" => crash(folder, rounds.unwrap_or(1), record_bytes, name == "crash"),
             "cases" => cases::compare(folder, rounds.unwrap_or(1), record_bytes),
             "cost" | "pinned" => cost(folder, rounds.unwrap_or(1), record_bytes, name == "pinned"),
             _ => latency::compare(folder, rounds.unwrap_or(5), record_bytes, name == "saturated"),
@@ -74,26 +75,30 @@ fn main() {
     }
 }
 
-/// Kills a broker with 2 GB in its active segments, of which 2 % are newer than the last pass.
-fn crash(folder: &Path, rounds: u64, record_bytes: u64) {
-    let disk = SlowDisk::mount(folder, 6 << 30, 30 * MB);
+/// Kills a broker with 2 GB in its active segments. With `prescan`, 2 % of them are newer than its last pass.
+fn crash(folder: &Path, rounds: u64, record_bytes: u64, has_prescan: bool) {
+    let (read_rate, goal) = if has_prescan { (30 * MB, 20) } else { (50 * MB, 15) };
+    let disk = SlowDisk::mount(folder, 6 << 30, read_rate);
     let (mut node, mut broker) = Node::start(folder, 20, RECOVERY_THREADS);
     (node.cold, node.disk) = (true, Some(&disk));
-    Producer::start(&node, &broker, record_bytes).send(1920 * MB, 200 * MB);
+    // Without a saved scan, the proof needs a volume that was mounted over a minute before the crash.
+    Producer::start(&node, &broker, record_bytes).send(1920 * MB, if has_prescan { 200 * MB } else { 30 * MB });
     let mut kill = || {
         if broker.process_id().is_none() {
             broker.start();
         }
-        drop(Service::caught_up(&node, "1s"));
+        if has_prescan {
+            drop(Service::caught_up(&node, "1s"));
+        }
         let unscanned = log_bytes(folder) / 49;
-        Producer::start(&node, &broker, record_bytes).send(unscanned, 200 * MB);
+        Producer::start(&node, &broker, record_bytes).send(unscanned, 5 * MB);
         broker.kill();
     };
     let measure = |way: &dyn Fn() -> Duration| {
         let (before, took, after) = (disk.bytes_read(), way(), disk.bytes_read());
         (took, after - before)
     };
-    let recover = node.words("recover --hand-over clean --apply --yes-to-all --json");
+    let recover = node.words("recover --apply --yes-to-all --json");
     for _ in 0..rounds {
         kill();
         let steps = measure(&|| node.follow_steps());
@@ -104,7 +109,7 @@ fn crash(folder: &Path, rounds: u64, record_bytes: u64) {
         println!("  Kafka alone: {kafka_took:.2?}, {} MB read", kafka_read / MB);
         for (label, (took, read)) in [("recover", direct), ("next steps", steps)] {
             println!(
-                "  {label} and loading: {took:.2?}, {:.1} x as fast (goal: 20 x); {} MB read, {:.2} % (goal: 5 %)",
+                "  {label} and loading: {took:.2?}, {:.1} x as fast (goal: {goal} x); {} MB read, {:.2} % (goal: 5 %)",
                 kafka_took.div_duration_f64(took),
                 read / MB,
                 percent(read, kafka_read)

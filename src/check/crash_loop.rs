@@ -347,13 +347,13 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
     if kill.is_some() {
         return Some(format!(
             "this startup will not finish: raise the limit, or stop the broker, run {} and start it again ({offline_text} in total)",
-            CommandLine::recover().hand_over("clean")
+            CommandLine::recover()
         ));
     }
     Some(match offline {
         Some(offline) if offline < left => format!(
             "recovering offline is faster: it takes {offline_text}. Stop the broker, run {} and start it again. {stop}",
-            CommandLine::recover().hand_over("clean")
+            CommandLine::recover()
         ),
         _ => format!("wait: an offline recovery takes {offline_text}. {stop}"),
     })

@@ -232,6 +232,8 @@ pub enum Operation {
     Scan,
     /// Checks every segment, including those below the recovery point.
     Verify(Target),
+    /// Verifies the segments that a recovery has skipped.
+    VerifySkipped,
     /// Checks for problems that would stop startup.
     Preflight,
     /// Opens the plan that fixes startup problems.

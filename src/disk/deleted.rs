@@ -191,7 +191,7 @@ impl DiskView for HeldSegments {
 
     fn entries(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
         let held = self.0.range(dir.to_owned()..).map(|(_, it)| &it.segment);
-        let entry = |it: &DeletedSegment| Listed { name: it.name(), is_utf8: true, stat: it.stat };
+        let entry = |it: &DeletedSegment| Listed { name: it.name(), is_utf8: true, is_only_name: false, stat: it.stat };
         let held: Vec<_> = held.take_while(|it| it.dir == dir).map(entry).collect();
         let listed = match RealStorage.list(dir) {
             listed if held.is_empty() => return listed,

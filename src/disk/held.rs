@@ -2,18 +2,16 @@
 
 use std::collections::HashMap;
 use std::fs::File;
-use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use fiemap::{Fiemap, FiemapExtentFlags};
+
+use super::storage::Listed;
 use crate::format::file_name::LOCK;
 
 /// The magic numbers of XFS, btrfs and bcachefs, which report shared extents.
 const SHARING: [u32; 3] = [0x5846_5342, 0x9123_683E, 0xCA45_1A4E];
-const FS_IOC_FIEMAP: nix::libc::c_ulong = 0xC020_660B;
-const EXTENT_LAST: u32 = 0x1;
-const EXTENT_SHARED: u32 = 0x2000;
-const EXTENTS_PER_CALL: u32 = 128;
 
 /// What keeps the space of a deleted file in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,6 +69,15 @@ impl HolderSearch {
         rustix::fs::statfs(dir).is_ok_and(|it| u32::try_from(it.f_type).is_ok_and(|it| SHARING.contains(&it)))
     }
 
+    /// Works like [`Self::find`] for an entry of `dir`, and needs no system call for most.
+    pub(crate) fn find_listed(&self, dir: &Path, file: &Listed, asks_extents: bool) -> Option<(SpaceHolder, u64)> {
+        let is_open = self.open.contains_key(&(file.stat.device, file.stat.inode));
+        if file.is_only_name && !is_open && !asks_extents {
+            return None;
+        }
+        self.find(&dir.join(&file.name), file.stat.allocated, asks_extents)
+    }
+
     /// Returns what keeps some of a file's `allocated` bytes in use, and how many. Only `asks_extents` opens the file.
     pub(crate) fn find(&self, path: &Path, allocated: u64, asks_extents: bool) -> Option<(SpaceHolder, u64)> {
         let file = std::fs::symlink_metadata(path).ok().filter(|it| !it.is_dir())?;
@@ -88,56 +95,8 @@ impl HolderSearch {
     }
 }
 
-/// The kernel's `struct fiemap_extent`.
-#[repr(C)]
-#[derive(Clone, Copy, Default)]
-struct Extent {
-    position: u64,
-    physical: u64,
-    len: u64,
-    reserved: [u64; 2],
-    flags: u32,
-    padding: [u32; 3],
-}
-
-/// The kernel's `struct fiemap`.
-#[repr(C)]
-struct ExtentMap {
-    position: u64,
-    len: u64,
-    flags: u32,
-    count: u32,
-    capacity: u32,
-    reserved: u32,
-    extents: [Extent; EXTENTS_PER_CALL as usize],
-}
-
 /// Sums the extents that the file system marks as shared.
-#[expect(unsafe_code, reason = "no crate in use wraps this system call")]
 fn shared_bytes(file: &File) -> u64 {
-    let (mut shared, mut position) = (0_u64, 0);
-    loop {
-        let mut map = ExtentMap {
-            position,
-            len: u64::MAX - position,
-            flags: 0,
-            count: 0,
-            capacity: EXTENTS_PER_CALL,
-            reserved: 0,
-            extents: [Extent::default(); EXTENTS_PER_CALL as usize],
-        };
-        // SAFETY: `map` has the kernel's layout with room for `capacity` extents, and outlives the call. The descriptor is
-        // open as long as `file` is borrowed.
-        let answer = unsafe { nix::libc::syscall(nix::libc::SYS_ioctl, file.as_raw_fd(), FS_IOC_FIEMAP, &raw mut map) };
-        let extents = map.extents.get(..map.count as usize).unwrap_or_default();
-        let Some(last) = extents.last().filter(|_| answer == 0) else {
-            return shared;
-        };
-        let marked = extents.iter().filter(|it| it.flags & EXTENT_SHARED != 0);
-        shared = marked.map(|it| it.len).fold(shared, u64::saturating_add);
-        position = last.position.saturating_add(last.len);
-        if last.flags & EXTENT_LAST != 0 || position <= map.position {
-            return shared;
-        }
-    }
+    let extents = Fiemap::new(file).map_while(Result::ok);
+    extents.filter(|extent| extent.fe_flags.contains(FiemapExtentFlags::SHARED)).map(|extent| extent.fe_length).sum()
 }

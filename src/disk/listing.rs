@@ -3,6 +3,7 @@
 //! This uses raw system calls. A broker has thousands of directories, and `opendir` costs an
 //! extra system call and a heap buffer each time.
 
+use std::borrow::Cow;
 use std::ffi::{CStr, OsStr};
 use std::io;
 use std::mem::MaybeUninit;
@@ -66,13 +67,20 @@ fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError>
     let mut buffer = [MaybeUninit::uninit(); DIR_BUFFER_LEN];
     let mut names = RawDir::new(&opened, &mut buffer);
     let (mut entries, mut skipped, mut dirs) = (Vec::with_capacity(16), Vec::new(), Vec::new());
-    let inspect = |name: &CStr| stat_in(&opened, name).map(|it| file_stat(&it));
-    let mut add = |name: &CStr, stat: Result<FileStat, Errno>| {
-        match (stat, name.to_str()) {
-            (Ok(stat), Ok(name)) => entries.push(Listed { name: name.to_owned(), is_utf8: true, stat }),
-            (Ok(stat), Err(_)) => entries.push(Listed { name: name.to_string_lossy().into(), is_utf8: false, stat }),
-            (Err(Errno::NOENT), _) => has_lost_entry = true,
-            (Err(error), _) => {
+    let inspect = |name: &CStr| stat_in(&opened, name);
+    let mut add = |name: &CStr, kind: FileType, stat: Result<Stat, Errno>| {
+        match stat {
+            Ok(stat) => {
+                let text = name.to_string_lossy();
+                entries.push(Listed {
+                    is_utf8: matches!(text, Cow::Borrowed(_)),
+                    name: text.into_owned(),
+                    is_only_name: kind == FileType::RegularFile && stat.st_nlink == 1,
+                    stat: file_stat(&stat),
+                });
+            }
+            Err(Errno::NOENT) => has_lost_entry = true,
+            Err(error) => {
                 let path = dir.join(OsStr::from_bytes(name.to_bytes()));
                 return Err(DiskError::new(DiskAction::Stat, &path, error.into()));
             }
@@ -99,14 +107,14 @@ fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError>
         if entry.file_type() == FileType::Directory {
             dirs.push(name.to_owned());
         } else {
-            add(name, inspect(name))?;
+            add(name, entry.file_type(), inspect(name))?;
         }
     }
     let stats = match dirs.len() {
         ..MANY_DIRS => dirs.iter().map(|name| inspect(name)).collect(),
         _ => map_while_waiting(&dirs, |name| inspect(name)),
     };
-    dirs.iter().zip(stats).try_for_each(|(name, stat)| add(name, stat))?;
+    dirs.iter().zip(stats).try_for_each(|(name, stat)| add(name, FileType::Directory, stat))?;
     Ok(Listing { entries, skipped, has_changed: has_lost_entry || modified() != before })
 }
 

@@ -16,13 +16,13 @@ impl PackedListing {
     pub(super) fn of(listed: &[Listed]) -> Self {
         let (mut bytes, mut numbers_before, mut name_before) =
             (Vec::with_capacity(64 + 40 * listed.len()), [0; 13], "");
-        for Listed { name, is_utf8, stat } in listed {
+        for Listed { name, is_utf8, is_only_name, stat } in listed {
             let pairs = name.bytes().zip(name_before.bytes());
             let shared = pairs.take_while(|(a, b)| a == b).count();
             let numbers = [
                 shared as u64,
                 (name.len() - shared) as u64,
-                u64::from(*is_utf8),
+                u64::from(*is_utf8) | u64::from(*is_only_name) << 1,
                 stat.kind as u64,
                 stat.len,
                 stat.allocated,
@@ -66,14 +66,15 @@ impl PackedListing {
                     }
                 }
             }
-            let [shared, own, is_utf8, kind, len, allocated, ..] = numbers;
+            let [shared, own, flags, kind, len, allocated, ..] = numbers;
             let [.., inode, device, mtime_ns, changed_ns, uid, gid, mode] = numbers;
             name.truncate(shared.try_into().ok()?);
             name.extend_from_slice(rest.split_off(..usize::try_from(own).ok()?)?);
             let mut kinds = [EntryKind::File, EntryKind::Dir, EntryKind::Other].into_iter();
             listed.push(Listed {
                 name: String::from_utf8(name.clone()).ok()?,
-                is_utf8: is_utf8 != 0,
+                is_utf8: flags & 1 != 0,
+                is_only_name: flags & 2 != 0,
                 stat: FileStat {
                     kind: kinds.find(|it| *it as u64 == kind)?,
                     len,

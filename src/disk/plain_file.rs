@@ -126,6 +126,10 @@ impl ReadAt for PlainFile {
         let _ = rustix::fs::fadvise(self.file.as_fd(), 0, None, rustix::fs::Advice::Sequential);
     }
 
+    fn advise_random(&self) {
+        let _ = rustix::fs::fadvise(self.file.as_fd(), 0, None, rustix::fs::Advice::Random);
+    }
+
     fn next_data(&self, position: u64) -> io::Result<Option<u64>> {
         match rustix::fs::seek(self.file.as_fd(), rustix::fs::SeekFrom::Data(position)) {
             Ok(data) => Ok(Some(data)),

@@ -1,15 +1,17 @@
 //! Limits the read rate, so that krescue does not slow down a running broker.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
-/// A limit in bytes per second, shared by all threads that use it.
+/// The clock of each rate that a limiter of this process has.
+static CLOCKS: Mutex<Vec<(u64, Weak<Mutex<Instant>>)>> = Mutex::new(Vec::new());
+
+/// A limit in bytes per second. All limiters of one rate share it, so two readers together do not exceed it.
 #[derive(Debug)]
 pub struct ReadRateLimiter {
-    bytes_per_second: Option<u64>,
-    /// The time at which the rate covers all bytes read so far.
-    next_free: Mutex<Instant>,
+    /// The rate, and the time at which it covers all bytes read so far.
+    limit: Option<(u64, Arc<Mutex<Instant>>)>,
     /// Ends all waiting when it is set.
     stop: Option<Arc<AtomicBool>>,
 }
@@ -30,6 +32,17 @@ pub(crate) fn sleep_unless_stopped(time: Duration, stop: &AtomicBool) -> bool {
     true
 }
 
+fn shared_clock(rate: u64) -> Arc<Mutex<Instant>> {
+    let mut clocks = CLOCKS.lock().unwrap_or_else(PoisonError::into_inner);
+    clocks.retain(|(_, clock)| clock.strong_count() > 0);
+    let known = clocks.iter().find(|(known, _)| *known == rate).and_then(|(_, clock)| clock.upgrade());
+    known.unwrap_or_else(|| {
+        let clock = Arc::new(Mutex::new(Instant::now()));
+        clocks.push((rate, Arc::downgrade(&clock)));
+        clock
+    })
+}
+
 impl ReadRateLimiter {
     /// Returns a limiter that never waits.
     pub fn unlimited() -> Self {
@@ -38,11 +51,7 @@ impl ReadRateLimiter {
 
     /// Returns a limiter for the given rate. `None` means unlimited.
     pub(crate) fn limited(bytes_per_second: Option<u64>) -> Self {
-        Self {
-            bytes_per_second: bytes_per_second.map(|rate| rate.max(1)),
-            next_free: Mutex::new(Instant::now()),
-            stop: None,
-        }
+        Self { limit: bytes_per_second.map(|rate| (rate.max(1), shared_clock(rate))), stop: None }
     }
 
     /// Makes the limiter wait only until `stop` is set.
@@ -58,7 +67,7 @@ impl ReadRateLimiter {
 
     /// Accounts for `bytes`, and sleeps until the rate allows them.
     pub fn acquire(&self, bytes: u64) {
-        if self.bytes_per_second.is_some() {
+        if self.limit.is_some() {
             let never = AtomicBool::new(false);
             sleep_unless_stopped(self.delay(bytes, Instant::now()), self.stop.as_deref().unwrap_or(&never));
         }
@@ -66,12 +75,12 @@ impl ReadRateLimiter {
 
     /// Accounts for `bytes` read at `now`, and returns how long the reader must wait.
     fn delay(&self, bytes: u64, now: Instant) -> Duration {
-        let Some(rate) = self.bytes_per_second else {
+        let Some((rate, next_free)) = &self.limit else {
             return Duration::ZERO;
         };
         #[expect(clippy::cast_precision_loss, reason = "a rate needs no more than 52 bits")]
-        let cost = Duration::from_secs_f64(bytes as f64 / rate as f64);
-        let mut paid = self.next_free.lock().unwrap_or_else(PoisonError::into_inner);
+        let cost = Duration::from_secs_f64(bytes as f64 / *rate as f64);
+        let mut paid = next_free.lock().unwrap_or_else(PoisonError::into_inner);
         let earliest = now.checked_sub(BURST).unwrap_or(*paid);
         *paid = (*paid).max(earliest) + cost;
         paid.saturating_duration_since(now)
@@ -89,6 +98,14 @@ mod tests {
         let now = Instant::now() + Duration::from_secs(1);
         let delays = [(); 3].map(|()| pace.delay(1 << 20, now).as_millis());
         assert_eq!(delays, [150, 400, 650]);
+    }
+
+    #[test]
+    fn two_readers_share_one_rate() {
+        let [first, second] = [(); 2].map(|()| ReadRateLimiter::limited(Some(2 << 20)));
+        let now = Instant::now() + Duration::from_secs(1);
+        let delays = [&first, &second, &first].map(|reader| reader.delay(1 << 20, now).as_millis());
+        assert_eq!(delays, [400, 900, 1400]);
     }
 
     #[test]

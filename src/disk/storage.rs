@@ -53,11 +53,14 @@ pub struct FileStat {
 
 /// One entry of a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Listed {
     /// The name, with U+FFFD in place of invalid UTF-8.
     pub name: String,
     /// Whether the name is valid UTF-8. If not, `name` cannot be used to open the entry.
     pub is_utf8: bool,
+    /// Whether the entry is known to be a regular file without other hard links, and no symlink.
+    pub is_only_name: bool,
     /// The metadata of the entry.
     pub stat: FileStat,
 }
@@ -99,6 +102,9 @@ pub trait ReadAt: Send + Sync {
 
     /// Advises the kernel that the file will be read sequentially.
     fn advise_sequential(&self) {}
+
+    /// Advises the kernel to read no more than is asked for.
+    fn advise_random(&self) {}
 
     /// Returns the first position at or after `position` that is not in a hole, or `None` if only a hole follows. A
     /// file system that does not report holes returns `position`.

@@ -69,6 +69,7 @@ pub(crate) use planning::relocation_job::{RelocationSpec, make_relocation, make_
 pub(crate) use planning::reuse::EarlierScan;
 pub(crate) use planning::salvage::spec::{AcknowledgedCut, Donor, DonorError, SalvageSpec};
 pub(crate) use planning::scan_cache::ScanCache;
+pub(crate) use planning::scan_job::estimate_crash_reads;
 pub(crate) use prescan::{PassDir, PassFailure, Prescanner};
 pub(crate) use read::dir_facts::read_accepted_losses;
 pub(crate) use read::file_stamp::stamps_of;
@@ -81,6 +82,7 @@ pub(crate) use read::metadata_dir::{
 };
 pub(crate) use read::node_files::{read_node_files, read_quorum_state};
 pub(crate) use read::obsolete_strays::obsolete_strays;
+pub(crate) use read::process_crash::CrashWitness;
 pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_logs};
 pub(crate) use read::replica_ends::{ProducerSearch, read_replica_ends};
 pub(crate) use read::segment_file::read_epochs;
@@ -101,6 +103,7 @@ pub(crate) use store::loss_store::LossStore;
 pub(crate) use store::prune::prune_history;
 pub(crate) use store::route_store::RouteStore;
 pub(crate) use store::scans::{SavedFolders, SavedScans, ScanLedger, ScanStore, StoredScan, release_scan_space};
+pub(crate) use store::skipped_store::{SkippedSegment, SkippedStore};
 pub(crate) use store::throttle_store::{BalanceLock, SavedThrottle, saved_throttles};
 pub(crate) use store::verify_store::{VerifiedLog, VerifyStore, verify_stamp};
 pub(crate) use survey::volume_facts::volume_facts;

@@ -6,6 +6,7 @@ pub(crate) mod cluster;
 mod comparisons;
 pub(crate) mod config_edits;
 pub(crate) mod connection;
+mod crash_witness;
 pub(crate) mod disk_errors;
 pub(crate) mod encoding;
 mod findings;

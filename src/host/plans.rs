@@ -12,11 +12,12 @@ use crate::demo::story;
 use crate::disk::FileVersion;
 use crate::engine::{
     AcknowledgedCut, EngineError, JobSummary, PlanHandle, PlanSources, PlanSpec, PlanUse, Reading, SavedFolders,
-    ScanStore, StoredScan, interrupted_clock, list_jobs, start_plan_from,
+    ScanLedger, ScanStore, StoredScan, interrupted_clock, list_jobs, start_plan_from,
 };
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::host::disk_errors::has_disk_errors;
 use crate::observe::server_log::logged_truncations;
+use crate::plan::RecoveryPlan;
 use crate::plan::preflight::StartupFacts;
 use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
 use crate::settings::check_state_dir;
@@ -92,6 +93,7 @@ impl Host {
             cache: self.reads.scans.clone().unwrap_or_default(),
             earlier: None,
             stored: None,
+            crash_witness: None,
             usage,
             bytes_per_second: None,
             recreated: (self.topics().image.iter()).flat_map(|it| it.recreated_topics()).collect(),
@@ -112,28 +114,28 @@ impl Host {
         }
         let mut store = ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it));
         let has_saved_scans = || self.log_dirs.iter().any(|it| !SavedFolders::find(&dir.value, it).is_empty());
-        let is_in_doubt = || has_saved_scans() && stopped_with_disk_error(self);
+        let had_disk_error = || *self.reads.had_disk_error.get_or_init(|| stopped_with_disk_error(self));
         if spec.reading == Reading::AsBoot && has_saved_scans() {
             let read = || logged_truncations(&server_logs(self), self.candidate.unit.as_deref());
             store.logged_truncations.clone_from(self.reads.logged_truncations.get_or_init(read));
         }
         if self.reads.ignores_saved_scans.load(Ordering::Relaxed) {
             store.ignore_saved(UnusedReason::Requested);
-        } else if spec.reading == Reading::AsBoot && *self.reads.doubts_saved_scans.get_or_init(is_in_doubt) {
+        } else if spec.reading == Reading::AsBoot && has_saved_scans() && had_disk_error() {
             store.ignore_saved(UnusedReason::DiskError);
         }
         Some(store)
     }
 
-    /// Makes every later scan read the bytes that only `prescan` has read.
+    /// Makes every later scan read the bytes that only `prescan` has read, or that a process crash would let it skip.
     #[cfg(feature = "tui")]
     pub(crate) fn ignore_saved_scans(&self) {
         self.reads.ignores_saved_scans.store(true, Ordering::Relaxed);
     }
 
     /// Returns the use that the latest check has made of the saved scans.
-    pub(crate) fn saved_scan_use(&self, startup: &StartupFacts) -> SavedScanUse {
-        let Some(store) = lock(&self.reads.checked_with).clone() else { return SavedScanUse::default() };
+    pub(crate) fn saved_scan_use(&self, startup: &StartupFacts, plan: &RecoveryPlan) -> SavedScanUse {
+        let Some(store) = lock(&self.reads.checked_with).clone() else { return ScanLedger::default().measured(plan) };
         // The search for lost leader epochs comes before the scan, and reads whole partitions.
         for dir in &startup.dirs {
             for log in dir.logs().filter(|it| it.epochs_in_log.is_some()) {
@@ -145,13 +147,14 @@ impl Host {
                 }
             }
         }
-        store.ledger.measured()
+        store.ledger.measured(plan)
     }
 
     /// Starts the scan of a check, which continues the stored scans, or of a verification, which renews them.
     pub(crate) fn start_check(&self, context: &Context, spec: PlanSpec) -> Result<PlanHandle, EngineError> {
         let mut sources = self.plan_sources(PlanUse::Report);
         sources.stored = self.scan_store(context, &spec).map(Arc::new);
+        sources.crash_witness = self.crash_witness();
         sources.bytes_per_second = story::take_scan_rate();
         lock(&self.reads.checked_with).clone_from(&sources.stored);
         start_plan_from(spec, sources)

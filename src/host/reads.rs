@@ -25,7 +25,8 @@ pub(super) struct DiskReads {
     /// This is `None` for a host that remembers no file.
     pub(super) scans: Option<Arc<ScanCache>>,
     pub(super) ignores_saved_scans: AtomicBool,
-    pub(super) doubts_saved_scans: OnceLock<bool>,
+    /// Whether the broker's last run ended with a disk error.
+    pub(super) had_disk_error: OnceLock<bool>,
     pub(super) logged_truncations: OnceLock<HashMap<String, Vec<Offset>>>,
     pub(super) checked_with: Mutex<Option<Arc<ScanStore>>>,
     /// The newest startup facts that were read with batches. Another access takes their log dirs.

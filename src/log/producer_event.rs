@@ -1,6 +1,7 @@
 //! The producer state changes that a segment's batches cause.
 
 use crate::format::leader_epoch_checkpoint::EpochEntry;
+use crate::format::record_batch::BatchHeader;
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 /// One change to a producer's state (`ProducerAppendInfo`).
@@ -31,6 +32,21 @@ pub struct DataRun {
     pub offset_delta: i32,
     /// The last batch's largest timestamp.
     pub timestamp: Timestamp,
+}
+
+impl DataRun {
+    pub(super) fn of_batch(header: &BatchHeader) -> Self {
+        Self {
+            producer_id: header.producer_id,
+            producer_epoch: header.producer_epoch,
+            first_base_offset: header.base_offset,
+            transactional: header.attributes.is_transactional(),
+            last_sequence: header.last_sequence(),
+            last_offset: header.last_offset(),
+            offset_delta: header.last_offset_delta,
+            timestamp: header.max_timestamp,
+        }
+    }
 }
 
 /// A transaction marker.

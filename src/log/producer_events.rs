@@ -167,16 +167,7 @@ impl ProducerEvents {
         self.runs.insert(id, index);
         self.remember(id, Some(index));
         if index == self.events.len() {
-            self.push(ProducerEvent::Data(DataRun {
-                producer_id: id,
-                producer_epoch: header.producer_epoch,
-                first_base_offset: header.base_offset,
-                transactional: header.attributes.is_transactional(),
-                last_sequence: header.last_sequence(),
-                last_offset: header.last_offset(),
-                offset_delta: header.last_offset_delta,
-                timestamp: header.max_timestamp,
-            }));
+            self.push(ProducerEvent::Data(DataRun::of_batch(header)));
         }
     }
 

@@ -139,4 +139,6 @@ pub struct SegmentScan {
     pub tail: Option<TailReport>,
     /// Signs of damage that Kafka's recovery does not look for.
     pub signs: super::DamageSigns,
+    /// Whether batches were skipped after a process crash. `batches` does not count those.
+    pub(crate) shortcut: Option<super::Shortcut>,
 }

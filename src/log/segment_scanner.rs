@@ -140,6 +140,7 @@ impl SegmentScanner {
             wrappers: self.wrappers,
             tail: self.tail,
             signs: self.signs,
+            shortcut: None,
         }
     }
 

@@ -8,6 +8,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use super::offline::location_options;
+use super::startup::probe::starting_process;
+use super::verify::skipped::{check_segments, unchecked_segments};
 use super::{Context, ErrorCode, OpError, clock};
 use crate::disk::{ReadRateLimiter, RealStorage, VolumeSync, release_free_memory, sleep_unless_stopped};
 use crate::engine::{IndexCheck, PassDir, PassFailure, PlanSpec, Prescanner, Reading, TopicConfigs, start_plan};
@@ -22,7 +24,7 @@ use crate::terms::{CommandLine, KafkaVersion, shell};
 
 /// The settings are read again after this many passes. That can cost more than a pass.
 const PASSES_PER_REFRESH: u64 = 10;
-/// The check of the transaction indexes takes about this fraction of each interval, until it has read all segments.
+/// The checks of the transaction indexes and of skipped batches each take about this fraction of an interval.
 const INDEX_CHECK_RATIO: u64 = 4;
 
 /// What the service remembers of its broker, also while that is stopped.
@@ -88,6 +90,34 @@ impl FollowedBroker {
         let listing = list_segments(self.log_dirs())?;
         Some(IndexCheck::continued(&RealStorage, &listing, state_dir, bytes, rate_limit))
     }
+
+    /// Checks about `bytes` of what a recovery has skipped, once the broker serves. Returns the damaged partitions.
+    fn check_skipped(&self, context: &Context, bytes: u64, stop: &AtomicBool) -> Option<Vec<PathBuf>> {
+        let unchecked = unchecked_segments(context, self.log_dirs());
+        let mut planned = 0;
+        let mut segments = Vec::new();
+        for segment in unchecked {
+            if planned <= bytes {
+                planned += segment.bytes;
+                segments.push(segment);
+            }
+        }
+        if segments.is_empty() {
+            return None;
+        }
+        let mut candidate = self.candidate.clone();
+        candidate.pid = presence_of(&candidate, self.log_dirs()).pid();
+        let host = Host::open(context, candidate, HostAccess::ALL_FILES).ok()?.live();
+        if !host.presence.is_running() || starting_process(&host).is_ok() {
+            return None;
+        }
+        let mut damaged = Vec::new();
+        for dir in check_segments(&host, &segments, stop)?.log_dirs {
+            let logs = dir.partitions.iter().filter(|log| log.findings.iter().any(|finding| finding.damage.is_some()));
+            damaged.extend(logs.map(|log| dir.path.join(&log.dir_name)));
+        }
+        Some(damaged)
+    }
 }
 
 /// Lists the files of all partitions, for a check of their transaction indexes. It reads no batch.
@@ -115,13 +145,20 @@ pub(crate) fn run_prescan(
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     let index_bytes = rate.saturating_mul(interval.as_secs()) / INDEX_CHECK_RATIO;
     let mut indexes: Option<IndexCheck> = None;
+    let mut damaged: Vec<PathBuf> = Vec::new();
     for number in 1_u64.. {
         let started = Instant::now();
         let refresh = number.is_multiple_of(PASSES_PER_REFRESH);
         let dirs = broker.list(context, refresh);
-        let Some(outcome) = scanner.pass(dirs, &broker.configs) else {
+        let Some(mut outcome) = scanner.pass(dirs, &broker.configs) else {
             break;
         };
+        for partition in damaged {
+            let failure = (partition.parent().unwrap_or(&partition).to_owned(), PassFailure::Corrupt(partition));
+            if !outcome.failures.contains(&failure) {
+                outcome.failures.push(failure);
+            }
+        }
         let failures = outcome.failures.iter().map(|(dir, failure)| problem(context, dir, failure, state_dir));
         let wrong_indexes = indexes.iter().flat_map(|it| &it.problems).filter_map(|it| index_problem(context, it));
         on_pass(PassReport {
@@ -136,6 +173,7 @@ pub(crate) fn run_prescan(
         if refresh || indexes.as_ref().is_none_or(|it| it.unread_segments > 0) {
             indexes = broker.check_txn_indexes(state_dir, index_bytes, &rate_limit());
         }
+        damaged = broker.check_skipped(context, index_bytes, stop).unwrap_or_default();
         release_free_memory();
         // A pass that outlasts the interval means a busy disk, which must not be synced without a pause.
         let pause = interval.saturating_sub(started.elapsed()).max(interval / 2);

@@ -8,7 +8,7 @@ use super::cleanup::DeletionCost;
 use super::metadata::MetadataMethod;
 use super::{Class, DirUndo, HandOver, LogConfig, OnLoss, Repair, Step, Verdict};
 use crate::format::file_name::PartitionFile;
-use crate::log::Finding;
+use crate::log::{Finding, Shortcut};
 use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 /// How a log dir's broker stopped.
@@ -48,6 +48,9 @@ pub struct SegmentSummary {
     pub largest_timestamp: Option<Timestamp>,
     /// Whether Kafka scans the whole segment at startup.
     pub scanned: bool,
+    /// Whether krescue has skipped batches after a process crash. `batches` does not count those.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shortcut: Option<Shortcut>,
 }
 
 impl SegmentSummary {
@@ -62,6 +65,15 @@ impl SegmentSummary {
             records: 0,
             largest_timestamp: None,
             scanned: false,
+            shortcut: None,
+        }
+    }
+
+    /// Returns how many of its bytes the recovery has skipped.
+    pub(crate) fn skipped_bytes(&self) -> u64 {
+        match self.shortcut {
+            Some(Shortcut::Skipped(bytes)) => bytes,
+            Some(Shortcut::Refused(_)) | None => 0,
         }
     }
 }
@@ -117,6 +129,11 @@ impl PartitionPlan {
             scan_bytes: 0,
             stamps: Vec::new(),
         }
+    }
+
+    /// Returns how many unflushed bytes the recovery has skipped.
+    pub(crate) fn skipped_bytes(&self) -> u64 {
+        self.segments.iter().map(SegmentSummary::skipped_bytes).sum()
     }
 }
 

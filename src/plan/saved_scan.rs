@@ -1,6 +1,11 @@
-//! How much the scans of `prescan` have spared a command, and why not more.
+//! How much the scans of `prescan` and the proof of a process crash have spared a command, and why not more.
+
+use std::collections::BTreeMap;
 
 use serde::Serialize;
+
+use super::RecoveryPlan;
+use crate::log::{FullReadReason, Shortcut};
 
 /// Why a segment was read in spite of `prescan`. The names in JSON are a contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -35,7 +40,46 @@ pub(crate) struct UnusedScans {
     pub(crate) bytes: u64,
 }
 
-/// The use that a command has made of the saved scans.
+/// The large segments that were read in full for one reason.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub(crate) struct FullReads {
+    pub(crate) reason: FullReadReason,
+    pub(crate) segments: u64,
+    pub(crate) bytes: u64,
+}
+
+/// What a plan has skipped because only the broker's process has crashed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct CrashReads {
+    /// The bytes that Kafka's own recovery would read.
+    pub(crate) unflushed_bytes: u64,
+    pub(crate) unchecked_bytes: u64,
+    pub(crate) full_reads: Vec<FullReads>,
+}
+
+impl CrashReads {
+    /// Returns `None` if the plan has no segment that is large enough to skip.
+    pub(crate) fn of(plan: &RecoveryPlan) -> Option<Self> {
+        let (mut unflushed_bytes, mut unchecked_bytes) = (0, 0);
+        let mut full_reads = BTreeMap::new();
+        for segment in plan.partitions().flat_map(|log| &log.segments).filter(|segment| segment.scanned) {
+            let bytes = segment.valid_bytes.unwrap_or(segment.bytes);
+            unflushed_bytes += bytes;
+            unchecked_bytes += segment.skipped_bytes();
+            if let Some(Shortcut::Refused(reason)) = segment.shortcut {
+                let reads = full_reads.entry(reason).or_insert(FullReads { reason, segments: 0, bytes: 0 });
+                reads.segments += 1;
+                reads.bytes += bytes;
+            }
+        }
+        if unchecked_bytes == 0 && full_reads.is_empty() {
+            return None;
+        }
+        Some(Self { unflushed_bytes, unchecked_bytes, full_reads: full_reads.into_values().collect() })
+    }
+}
+
+/// The reads that a command was spared.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct SavedScanUse {
     /// The bytes that were not read, because `prescan` had checked them.
@@ -43,6 +87,8 @@ pub(crate) struct SavedScanUse {
     pub(crate) skipped_bytes: Option<std::num::NonZeroU64>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) unused_scans: Vec<UnusedScans>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) process_crash: Option<CrashReads>,
 }
 
 impl SavedScanUse {
@@ -55,8 +101,15 @@ impl SavedScanUse {
         }
     }
 
-    /// Checks whether any segment was taken on the word of `prescan`.
+    /// Returns the bytes that were skipped because only the process has crashed.
+    pub(crate) fn unchecked_bytes(&self) -> u64 {
+        self.process_crash.as_ref().map_or(0, |reads| reads.unchecked_bytes)
+    }
+
+    /// Checks whether any batch was taken as valid without being read.
     pub(crate) fn was_trusted(&self) -> bool {
-        self.skipped_bytes.is_some() || self.unused_scans.iter().any(|it| it.reason == UnusedReason::BatchesNeeded)
+        self.unchecked_bytes() > 0
+            || self.skipped_bytes.is_some()
+            || self.unused_scans.iter().any(|it| it.reason == UnusedReason::BatchesNeeded)
     }
 }

@@ -99,6 +99,10 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
         HealthCause::KillAhead { at, by, .. } => {
             return format!("The broker will be killed at {} by {by}.", clock(*at, zone));
         }
+        HealthCause::SlowRecovery { kafka_seconds, offline_seconds, .. } => {
+            let (kafka, offline) = (duration(*kafka_seconds), duration(*offline_seconds));
+            return format!("Kafka's recovery needs {kafka} more, and krescue's about {offline}.");
+        }
         HealthCause::DoomedLoop { history, .. } | HealthCause::CrashLoop { history } => return sentence(history),
         HealthCause::FailuresOvercome { progress, .. } | HealthCause::Starting(progress) => {
             return startup_text(*progress);
@@ -159,6 +163,9 @@ fn details(cause: &HealthCause) -> Vec<String> {
         HealthCause::KillAhead { progress, .. } => vec![startup_text(*progress)],
         HealthCause::StalledStartup { progress, .. } => {
             vec![startup_text(StartupProgress { seconds_left: None, ..*progress })]
+        }
+        HealthCause::SlowRecovery { .. } => {
+            vec!["Only the process has crashed, so krescue can skip most of the batches.".to_owned()]
         }
         HealthCause::CrashLoop { .. } => vec!["This one may succeed.".to_owned()],
         HealthCause::FailuresOvercome { failed, .. } => {

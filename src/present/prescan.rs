@@ -1,9 +1,10 @@
-//! The report of one pass of `prescan`. Scripts rely on its field names.
+//! The report of one pass of `prescan`, whose field names scripts rely on, and the text on the reads that were spared.
 
 use serde::Serialize;
 
 use super::text::{bytes, plural};
 use crate::format::quantity::counted;
+use crate::log::FullReadReason;
 use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
 
 /// What one pass has done.
@@ -43,13 +44,39 @@ impl PassReport {
     }
 }
 
-/// Says how much the saved scan spared, if anything. `full_scan` says how to read it.
-pub(crate) fn skipped_text(used: &SavedScanUse, full_scan: &str) -> Option<String> {
-    let skipped = bytes(used.skipped_bytes?.get());
-    Some(format!("Skipped {skipped} that prescan had checked. For a full scan, {full_scan}"))
+/// Says how much was read, if the proof of a process crash has spared anything.
+pub(crate) fn crash_reads_text(used: &SavedScanUse) -> Option<String> {
+    let reads = used.process_crash.as_ref().filter(|reads| reads.unchecked_bytes > 0)?;
+    let spared = reads.unchecked_bytes + used.skipped_bytes.map_or(0, std::num::NonZeroU64::get);
+    let read = reads.unflushed_bytes.saturating_sub(spared);
+    Some(format!("Read {} of {}, because only the process crashed.", bytes(read), bytes(reads.unflushed_bytes)))
 }
 
-/// Says what was read in spite of `prescan`, with a sentence for each reason.
+/// Says how much was skipped, if anything. `full_scan` says how to read it.
+pub(crate) fn skipped_text(used: &SavedScanUse, full_scan: &str) -> Option<String> {
+    let after_crash = crash_reads_text(used).map(|text| text + " The rest can be checked after the start.");
+    let by_prescan =
+        used.skipped_bytes.map(|skipped| format!("Skipped {} that prescan had checked.", bytes(skipped.get())));
+    let skipped = after_crash.into_iter().chain(by_prescan).reduce(|all, next| all + " " + &next)?;
+    Some(format!("{skipped} For a full scan, {full_scan}"))
+}
+
+fn full_read_cause(reason: FullReadReason) -> &'static str {
+    match reason {
+        FullReadReason::Unsupported => "the file system does not show here that only the process crashed",
+        FullReadReason::Remounted => "the broker may have written before the volume was last mounted",
+        FullReadReason::DiskError => "the disk has had an error",
+        FullReadReason::FilesChanged => "the files are new or copied, or were changed after the crash",
+        FullReadReason::Interrupted => "Kafka was replacing, truncating or recovering files",
+        FullReadReason::Mismatch => "the indexes do not prove the rest",
+        FullReadReason::Damage => "krescue has seen signs of damage",
+        FullReadReason::Transactions => "transactions need every batch",
+        FullReadReason::PlainProducers => "a producer is not idempotent",
+        FullReadReason::ManyProducers => "too many producers have started or stopped",
+    }
+}
+
+/// Says what was read in spite of `prescan` or of a process crash, with a sentence for each reason.
 pub(crate) fn unused_text(used: &SavedScanUse) -> Option<String> {
     let sentences = used.unused_scans.iter().map(|unused| {
         let cause = match unused.reason {
@@ -72,5 +99,9 @@ pub(crate) fn unused_text(used: &SavedScanUse) -> Option<String> {
             counted(unused.segments, "segment")
         )
     });
-    sentences.reduce(|all, next| all + " " + &next)
+    let full_reads = used.process_crash.iter().flat_map(|reads| &reads.full_reads).map(|reads| {
+        let segments = counted(reads.segments, "segment");
+        format!("Read all {} of {segments}, because {}.", bytes(reads.bytes), full_read_cause(reads.reason))
+    });
+    sentences.chain(full_reads).reduce(|all, next| all + " " + &next)
 }

@@ -101,9 +101,9 @@ fn cause_step(cause: &HealthCause) -> NextStep {
             _ => StartupTask::CheckControllers,
         }),
         HealthCause::ForbiddenStartup { stop, pid, .. } => StepKind::StopNow { command: stop.clone(), pid: *pid },
-        HealthCause::KillAhead { stop, .. } | HealthCause::DoomedLoop { stop, .. } => {
-            StepKind::RecoverOffline(stop.clone())
-        }
+        HealthCause::KillAhead { stop, .. }
+        | HealthCause::DoomedLoop { stop, .. }
+        | HealthCause::SlowRecovery { stop, .. } => StepKind::RecoverOffline(stop.clone()),
         HealthCause::CannotRegister { remedy } => StepKind::Attend(StartupTask::AllowRegistration(remedy)),
         HealthCause::CrashLoop { .. }
         | HealthCause::FailuresOvercome { .. }

@@ -46,6 +46,7 @@ mod preflight;
 mod preflight_cluster;
 mod preflight_host;
 mod preflight_metadata;
+mod process_crash;
 mod quickstart;
 mod recovery_equivalence;
 mod reference_loader;

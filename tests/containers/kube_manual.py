@@ -34,7 +34,7 @@ def drill_rescue_pod():
         assert [it["spec"]["containers"][0]["image"] for it in get("pods")["items"]] == [APACHE.image]
         with Terminal("sh", "-c", command) as terminal:
             terminal.expect(r"\$$")
-            terminal.type("krescue preflight; krescue recover --hand-over clean --apply --yes-to-all; exit\n")
+            terminal.type("krescue preflight; krescue recover --apply --yes-to-all; exit\n")
             assert terminal.exit_code() == 0
         assert broker.segments() != torn
         broker.configure({})

@@ -70,6 +70,12 @@ pub(crate) enum HealthCause {
         history: String,
         stop: Option<String>,
     },
+    /// A stop and an offline recovery would end the outage much sooner than Kafka's recovery.
+    SlowRecovery {
+        kafka_seconds: u64,
+        offline_seconds: u64,
+        stop: Option<String>,
+    },
     CannotRegister {
         remedy: &'static str,
     },
@@ -168,7 +174,9 @@ impl HealthCause {
             Self::ForbiddenStartup { is_in_loop: true, .. } | Self::DoomedLoop { .. } | Self::CrashLoop { .. } => {
                 usual(Label::CrashLoop)
             }
-            Self::FailuresOvercome { .. } | Self::Starting(_) | Self::Launching => usual(Label::Starting),
+            Self::FailuresOvercome { .. } | Self::SlowRecovery { .. } | Self::Starting(_) | Self::Launching => {
+                usual(Label::Starting)
+            }
             Self::Stopping => usual(Label::Stopping),
             Self::OtherKrescue(_) => (Label::DO_NOT_START, Urgency::Busy),
             Self::Full { .. } => usual(Label::DiskFull),

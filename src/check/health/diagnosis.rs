@@ -47,6 +47,7 @@ impl Diagnosis {
     pub(crate) const FOLLOWER_FAILED: &str = "follower_failed";
     pub(crate) const FOLLOWER_STALLED: &str = "follower_stalled";
     pub(crate) const WRITES_REFUSED: &str = "writes_refused";
+    pub(crate) const UNCHECKED_BYTES: &str = "unchecked_bytes";
     pub(crate) const SETTING_REPLACED: &str = "setting_replaced";
 
     pub(crate) fn new(code: &'static str, harm: Harm, reason: impl Into<String>, step: impl Into<String>) -> Self {

@@ -50,6 +50,7 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Process, cannot_register),
     (Area::Process, awaits_quorum),
     (Area::Process, stalled_startup),
+    (Area::Process, slow_recovery),
     (Area::Process, after_failures),
     (Area::Process, not_serving),
     (Area::Records, |known| diagnosed(known, Harm::Loss)),
@@ -162,6 +163,25 @@ fn doomed_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         }
     };
     Some(HealthCause::DoomedLoop { history, stop })
+}
+
+/// After a process crash, krescue reads only a part of what Kafka's recovery reads.
+fn slow_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
+    /// A stop, a confirmation and another start of the JVM take about this long.
+    const RESTART_SECONDS: u64 = 60;
+    let check = facts.check?;
+    let report = facts.starting()?.report;
+    let progress = StartupProgress::of(report);
+    if !progress.is_recovery || !may_recover(report, Some(check)) {
+        return None;
+    }
+    let kafka_seconds = progress.seconds_left?;
+    let offline_seconds = check.offline_read_bytes?.checked_div(report.progress?.bytes_per_s?)? + RESTART_SECONDS;
+    // Both times are estimates, so only a large difference is a reason to stop.
+    if kafka_seconds < 2 * offline_seconds {
+        return None;
+    }
+    Some(HealthCause::SlowRecovery { kafka_seconds, offline_seconds, stop: check.stop_command.clone() })
 }
 
 fn cannot_register(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {

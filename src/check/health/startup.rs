@@ -34,6 +34,8 @@ pub(crate) struct StartupCheck {
     pub(crate) stop_command: Option<String>,
     pub(crate) pid: Option<u32>,
     pub(crate) lost_quorum: Option<Diagnosis>,
+    /// About how many bytes an offline recovery would read, if it could skip any.
+    pub(crate) offline_read_bytes: Option<u64>,
 }
 
 impl StartupCheck {

@@ -186,7 +186,14 @@ fn the_preflight_rules_overrule_the_measured_space() {
 
 #[test]
 fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_offline_dir() {
-    let passed = StartupCheck { hazards: vec![], is_clean: true, stop_command: None, pid: None, lost_quorum: None };
+    let passed = StartupCheck {
+        hazards: vec![],
+        is_clean: true,
+        stop_command: None,
+        pid: None,
+        lost_quorum: None,
+        offline_read_bytes: None,
+    };
     for (free, check, label) in
         [(1 << 20, None, Label::DiskFull), (1 << 20, Some(&passed), Label::Starting), (1 << 30, None, Label::Starting)]
     {
@@ -254,7 +261,14 @@ fn startup(phase: BootPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) 
         was_recovery: true,
     });
     let history = &History { failed: failed.collect(), ..History::default() };
-    let check = StartupCheck { hazards, is_clean: false, stop_command: None, pid: None, lost_quorum: None };
+    let check = StartupCheck {
+        hazards,
+        is_clean: false,
+        stop_command: None,
+        pid: None,
+        lost_quorum: None,
+        offline_read_bytes: None,
+    };
     let startup = Startup { report, history, problems: &[], watched_since: Timestamp(0), now: Timestamp(now * 1000) };
     judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
 }
@@ -299,7 +313,14 @@ fn after_two(earlier: &Attempt, oom_kills: usize, phase: BootPhase, age: i64, is
     let mut history = History { failed: vec![at(0), at(70_000)], ..History::default() };
     history.supervision.kills =
         vec![serde_json::from_value(json!({"pid": 7, "at_s": 1, "by_cgroup": true})).unwrap(); oom_kills];
-    let check = StartupCheck { hazards: vec![], is_clean, stop_command: None, pid: None, lost_quorum: None };
+    let check = StartupCheck {
+        hazards: vec![],
+        is_clean,
+        stop_command: None,
+        pid: None,
+        lost_quorum: None,
+        offline_read_bytes: None,
+    };
     let startup = Startup { report, history: &history, problems: &[], watched_since: report.at, now: report.at };
     judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None).label
 }

@@ -28,8 +28,8 @@ repair could keep is left unchanged until you choose with --decide or
 
 Examples:
   krescue recover
-  krescue recover --hand-over clean --apply
-  krescue recover --hand-over clean --decide orders-7=set-aside --apply
+  krescue recover --apply
+  krescue recover --decide orders-7=set-aside --apply
 
 Repairs for --decide:
   salvage     Repair the damaged batches, or drop only them (krescue salvage)
@@ -52,7 +52,7 @@ pub(crate) struct RecoverArgs {
     pub json: bool,
     #[command(flatten)]
     pub answers: Answers,
-    /// What to write after recovery: none, verify or clean (see below) [default: verify]
+    /// What to write after recovery: none, verify or clean (see below) [default: clean, or verify for only some partitions]
     #[arg(long, value_enum, value_name = "MODE", visible_alias = "after-recovery", hide_possible_values = true)]
     pub hand_over: Option<HandOverArg>,
     /// Back up truncated data here for undo, or "none" [default: quarantine in the state dir]

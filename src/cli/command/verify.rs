@@ -26,6 +26,7 @@ use crate::log::FindingCode;
 use crate::ops::check::{CheckObserver, Depth, check};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::location_options;
 use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::{Request, resume_verification};
 use crate::ops::verify::{Verification, VerifyResult};
@@ -33,7 +34,7 @@ use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::Occasion;
 use crate::settings::{Quarantine, parse_rate};
-use crate::terms::TopicPartition;
+use crate::terms::{CommandLine, TopicPartition};
 
 pub(super) const HELP: &str = "\
 == verify
@@ -44,6 +45,7 @@ startup. Changes nothing without --fix --apply.
 
 Examples:
   krescue verify
+  krescue verify --skipped
   krescue verify --resume --rate 20MiB/s
   krescue verify orders-7 --fix --apply
 
@@ -59,6 +61,9 @@ pub(crate) struct VerifyArgs {
     /// Continue an interrupted run. Skips verified partitions that have not changed
     #[arg(long)]
     pub resume: bool,
+    /// Check only the segments that a recovery has skipped after a process crash
+    #[arg(long, conflicts_with_all = ["resume", "fix", "partition", "names"])]
+    pub skipped: bool,
     /// The read limit while the broker is running [default: 50MiB/s]
     #[arg(long, value_name = "RATE", value_parser = parse_rate)]
     pub rate: Option<u64>,
@@ -99,7 +104,8 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
     }
     let result = read(&mut run, &host, args)?;
     // Some intact partitions say nothing about the broker, and a plan has its own answer.
-    let is_partial = result.is_stopped || !args.partition.is_empty() && result.exit() == Exit::Ok;
+    let is_selection = args.skipped || !args.partition.is_empty();
+    let is_partial = result.is_stopped || is_selection && result.exit() == Exit::Ok;
     let is_judged = !(is_partial || wants_plan && !result.wrong_indexes().is_empty());
     let host = match is_judged {
         // A running broker has created and deleted partitions since its metadata was read.
@@ -167,7 +173,11 @@ impl CheckObserver for Verified<'_> {
 fn read(run: &mut PlanRun<'_>, host: &Host, args: &VerifyArgs) -> Result<VerifyResult, OpError> {
     let context = run.context;
     let listing = follow(host.start_plan(host.structure_spec(context))?, |_| Ok(()))?.plan;
-    let verification = Verification::prepare(context, host, &listing, &args.partition, args.resume)?;
+    let verification = if args.skipped {
+        Verification::of_skipped(context, host, &listing)
+    } else {
+        Verification::prepare(context, host, &listing, &args.partition, args.resume)?
+    };
     let stop = StopSignal::on_signals();
     let mut progress = ProgressReport::start();
     verification.run(|handle| {
@@ -201,7 +211,12 @@ fn next_step(
     let wrong = result.wrong_indexes();
     let rebuild = Request::RebuildIndexes(args.partition.clone(), wrong.clone());
     if result.is_stopped {
-        return HostStep::ContinueVerification(resume_verification(context, &args.partition)).into();
+        let command = if args.skipped {
+            CommandLine::verify().skipped().with(&location_options(context))
+        } else {
+            resume_verification(context, &args.partition)
+        };
+        return HostStep::ContinueVerification(command).into();
     }
     let is_blocked = report.and_then(HostReport::verdict) == Some(StartVerdict::DoNotStart);
     if result.exit() == Exit::Ok && !is_blocked {

@@ -202,15 +202,10 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Prints a plan, and applies it if `--apply` was given.
-    #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is not generic over the lifetime")]
     pub(super) fn show(&mut self, host: &Host, prepared: &Prepared) -> Result<Exit, OpError> {
         let (kept, plan) = (&prepared.kept, prepared.kept.plan());
         let shown = Shown { host, plan, hash: kept.hash(), loss: &prepared.loss };
         self.print_plan(shown)?;
-        // With open decisions, the next step is that command.
-        if start_warning(plan, &host.holders()).is_none() {
-            self.with_text(shown, |text| text.faster_command())?;
-        }
         let exit = match kept {
             PreparedPlan::Stored(stored) if self.answers.apply && has_work(plan) => {
                 self.note_better_step()?;
@@ -279,7 +274,7 @@ impl<'a> PlanRun<'a> {
         let mut progress = ScanProgress(|_| Ok(()));
         let mut advisor = Advisor::new(self.context, shown.host, scan, &mut progress);
         let next = advisor.repair(base).map_or(NextStep::NOTHING, |it| it.shown);
-        self.print_skipped(&shown.host.plan_ledger.measured())?;
+        self.print_skipped(&shown.host.plan_ledger.measured(shown.plan))?;
         // The text of a plan that is only shown has opened with the warning.
         let repeats_warning = self.json || self.answers.apply;
         let can_apply_rest = !is_applied && has_work(shown.plan);
@@ -401,7 +396,7 @@ impl<'a> PlanRun<'a> {
     fn end(&mut self, shown: Shown<'_>, mut summary: Summary, next: &NextStep) -> Result<Exit, OpError> {
         summary.plan = Some(shown.hash.to_owned());
         summary.advice = Advice::of(next, Some(shown.loss));
-        summary.advice.saved_scan = shown.host.plan_ledger.measured();
+        summary.advice.saved_scan = shown.host.plan_ledger.measured(shown.plan);
         if self.end_evacuation(shown, &mut summary)? {
             return Ok(summary.exit);
         }

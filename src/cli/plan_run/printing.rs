@@ -62,7 +62,7 @@ impl PlanRun<'_> {
         }
         // The comparison of repair options reads more, so the figures follow it.
         if !matches!(self.request, Request::Recover(_)) || start_warning(plan, &host.holders()).is_none() {
-            self.print_skipped(&host.plan_ledger.measured())?;
+            self.print_skipped(&host.plan_ledger.measured(plan))?;
         }
         let unit = host.candidate.unit.as_ref();
         if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker && !is_unattended()) {

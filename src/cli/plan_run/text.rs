@@ -15,13 +15,12 @@ use crate::ops::offline::backup_room::backup_evidence;
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
 use crate::ops::{Context, Exit, OpError, service};
+use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
-use crate::plan::{HandOver, RecoveryPlan};
 use crate::present::account;
 use crate::present::command_line::short_hash;
 use crate::present::loss::partitions;
 use crate::present::offline::decision::start_warning;
-use crate::present::offline::effect::reread_bytes;
 use crate::present::offline::{has_work, is_changed, summary};
 use crate::present::review::PlanReview;
 use crate::present::service::ServiceAction;
@@ -85,21 +84,6 @@ impl PlanText<'_> {
         writeln!(self.out)?;
         paragraph(self.out, 0, heading(format!("Plan {hash} for {broker} on {host_name}{version}")))?;
         write_lines(self.out, &review.rows(output::verbose()))
-    }
-
-    /// Names the same recovery with the clean hand-over, if the operator chose no mode and that one is faster.
-    pub(super) fn faster_command(&mut self) -> io::Result<()> {
-        let Request::Recover(recovery) = self.request else {
-            return Ok(());
-        };
-        let faster = recovery.clone().preferring(HandOver::Clean);
-        if recovery.hand_over.is_some() || faster == *recovery || !has_work(self.plan) || reread_bytes(self.plan) == 0 {
-            return Ok(());
-        }
-        let command = Request::Recover(faster).command_line(self.context);
-        writeln!(self.out)?;
-        paragraph(self.out, 0, "Faster, because Kafka does not reread these segments:")?;
-        writeln!(self.out, "      {command}")
     }
 
     /// Prints the command that applies the plan.

@@ -262,7 +262,7 @@ impl JsonReport<'_> {
                 bytes: segment.bytes,
                 allocated: RealStorage.stat(&file).ok().map(|stat| stat.allocated),
                 valid_bytes: segment.valid_bytes,
-                batches: read.then_some(segment.batches),
+                batches: (read && segment.skipped_bytes() == 0).then_some(segment.batches),
                 records: read.then_some(segment.records),
                 largest_timestamp: segment.largest_timestamp.and_then(time),
                 scanned: segment.scanned,

@@ -72,6 +72,7 @@ fn describe(state: &State, act: &Operation) -> String {
     match act {
         Operation::Scan => "Scan what Kafka checks at startup".to_owned(),
         Operation::Verify(target) => format!("Verify every segment of {}", object(target)),
+        Operation::VerifySkipped => "Verify the batches that the recovery has skipped".to_owned(),
         Operation::Preflight => "Check for startup problems".to_owned(),
         Operation::Mend => "Fix startup problems".to_owned(),
         Operation::RepairMetadata => "Repair the metadata log".to_owned(),
@@ -134,6 +135,7 @@ fn risk(state: &State, act: &Operation) -> &'static str {
     match act {
         Operation::Scan
         | Operation::Verify(_)
+        | Operation::VerifySkipped
         | Operation::Preflight
         | Operation::Leave(_)
         | Operation::Records(..)
@@ -171,6 +173,7 @@ pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
     match act {
         Operation::Scan
         | Operation::Verify(_)
+        | Operation::VerifySkipped
         | Operation::Preflight
         | Operation::ListKept
         | Operation::AskFree

@@ -13,6 +13,8 @@ pub enum Scope {
     All,
     /// These partitions, each as its log dir and its dir name.
     Logs(Vec<(PathBuf, String)>),
+    /// The segments that a recovery has skipped. They can only be verified.
+    Skipped,
     /// The repairs of the preflight rules. No batch is read.
     Mends,
     /// The recommended repair of the metadata log.

@@ -42,6 +42,10 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
             scan(state, request, effects);
         }
         Operation::Verify(target) => verify(state, &target, effects),
+        Operation::VerifySkipped => {
+            state.view.pane = PaneId::Recovery;
+            request::verify_skipped(state, effects);
+        }
         Operation::Preflight => {
             state.view.pane = PaneId::Recovery;
             let text = "Checking for problems that would stop startup.";

@@ -40,8 +40,10 @@ use crate::engine::job::worker_pool::Work;
 use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::{PlanStore, StoredPlan};
 use crate::engine::store::scans::{Trims, discard_after_job};
+use crate::engine::store::skipped_store::SkippedStore;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan, Verdict};
+use crate::terms::CommandLine;
 
 /// A background sync starts after this many partitions.
 const LOGS_PER_EARLY_SYNC: usize = 128;
@@ -242,6 +244,13 @@ impl<'a> ApplyJob<'a> {
         done?;
         tracing::debug!(target: "engine", partitions = slots.len(), "Applied all steps");
         context.enter(Phase::Syncing);
+        // The broker must come back even if the state dir is full.
+        if let Err(error) = SkippedStore::add(self.state_dir, self.plan()) {
+            let (cause, verify) = (error.message(), CommandLine::verify());
+            let text =
+                format!("krescue cannot record which batches it has skipped: {cause}. After the start, run {verify}.");
+            context.emit(JobEvent::Note { text });
+        }
         // A recovery point or a clean shutdown marker vouches for Kafka's own writes too.
         let dirs = self.plan().log_dirs.iter();
         for dir in dirs.filter(|dir| dir.hand_over != HandOver::None || dir.recovery_points.is_some()) {

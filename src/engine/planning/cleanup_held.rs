@@ -104,9 +104,7 @@ impl HeldSpace {
         for log in logs.iter_mut().filter(|it| !it.parsed.is_cluster_metadata()) {
             let dir = log_dir.join(&log.name);
             let find = |file: &Listed, may_open: bool| {
-                self.search
-                    .find(&dir.join(&file.name), file.stat.allocated, has_extents && may_open)
-                    .filter(|(_, bytes)| *bytes > 0)
+                self.search.find_listed(&dir, file, has_extents && may_open).filter(|(_, bytes)| *bytes > 0)
             };
             let has_records = |file: &&Listed| match PartitionFile::parse(&file.name) {
                 PartitionFile::Deleted | PartitionFile::Cleaned { .. } => true,

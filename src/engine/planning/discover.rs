@@ -118,6 +118,8 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         is_denied: false,
         scan_estimate: 0,
         reads: Reads::Small,
+        shortcuts: Vec::new(),
+        verified_bases: spec.verified_bases.get(&facts.path.join(&sub_dir.name)).cloned(),
     }
 }
 

@@ -259,7 +259,7 @@ fn scan(
     let request = target.scan_of(base_offset, len);
     let dir = target.path();
     let source = Source { dir: &dir, counter: &AtomicU64::new(0), abandoned: &AtomicBool::new(false) };
-    let scan = reader.scan(source, &request, buffer)?;
+    let scan = reader.scan(source, &request, None, buffer)?;
     let is_whole = scan.stop == ScanStop::EndOfFile;
     Ok(is_whole.then_some([scan.offset_index, scan.time_index]))
 }

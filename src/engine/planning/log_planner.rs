@@ -18,8 +18,9 @@ use crate::disk::WindowBuffer;
 use crate::engine::diagnostics::log_partition_plan;
 use crate::engine::read::log_reader::LogReader;
 use crate::engine::store::damage_store::DamageStore;
+use crate::engine::store::skipped_store::SkippedStore;
 use crate::engine::{EngineError, JobEvent, LogState};
-use crate::log::FindingCode;
+use crate::log::{FindingCode, FullReadReason, Severity};
 use crate::plan::{OnLoss, PartitionPlan, Verdict, verify_segments};
 use crate::terms::FileError;
 
@@ -33,6 +34,14 @@ pub(super) struct LogPlanner<'a> {
     pub(super) ahead: usize,
     pub(super) cache: &'a ScanCache,
     pub(super) store: Option<&'a DamageStore>,
+    /// The segments that earlier recoveries have skipped, if this scan may record that it has checked them.
+    pub(super) skipped: Option<&'a SkippedStore>,
+}
+
+/// Checks that a plan loses nothing and needs no decision. Otherwise its figures need every batch.
+fn is_harmless(plan: &PartitionPlan) -> bool {
+    matches!(plan.verdict, Verdict::Nothing | Verdict::Recover)
+        && plan.findings.iter().all(|finding| finding.severity < Severity::Loss)
 }
 
 impl LogPlanner<'_> {
@@ -63,12 +72,19 @@ impl LogPlanner<'_> {
             if let Some(plan) = plan_guarded(target) {
                 return Ok(self.report(target, plan, &damage, false));
             }
+            if damage.is_suspect() {
+                target.refuse_shortcuts(FullReadReason::Damage);
+            }
             let cache = self.cache.of(target);
             let mut plan = match failure.cloned() {
                 Some(cause) => damage.give_up(target, cause),
                 None if reads_batches => self.read(target, &cache, &mut damage, buffer)?,
                 None => plan_structure(target),
             };
+            if plan.skipped_bytes() > 0 && !is_harmless(&plan) {
+                target.refuse_shortcuts(FullReadReason::Damage);
+                continue;
+            }
             // A wrong producer in a stored scan can contradict the batches of any later segment.
             if matches!(plan.verdict, Verdict::Refused { .. })
                 && self.reader.scans.is_some_and(|it| it.distrust(&target.path()))
@@ -133,6 +149,8 @@ impl LogPlanner<'_> {
                 DamageReport { storage: self.reader.storage, target, store: self.store, is_live: self.reader.is_live };
             if let Err(error) = report.add_to(&mut plan, damage) {
                 plan.findings.push(not_recorded_finding(&error));
+            } else if let Some(skipped) = self.skipped {
+                skipped.remove_checked(&target.log_dir, &plan);
             }
         }
         if self.spec.verify {

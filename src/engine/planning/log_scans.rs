@@ -11,7 +11,8 @@ use super::scan_cache::{ScanKey, lock};
 use crate::disk::WindowBuffer;
 use crate::engine::job::worker_pool::WorkerPool;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
-use crate::log::SegmentScan;
+use crate::engine::read::process_crash::SkippableSegment;
+use crate::log::{FullReadReason, SegmentScan, Shortcut};
 use crate::plan::recovery::ScanRequest;
 use crate::terms::{FileError, Offset};
 
@@ -33,10 +34,11 @@ impl Depth {
         reader: &LogReader<'_>,
         source: Source<'_>,
         request: &ScanRequest,
+        shortcut: Option<&Result<SkippableSegment, FullReadReason>>,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
         match self {
-            Self::Rebuild => reader.scan(source, request, buffer),
+            Self::Rebuild => reader.scan(source, request, shortcut, buffer),
             Self::Batches => reader.scan_batches(source, request, buffer),
         }
     }
@@ -48,6 +50,7 @@ pub(in crate::engine) struct ScanTask {
     dir: PathBuf,
     dir_index: usize,
     request: ScanRequest,
+    shortcut: Option<Result<SkippableSegment, FullReadReason>>,
     depth: Depth,
     abandoned: Arc<AtomicBool>,
     result: Mutex<Option<Result<SegmentScan, ReadFailure>>>,
@@ -68,7 +71,7 @@ impl ScanTask {
             counter: counters.map_or(&unknown, |dir| &dir.bytes_done),
             abandoned: &self.abandoned,
         };
-        guard.result = Some(self.depth.scan(reader, source, &self.request, buffer));
+        guard.result = Some(self.depth.scan(reader, source, &self.request, self.shortcut.as_ref(), buffer));
     }
 
     fn take_result(&self) -> Option<Result<SegmentScan, ReadFailure>> {
@@ -127,7 +130,9 @@ impl<'a> ScansAhead<'a> {
             return Ok(scan);
         }
         let scan = self.read(first, source, buffer)?;
-        if driver.reading == Reading::AsBoot || self.depth == Depth::Rebuild {
+        // A later plan may need every batch.
+        let is_whole = !matches!(scan.shortcut, Some(Shortcut::Skipped(_)));
+        if is_whole && (driver.reading == Reading::AsBoot || self.depth == Depth::Rebuild) {
             driver.cache.add_scan(key, &scan);
         }
         Ok(scan)
@@ -155,14 +160,15 @@ impl<'a> ScansAhead<'a> {
         source: Source<'_>,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
+        let shortcut = self.driver.target.shortcut_for(first);
         // A piece of a split segment can have the same base offset as an earlier request.
         let task = self.tasks.remove(&first.base_offset);
         let Some(task) = task.filter(|task| task.request == *first) else {
-            return self.depth.scan(self.driver.reader, source, first, buffer);
+            return self.depth.scan(self.driver.reader, source, first, shortcut, buffer);
         };
         let (pool, volume) = (self.driver.pool, self.driver.volume);
         if pool.dequeue_scan(volume, |other| Arc::ptr_eq(other, &task)).is_some() {
-            return self.depth.scan(self.driver.reader, source, first, buffer);
+            return self.depth.scan(self.driver.reader, source, first, shortcut, buffer);
         }
         loop {
             if let Some(result) = task.take_result() {
@@ -186,6 +192,7 @@ impl<'a> ScansAhead<'a> {
                 dir: self.driver.target.path(),
                 dir_index: self.driver.target.dir_index,
                 request: request.clone(),
+                shortcut: self.driver.target.shortcut_for(request).cloned(),
                 depth: self.depth,
                 abandoned: Arc::clone(&self.abandoned),
                 result: Mutex::new(None),

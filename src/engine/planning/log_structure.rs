@@ -18,14 +18,8 @@ pub(in crate::engine) fn plan_structure(target: &LogTarget) -> PartitionPlan {
     plan.segments = segments
         .iter()
         .map(|(base_offset, bytes)| SegmentSummary {
-            base_offset: *base_offset,
-            next_offset: None,
-            bytes: *bytes,
-            valid_bytes: None,
-            batches: 0,
-            records: 0,
-            largest_timestamp: None,
             scanned: first_read.is_some_and(|first| *base_offset >= first),
+            ..SegmentSummary::unread(*base_offset, *bytes)
         })
         .collect();
     plan.scan_bytes = target.scan_estimate;

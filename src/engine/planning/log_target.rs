@@ -1,5 +1,6 @@
 //! The inputs for planning one partition directory.
 
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 use crate::disk::{EntryKind, FileStat, Listed, Storage};
@@ -7,12 +8,13 @@ use crate::engine::job::volumes::Reads;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::evidence::{is_compaction_gap, leftovers};
 use crate::engine::read::file_stamp::stamp;
+use crate::engine::read::process_crash::{Shortcuts, SkippableSegment};
 use crate::engine::read::segment_file::read_epochs;
 use crate::engine::read::startup_facts::access;
 use crate::engine::store::scans::ScanStore;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
-use crate::log::SegmentContext;
+use crate::log::{FullReadReason, SegmentContext};
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::preflight::{StartupUser, is_denied_in_partition};
 use crate::plan::recovery::{LogPart, ScanRequest};
@@ -78,6 +80,9 @@ pub(in crate::engine) struct LogTarget {
     /// The bytes of segments that startup would scan, estimated from names and sizes.
     pub(in crate::engine) scan_estimate: u64,
     pub(in crate::engine) reads: Reads,
+    pub(in crate::engine) shortcuts: Shortcuts,
+    /// The base offsets of the flushed segments that a verification reads; `None` for all.
+    pub(super) verified_bases: Option<RangeInclusive<Offset>>,
 }
 
 impl LogTarget {
@@ -93,7 +98,7 @@ impl LogTarget {
     }
 
     /// Checks whether it has the file of this kind at an offset.
-    pub(super) fn has(&self, offset: Offset, kind: FileKind) -> bool {
+    pub(in crate::engine) fn has(&self, offset: Offset, kind: FileKind) -> bool {
         self.entry(&segment_file_name(offset, kind)).is_some()
     }
 
@@ -103,7 +108,7 @@ impl LogTarget {
     }
 
     /// Checks whether a swap is unfinished. The segments can then overlap or have gaps.
-    pub(super) fn has_swap(&self) -> bool {
+    pub(in crate::engine) fn has_swap(&self) -> bool {
         let mut files = self.entries.iter().map(|it| PartitionFile::parse(&it.stamp.name));
         files.any(|it| matches!(it, PartitionFile::Swap { .. }))
     }
@@ -207,7 +212,27 @@ impl LogTarget {
         self.segments.iter().map(|(_, len)| len).sum()
     }
 
-    fn scanned_at_startup(&self) -> impl Iterator<Item = &(Offset, u64)> {
+    /// Returns the base offset and the length of each segment that a verification reads besides the unflushed ones.
+    pub(super) fn verified_segments(&self) -> impl Iterator<Item = &(Offset, u64)> {
+        let segments = if matches!(self.parsed, DirName::Delete(_)) { &[] } else { self.segments.as_slice() };
+        segments.iter().filter(|(base, _)| self.verified_bases.as_ref().is_none_or(|bases| bases.contains(base)))
+    }
+
+    /// Returns the shortcut of the segment, if the request is for the whole file as it was listed.
+    pub(super) fn shortcut_for(&self, request: &ScanRequest) -> Option<&Result<SkippableSegment, FullReadReason>> {
+        let (base, shortcut) = self.shortcuts.iter().find(|(base, _)| *base == request.base_offset)?;
+        let is_listed = self.segments.binary_search(&(*base, request.log.len)).is_ok();
+        (is_listed && request.log == self.scan_of(*base, request.log.len).log).then_some(shortcut)
+    }
+
+    /// Makes the next plan read in full what could have been skipped.
+    pub(super) fn refuse_shortcuts(&mut self, reason: FullReadReason) {
+        for (_, shortcut) in self.shortcuts.iter_mut().filter(|(_, shortcut)| shortcut.is_ok()) {
+            *shortcut = Err(reason);
+        }
+    }
+
+    pub(in crate::engine) fn scanned_at_startup(&self) -> impl Iterator<Item = &(Offset, u64)> {
         let segments = if matches!(self.parsed, DirName::Delete(_)) { &[] } else { self.segments.as_slice() };
         let point = self.inputs.recovery_point_or_zero();
         let first = segments.iter().rfind(|(base, _)| *base <= point);

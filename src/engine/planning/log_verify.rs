@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use super::log_target::LogTarget;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::LogReader;
-use crate::engine::segments::WrongAge;
-use crate::format::file_name::{DirName, FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
+use crate::engine::segments::{WrongAge, read_index};
+use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::zeros::len_before_zeros;
 use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index};
@@ -22,14 +22,10 @@ const NEXT: &str = "Restore the segment from a backup, if you have one.";
 
 /// Returns scan requests for the segments that recovery did not read.
 pub(in crate::engine) fn requests(target: &LogTarget, plan: &PartitionPlan) -> Vec<ScanRequest> {
-    if matches!(target.parsed, DirName::Delete(_)) {
-        return Vec::new();
-    }
     let read: BTreeMap<Offset, bool> =
         plan.segments.iter().map(|segment| (segment.base_offset, segment.scanned)).collect();
     target
-        .segments
-        .iter()
+        .verified_segments()
         .copied()
         .filter(|(base, _)| read.get(base) != Some(&true))
         .map(|(base_offset, len)| target.scan_of(base_offset, len))
@@ -54,6 +50,7 @@ pub(in crate::engine) fn take_scan(
         records: scan.records,
         largest_timestamp: scan.largest_timestamp.map(|(timestamp, _)| timestamp),
         scanned: false,
+        shortcut: None,
     };
     let place = plan.segments.binary_search_by_key(&scan.base_offset, |segment| segment.base_offset);
     match place {
@@ -233,8 +230,15 @@ fn index_findings(
     [FileKind::Index, FileKind::TimeIndex].into_iter().filter_map(move |kind| {
         let name = segment_file_name(scan.base_offset, kind);
         let path = target.path().join(&name);
+        let read = |path: &std::path::Path| {
+            // After a clean shutdown, Kafka takes trailing zeros for entries.
+            if is_active && !target.inputs.is_clean() {
+                return read_index(reader.storage, path);
+            }
+            read_whole(reader.storage, path, limits::INDEX.bytes())
+        };
         let mut cause = None;
-        let problem = match read_whole(reader.storage, &path, limits::INDEX.bytes()) {
+        let problem = match read(&path) {
             Ok(bytes) if kind == FileKind::Index => {
                 let bytes = entries(&bytes, is_active, offset_index::ENTRY_LEN);
                 offset_index_problem(bytes, scan).or_else(|| {

@@ -15,6 +15,7 @@ use crate::disk::{DiskAction, DiskError, RealStorage, Storage};
 use crate::plan::preflight::StartupUser;
 
 use crate::engine::job::context::JobContext;
+use crate::engine::read::process_crash::CrashWitness;
 use crate::engine::store::plan_store::DraftPlan;
 use crate::engine::store::scans::ScanStore;
 use crate::engine::{EngineError, JobEvent, Progress};
@@ -43,6 +44,8 @@ pub(crate) struct PlanSources {
     pub(crate) usage: PlanUse,
     /// The scans of earlier runs. Without them, every segment is read.
     pub(crate) stored: Option<Arc<ScanStore>>,
+    /// With this, the plan skips batches where it can prove that only the broker's process has crashed.
+    pub(crate) crash_witness: Option<Arc<dyn CrashWitness>>,
     /// Limits the reads although the broker is stopped.
     pub(crate) bytes_per_second: Option<u64>,
     /// When deleted topics were created again, according to the metadata log.
@@ -60,6 +63,7 @@ impl Default for PlanSources {
             cache: Arc::default(),
             earlier: None,
             stored: None,
+            crash_witness: None,
             usage: PlanUse::Apply,
             bytes_per_second: None,
             recreated: BTreeMap::new(),
@@ -141,7 +145,7 @@ pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Resul
                 }
                 drop(made);
                 shared.restart_counters();
-                (sources.cache, sources.earlier) = (Arc::default(), None);
+                (sources.cache, sources.earlier, sources.crash_witness) = (Arc::default(), None, None);
                 scan_job::run(&*sources.storage, &spec, &shared, &sources)
             })
         })

@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::num::NonZeroUsize;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::salvage::spec::SalvageSpec;
+use crate::engine::store::skipped_store::SkippedSegment;
 use crate::format::file_name::DirName;
 use crate::plan::{HandOver, LogConfig, OnLoss, ReplicaEvidence, TruncationTarget};
-use crate::terms::{KafkaVersion, Timestamp, TopicPartition};
+use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 /// How much of each partition is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
@@ -142,6 +144,8 @@ pub struct PlanSpec {
     pub records_damage: bool,
     /// Whether the broker is in ZooKeeper mode, in which a partition needs no `partition.metadata`.
     pub uses_zookeeper: bool,
+    /// The flushed segments that a verification reads, by the path of their partition dir. Of any other, it reads all.
+    pub(super) verified_bases: BTreeMap<PathBuf, RangeInclusive<Offset>>,
 }
 
 impl PlanSpec {
@@ -173,6 +177,20 @@ impl PlanSpec {
             damage_state_dir: None,
             records_damage: false,
             uses_zookeeper: false,
+            verified_bases: BTreeMap::new(),
+        }
+    }
+
+    /// Makes this the verification of `segments`, and of the unflushed segments of their partitions.
+    pub(crate) fn verify_only(&mut self, segments: &[SkippedSegment]) {
+        self.reading = Reading::Everything;
+        self.verify = true;
+        let selection = self.selection.insert(BTreeSet::new());
+        for segment in segments {
+            selection.extend(DirName::parse(&segment.dir_name).partition().cloned());
+            let base = segment.base_offset;
+            let bases = self.verified_bases.entry(segment.log_dir.join(&segment.dir_name)).or_insert(base..=base);
+            *bases = base.min(*bases.start())..=base.max(*bases.end());
         }
     }
 }

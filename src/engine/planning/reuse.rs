@@ -49,7 +49,7 @@ impl<'a> Reusable<'a> {
                 .iter()
                 .filter(|dir| dir.path == facts.path && dir.stop == facts.stop && dir.stamps == facts.stamps);
             let logs = unchanged.flat_map(|dir| &dir.partitions);
-            let logs = logs.filter(|log| is_independent(log));
+            let logs = logs.filter(|log| is_independent(log) && !(spec.distrusts_marker && log.skipped_bytes() > 0));
             plans.extend(logs.map(|log| ((index, log.dir_name.as_str()), log)));
         }
         Self { plans, is_for_gate: earlier.is_for_gate }

@@ -1,9 +1,9 @@
 //! Scans log dirs in parallel and builds their recovery or truncation plan.
 
 use std::num::NonZeroUsize;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use super::dir_plan::{
@@ -27,10 +27,13 @@ use crate::engine::job::volumes::{Reads, Volumes};
 use crate::engine::job::worker_pool::{Work, WorkerPool};
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::log_reader::LogReader;
+use crate::engine::read::process_crash::{CrashProof, CrashWitness};
 use crate::engine::store::contents::Contents;
 use crate::engine::store::damage_store::DamageStore;
 use crate::engine::store::plan_store::{DraftPlan, PlanStore};
+use crate::engine::store::skipped_store::SkippedStore;
 use crate::engine::{EngineError, JobEvent, Phase};
+use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{LogDirPlan, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StopState};
@@ -44,6 +47,31 @@ pub(in crate::engine) fn run(
     sources: &PlanSources,
 ) -> Result<DraftPlan, EngineError> {
     ScanJob { spec, context, storage, sources }.run()
+}
+
+/// Estimates how many bytes a recovery would read if the broker were stopped now; `None` if it would skip none.
+pub(crate) fn estimate_crash_reads(
+    storage: &dyn Storage,
+    spec: &PlanSpec,
+    witness: Arc<dyn CrashWitness>,
+) -> Option<u64> {
+    /// A shortcut reads less than this fraction of a segment.
+    const SAMPLE_DIVISOR: u64 = 20;
+    let read_dir = |path: &PathBuf| Some(DirReading::Facts(Box::new(DirFacts::read(storage, path).ok()?)));
+    let dirs: Vec<_> = spec.log_dirs.iter().map(read_dir).collect::<Option<_>>()?;
+    let proof = CrashProof::new(witness);
+    let (mut unflushed, mut skippable) = (0, 0);
+    for mut target in discover_partitions(spec, &dirs).targets {
+        target.take_listing(None, storage.list(&target.path()).ok()?);
+        unflushed += target.scan_estimate;
+        for (base, shortcut) in proof.shortcuts(storage, &target) {
+            let name = segment_file_name(base, FileKind::Log);
+            if shortcut.is_ok_and(|segment| segment.is_promising(storage, &target.path().join(&name))) {
+                skippable += target.entry(&name)?.stamp.len;
+            }
+        }
+    }
+    (skippable > 0).then(|| unflushed - skippable + skippable / SAMPLE_DIVISOR)
 }
 
 struct ScanJob<'a> {
@@ -167,6 +195,8 @@ impl ScanJob<'_> {
         volumes: &Volumes,
         reusable: &Reusable<'_>,
     ) -> Result<Vec<Option<FileError>>, EngineError> {
+        let may_skip = self.spec.reading == Reading::AsBoot && !self.is_live() && self.spec.truncation.is_none();
+        let proof = self.sources.crash_witness.clone().filter(|_| may_skip).map(CrashProof::new);
         let slots: Vec<Mutex<(&mut LogTarget, Option<FileError>)>> =
             targets.iter_mut().map(|target| Mutex::new((target, None))).collect();
         let pool = volumes.worker_pool::<()>(slots.iter().map(|slot| (lock(slot).0.dir_index, Reads::Small)));
@@ -189,6 +219,9 @@ impl ScanJob<'_> {
                             let dir = user.and_then(|_| self.storage.stat(&path).ok());
                             slot.0.take_listing(dir.as_ref(), listed);
                             slot.0.reads = self.expected_reads(slot.0);
+                            if let Some(proof) = proof.as_ref().filter(|_| !slot.0.has_named_repair) {
+                                slot.0.shortcuts = proof.shortcuts(self.storage, slot.0);
+                            }
                         }
                         Err(error) if self.is_live() && has_left(slot.0, &error) => {
                             slot.0.has_left = true;
@@ -211,7 +244,7 @@ impl ScanJob<'_> {
                     expected_bytes(target, &self.spec.salvage)
                 }
                 Reading::AsBoot => target.scan_estimate,
-                Reading::Everything => target.log_bytes(),
+                Reading::Everything => target.verified_segments().map(|(_, len)| len).sum(),
             };
             if let Some(counters) = self.context.dir(target.dir_index) {
                 counters.logs_total.fetch_add(1, Ordering::Relaxed);
@@ -252,6 +285,7 @@ impl ScanJob<'_> {
         // A pass over names and sizes finds no new damage, so it records nothing.
         let writes = self.spec.records_damage && self.spec.reading != Reading::Structure;
         let store = state_dir.map(|dir| DamageStore::open(dir, writes));
+        let skipped = state_dir.filter(|_| writes).map(SkippedStore::open);
         let planned = Mutex::new(vec![Vec::new(); self.spec.log_dirs.len()]);
         let targets: Vec<_> = targets.iter_mut().map(Mutex::new).collect();
         self.with_workers(volumes, &pool, |buffer| {
@@ -280,6 +314,7 @@ impl ScanJob<'_> {
                                 ahead: volumes.ahead(permit.volume()),
                                 cache: &self.sources.cache,
                                 store: store.as_ref(),
+                                skipped: skipped.as_ref(),
                             };
                             let failure = failures.get(number).and_then(Option::as_ref);
                             log_planner.plan(&mut target, failure, buffer).ok()
@@ -376,7 +411,6 @@ impl ScanJob<'_> {
 #[cfg(test)]
 mod tests {
     use std::io;
-    use std::path::PathBuf;
 
     use super::*;
     use crate::disk::{DiskError, DiskView, ReadAt, RealStorage};

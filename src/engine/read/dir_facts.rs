@@ -313,11 +313,21 @@ impl Problem {
 
 /// Reads a whole file of at most `limit` bytes.
 pub(in crate::engine) fn read_whole(storage: &dyn Storage, path: &Path, limit: u64) -> Result<Vec<u8>, DiskError> {
+    read_start(storage, path, limit, |_, len| len)
+}
+
+/// Reads as much of a file as `wanted` chooses, given the file and its length.
+pub(in crate::engine) fn read_start(
+    storage: &dyn Storage,
+    path: &Path,
+    limit: u64,
+    wanted: fn(&dyn crate::disk::ReadAt, u64) -> u64,
+) -> Result<Vec<u8>, DiskError> {
     use crate::disk::DiskAction::Read;
     let file = storage.open(path)?;
     let error = |source| DiskError::new(Read, path, source);
     let len = file.opened_len().map_err(error)?;
-    let size = usize::try_from(len).ok().filter(|_| len <= limit).ok_or_else(|| {
+    let size = usize::try_from(wanted(&*file, len)).ok().filter(|_| len <= limit).ok_or_else(|| {
         let limit = limits::Limit(usize::try_from(limit).unwrap_or(usize::MAX));
         let text = format!("{len} bytes exceed the limit of {limit} for this kind of file");
         DiskError::new(Read, path, std::io::Error::other(text))

@@ -3,20 +3,21 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use super::dir_facts::read_whole;
+use super::process_crash::SkippableSegment;
 use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, Storage, WindowBuffer};
 use crate::engine::job::context::JobContext;
+use crate::engine::segments::read_index;
 use crate::engine::store::contents::Contents;
 use crate::engine::store::scans::{ScanStore, ScanWriter};
 use crate::format::file_name::PartitionFile;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::offset_index::{self, OffsetEntry};
 use crate::log::{
-    CutFound, CutSearch, Feed, NextOffsetWalk, ProducerReplay, RebuiltIndex, Replayed, ScanStop, SegmentParser,
-    SegmentScan, SegmentScanner, Split, SplitWalk, Walked,
+    CutFound, CutSearch, Feed, FullReadReason, NextOffsetWalk, ProducerReplay, RebuiltIndex, Replayed, ScanStop,
+    SegmentParser, SegmentScan, SegmentScanner, Shortcut, Split, SplitWalk, Walked,
 };
 use crate::plan::recovery::{CutRequest, LogPart, ReplayRequest, ScanRequest, SplitRequest, WalkRequest};
-use crate::terms::{FileError, limits};
+use crate::terms::FileError;
 
 /// Bytes that are compared at once.
 const COMPARE_WINDOW: usize = 64 << 10;
@@ -70,18 +71,56 @@ pub(in crate::engine) struct Source<'a> {
 }
 
 impl LogReader<'_> {
-    /// Scans a segment from where its stored scan ends, and compares its indexes with those on disk.
+    /// Scans a segment from where its stored scan ends, and compares its indexes with those on disk. Without a stored
+    /// scan, it tries the `shortcut`.
     pub(in crate::engine) fn scan(
         &self,
         source: Source<'_>,
         request: &ScanRequest,
+        shortcut: Option<&Result<SkippableSegment, FullReadReason>>,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
         let mut scanner = SegmentScanner::summarizing(request.base_offset, request.log.len, request.limits);
         let writer = self.scans.and_then(|it| it.resume(source.dir, request, &mut scanner));
-        source.counter.fetch_add(scanner.position().0, Ordering::Relaxed);
-        let scan = self.run_scanner(source, &request.log, scanner, writer, buffer)?;
+        let stored_bytes = scanner.position().0;
+        source.counter.fetch_add(stored_bytes, Ordering::Relaxed);
+        let tried = match shortcut.filter(|_| stored_bytes == 0) {
+            Some(Ok(segment)) => Some(self.scan_skipping(source, request, segment, buffer)),
+            Some(Err(reason)) => Some(Err(*reason)),
+            None => None,
+        };
+        let scan = match tried {
+            Some(Ok(scan)) => scan,
+            Some(Err(reason)) => SegmentScan {
+                shortcut: Some(Shortcut::Refused(reason)),
+                ..self.run_scanner(source, &request.log, scanner, writer, buffer)?
+            },
+            None => self.run_scanner(source, &request.log, scanner, writer, buffer)?,
+        };
         Ok(self.with_compared_indexes(source, request, scan))
+    }
+
+    /// Scans only a sample and the end of a segment. The result is not stored, because it is no check of the rest.
+    fn scan_skipping(
+        &self,
+        source: Source<'_>,
+        request: &ScanRequest,
+        segment: &SkippableSegment,
+        buffer: &mut WindowBuffer,
+    ) -> Result<SegmentScan, FullReadReason> {
+        let path = source.dir.join(&request.log.file);
+        let prefix = segment.skip_prefix(self.storage, source.dir, request)?;
+        let uncounted = Source { counter: &AtomicU64::new(0), ..source };
+        // The full read meets the same failure, and reports it.
+        let scan = self
+            .run_scanner(uncounted, &request.log, prefix.scanner, None, buffer)
+            .or(Err(FullReadReason::DiskError))?;
+        segment.confirm(&path, &scan)?;
+        source.counter.fetch_add(request.log.len, Ordering::Relaxed);
+        if let Some(scans) = self.scans {
+            scans.ledger.note_skipped(&path);
+        }
+        Ok(SegmentScan { shortcut: Some(Shortcut::Skipped(prefix.skipped_bytes)), ..scan })
     }
 
     /// Completes the stored scan of a segment. Reads nothing and returns `None` if no scan of it can be stored.
@@ -140,7 +179,7 @@ impl LogReader<'_> {
         let mut scanner = SegmentScanner::summarizing(request.base_offset, request.log.len, request.limits);
         let index = segment_file_name(request.base_offset, FileKind::Index);
         // An unreadable or malformed index is reported by the separate index check.
-        if let Ok(bytes) = read_whole(self.storage, &source.dir.join(index), limits::INDEX.bytes()) {
+        if let Ok(bytes) = read_index(self.storage, &source.dir.join(index)) {
             let is_entry = |entry: &OffsetEntry| entry.position > 0 || entry.relative_offset > 0;
             scanner.check_index(offset_index::decode(&bytes).take_while(is_entry).collect());
         }

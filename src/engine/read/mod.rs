@@ -13,6 +13,7 @@ pub(crate) mod metadata_dir;
 pub(crate) mod node_files;
 pub(in crate::engine) mod obsolete_strays;
 pub(in crate::engine) mod patched;
+pub(in crate::engine) mod process_crash;
 pub(in crate::engine) mod recreated;
 pub(in crate::engine) mod remote_logs;
 pub(in crate::engine) mod replica_ends;

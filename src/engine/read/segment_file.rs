@@ -9,6 +9,7 @@ use super::dir_facts::read_whole;
 use super::evidence::read_witnesses;
 use super::valid_batches::ValidBatches;
 use crate::disk::{DiskAction, DiskError, ReadAt, Storage, WINDOW};
+use crate::engine::segments::read_index;
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::offset_index::{self, OffsetEntry};
@@ -233,7 +234,7 @@ pub(in crate::engine) fn segment_context(
         BatchHeader::decode(&bytes).filter(|it| it.magic == MAGIC && it.base_offset >= base)
     });
     let path = dir.join(segment_file_name(base_offset, FileKind::Index));
-    let bytes = read_whole(storage, &path, limits::INDEX.bytes()).unwrap_or_default();
+    let bytes = read_index(storage, &path).unwrap_or_default();
     let mut previous = 0;
     let rises = |it: &OffsetEntry| std::mem::replace(&mut previous, it.position) < it.position;
     SegmentContext {

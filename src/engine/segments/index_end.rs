@@ -1,11 +1,13 @@
 //! Reads the last entry of an index, which may be followed by preallocated zeros.
 
 use std::io;
+use std::path::Path;
 
-use crate::disk::ReadAt;
+use crate::disk::{DiskError, ReadAt, Storage};
+use crate::engine::read::dir_facts::read_start;
 use crate::format::offset_index::{self, OffsetEntry};
 use crate::format::time_index;
-use crate::terms::{Position, Timestamp};
+use crate::terms::{Position, Timestamp, limits};
 
 /// Returns the timestamp of a time index's last complete entry, as Kafka reads it; `None` if there is none.
 ///
@@ -32,18 +34,17 @@ pub(in crate::engine) fn last_written_time(file: &dyn ReadAt, len: u64) -> io::R
     Ok(last.map(|(timestamp, _)| timestamp))
 }
 
-/// Returns the position in an offset index's last non-zero entry, or 0 if there is none.
-pub(super) fn last_written_position(file: &dyn ReadAt, len: u64) -> io::Result<Position> {
-    last_position_before(file, len, u64::MAX)
-}
-
 /// Returns the largest position below `limit` in an offset index, or 0 if there is none.
 pub(in crate::engine) fn last_position_before(file: &dyn ReadAt, len: u64, limit: u64) -> io::Result<Position> {
     last_position_where(file, len, |entry| i128::from(entry.position) < i128::from(limit))
 }
 
 /// Returns the position of the last indexed batch that ends before `relative_offset`, or 0 if there is none.
-pub(super) fn position_before_offset(file: &dyn ReadAt, len: u64, relative_offset: i64) -> io::Result<Position> {
+pub(in crate::engine) fn position_before_offset(
+    file: &dyn ReadAt,
+    len: u64,
+    relative_offset: i64,
+) -> io::Result<Position> {
     last_position_where(file, len, |entry| i64::from(entry.relative_offset) < relative_offset)
 }
 
@@ -56,6 +57,11 @@ fn last_position_where(file: &dyn ReadAt, len: u64, is_before: impl Fn(&OffsetEn
         Ok(entry.filter(&is_before).map(|entry| entry.position))
     })?;
     Ok(Position(last.and_then(|position| u64::try_from(position).ok()).unwrap_or(0)))
+}
+
+/// Reads an index without its preallocated hole, which takes 10 MiB for each active segment.
+pub(in crate::engine) fn read_index(storage: &dyn Storage, path: &Path) -> Result<Vec<u8>, DiskError> {
+    read_start(storage, path, limits::INDEX.bytes(), data_len)
 }
 
 /// Returns the length of an index without its preallocated hole, in which a search would fill the page cache with zeros.
@@ -91,7 +97,7 @@ fn last_written<T>(slots: u64, entry: impl Fn(u64) -> io::Result<Option<T>>) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::{RealStorage, Storage as _};
+    use crate::disk::RealStorage;
     use crate::format::time_index::TimeEntry;
 
     fn file(bytes: &[u8]) -> (Box<dyn ReadAt>, u64, tempfile::TempDir) {
@@ -126,10 +132,10 @@ mod tests {
         entry.encode_into(&mut bytes);
         bytes.resize(8000, 0);
         let (index, len, _dir) = file(&bytes);
-        let position = last_written_position(index.as_ref(), len).unwrap();
+        let position = last_position_before(index.as_ref(), len, u64::MAX).unwrap();
         assert_eq!(position, Position(4604));
         let (index, len, _dir) = file(&[0; 80]);
-        let position = last_written_position(index.as_ref(), len).unwrap();
+        let position = last_position_before(index.as_ref(), len, u64::MAX).unwrap();
         assert_eq!(position, Position(0));
     }
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicU64;
 
 use super::frontier::Frontier;
-use super::index_end::{last_time, last_written_position, last_written_time};
+use super::index_end::{last_position_before, last_time, last_written_time};
 use super::offset_gaps::without_compaction_gaps;
 use crate::disk::{
     DiskAction, DiskError, EntryKind, FileStat, Listed, ReadOptions, ReadRateLimiter, SegmentBytes, Storage,
@@ -18,6 +18,9 @@ use crate::plan::retention::{
     HighWatermark, LogFacts, LogRole, SegmentFacts, StaleSegment, StaleSegmentKind, TimeSource,
 };
 use crate::terms::{Offset, Position, Timestamp, TopicPartition};
+
+/// A healthy index has an entry this close to the end of its segment.
+const MAX_LIVE_WALK_BYTES: u64 = 16 << 20;
 
 /// A partition's inputs that come from checkpoints and metadata.
 #[derive(Debug, Clone)]
@@ -328,8 +331,13 @@ impl<'a> LogRead<'a> {
         }
     }
 
-    /// Returns the position at which a header walk starts: 0, or the last index entry.
+    /// Returns the position at which a header walk starts: 0, or the last index entry within the listed length. The index
+    /// of a running broker has moved on since the listing.
     pub(super) fn walk_from(&mut self, group: &Files, way: TimestampMethod) -> Option<Position> {
+        self.indexed_before(group, way, group.log.map_or(0, |stat| stat.len))
+    }
+
+    fn indexed_before(&mut self, group: &Files, way: TimestampMethod, limit: u64) -> Option<Position> {
         let Some(stat) = group.index.filter(|_| way != TimestampMethod::Headers) else {
             return Some(Position(0));
         };
@@ -338,7 +346,7 @@ impl<'a> LogRead<'a> {
             Ok(file) => file,
             Err(error) => return self.unreadable(&path, &error),
         };
-        match last_written_position(file.as_ref(), stat.len) {
+        match last_position_before(file.as_ref(), stat.len, limit) {
             Ok(position) => Some(position),
             Err(source) => self.unreadable(&path, &DiskError::new(DiskAction::Read, &path, source)),
         }
@@ -347,13 +355,28 @@ impl<'a> LogRead<'a> {
     /// Walks a segment's batch headers: all of them, or those after the last index entry.
     pub(super) fn tail(&mut self, group: &Files, way: TimestampMethod) -> Option<HeaderTimes> {
         let start = self.walk_from(group, way)?;
-        let len = group.log.map_or(0, |stat| stat.len);
-        let times = self.walk(group, TimeWalk::new(start, len))?;
-        if times.next_offset.is_none() && start.0 > 0 {
-            // The index points to no batch, as after a truncation, so walk the whole segment.
-            return self.walk(group, TimeWalk::new(Position(0), len));
+        let times = self.walk_to_end(group, start)?;
+        if times.next_offset.is_some() || start.0 == 0 {
+            return Some(times);
         }
-        Some(times)
+        // The listing can end within the last indexed batch.
+        let earlier = self.indexed_before(group, way, start.0)?;
+        let times = self.walk_to_end(group, earlier)?;
+        if times.next_offset.is_some() || earlier.0 == 0 {
+            return Some(times);
+        }
+        // The index points to no batch, as after a truncation.
+        self.walk_to_end(group, Position(0))
+    }
+
+    /// Walks the headers from `start` on. Returns `None` if that would read too much of a running broker's segment.
+    fn walk_to_end(&mut self, group: &Files, start: Position) -> Option<HeaderTimes> {
+        let log = group.log?;
+        // A preallocated segment ends in a hole.
+        if self.files.is_live && log.len.min(log.allocated).saturating_sub(start.0) > MAX_LIVE_WALK_BYTES {
+            return None;
+        }
+        self.walk(group, TimeWalk::new(start, log.len))
     }
 
     pub(super) fn first_timestamp(&mut self, active: &Files) -> Option<Timestamp> {

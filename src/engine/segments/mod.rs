@@ -19,7 +19,7 @@ pub(crate) use cleaned_part::{
 };
 pub(crate) use frontier::{EndNeed, Frontier, UNREAD_END, read_log_end, read_segment_time};
 pub(crate) use index_end::last_timed_offset;
-pub(in crate::engine) use index_end::{last_position_before, last_written_time};
+pub(in crate::engine) use index_end::{last_position_before, last_written_time, position_before_offset, read_index};
 pub(in crate::engine) use offset_gaps::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
 pub(crate) use open_transactions::read_split_transaction;
 pub(crate) use read_logs::read_retention_with_times;

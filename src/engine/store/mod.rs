@@ -18,5 +18,6 @@ pub(in crate::engine) mod plan_store;
 pub(in crate::engine) mod prune;
 pub(in crate::engine) mod route_store;
 pub(in crate::engine) mod scans;
+pub(in crate::engine) mod skipped_store;
 pub(in crate::engine) mod throttle_store;
 pub(crate) mod verify_store;

@@ -161,7 +161,9 @@ impl PlanStore {
     fn open_again(&self, hash: &str, mut made: RecoveryPlan) -> Result<StoredPlan, EngineError> {
         // The stored plan has the same, and two copies of a large one would double the peak memory.
         for log in made.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
-            (log.steps, log.stamps, log.segments) = Default::default();
+            (log.steps, log.stamps) = Default::default();
+            log.segments.retain(|segment| segment.scanned);
+            log.segments.shrink_to_fit();
         }
         release_free_memory();
         let mut stored = self.open(hash)?;
@@ -172,6 +174,13 @@ impl PlanStore {
                     continue;
                 }
                 log.findings = made.findings;
+                // The same steps can come from a full read and from a shortcut.
+                for scanned in made.segments {
+                    let mut segments = log.segments.iter_mut().rev();
+                    if let Some(known) = segments.find(|known| known.base_offset == scanned.base_offset) {
+                        *known = scanned;
+                    }
+                }
                 // For a partition without applied steps, the hash does not cover the exact verdict.
                 if !log.verdict.is_applied() && !made.verdict.is_applied() {
                     log.verdict = made.verdict;

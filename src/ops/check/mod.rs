@@ -156,7 +156,7 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
         spec.reading = reading;
         Ok::<_, OpError>((facts, checked, Arc::new(observer.scan(host.start_check(context, spec)?)?.plan)))
     })?;
-    facts.saved_scan = host.saved_scan_use(&startup);
+    facts.saved_scan = host.saved_scan_use(&startup, &plan);
     let starting = starting_process(host).ok().map(|_| startup::check_startup(host, &checked.by_rules, None));
     let is_forbidden = starting.iter().any(|it| !it.hazards.is_empty());
     checked.probe = probe_startup(host, &plan, is_forbidden);
@@ -209,9 +209,9 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     }
     facts.stage = Stage::Complete;
     checked.judge(&facts, sample.as_ref());
-    let proposal = checked.first_step(host, is_scan.then_some(plan), observer);
+    let proposal = checked.first_step(host, is_scan.then(|| Arc::clone(&plan)), observer);
     // The trial plans of the step can have read more.
-    if std::mem::replace(&mut facts.saved_scan, host.saved_scan_use(&startup)) != facts.saved_scan {
+    if std::mem::replace(&mut facts.saved_scan, host.saved_scan_use(&startup, &plan)) != facts.saved_scan {
         checked.judge(&facts, sample.as_ref());
     }
     Ok(match proposal {

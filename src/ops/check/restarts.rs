@@ -39,7 +39,7 @@ pub(super) fn add_series(host: &Host, stop: &mut LastStop, problems: &mut [Probl
         recovery_killer(&history)
     });
     if let Some(killer) = killer {
-        let next = format!("Raise that limit, or recover offline with {}.", CommandLine::recover().hand_over("clean"));
+        let next = format!("Raise that limit, or recover offline with {}.", CommandLine::recover());
         stop.text = format!("{killer} {}", stop.text);
         (stop.brief, stop.exception, stop.next) = (Some(killer), None, Some(next.clone()));
         stop.series.is_recovery_killed = true;

@@ -1,4 +1,4 @@
-//! Checks whether a startup that is under way must be stopped. It reads no batch.
+//! Checks whether a startup that is under way must be stopped. It reads at most one batch header of a segment.
 
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
@@ -8,6 +8,7 @@ use super::check_rules;
 use crate::check::health::startup::{Hazard, Reach, StartupCheck};
 use crate::check::verdict::Impact;
 use crate::check::verdict::{Assessment, is_unreadable};
+use crate::engine::estimate_crash_reads;
 use crate::host::Host;
 use crate::host::{Candidate, HostAccess};
 use crate::log::FindingCode;
@@ -37,7 +38,10 @@ pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Ban
         let stored = Bans::load(host);
         hazards.extend(stored.as_ref().or(bans).and_then(|it| it.remaining(host)));
     }
+    let estimate_reads =
+        || estimate_crash_reads(host.disk(), &host.structure_spec(host.context()), host.crash_witness()?);
     StartupCheck {
+        offline_read_bytes: if hazards.is_empty() { estimate_reads() } else { None },
         hazards,
         is_clean: host.startup().dirs.iter().filter(|it| it.has_logs).all(LogDirFacts::is_clean),
         stop_command: stop_line(host),

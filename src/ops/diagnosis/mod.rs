@@ -35,6 +35,7 @@ use crate::observe::server_log::Symptoms;
 use crate::observe::{ProcessIdentity, server_log_of};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::deleted::diagnose_deleted;
+use crate::ops::verify::skipped::diagnose_unchecked;
 use crate::ops::{Context, DataOrigin, clock};
 use crate::plan::preflight::{CheckSource, CheckSources, SourceState};
 use crate::terms::{Order, Timestamp, rights};
@@ -169,6 +170,7 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
         }
     }
     found.extend(unattended_losses(host));
+    found.extend(diagnose_unchecked(host));
     found.order_by_key(|it| it.harm);
     let sources = sources
         .with(CheckSource::Metadata, host.metadata_log_state())

@@ -16,7 +16,7 @@ pub(super) fn keeps_more(log: &PartitionPlan, repairs: &PartitionRepairs, option
         return None;
     };
     let decision = format!("{}={}", repairs.partition, option_name(OnLoss::LikeKafka));
-    let give_up = CommandLine::recover().hand_over("clean").decide(decision).with(options);
+    let give_up = CommandLine::recover().decide(decision).with(options);
     if ask.reason == LossReason::SwapIncomplete && has_originals(log) {
         let step = HostStep::MoveSwapFilesOut { dir: repairs.log_dir.join(&log.dir_name), give_up };
         return Some(NextStep::from(step).about(FindingCode::SwapIncomplete));

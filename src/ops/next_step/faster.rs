@@ -14,12 +14,15 @@ impl Advisor<'_> {
     pub(super) fn faster_than_start(&mut self) -> Option<Proposal> {
         // What is not stored, the recovery would have to read in Kafka's place.
         let stored = self.host.stored_scan();
-        let recovered = self.scan.as_ref()?.partitions().filter(|it| it.verdict.is_applied());
-        let saved = stored.bytes.min(recovered.map(unflushed_bytes).sum());
-        if saved < MIN_SAVED_BYTES {
+        let scan = self.scan.as_ref()?;
+        let recovered = || scan.partitions().filter(|it| it.verdict.is_applied());
+        let skipped: u64 = recovered().map(PartitionPlan::skipped_bytes).sum();
+        let saved = (stored.bytes + skipped).min(recovered().map(unflushed_bytes).sum());
+        // Kafka's own recovery would truncate at any damage in the skipped batches, so no saving is too small then.
+        if saved < MIN_SAVED_BYTES && skipped == 0 {
             return None;
         }
-        let mut step = self.step(Request::Recover(Recovery::handing_over_clean()));
+        let mut step = self.step(Request::Recover(Recovery::default()));
         let plan = match self.trial(&step) {
             Err(refusal) if refusal.shortage.is_some() => {
                 step = step.without_backup()?;
@@ -28,7 +31,7 @@ impl Advisor<'_> {
             tried => tried,
         };
         plan.ok()??;
-        let action = faster_recovery(saved, stored.bytes_per_second);
+        let action = faster_recovery(saved, stored.bytes_per_second.filter(|_| skipped == 0));
         Some(step.propose(&action, Some(FindingCode::UncleanStop.name())))
     }
 }

@@ -15,7 +15,7 @@ use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request, Rest};
 use crate::plan::loss::{Copies, LossEntry, RecordState};
 use crate::plan::salvage::choices::SalvageChoices;
-use crate::plan::{EvidenceSource, HandOver, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
+use crate::plan::{EvidenceSource, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
 use crate::present::leaders::export_command;
 use crate::present::loss::{MAX_NAMES, decision, fitting_names, names_text};
 use crate::present::offline::compare::damaged;
@@ -114,9 +114,6 @@ impl Advisor<'_> {
             base.rest = Rest::Found(best.clone().collect());
         }
         base.decisions.extend(best);
-        if base.hand_over.is_none() {
-            base = base.preferring(HandOver::Clean);
-        }
         step.request = Request::Recover(base);
         Ok(RepairStep::Recover(Box::new(step), action))
     }

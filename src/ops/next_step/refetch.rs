@@ -44,14 +44,13 @@ impl Advisor<'_> {
     /// Returns a recovery with one `decision` for all `partitions`.
     fn recovery_of(&self, partitions: Vec<TopicPartition>, decision: OnLoss, found: Situation<'_>) -> Request {
         let decisions = partitions.iter().map(|partition| (partition.clone(), decision)).collect();
-        let mut recovery = Recovery { decisions, ..Recovery::handing_over_clean() };
+        let mut recovery = Recovery { decisions, ..Recovery::default() };
         let mut blocking = found.report.problems.iter().filter(|problem| problem.finding.severity >= Severity::Loss);
         let mut dirs = found.facts.dirs.iter().filter(|dir| dir.has_logs);
         let is_settled = dirs.all(LogDirFacts::is_clean)
             || (self.scan.as_ref()).is_some_and(|scan| !scan.partitions().any(|log| log.verdict.is_unresolved()));
         // Other damage gets a step of its own, which then recovers the whole broker.
         if !blocking.all(needs_refetch) || !is_settled {
-            recovery.hand_over = None;
             recovery.partitions = partitions;
         }
         Request::Recover(recovery)

@@ -132,7 +132,7 @@ impl Advisor<'_> {
             Repair::Recover => self.recovery(report),
             Repair::AcceptLoss => self.acceptance(report),
             Repair::SkipRecovery => Some(Candidate::Untried {
-                step: Box::new(self.step(Request::Recover(Recovery::handing_over_clean()))),
+                step: Box::new(self.step(Request::Recover(Recovery::default()))),
                 action: "recover the broker offline, so that its startup skips the recovery".to_owned(),
                 code: report.of_kind(ProblemKind::LastStop).map(|problem| problem.finding.code),
             }),

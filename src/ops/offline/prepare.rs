@@ -262,7 +262,7 @@ impl Planner<'_> {
     pub(crate) fn recovery(&mut self, recovery: &Recovery) -> Result<DraftPlan, OpError> {
         let selected = recovery.partitions.iter().cloned();
         let options = PlanOptions {
-            hand_over: recovery.hand_over.unwrap_or_default(),
+            hand_over: recovery.hand_over.unwrap_or_else(|| recovery.default_hand_over()),
             selection: (!recovery.partitions.is_empty()).then(|| selected.collect()),
             decisions: Decisions {
                 others: if recovery.like_kafka { OnLoss::LikeKafka } else { OnLoss::Ask },
@@ -347,12 +347,14 @@ impl Planner<'_> {
         let mut sources = self.host.plan_sources(usage);
         sources.earlier = self.earlier.take();
         sources.foreign_dirs = spec.log_dirs.iter().filter(|dir| self.host.is_foreign_dir(dir)).cloned().collect();
+        // Kafka would read every unflushed byte.
+        let reads_all = spec.decisions.others == OnLoss::LikeKafka || spec.distrusts_marker;
+        sources.crash_witness = if reads_all { None } else { self.host.crash_witness() };
         // A usage error tries truncations for its list of choices, and must write nothing.
         if (usage != PlanUse::Trial || spec.truncation.is_none())
             && let Some(mut store) = self.host.scan_store(self.context, &spec)
         {
-            // Kafka would read every unflushed byte.
-            if usage == PlanUse::Apply && (spec.decisions.others == OnLoss::LikeKafka || spec.distrusts_marker) {
+            if usage == PlanUse::Apply && reads_all {
                 store.ignore_saved(UnusedReason::Requested);
             }
             if usage == PlanUse::Apply {

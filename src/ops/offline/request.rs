@@ -116,21 +116,18 @@ impl Recovery {
         chosen.map(|it| it.0.clone()).collect()
     }
 
-    /// Returns the recovery of the whole broker after which Kafka rereads nothing.
-    pub(crate) fn handing_over_clean() -> Self {
-        Self::default().preferring(HandOver::Clean)
+    /// Returns the hand-over that applies if none is given: the marker wherever it fits.
+    ///
+    /// A marker covers a whole log dir. Under it, a partition whose damage is left in place is not recovered at all.
+    pub(super) fn default_hand_over(&self) -> HandOver {
+        let leaves_damage = self.decisions.iter().any(|(_, choice)| *choice == OnLoss::Leave);
+        if leaves_damage || !self.partitions.is_empty() { HandOver::Verify } else { HandOver::Clean }
     }
 
     /// Sets the hand-over, or the default one where a marker does not fit.
-    ///
-    /// A marker covers a whole log dir. Under it, a partition whose damage is left in place is not recovered at all.
     pub(crate) fn preferring(mut self, hand_over: HandOver) -> Self {
-        let leaves_damage = self.decisions.iter().any(|(_, it)| *it == OnLoss::Leave);
-        self.hand_over = match hand_over {
-            HandOver::Clean if leaves_damage || !self.partitions.is_empty() => None,
-            HandOver::Verify => None,
-            other => Some(other),
-        };
+        let is_default = hand_over == HandOver::Clean || hand_over == self.default_hand_over();
+        self.hand_over = if is_default { None } else { Some(hand_over) };
         self
     }
 }

@@ -71,10 +71,7 @@ pub(crate) fn truncation_hand_over(
             "cannot use --hand-over clean: the log dir of {partition} was not stopped cleanly"
         ))
         .hint("Kafka would skip the recovery of the other partitions in that log dir.")
-        .hint(format!(
-            "Leave the option out, or recover them first with `{}`.",
-            CommandLine::recover().hand_over("clean")
-        ))),
+        .hint(format!("Leave the option out, or recover them first with `{}`.", CommandLine::recover()))),
     }
 }
 

@@ -26,6 +26,7 @@ use crate::ops::listing::metadata_lines;
 use crate::ops::offline::killed_job_advice;
 use crate::ops::scan::host_problems;
 use crate::ops::startup::probe::StartupProbe;
+use crate::ops::verify::skipped::unchecked_bytes;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
@@ -120,6 +121,7 @@ pub(crate) fn inspect(
         findings: (host_problems(host, listing).len() + partitions().flat_map(|log| &log.findings).count()) as u64,
         preflight: PreflightCounts::of(&checked.by_rules),
         crash_cost_bytes: total(crash_cost(&facts, host.presence.is_running())),
+        unchecked_bytes: unchecked_bytes(host).try_into().ok(),
         undecided_asks: checked.decisions.as_ref().and_then(OpenDecisions::count),
         booting: checked.probe.is_starting(),
         container_state: report.pending_start().map(|it| it.phase),

@@ -1,6 +1,7 @@
 //! Verifies every batch and index entry of every segment, including those below the recovery point.
 
 mod metadata;
+pub(crate) mod skipped;
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -9,8 +10,8 @@ use std::time::Duration;
 
 use self::metadata::{MetadataResult, is_metadata_log, verify_metadata_log};
 use crate::engine::{
-    DraftPlan, EngineError, JobEvent, LogState, PlanHandle, Reading, VerifiedLog, VerifyStore, WrongIndex,
-    is_wrong_index, plan_indexes, verify_stamp,
+    DraftPlan, EngineError, JobEvent, LogState, PlanHandle, Reading, SkippedSegment, VerifiedLog, VerifyStore,
+    WrongIndex, is_wrong_index, plan_indexes, verify_stamp,
 };
 use crate::format::file_name::DirName;
 use crate::host::Host;
@@ -40,6 +41,8 @@ pub(crate) struct Verification<'a> {
     store: Option<VerifyStore>,
     /// The partitions to read, with their files as they were before reading.
     pending: HashMap<Key, &'a PartitionPlan>,
+    /// The only flushed segments that are read, if the verification is of those that a recovery has skipped.
+    skipped: Option<Vec<SkippedSegment>>,
     result: VerifyResult,
 }
 
@@ -111,7 +114,25 @@ impl<'a> Verification<'a> {
             metadata_note,
             is_stopped: false,
         };
-        Ok(Self { context, host, store, pending, result })
+        Ok(Self { context, host, store, pending, skipped: None, result })
+    }
+
+    /// Prepares the verification of the segments that a recovery has skipped. Each run continues with what is left.
+    pub(crate) fn of_skipped(context: &'a Context, host: &'a Host, listing: &'a RecoveryPlan) -> Self {
+        let skipped = skipped::unchecked_segments(context, &host.log_dirs);
+        let keys: BTreeSet<_> = skipped.iter().map(|segment| (&segment.log_dir, &segment.dir_name)).collect();
+        let logs = selected_logs(listing, &[]).into_iter().filter(|(dir, log)| keys.contains(&(dir, &log.dir_name)));
+        let pending: HashMap<_, _> = logs.map(|(dir, log)| ((dir, log.dir_name.clone()), log)).collect();
+        let result = VerifyResult {
+            logs: Vec::new(),
+            unread_dirs: unread_dirs(host, listing),
+            selected: pending.len() as u64,
+            reused: 0,
+            unserved: 0,
+            metadata_note: None,
+            is_stopped: false,
+        };
+        Self { context, host, store: None, pending, skipped: Some(skipped), result }
     }
 
     /// Reads the remaining partitions. `on_tick` is called many times a second, and may cancel the run.
@@ -130,6 +151,9 @@ impl<'a> Verification<'a> {
             spec.state_dir = overflow_dir(self.context);
             let names = self.pending.values();
             spec.selection = Some(names.filter_map(|it| it.topic_partition.clone()).collect());
+            if let Some(skipped) = &self.skipped {
+                spec.verify_only(skipped);
+            }
             let handle = self.host.start_check(self.context, spec)?;
             self.follow(&handle, on_tick)?;
             match handle.join() {
@@ -177,7 +201,12 @@ impl<'a> Verification<'a> {
             for log in &dir.partitions {
                 let key = (dir.path.clone(), log.dir_name.clone());
                 if self.pending.contains_key(&key) {
-                    let verified = verified_log(&dir.path, log, log.findings.clone());
+                    let mut verified = verified_log(&dir.path, log, log.findings.clone());
+                    if self.skipped.is_some() {
+                        let read = log.segments.iter().filter(|segment| segment.valid_bytes.is_some());
+                        verified.segments = read.clone().count() as u64;
+                        verified.bytes = read.map(|segment| segment.bytes).sum();
+                    }
                     self.result.logs.push(verified);
                 }
             }
@@ -205,6 +234,9 @@ impl VerifyResult {
         if self.is_stopped {
             let all = plural(self.selected, "partition", "partitions");
             return format!("The verification of {all} was stopped before it finished.");
+        }
+        if self.selected == 0 && self.unread_dirs.is_empty() {
+            return "There is nothing to verify.".to_owned();
         }
         let bytes = self.logs.iter().map(|log| log.bytes).sum();
         let (problems, read) = (self.with_problems(), self.logs.len() as u64);

@@ -28,7 +28,7 @@ pub(super) fn zeros_under_marker(scan: &SegmentScan, file: &str) -> Option<Findi
         .next(format!(
             "Run {} to check the log dir as \
              after a crash and trim the zeros. No record is lost.",
-            CommandLine::recover().distrust_marker().hand_over("clean").build().apply()
+            CommandLine::recover().distrust_marker().build().apply()
         )),
     )
 }
@@ -149,7 +149,7 @@ pub(super) fn untrimmed_tail(file: &str, end: Position, len: u64) -> Finding {
     Finding::new(FindingCode::TornTail, Severity::Loss, text)
         .file(file)
         .at(end)
-        .next(format!("Trim it with {}.", CommandLine::recover().hand_over("clean").distrust_marker()))
+        .next(format!("Trim it with {}.", CommandLine::recover().distrust_marker()))
 }
 
 /// Returns the finding for an `index` of the last segment that still has entries for lost records.

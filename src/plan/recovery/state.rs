@@ -339,6 +339,7 @@ impl State {
             self.scan_bytes += scan.file_len;
         }
         summary.scanned = true;
+        summary.shortcut = scan.shortcut;
         summary.next_offset = Some(scan.next_offset);
         summary.valid_bytes = Some(scan.valid_up_to.0);
         summary.batches = scan.batches;

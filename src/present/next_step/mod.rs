@@ -47,10 +47,7 @@ impl NextStep {
             StepKind::RecoverOffline(stop) => {
                 let stop =
                     stop.as_ref().map_or_else(|| " and whatever restarts it".to_owned(), |it| format!(" ({it})"));
-                run(
-                    &format!("Stop the broker{stop}, then recover it offline"),
-                    CommandLine::recover().hand_over("clean").build(),
-                )
+                run(&format!("Stop the broker{stop}, then recover it offline"), CommandLine::recover().build())
             }
             StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),
             StepKind::SeeWhyUnknown => run("See why, and what to do about it", CommandLine::replicas().build()),

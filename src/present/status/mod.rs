@@ -47,6 +47,9 @@ pub(crate) struct Status {
     pub(crate) preflight: PreflightCounts,
     /// The bytes that Kafka scans at startup after a crash: one that happened, or one that happens now.
     pub(crate) crash_cost_bytes: Option<u64>,
+    /// The bytes that a recovery has skipped, and that nothing has checked since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) unchecked_bytes: Option<std::num::NonZeroU64>,
     /// How many partitions need a decision, according to the stored plans.
     pub(crate) undecided_asks: Option<u64>,
     pub(crate) booting: Option<bool>,

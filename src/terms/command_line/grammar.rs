@@ -312,6 +312,7 @@ grammar! {
         fix "--fix",
         quarantine "--quarantine" ["none"],
         resume "--resume",
+        skipped "--skipped",
     }
     Watch(Watch watch "watch") { log "--log" ["server.log"], record "--record" ["startup.jsonl"] }
 }

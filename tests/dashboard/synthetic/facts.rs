@@ -164,6 +164,7 @@ fn segments(name: &str, count: u64, bytes: u64) -> Vec<SegmentSummary> {
                 records: if last { 910 } else { 0 },
                 largest_timestamp: last.then_some(Timestamp(1_796_040_000_000)),
                 scanned: last,
+                shortcut: None,
             }
         })
         .collect()

@@ -12,7 +12,7 @@ use super::broker::{Broker, HIGH_WATERMARKS, LOG_DIRS, RECOVERY_POINTS, delete_s
 const CONSUMED: &str = "consumed-0";
 
 /// An empty segment would end the searches by time, so this step follows even an acceptance.
-const SALVAGE: &str = "recover --hand-over clean --decide consumed-0=salvage";
+const SALVAGE: &str = "recover --decide consumed-0=salvage";
 
 /// A loss, and the entry that describes it.
 struct Loss {

@@ -36,8 +36,8 @@ enum Next {
 }
 
 const FIX: &str = "preflight --fix";
-const RECOVER: &str = "recover --hand-over clean";
-const SALVAGE: &str = "recover --hand-over clean --decide plain-0=salvage";
+const RECOVER: &str = "recover";
+const SALVAGE: &str = "recover --decide plain-0=salvage";
 
 const OF_A_PLAN: Next = Next::Harmless("It describes a plan, and is no problem of the broker.");
 const OF_A_CHECK: Next =
@@ -76,7 +76,7 @@ table! {
     BaseOffsetCorrupt => AfterVerify(|it| edit_batch(it, 47, |batch| batch[5] ^= 1), SALVAGE),
     LogStartBeyondEnd => OutsideIn(states::start_beyond_end, "Correcting the checkpoint keeps every record, but only the operator knows the right offset."),
     SwapIncomplete => OutsideIn(leave_broken_swap, "Moving the .swap file away keeps every record, and no plan does that."),
-    Refused => Step(zeros_under_marker, "recover --distrust-marker --hand-over clean"),
+    Refused => Step(zeros_under_marker, "recover --distrust-marker"),
     EndBelowHighWatermark => Step(states::lose_tail, "accept-loss"),
     SegmentEmptied => Step(states::empty_segment, SALVAGE),
     LogDir => Step(states::lose_partition, "accept-loss"),

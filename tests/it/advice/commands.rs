@@ -38,10 +38,10 @@ fn each_check_prints_the_command_that_makes_progress() {
     let epoch: fn(&Broker) = |it| states::edit_batch(it, 47, |batch| batch[15] ^= 64);
     for (command, state, step) in sweep::slice(
         [
-            ("preflight", states::flip_bit as fn(&Broker), "recover --hand-over clean --decide plain-0=salvage"),
+            ("preflight", states::flip_bit as fn(&Broker), "recover --decide plain-0=salvage"),
             ("status", checkpoint, "preflight --fix"),
             ("status", states::damage_metadata, "metadata repair"),
-            ("verify", states::flip_flushed_bit, "recover --hand-over clean --decide plain-0=salvage"),
+            ("verify", states::flip_flushed_bit, "recover --decide plain-0=salvage"),
             ("verify", index, "verify --fix"),
             ("verify", epoch, "salvage plain-0"),
         ],

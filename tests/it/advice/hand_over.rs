@@ -10,7 +10,7 @@ use super::broker::Broker;
 use super::logs::read_logs;
 use super::states::{PLAIN, flip_bit, tear_tail};
 
-const CLEAN: &str = "recover --hand-over clean --apply --yes-to-all";
+const CLEAN: &str = "recover --apply --yes-to-all";
 
 fn files(broker: &Broker) -> BTreeMap<PathBuf, u64> {
     let dirs = read_logs(broker).into_keys().map(|it| broker.partition(&it));
@@ -59,7 +59,7 @@ fn a_step_keeps_the_operators_mode_and_has_no_marker_for_a_selection() {
     let broker = Broker::sole();
     flip_bit(&broker);
     for (command, step) in [
-        ("recover", "recover --hand-over clean"),
+        ("recover", "recover"),
         ("recover --hand-over verify", "recover --hand-over verify"),
         ("recover --partition plain-0", "recover --partition plain-0"),
     ] {
@@ -69,25 +69,26 @@ fn a_step_keeps_the_operators_mode_and_has_no_marker_for_a_selection() {
 }
 
 #[test]
-fn the_default_plan_says_what_kafka_rereads_and_names_the_faster_command() {
+fn only_a_plan_without_the_marker_lets_kafka_reread() {
     let broker = Broker::sole();
     let logs = read_logs(&broker);
     let last = logs.values().filter_map(|it| it.segments.last());
     let bytes = last.map(|it| it.used_len() as u64).sum();
     tear_tail(&broker);
-    let plan = broker.run("recover").out;
+    let plan = broker.run("recover --hand-over verify").out;
     let size = krescue::testing::plan::size_text(bytes);
     assert!(plan.contains(&format!("Kafka rereads {size}")), "{size}: {plan}");
-    assert!(plan.contains(" recover --hand-over clean\n"), "{plan}");
+    let plan = broker.run("recover").out;
+    assert!(plan.contains("Kafka skips recovery") && !plan.contains("Kafka rereads"), "{plan}");
     flip_bit(&broker);
     let plan = broker.run("recover --decide plain-0=leave").out;
-    assert!(!plan.contains("--hand-over clean"), "{plan}");
+    assert!(!plan.contains("Kafka skips recovery"), "{plan}");
 }
 
 #[test]
 fn a_recovery_point_and_a_snapshot_at_the_log_end_skip_nothing() {
     let broker = Broker::sole();
-    broker.run("recover --apply --yes-to-all").exits(0);
+    broker.run("recover --hand-over verify --apply --yes-to-all").exits(0);
     edit(&broker.file(PLAIN, 179, "log"), |bytes| bytes[70] ^= 1);
     assert_eq!(broker.verdict()["verdict"], "do_not_start");
 }

@@ -118,7 +118,7 @@ fn a_lost_tail_is_not_accepted_while_the_other_replicas_are_unreachable() {
     delete_segment(&broker.file("payments-0", 1792, "log"));
     delete_segment(&broker.file("payments-0", 1475, "log"));
     let mut verdict = broker.verdict();
-    if broker.step(&verdict).as_deref() == Some("recover --hand-over clean") {
+    if broker.step(&verdict).as_deref() == Some("recover") {
         broker.follow(&verdict);
         verdict = broker.verdict();
     }

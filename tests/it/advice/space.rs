@@ -10,7 +10,7 @@ use test_support::volumes::remount_tmpfs;
 use super::broker::{Broker, losses};
 use super::states;
 
-const RECOVERY: &str = "recover --hand-over clean --decide plain-0=salvage";
+const RECOVERY: &str = "recover --decide plain-0=salvage";
 
 /// Returns a broker that needs a salvage, on a volume without room for the repaired segment.
 fn full() -> Broker {

@@ -11,7 +11,7 @@ use super::broker::{Broker, resize};
 use super::logs::{Log, Segment};
 use super::states::{self, PLAIN};
 
-const UNIT: &str = "recover --before-start --hand-over clean --apply --yes-to-all --json";
+const UNIT: &str = "recover --before-start --apply --yes-to-all --json";
 
 fn log(broker: &Broker, name: &str) -> Log {
     Log::read(&broker.partition(name))

@@ -24,7 +24,7 @@ fn an_open_decision_puts_do_not_start_on_the_first_line() {
         let text = ran.exits(3).out;
         let first = text.lines().next().unwrap();
         assert!(first.starts_with("DO NOT START") && first.contains("t-0"), "{text}");
-        assert!(text.contains("recover --hand-over clean --decide t-0="), "{text}");
+        assert!(text.contains("recover --decide t-0="), "{text}");
     }
     let decided = recover(&tree, &["--decide", "t-0=cut-here"]);
     assert!(!decided.out.contains("DO NOT START"), "{}", decided.out);

@@ -197,13 +197,13 @@ fn a_recovery_that_keeps_being_killed_is_done_offline() {
     let process = start(home, &BEGUN);
     let status = result(home, "status");
     assert!(has(&status["health_text"], "a probe or a timeout"), "{status}");
-    assert!(has(&status["next_text"], "recover --hand-over clean"), "{status}");
+    assert!(has(&status["next_text"], "recover it offline"), "{status}");
     assert_eq!(watched(home)["next"], status["next_text"]);
     say(&server_log(home), SIGTERM);
     drop(process);
 
     let command = result(home, "preflight")["next_command"].to_string();
-    assert!(command.contains(r#""--hand-over","clean""#), "{command}");
+    assert!(command.ends_with(r#""recover"]"#), "{command}");
     result(home, "recover --hand-over clean --apply --yes-to-all");
     let _broker = start(home, &BEGUN[..1]);
     assert_advice(home, Some("starting"), "Wait");
@@ -215,7 +215,7 @@ fn a_recovery_that_goes_on_after_sigterm_counts_as_killed() {
     log_startups(host.home(), TERMINATED, &[55, 35]);
     say(&server_log(host.home()), "Loaded 4 logs in 5351ms (org.apache.kafka.storage.internals.log.LogManager)");
     let stop = &result(host.home(), "status")["next_text"];
-    assert!(has(stop, "recover --hand-over clean"), "{stop}");
+    assert!(has(stop, "recover it offline"), "{stop}");
 }
 
 #[test]

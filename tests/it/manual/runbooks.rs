@@ -212,7 +212,7 @@ fn containers() {
     assert_eq!(fixed.summary()["verdict"], "start_with_care");
     assert!(!unknown_dir.exists());
     // One partition of the demo needs a decision.
-    let recovered = book.json("recover --hand-over clean --apply").exits(3);
+    let recovered = book.json("recover --apply").exits(3);
     assert_eq!(partition_of(&recovered, "orders-2")["log_end_offset"], 1888);
     assert!(home.path().join("data-0/krescue/quarantine").is_dir());
     book.finish();

@@ -53,7 +53,7 @@ const CASES: [Case; 7] = [
     TRUNCATION,
     Case {
         name: "a corrupt batch before valid records",
-        command: "recover --hand-over clean",
+        command: "recover",
         keys: &[(CHECKED, ":recover\r")],
         risk: "Same as Kafka would delete",
         loss: "207 records of payments-1 (offsets 333 to 539,",

@@ -58,7 +58,7 @@ fn a_zero_tail_under_a_clean_marker_is_reported_with_its_effect_and_fix() {
         for told in ["911 KiB of zeros", "offset 4000", "preallocate", "KAFKA-21000"] {
             assert!(zeros.text.contains(told), "{told}: {}", zeros.text);
         }
-        assert!(zeros.next.contains("krescue recover --distrust-marker --hand-over clean --apply"), "{}", zeros.next);
+        assert!(zeros.next.contains("krescue recover --distrust-marker --apply"), "{}", zeros.next);
         // The suggested fix loses no record.
         inputs.stop = StopState::Unclean;
         let plan = dir.plan(&inputs);

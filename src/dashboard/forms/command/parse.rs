@@ -70,6 +70,7 @@ fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Actio
         ("scan", []) => Action::Do(Operation::Scan),
         ("verify", []) => Action::Do(Operation::Verify(Target::All)),
         ("verify", ["marked"]) => Action::Do(Operation::Verify(Target::Marked)),
+        ("verify", ["skipped"]) => Action::Do(Operation::VerifySkipped),
         ("verify", [of]) => Action::Do(Operation::Verify(target(of, state)?)),
         ("preflight", []) => Action::Do(Operation::Preflight),
         ("recover", []) => Action::Do(Operation::Recover(Target::All)),

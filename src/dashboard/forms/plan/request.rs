@@ -70,6 +70,11 @@ pub(crate) fn send(state: &mut State, request: PlanRequest, effects: &mut Effect
     effects.push(Effect::Plan(request));
 }
 
+/// Starts the check of the batches that a recovery has skipped.
+pub(crate) fn verify_skipped(state: &mut State, effects: &mut Effects) {
+    send(state, PlanRequest { verifies: true, ..request_without_hand_over(Scope::Skipped) }, effects);
+}
+
 /// Waits for the plan that answers `wanted`.
 pub(crate) fn submit(state: &mut State, wanted: Submission, effects: &mut Effects) {
     let form = RecoverForm { step: Step::Planning, ..RecoverForm::default() };

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use super::open::{follow_preview, open};
 use super::state::{ActiveRun, Phase, Preview, RouteEvent, RouteTask, RunEnd, TakenStep};
+use crate::check::health::diagnosis::Diagnosis;
 use crate::check::outline::{Outline, OutlineStep, StepCost, Task};
 use crate::check::report::{BrokerState, Stage};
 use crate::check::step::NextStep;
 use crate::dashboard::effect::{Effect, Effects, Target};
 use crate::dashboard::forms::overlay::Overlay;
 use crate::dashboard::forms::plan::admin_state::LiveWork;
+use crate::dashboard::forms::plan::request::verify_skipped;
 use crate::dashboard::state::State;
 use crate::dashboard::state::notice::Level;
 use crate::dashboard::state::world::ShownPlan;
@@ -155,7 +157,12 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
         Decision::Watch(until) => set_phase(state, Phase::Watching(until)),
         Decision::Ask(halt) => end(state, RunEnd::Halted(halt), effects),
         Decision::Finish if awaits_sample => set_phase(state, Phase::Waiting),
-        Decision::Finish => end(state, RunEnd::Finished, effects),
+        Decision::Finish => {
+            end(state, RunEnd::Finished, effects);
+            if state.world.logs.diagnoses().iter().any(|found| found.code == Diagnosis::UNCHECKED_BYTES) {
+                verify_skipped(state, effects);
+            }
+        }
     }
 }
 

@@ -33,6 +33,7 @@ pub(super) fn request_of(context: &Context, host: &Host, wanted: &PlanRequest) -
             return Ok(cleanup_request(host, request, &[]));
         }
         Scope::All => Vec::new(),
+        Scope::Skipped => return Err(OpError::usage("skipped batches can only be verified")),
         Scope::Logs(logs) => {
             let names = logs.iter().map(|(_, name)| DirName::parse(name));
             let names = names.filter(|it| logs.len() == 1 || !it.is_cluster_metadata());

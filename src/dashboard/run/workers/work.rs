@@ -21,6 +21,7 @@ use crate::log::{Finding, Severity};
 use crate::ops::Context;
 use crate::ops::clock::now;
 use crate::ops::offline::{self, PlanOptions};
+use crate::ops::verify::skipped::unchecked_segments;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::recording::Verified;
 
@@ -40,6 +41,9 @@ impl RunningScan {
         }
         if request.verifies {
             (spec.reading, spec.verify) = (Reading::Everything, true);
+        }
+        if request.scope == Scope::Skipped {
+            spec.verify_only(&unchecked_segments(context, &host.log_dirs));
         }
         let handle = start_plan(spec).map_err(|error| error.sentence())?;
         Ok(Self { handle, request })
@@ -108,7 +112,8 @@ fn verified(plan: &RecoveryPlan) -> Verified {
             continue;
         }
         sum.logs += 1;
-        sum.bytes += log.segments.iter().map(|segment| segment.bytes).sum::<u64>();
+        let read = log.segments.iter().filter(|segment| segment.valid_bytes.is_some());
+        sum.bytes += read.map(|segment| segment.bytes).sum::<u64>();
         let is_bad = |finding: &Finding| finding.severity > Severity::Routine;
         sum.bad += u64::from(log.findings.iter().any(is_bad));
     }

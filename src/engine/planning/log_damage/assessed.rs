@@ -37,7 +37,7 @@ impl ScannedDamage {
         let is_suspect = is_thorough && (self.has_signs || has_signs(plan));
         let mut ranges = Vec::new();
         if is_readable && (self.has_odd_headers || is_suspect) {
-            let from = self.first_suspect(plan).filter(|_| !is_thorough);
+            let from = self.first_suspect(plan).filter(|_| !is_thorough || target.verified_bases.is_some());
             match assess(driver, from)? {
                 Ok(found) => {
                     findings.extend(found.wrong_txn_indexes.into_iter().map(txn_index_finding));
@@ -131,7 +131,8 @@ impl ScannedDamage {
 /// Checks whether the findings or the ends of the segments give a reason for an assessment.
 fn has_signs(plan: &PartitionPlan) -> bool {
     let mut pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
-    plan.findings.iter().any(is_sign) || pairs.any(|(it, next)| it.next_offset != Some(next.base_offset))
+    plan.findings.iter().any(is_sign)
+        || pairs.any(|(it, next)| it.next_offset.is_some_and(|end| end != next.base_offset))
 }
 
 fn lost_segment_finding(found: &AssessedRange) -> Finding {

@@ -69,6 +69,11 @@ impl ScannedDamage {
         Self { suspect: files.filter_map(|it| base_of(&it.stamp.name)).min(), ..Self::default() }
     }
 
+    /// Checks whether a scan has seen a sign of damage.
+    pub(super) fn is_suspect(&self) -> bool {
+        self.suspect.is_some()
+    }
+
     /// Forgets the damaged places of these segments. Returns whether there were any.
     pub(super) fn forget(&mut self, segments: &BTreeSet<Offset>) -> bool {
         let count = self.places.len();

@@ -1,11 +1,13 @@
 //! Notes for each scanned segment what became of its saved scan.
 
 use std::collections::HashMap;
+use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use crate::disk::{FileVersion, ReadTally, WINDOW};
 use crate::engine::planning::scan_cache::lock;
-use crate::plan::saved_scan::{SavedScanUse, UnusedReason};
+use crate::plan::RecoveryPlan;
+use crate::plan::saved_scan::{CrashReads, SavedScanUse, UnusedReason};
 
 /// A look at a segment's first and last batches needs no explanation.
 const MAX_LOOKUP_BYTES: u64 = 2 * WINDOW as u64;
@@ -32,12 +34,19 @@ impl ScanLedger {
         lock(&self.0).insert((version.device, version.inode), Entry { bytes: version.len, outcome: Err(reason) });
     }
 
+    /// Notes that a segment without a saved scan was not read in full either.
+    pub(in crate::engine) fn note_skipped(&self, segment: &Path) {
+        if let Some(version) = FileVersion::of(segment) {
+            lock(&self.0).remove(&(version.device, version.inode));
+        }
+    }
+
     pub(super) fn has_used(&self, is_on_device: impl Fn(u64) -> bool) -> bool {
         lock(&self.0).iter().any(|((device, _), entry)| entry.outcome.is_ok() && is_on_device(*device))
     }
 
-    /// Returns the figures so far.
-    pub(crate) fn measured(&self) -> SavedScanUse {
+    /// Returns the figures so far, with what `plan` has skipped after a process crash.
+    pub(crate) fn measured(&self, plan: &RecoveryPlan) -> SavedScanUse {
         let (mut result, mut skipped) = (SavedScanUse::default(), 0);
         for Entry { bytes, outcome } in lock(&self.0).values() {
             match outcome.as_ref().map(|tally| tally.unread_bytes()) {
@@ -49,6 +58,6 @@ impl ScanLedger {
                 Err(reason) => result.add_unused(*reason, *bytes),
             }
         }
-        SavedScanUse { skipped_bytes: skipped.try_into().ok(), ..result }
+        SavedScanUse { skipped_bytes: skipped.try_into().ok(), process_crash: CrashReads::of(plan), ..result }
     }
 }

@@ -237,7 +237,7 @@ impl<'a> Holder<'a> {
             }
             Some(it) if it.proof(partition).is_some() => format!(
                 "Refetch the replica: {}",
-                CommandLine::recover().hand_over("clean").decide(format!("{partition}=set-aside")).with(&options)
+                CommandLine::recover().decide(format!("{partition}=set-aside")).with(&options)
             ),
             Some(it) if it.leaders.contains_key(partition) => {
                 "Check again once this broker is out of the ISR, or copy the missing segments from another replica."

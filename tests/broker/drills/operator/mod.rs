@@ -285,7 +285,7 @@ impl<'a> Shift<'a> {
             }
             if std::mem::take(&mut self.scene.recovers_before_start) && !self.meters[&id].is_recovered {
                 let mut command = self.options(id);
-                command.extend(["recover", "--hand-over", "clean"].map(str::to_owned));
+                command.extend(["recover"].map(str::to_owned));
                 self.apply(id, &command)?;
                 continue;
             }
@@ -298,7 +298,7 @@ impl<'a> Shift<'a> {
     /// Runs the command of `krescue-recover.service`, whose failure stops nothing. Its output announces its losses.
     fn run_recovery_unit(&mut self, id: u32) {
         let intact = self.scene.cluster.intact();
-        let line = "recover --before-start --hand-over clean --apply --yes-to-all --json";
+        let line = "recover --before-start --apply --yes-to-all --json";
         let mut command = Command::new(binary());
         command.args(self.options(id)).args(line.split(' ')).envs(self.metering(id, line));
         let answer = Answer::new(&command.stdin(Stdio::null()).output().unwrap());

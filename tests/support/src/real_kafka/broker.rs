@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::{TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -25,6 +26,8 @@ pub struct Broker {
     pub extras: JvmExtras,
     /// `zookeeper.connect` of a broker in ZooKeeper mode.
     zookeeper: Option<String>,
+    /// Whether it runs in PID and mount namespaces of its own. It can then only be killed.
+    pub has_own_pids: bool,
     process: Option<Process>,
     starts: u32,
 }
@@ -115,6 +118,7 @@ impl Broker {
             seat,
             extras: JvmExtras::default(),
             zookeeper: None,
+            has_own_pids: false,
             process: None,
             starts: 0,
         }
@@ -147,6 +151,12 @@ impl Broker {
         let log = self.log();
         let mut command = self.kafka.attached_with("512m", "kafka.Kafka", &self.extras);
         command.arg(self.properties());
+        if self.has_own_pids {
+            let java = command;
+            command = Command::new("unshare");
+            command.args(["--pid", "--kill-child", "--mount-proc"]).stdin(Stdio::piped());
+            command.arg(java.get_program()).args(java.get_args());
+        }
         self.process = Some(Process::spawn(&mut command, &log));
     }
 
@@ -213,7 +223,21 @@ impl Broker {
 
     /// Kills the broker. Its writes stay in the page cache and are not synced.
     pub fn kill(&mut self) {
+        if self.has_own_pids {
+            self.signal(Signal::SIGKILL);
+            return self.wait_for_end(STARTUP_TIMEOUT);
+        }
         self.process.take().unwrap().stop(Signal::SIGKILL);
+    }
+
+    /// Sends a signal to its JVM.
+    pub fn signal(&self, signal: Signal) {
+        let mut pid = self.process_id().unwrap().to_string();
+        if self.has_own_pids {
+            let mut children = Command::new("pgrep");
+            pid = String::from_utf8(super::kafka::run(children.args(["-P", &pid]), "finding the JVM").stdout).unwrap();
+        }
+        nix::sys::signal::kill(nix::unistd::Pid::from_raw(pid.trim().parse().unwrap()), signal).unwrap();
     }
 
     /// Returns the broker's process id while it runs.

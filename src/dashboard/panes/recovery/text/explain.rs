@@ -304,6 +304,11 @@ pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<Note> {
         notes.push(Note::new("Damage", text).with(Urgency::Work));
     }
     let text = match segment.next_offset.filter(|_| segment.scanned) {
+        Some(next) if segment.skipped_bytes() > 0 => format!(
+            "Skipped {}, because only the process crashed. The next offset is {}.",
+            text::bytes(segment.skipped_bytes()),
+            offset(next)
+        ),
         Some(next) => format!(
             "{} in {}. The next offset is {}.",
             text::plural(segment.records, "valid record", "valid records"),

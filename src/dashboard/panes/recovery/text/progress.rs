@@ -12,6 +12,7 @@ use crate::dashboard::state::world::World;
 use crate::engine::Phase;
 use crate::observe::server_log::BootPhase;
 use crate::present::facts::Presence;
+use crate::present::prescan::crash_reads_text;
 use crate::present::startup::status;
 use crate::present::text;
 use crate::present::urgency::Urgency;
@@ -266,6 +267,9 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
             sentences.reverse();
         }
         return sentences;
+    }
+    if let Some(text) = world.logs.report().and_then(|report| crash_reads_text(&report.saved_scan)) {
+        return vec![plain(text)];
     }
     let scan = world.work.as_ref();
     let scan = scan.filter(|it| matches!(it.kind, WorkKind::Scan | WorkKind::Verify));

@@ -1,0 +1,172 @@
+//! What the kernel shows about the life of a mount, and about the writes to its files. None of it needs root.
+//!
+//! The time since the boot is no evidence here, because it misses a remount.
+
+use std::fs::read_to_string;
+use std::io;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use fiemap::{Fiemap, FiemapExtentFlags};
+
+use super::files;
+use super::volume::Volume;
+use super::volume_sync::VolumeSync;
+
+/// The flag of a kernel thread in `/proc/PID/stat`.
+const PF_KTHREAD: u64 = 0x0020_0000;
+/// Older kernels cut the name of a thread after this many bytes.
+const MAX_THREAD_NAME: usize = 15;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum FileSystem {
+    Ext4,
+    Xfs,
+}
+
+/// The current mount of an ext4 or XFS volume.
+#[derive(Debug)]
+pub(crate) struct MountHistory {
+    file_system: FileSystem,
+    /// The kernel's name of the device.
+    device: String,
+    /// The mount began at this time or earlier.
+    pub(crate) began: SystemTime,
+    /// When that was measured.
+    pub(crate) measured_at: SystemTime,
+}
+
+impl MountHistory {
+    /// Returns `None` if the kernel hides the age of the mount, or would not report its failed writes.
+    #[expect(clippy::disallowed_methods, reason = "the kernel stamps files with the real clock")]
+    pub(crate) fn of(volume: &Volume) -> Option<Self> {
+        if VolumeSync::outdated_kernel().is_some() {
+            return None;
+        }
+        let device = volume.device_name()?;
+        let (file_system, age) = match volume.fs_type.as_str() {
+            "ext4" => {
+                let journal = format!("jbd2/{device}-8");
+                let logged = || journal_age(&read_to_string(format!("/proc/fs/{journal}/info")).ok()?);
+                (FileSystem::Ext4, kernel_thread_age(&journal).or_else(logged)?)
+            }
+            "xfs" => (FileSystem::Xfs, kernel_thread_age(&format!("xfsaild/{device}"))?),
+            _ => return None,
+        };
+        let measured_at = SystemTime::now();
+        Some(Self { file_system, device, began: measured_at.checked_sub(age)?, measured_at })
+    }
+
+    /// Returns how many bytes were written to the volume since it was mounted. ext4 counts them only after a sync.
+    pub(crate) fn written_bytes(&self) -> Option<u64> {
+        match self.file_system {
+            FileSystem::Ext4 => self.ext4_counter("session_write_kbytes")?.checked_mul(1024),
+            FileSystem::Xfs => {
+                let stats = read_to_string(format!("/sys/fs/xfs/{}/stats/stats", self.device)).ok()?;
+                let counters = stats.lines().find_map(|line| line.strip_prefix("xpc "))?;
+                counters.split(' ').nth(1)?.parse().ok()
+            }
+        }
+    }
+
+    /// Checks whether ext4 may have counted an error or a warning, such as a failed write. XFS counts none.
+    pub(crate) fn may_have_failed(&self) -> bool {
+        let counters = ["errors_count", "warning_count"];
+        self.file_system == FileSystem::Ext4 && counters.iter().any(|name| self.ext4_counter(name) != Some(0))
+    }
+
+    fn ext4_counter(&self, name: &str) -> Option<u64> {
+        read_to_string(format!("/sys/fs/ext4/{}/{name}", self.device)).ok()?.trim().parse().ok()
+    }
+}
+
+/// Returns the age of the kernel thread that a mount starts. A container and `hidepid` hide it.
+fn kernel_thread_age(name: &str) -> Option<Duration> {
+    let processes: Vec<PathBuf> = std::fs::read_dir("/proc").ok()?.flatten().map(|entry| entry.path()).collect();
+    let starts = processes.iter().filter_map(|dir| thread_start(&read_to_string(dir.join("stat")).ok()?, name));
+    // Several volumes can have the same shortened name, and the youngest thread is safe for all of them.
+    let started = Duration::from_millis(starts.max()? * 1000 / rustix::param::clock_ticks_per_second());
+    let uptime: f64 = read_to_string("/proc/uptime").ok()?.split(' ').next()?.parse().ok()?;
+    Duration::try_from_secs_f64(uptime).ok()?.checked_sub(started)
+}
+
+/// Returns the start time in clock ticks, if `stat` is that of the kernel thread `name`.
+fn thread_start(stat: &str, name: &str) -> Option<u64> {
+    let (own_name, fields) = stat.split_once(" (")?.1.rsplit_once(") ")?;
+    let is_shortened = own_name.len() == MAX_THREAD_NAME && name.starts_with(own_name);
+    if own_name != name && !is_shortened {
+        return None;
+    }
+    let field = |number: usize| fields.split(' ').nth(number)?.parse::<u64>().ok();
+    if field(6)? & PF_KTHREAD == 0 {
+        return None;
+    }
+    field(19)
+}
+
+/// Returns how long the transactions of an ext4 journal have run. They run one after another, so the mount is older.
+fn journal_age(info: &str) -> Option<Duration> {
+    let transactions: u64 = info.split(' ').next()?.parse().ok()?;
+    let average = info.lines().find_map(|line| line.trim().strip_suffix("ms running transaction"))?;
+    Some(Duration::from_millis(transactions.checked_mul(average.parse().ok()?)?))
+}
+
+/// The times of a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct FileTimes {
+    pub(crate) born: SystemTime,
+    pub(crate) written: SystemTime,
+    /// The last change of the inode. Unlike `written`, no program can set it back.
+    pub(crate) changed: SystemTime,
+}
+
+impl FileTimes {
+    /// Fails with `Unsupported` if the file system keeps no birth time.
+    pub(crate) fn of(path: &Path) -> io::Result<Self> {
+        let stat = path.metadata()?;
+        let changed = Duration::new(stat.ctime().unsigned_abs(), stat.ctime_nsec().try_into().unwrap_or(0));
+        Ok(Self { born: stat.created()?, written: stat.modified()?, changed: UNIX_EPOCH + changed })
+    }
+}
+
+/// Checks that the disk has the first `len` bytes of a file whose volume was just synced.
+///
+/// A failed write leaves an unwritten extent, even if another program's sync has consumed the error.
+pub(crate) fn is_written_out(path: &Path, len: u64) -> io::Result<bool> {
+    let pending = FiemapExtentFlags::UNWRITTEN | FiemapExtentFlags::DELALLOC | FiemapExtentFlags::UNKNOWN;
+    let mut written = 0;
+    for extent in Fiemap::new(files::open(path)?) {
+        let extent = extent?;
+        if written >= len || extent.fe_logical > written || extent.fe_flags.intersects(pending) {
+            break;
+        }
+        written = extent.fe_logical + extent.fe_length;
+    }
+    Ok(written >= len)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn stat(name: &str, flags: u64) -> String {
+        format!("812 ({name}) S 2 0 0 0 -1 {flags} 0 0 0 0 0 3 0 0 20 0 1 0 4711 0 0")
+    }
+
+    #[test]
+    fn only_a_kernel_thread_shows_the_start_of_a_mount() {
+        assert_eq!(thread_start(&stat("xfsaild/sdb1", 2_129_984), "xfsaild/sdb1"), Some(4711));
+        assert_eq!(thread_start(&stat("xfsaild/sdb1", 4_194_304), "xfsaild/sdb1"), None);
+        assert_eq!(thread_start(&stat("xfsaild/sdb", 2_129_984), "xfsaild/sdb1"), None);
+        assert_eq!(thread_start(&stat("xfsaild/nvme1n1", 2_129_984), "xfsaild/nvme1n1p2"), Some(4711));
+    }
+
+    #[test]
+    fn a_journal_is_at_least_as_old_as_its_transactions() {
+        let info = "14 transactions (12 requested), each up to 8192 blocks\naverage: \n  0ms waiting for transaction\n  \
+                    0ms request delay\n  4988ms running transaction\n  0ms transaction was being locked\n";
+        assert_eq!(journal_age(info), Some(Duration::from_millis(69_832)));
+        assert_eq!(journal_age("0 transactions (0 requested), each up to 8192 blocks\n"), None);
+    }
+}
