@@ -405,7 +405,7 @@ impl<'a> AdminRun<'a> {
                 cause,
                 advice: Advice::of(next, Some(&plan.loss)),
             };
-            JsonReport::new(self.out).line(&Line::LiveSummary(line))?;
+            JsonReport::new(self.out).line(&Line::LiveSummary(Box::new(line)))?;
         }
         Ok(exit)
     }

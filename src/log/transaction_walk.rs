@@ -25,9 +25,9 @@ impl OpenTransactions {
         !self.adds_new && self.by_producer.is_empty()
     }
 
-    /// Returns a parser that updates these transactions from a segment of `len` bytes.
-    pub(crate) fn walk(&mut self, len: u64) -> impl SegmentParser {
-        TransactionWalk { cursor: WalkCursor::new(0, len), open: self }
+    /// Returns a parser that updates these transactions from the batches between two positions of a segment.
+    pub(crate) fn walk(&mut self, start: u64, end: u64) -> impl SegmentParser {
+        TransactionWalk { cursor: WalkCursor::new(start, end), open: self }
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) enum Reach {
 }
 
 /// What the check has found on a starting broker.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct StartupCheck {
     /// The worst is first.
     pub(crate) hazards: Vec<Hazard>,

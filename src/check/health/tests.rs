@@ -186,14 +186,7 @@ fn the_preflight_rules_overrule_the_measured_space() {
 
 #[test]
 fn a_full_volume_outranks_an_unchecked_or_failed_startup_a_fenced_broker_and_an_offline_dir() {
-    let passed = StartupCheck {
-        hazards: vec![],
-        is_clean: true,
-        stop_command: None,
-        pid: None,
-        lost_quorum: None,
-        offline_read_bytes: None,
-    };
+    let passed = StartupCheck { is_clean: true, ..StartupCheck::default() };
     for (free, check, label) in
         [(1 << 20, None, Label::DiskFull), (1 << 20, Some(&passed), Label::Starting), (1 << 30, None, Label::Starting)]
     {
@@ -261,16 +254,32 @@ fn startup(phase: BootPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) 
         was_recovery: true,
     });
     let history = &History { failed: failed.collect(), ..History::default() };
-    let check = StartupCheck {
-        hazards,
-        is_clean: false,
-        stop_command: None,
-        pid: None,
-        lost_quorum: None,
-        offline_read_bytes: None,
-    };
+    let check = StartupCheck { hazards, ..StartupCheck::default() };
     let startup = Startup { report, history, problems: &[], watched_since: Timestamp(0), now: Timestamp(now * 1000) };
     judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
+}
+
+#[test]
+fn a_slow_recovery_is_stopped_only_if_that_halves_the_outage() {
+    let judge = |left_s: i64, offline_read_bytes| {
+        let left = json!({"least_ms": 0, "likely_ms": left_s * 1000, "most_ms": left_s * 2000});
+        let report = json!({
+            "at": 100_000, "began": 0, "phase": BootPhase::Loading, "works": [], "finished": [], "segments_done": 0,
+            "dirs": [{"path": "/d", "unclean": true, "offline": false, "logs_done": 0, "failed": 0}],
+            "progress": {"bytes_done": 1, "bytes_total": 1_u64 << 36, "bytes_per_s": 50_000_000, "left": left},
+            "troubles": [], "refused": 0, "sources": [{"source": "threads", "at": 100_000}],
+        });
+        let report: &BootReport = &serde_json::from_value(report).unwrap();
+        let check = StartupCheck { offline_read_bytes, ..StartupCheck::default() };
+        let history = &History::default();
+        let startup = Startup { report, history, problems: &[], watched_since: Timestamp(0), now: report.at };
+        judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
+    };
+    let slow = judge(1200, Some(2_000_000_000));
+    assert_eq!(slow.cause, HealthCause::SlowRecovery { kafka_seconds: 1200, offline_seconds: 100, stop: None });
+    for health in [judge(199, Some(2_000_000_000)), judge(1200, None)] {
+        assert_eq!(health_step(&health).kind, StepKind::FollowStartup);
+    }
 }
 
 #[test]
@@ -313,14 +322,7 @@ fn after_two(earlier: &Attempt, oom_kills: usize, phase: BootPhase, age: i64, is
     let mut history = History { failed: vec![at(0), at(70_000)], ..History::default() };
     history.supervision.kills =
         vec![serde_json::from_value(json!({"pid": 7, "at_s": 1, "by_cgroup": true})).unwrap(); oom_kills];
-    let check = StartupCheck {
-        hazards: vec![],
-        is_clean,
-        stop_command: None,
-        pid: None,
-        lost_quorum: None,
-        offline_read_bytes: None,
-    };
+    let check = StartupCheck { is_clean, ..StartupCheck::default() };
     let startup = Startup { report, history: &history, problems: &[], watched_since: report.at, now: report.at };
     judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None).label
 }

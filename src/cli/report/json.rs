@@ -57,7 +57,7 @@ pub(crate) enum Line<'a> {
     Freed(FreedLine),
     /// The last line of a change to the running cluster.
     #[serde(rename = "summary")]
-    LiveSummary(LiveSummaryLine),
+    LiveSummary(Box<LiveSummaryLine>),
 }
 
 pub(crate) struct JsonReport<'a> {

@@ -7,11 +7,11 @@ use std::ops::Range;
 use std::path::Path;
 
 use crate::disk::{DiskError, EntryKind, ReadOptions, SegmentBytes, Storage, WindowBuffer};
-use crate::engine::segments::last_position_before;
+use crate::engine::segments::{last_position_before, tail_starts};
 use crate::format::batch::frame;
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
-use crate::terms::{Offset, Timestamp, limits};
+use crate::terms::{Offset, Position, Timestamp, limits};
 
 /// A segment's `.log` file, and the batch from which it is read.
 #[derive(Debug, Clone, Copy)]
@@ -97,15 +97,23 @@ impl SegmentTail<'_> {
         visit: &mut impl FnMut(&BatchHeader, &[u8]),
     ) -> Result<SegmentEnd, DiskError> {
         // A missing or corrupt index only makes the search slower.
-        let start = self.start.or_else(|| self.last_indexed_position(storage)).unwrap_or(0);
+        let starts = self.start.map(|start| vec![Position(start)]).or_else(|| self.indexed_starts(storage));
+        let starts = starts.unwrap_or_default();
+        let (last_start, nearer) = starts.split_last().unwrap_or((&Position(0), &[]));
         let mut bytes = SegmentBytes::new(storage.open(self.path)?, self.path, self.len, buffer, options);
-        let end = self.walk(&mut bytes, start, visit)?;
-        let is_index_wrong = self.start.is_none() && start > 0 && end.position == start;
-        if is_index_wrong {
+        for start in nearer {
+            let end = self.walk(&mut bytes, start.0, visit)?;
+            if end.position > start.0 {
+                return Ok(end);
+            }
             bytes.rewind();
-            return self.walk(&mut bytes, 0, visit);
         }
-        Ok(end)
+        self.walk(&mut bytes, last_start.0, visit)
+    }
+
+    fn indexed_starts(self, storage: &dyn Storage) -> Option<Vec<Position>> {
+        let index = storage.open(&self.path.with_extension("index")).ok()?;
+        tail_starts(index.as_ref(), index.opened_len().ok()?, self.len).ok()
     }
 
     pub(super) fn last_indexed_position(self, storage: &dyn Storage) -> Option<u64> {
@@ -230,6 +238,14 @@ mod tests {
         for index in [trimmed, preallocated, past_the_end] {
             assert_eq!(end_of(&batches(10), &index), (200, 2 * BATCH));
         }
+    }
+
+    #[test]
+    fn a_length_that_ends_in_the_last_indexed_batch_causes_no_full_read() {
+        let growing = &batches(1000)[..usize::try_from(998 * BATCH + 100).unwrap()];
+        let (end, read) = end_of(growing, &index_at(&[994 * BATCH, 998 * BATCH]));
+        assert_eq!(end, 10_080);
+        assert!(read < 5 * BATCH, "{read}");
     }
 
     #[test]

@@ -39,6 +39,17 @@ pub(in crate::engine) fn last_position_before(file: &dyn ReadAt, len: u64, limit
     last_position_where(file, len, |entry| i128::from(entry.position) < i128::from(limit))
 }
 
+/// Returns the positions from which to look for the end of a segment of `log_len` bytes, in the order to try them.
+///
+/// The index of a running broker has moved on since that length was taken, and the length can end within the last
+/// indexed batch. After a truncation, the index may point to no batch.
+pub(in crate::engine) fn tail_starts(file: &dyn ReadAt, len: u64, log_len: u64) -> io::Result<Vec<Position>> {
+    let last = last_position_before(file, len, log_len)?;
+    let mut starts = vec![last, last_position_before(file, len, last.0)?, Position(0)];
+    starts.dedup();
+    Ok(starts)
+}
+
 /// Returns the position of the last indexed batch that ends before `relative_offset`, or 0 if there is none.
 pub(in crate::engine) fn position_before_offset(
     file: &dyn ReadAt,

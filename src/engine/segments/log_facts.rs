@@ -4,10 +4,10 @@ use std::path::Path;
 use std::sync::atomic::AtomicU64;
 
 use super::frontier::Frontier;
-use super::index_end::{last_position_before, last_time, last_written_time};
+use super::index_end::{last_time, last_written_time, tail_starts};
 use super::offset_gaps::without_compaction_gaps;
 use crate::disk::{
-    DiskAction, DiskError, EntryKind, FileStat, Listed, ReadOptions, ReadRateLimiter, SegmentBytes, Storage,
+    DiskAction, DiskError, EntryKind, FileStat, Listed, ReadAt, ReadOptions, ReadRateLimiter, SegmentBytes, Storage,
     WindowBuffer,
 };
 use crate::engine::Reading;
@@ -19,8 +19,11 @@ use crate::plan::retention::{
 };
 use crate::terms::{Offset, Position, Timestamp, TopicPartition};
 
-/// A healthy index has an entry this close to the end of its segment.
-const MAX_LIVE_WALK_BYTES: u64 = 16 << 20;
+/// The longest walk that nobody has asked for. The default index interval is 4 KiB.
+pub(super) const MAX_WALK_BYTES: u64 = 16 << 20;
+
+/// The end of a segment is too far from its last index entry.
+pub(super) struct TooFar;
 
 /// A partition's inputs that come from checkpoints and metadata.
 #[derive(Debug, Clone)]
@@ -43,6 +46,8 @@ pub(in crate::engine) struct LogContext {
     pub(in crate::engine) is_compacted: bool,
     /// Whether all batch headers after the newest producer snapshot are read, for transactions that started there.
     pub(in crate::engine) finds_new_transactions: bool,
+    /// Whether the user has asked for this partition by name.
+    pub(in crate::engine) is_selected: bool,
     /// Which segments are checked for a gap before the next one.
     pub(in crate::engine) gaps: Gaps,
 }
@@ -129,7 +134,7 @@ pub(in crate::engine) fn log_facts(
         .and_then(|active| reader.first_timestamp(active));
     let open_transaction = match frontier {
         Some(_) => None,
-        None => reader.open_transaction(listed, &groups, log_end_offset, &context),
+        None => reader.open_transaction(listed, &groups, log_end_offset, &context, earlier),
     };
     let written = groups.iter().filter_map(|group| group.log);
     let written = written.map(|log| Timestamp(log.mtime_ns.div_euclid(1_000_000)));
@@ -312,7 +317,7 @@ impl<'a> LogRead<'a> {
     fn time_index(
         &mut self,
         group: &Files,
-        last: impl Fn(&dyn crate::disk::ReadAt, u64) -> std::io::Result<Option<Timestamp>>,
+        last: impl Fn(&dyn ReadAt, u64) -> std::io::Result<Option<Timestamp>>,
     ) -> Option<Timestamp> {
         let stat = group.time_index?;
         let path = self.path(group.base_offset, FileKind::TimeIndex);
@@ -331,52 +336,58 @@ impl<'a> LogRead<'a> {
         }
     }
 
-    /// Returns the position at which a header walk starts: 0, or the last index entry within the listed length. The index
-    /// of a running broker has moved on since the listing.
-    pub(super) fn walk_from(&mut self, group: &Files, way: TimestampMethod) -> Option<Position> {
-        self.indexed_before(group, way, group.log.map_or(0, |stat| stat.len))
-    }
-
-    fn indexed_before(&mut self, group: &Files, way: TimestampMethod, limit: u64) -> Option<Position> {
-        let Some(stat) = group.index.filter(|_| way != TimestampMethod::Headers) else {
-            return Some(Position(0));
-        };
-        let path = self.path(group.base_offset, FileKind::Index);
-        let file = match self.files.storage.open(&path) {
-            Ok(file) => file,
-            Err(error) => return self.unreadable(&path, &error),
-        };
-        match last_position_before(file.as_ref(), stat.len, limit) {
-            Ok(position) => Some(position),
-            Err(source) => self.unreadable(&path, &DiskError::new(DiskAction::Read, &path, source)),
-        }
-    }
-
     /// Walks a segment's batch headers: all of them, or those after the last index entry.
     pub(super) fn tail(&mut self, group: &Files, way: TimestampMethod) -> Option<HeaderTimes> {
-        let start = self.walk_from(group, way)?;
-        let times = self.walk_to_end(group, start)?;
-        if times.next_offset.is_some() || start.0 == 0 {
-            return Some(times);
-        }
-        // The listing can end within the last indexed batch.
-        let earlier = self.indexed_before(group, way, start.0)?;
-        let times = self.walk_to_end(group, earlier)?;
-        if times.next_offset.is_some() || earlier.0 == 0 {
-            return Some(times);
-        }
-        // The index points to no batch, as after a truncation.
-        self.walk_to_end(group, Position(0))
+        let max_bytes = if self.files.is_live { MAX_WALK_BYTES } else { u64::MAX };
+        self.tail_within(group, way, max_bytes).ok()?
     }
 
-    /// Walks the headers from `start` on. Returns `None` if that would read too much of a running broker's segment.
-    fn walk_to_end(&mut self, group: &Files, start: Position) -> Option<HeaderTimes> {
-        let log = group.log?;
-        // A preallocated segment ends in a hole.
-        if self.files.is_live && log.len.min(log.allocated).saturating_sub(start.0) > MAX_LIVE_WALK_BYTES {
-            return None;
+    /// Does the same if that reads at most `max_bytes`. Returns `Ok(None)` after a read error.
+    pub(super) fn tail_within(
+        &mut self,
+        group: &Files,
+        way: TimestampMethod,
+        max_bytes: u64,
+    ) -> Result<Option<HeaderTimes>, TooFar> {
+        let (len, allocated) = group.log.map_or((0, 0), |stat| (stat.len, stat.allocated));
+        // A running broker may have preallocated its segment.
+        let written = if self.files.is_live { len.min(allocated) } else { len };
+        let mut times = None;
+        for start in self.tail_starts(group, way).unwrap_or_default() {
+            if written.saturating_sub(start.0) > max_bytes {
+                return Err(TooFar);
+            }
+            times = self.walk(group, TimeWalk::new(start, len));
+            if times.is_none_or(|times| times.next_offset.is_some()) {
+                break;
+            }
         }
-        self.walk(group, TimeWalk::new(start, log.len))
+        Ok(times)
+    }
+
+    fn tail_starts(&mut self, group: &Files, way: TimestampMethod) -> Option<Vec<Position>> {
+        if way == TimestampMethod::Headers || group.index.is_none() {
+            return Some(vec![Position(0)]);
+        }
+        let log_len = group.log.map_or(0, |stat| stat.len);
+        self.search_index(group, |index, len| tail_starts(index, len, log_len))
+    }
+
+    /// Searches the offset index of a segment. Returns `None` if it is missing or unreadable.
+    pub(super) fn search_index<T>(
+        &mut self,
+        group: &Files,
+        search: impl FnOnce(&dyn ReadAt, u64) -> std::io::Result<T>,
+    ) -> Option<T> {
+        let len = group.index?.len;
+        let path = self.path(group.base_offset, FileKind::Index);
+        let found = self.files.storage.open(&path).and_then(|file| {
+            search(file.as_ref(), len).map_err(|source| DiskError::new(DiskAction::Read, &path, source))
+        });
+        match found {
+            Ok(found) => Some(found),
+            Err(error) => self.unreadable(&path, &error),
+        }
     }
 
     pub(super) fn first_timestamp(&mut self, active: &Files) -> Option<Timestamp> {

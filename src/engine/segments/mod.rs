@@ -13,13 +13,17 @@ mod read_logs;
 #[cfg(feature = "tui")]
 mod sampler;
 mod segment_age;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use cleaned_part::{
     TombstoneSearch, read_cleaner_checkpoint, read_kept_share, read_key_sample, read_tombstones,
 };
 pub(crate) use frontier::{EndNeed, Frontier, UNREAD_END, read_log_end, read_segment_time};
 pub(crate) use index_end::last_timed_offset;
-pub(in crate::engine) use index_end::{last_position_before, last_written_time, position_before_offset, read_index};
+pub(in crate::engine) use index_end::{
+    last_position_before, last_written_time, position_before_offset, read_index, tail_starts,
+};
 pub(in crate::engine) use offset_gaps::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
 pub(crate) use open_transactions::read_split_transaction;
 pub(crate) use read_logs::read_retention_with_times;

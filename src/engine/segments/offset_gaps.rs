@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::index_end::last_timed_offset;
-use super::log_facts::{Files, Gaps, LogFiles, LogRead, TimestampMethod, group};
+use super::log_facts::{Files, Gaps, LogFiles, LogRead, MAX_WALK_BYTES, TimestampMethod, TooFar, group};
 use crate::disk::{EntryKind, Listed, ReadRateLimiter, Storage};
 use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, is_gap_named, leftovers};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::offset_index;
-use crate::log::{GapSearch, HeaderTimes, OffsetGap, SegmentContext, TimeWalk, gap_suspects};
-use crate::terms::{Offset, Position};
+use crate::log::{GapSearch, OffsetGap, SegmentContext, gap_suspects};
+use crate::terms::Offset;
 
 /// Finds gaps between a partition's segments by reading the ends of those that span too many offsets for their size, or
 /// that files of a missing segment follow. Use [`compacted_gaps`] on a compacted log, and neither while a broker writes to it. Once
@@ -155,13 +155,6 @@ fn gap_at_start(listed: &[Listed]) -> Option<OffsetGap> {
     Some(OffsetGap { after: from, from, to })
 }
 
-/// The maximum number of bytes walked at the end of a closed segment. The default index interval is 4 KiB, and
-/// startup scans a segment without an index anyway.
-const MAX_WALK_BYTES: u64 = 16 << 20;
-
-/// The end of a segment is too far from its last index entry.
-struct TooFar;
-
 impl LogRead<'_> {
     /// Returns the gaps between segments. A segment with an unreadable end is skipped, and one whose end is too far
     /// from its last index entry is counted as unread.
@@ -183,7 +176,11 @@ impl LogRead<'_> {
             let (Some(group), Some(next)) = (groups.get(number), groups.get(number + 1)) else {
                 continue;
             };
-            let tail = if (self.files.is_wanted)() { self.near_tail(group) } else { Err(TooFar) };
+            let tail = if (self.files.is_wanted)() {
+                self.tail_within(group, TimestampMethod::Tail, MAX_WALK_BYTES)
+            } else {
+                Err(TooFar)
+            };
             let Ok(tail) = tail else {
                 search.unread += 1;
                 continue;
@@ -197,22 +194,6 @@ impl LogRead<'_> {
             }
         }
         search
-    }
-
-    /// Walks the headers after a segment's last index entry, within the byte limit. Returns `Ok(None)` on a read error.
-    fn near_tail(&mut self, group: &Files) -> Result<Option<HeaderTimes>, TooFar> {
-        let len = group.log.map_or(0, |stat| stat.len);
-        let Some(start) = self.walk_from(group, TimestampMethod::Tail) else {
-            return Ok(None);
-        };
-        let near = |start: u64| (len.saturating_sub(start) <= MAX_WALK_BYTES).then_some(());
-        near(start.0).ok_or(TooFar)?;
-        let times = self.walk(group, TimeWalk::new(start, len));
-        if start.0 > 0 && times.is_some_and(|times| times.next_offset.is_none()) {
-            near(0).ok_or(TooFar)?;
-            return Ok(self.walk(group, TimeWalk::new(Position(0), len)));
-        }
-        Ok(times)
     }
 }
 

@@ -5,18 +5,21 @@
 
 use std::path::Path;
 
-use super::log_facts::{Files, LogContext, LogFiles, LogRead, group};
-use crate::disk::{EntryKind, Listed, ReadRateLimiter, Storage};
+use super::index_end::position_before_offset;
+use super::log_facts::{Files, LogContext, LogFiles, LogRead, MAX_WALK_BYTES, group};
+use crate::disk::{EntryKind, Listed, ReadAt, ReadRateLimiter, Storage};
 use crate::engine::read::dir_facts::read_whole;
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
 use crate::log::{Finding, FindingCode, OpenTransactions, SegmentParser as _, Severity};
 use crate::plan::loss::SplitTransaction;
-use crate::plan::retention::OpenTransaction;
-use crate::terms::{Offset, limits};
+use crate::plan::retention::{LogFacts, OpenTransaction};
+use crate::terms::{Offset, Timestamp, limits};
 
 /// The size of a snapshot without producers, which need not be opened.
 const EMPTY_SNAPSHOT: u64 = 10;
+/// By default, Kafka aborts a transaction after this time at the latest.
+const IDLE_MS: i64 = 900_000;
 
 /// What the files of a partition show about the transactions that a deletion splits.
 pub(crate) struct SplitReading {
@@ -38,7 +41,7 @@ pub(crate) fn read_split_transaction(
     let mut reader = LogRead::new(&files, dir);
     let listed = storage.list(dir).ok()?;
     let (groups, _) = group(&listed);
-    let mut open = reader.at_newest_snapshot(&listed, None, Offset::ZERO, false)?;
+    let (mut open, _) = reader.at_newest_snapshot(&listed, None, Offset::ZERO, false)?;
     let (deleted, kept) = groups.split_at(groups.partition_point(|group| group.base_offset < new_start));
     if open.since < new_start {
         open.adds_new = true;
@@ -47,14 +50,14 @@ pub(crate) fn read_split_transaction(
     }
     open.by_producer.retain(|_, (first_offset, _)| *first_offset < new_start);
     let is_complete = reader.follow(&mut open, kept, None, budget).is_some();
-    let oldest = oldest(open)
+    let oldest = oldest(&open)
         .map(|open| SplitTransaction { first_offset: open.first_offset, producer_id: Some(open.producer_id) });
     Some(SplitReading { oldest, is_complete })
 }
 
-fn oldest(open: OpenTransactions) -> Option<OpenTransaction> {
-    let all = open.by_producer.into_iter();
-    all.map(|(producer_id, (first_offset, timestamp))| OpenTransaction { producer_id, first_offset, timestamp })
+fn oldest(open: &OpenTransactions) -> Option<OpenTransaction> {
+    let all = open.by_producer.iter();
+    all.map(|(&producer_id, &(first_offset, timestamp))| OpenTransaction { producer_id, first_offset, timestamp })
         .min_by_key(|open| open.first_offset)
 }
 
@@ -66,22 +69,36 @@ impl LogRead<'_> {
         groups: &[Files],
         log_end: Option<Offset>,
         context: &LogContext,
+        earlier: Option<&LogFacts>,
     ) -> Option<OpenTransaction> {
-        let mut open = self.at_newest_snapshot(listed, log_end, groups.last()?.base_offset, context.is_compacted)?;
+        let (mut open, written) =
+            self.at_newest_snapshot(listed, log_end, groups.last()?.base_offset, context.is_compacted)?;
         open.adds_new = context.finds_new_transactions;
-        let mut budget = u64::MAX;
+        let is_idle = |latest: Timestamp| written.0.saturating_sub(latest.0) > IDLE_MS;
+        let idle = oldest(&open).filter(|it| is_idle(it.timestamp));
+        // On a running broker, a healthy transaction can stay open for most of a segment.
+        let is_limited = self.files.is_live && !context.is_selected && idle.is_none();
+        let mut budget = if is_limited { MAX_WALK_BYTES } else { u64::MAX };
+        if let Some((idle, earlier)) = idle.zip(earlier)
+            && self.files.is_live
+            && earlier.open_transaction == Some(idle)
+        {
+            open.since = open.since.max(earlier.log_end_offset.unwrap_or(open.since));
+            open.by_producer.retain(|id, _| *id == idle.producer_id);
+        }
         self.follow(&mut open, groups, log_end, &mut budget)?;
-        oldest(open)
+        oldest(&open)
     }
 
-    /// Returns the transactions that are open at the newest snapshot. Without a snapshot, none is open at `otherwise`.
+    /// Returns the transactions that are open at the newest snapshot, and when that was written. Without a snapshot,
+    /// none is open at `otherwise`.
     fn at_newest_snapshot(
         &mut self,
         listed: &[Listed],
         log_end: Option<Offset>,
         otherwise: Offset,
         is_compacted: bool,
-    ) -> Option<OpenTransactions> {
+    ) -> Option<(OpenTransactions, Timestamp)> {
         let snapshots =
             listed.iter().filter(|entry| entry.stat.kind == EntryKind::File && entry.is_utf8).filter_map(|entry| {
                 match PartitionFile::parse(&entry.name) {
@@ -91,15 +108,16 @@ impl LogRead<'_> {
             });
         // Kafka deletes a snapshot that is past the log end offset.
         let snapshots = snapshots.filter(|(offset, _)| log_end.is_none_or(|end| *offset <= end));
-        let (since, entries) = match snapshots.max_by_key(|(offset, _)| *offset) {
-            Some((offset, file)) => (offset, self.snapshot(file, is_compacted)?),
-            None => (otherwise, Vec::new()),
+        let (since, entries, written_ns) = match snapshots.max_by_key(|(offset, _)| *offset) {
+            Some((offset, file)) => (offset, self.snapshot(file, is_compacted)?, file.stat.mtime_ns),
+            None => (otherwise, Vec::new(), 0),
         };
         let started = entries.iter().filter_map(|entry| {
             let first_offset = entry.current_txn_first_offset?;
             Some((entry.producer_id, (first_offset, entry.timestamp)))
         });
-        Some(OpenTransactions { since, by_producer: started.collect(), adds_new: false })
+        let open = OpenTransactions { since, by_producer: started.collect(), adds_new: false };
+        Some((open, Timestamp(written_ns.div_euclid(1_000_000))))
     }
 
     /// Applies the later batches to `open`. Returns `None` if they are unreadable, or need more than `budget` bytes.
@@ -116,15 +134,20 @@ impl LogRead<'_> {
             if open.is_settled() || log_end == Some(since) || !(self.files.is_wanted)() {
                 break;
             }
-            let len = group.log.map_or(0, |stat| stat.len);
+            let skipped = since.0.saturating_sub(group.base_offset.0);
+            let indexed = |index: &dyn ReadAt, len| position_before_offset(index, len, skipped);
+            // Only a running broker's index is known to match its segment.
+            let start = if self.files.is_live && skipped > 0 { self.search_index(group, indexed) } else { None };
+            let start = start.map_or(0, |position| position.0);
+            let len = group.log.map_or(0, |stat| stat.len).saturating_sub(start);
             let allowed = len.min(*budget);
             // New transactions can begin anywhere, so a part of the segment would prove nothing.
             if allowed < len && (open.adds_new || allowed == 0) {
                 return None;
             }
-            let mut walk = open.walk(allowed);
+            let mut walk = open.walk(start, start + allowed);
             self.parse(group, &mut walk)?;
-            *budget = budget.saturating_sub(walk.position().0);
+            *budget = budget.saturating_sub(walk.position().0 - start);
             drop(walk);
             if allowed < len && !open.is_settled() {
                 return None;

@@ -229,6 +229,7 @@ fn context_of(spec: &RetentionSpec, facts: &DirFacts, partition: &TopicPartition
         is_sole_in_sync: (spec.is_sole_in_sync)(partition),
         is_compacted,
         finds_new_transactions: spec.selection.is_some() && spec.beside == BrokerActivity::Nobody,
+        is_selected: spec.selection.is_some(),
         gaps,
     }
 }

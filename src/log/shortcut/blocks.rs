@@ -32,7 +32,7 @@ struct Block {
 pub(super) struct Blocks<'a> {
     base_offset: Offset,
     entries: Vec<OffsetEntry>,
-    blocks: Vec<Block>,
+    all: Vec<Block>,
     read_range: ReadRange<'a>,
     len: u64,
     sampled_bytes: u64,
@@ -68,20 +68,20 @@ impl<'a> Blocks<'a> {
             }
         }
         blocks.push(Block { bytes: start..len, entries: first_entry..entries.len(), batches: Vec::new() });
-        Ok(Self { base_offset, entries, blocks, read_range, len, sampled_bytes: 0, sampled_batches: 0 })
+        Ok(Self { base_offset, entries, all: blocks, read_range, len, sampled_bytes: 0, sampled_batches: 0 })
     }
 
     /// Returns the number of the last block.
     pub(super) fn last(&self) -> usize {
-        self.blocks.len() - 1
+        self.all.len() - 1
     }
 
     pub(super) fn start(&self, number: usize) -> u64 {
-        self.blocks.get(number).map_or(self.len, |block| block.bytes.start)
+        self.all.get(number).map_or(self.len, |block| block.bytes.start)
     }
 
     pub(super) fn is_read(&self, number: usize) -> bool {
-        self.blocks.get(number).is_some_and(|block| !block.batches.is_empty())
+        self.all.get(number).is_some_and(|block| !block.batches.is_empty())
     }
 
     /// Checks whether so much was read that reading the rest in order is as fast as sampling more.
@@ -91,22 +91,22 @@ impl<'a> Blocks<'a> {
 
     /// Returns the number and the batches of each block from `first` on that was read.
     pub(super) fn read_from(&self, first: usize) -> impl Iterator<Item = (usize, &[BatchHeader])> {
-        let blocks = self.blocks.iter().enumerate().skip(first);
+        let blocks = self.all.iter().enumerate().skip(first);
         blocks.filter(|(_, block)| !block.batches.is_empty()).map(|(number, block)| (number, block.batches.as_slice()))
     }
 
     /// Returns all batches that were read, in the order of the segment.
     pub(super) fn batches(&self) -> impl Iterator<Item = &BatchHeader> {
-        self.blocks.iter().flat_map(|block| &block.batches)
+        self.all.iter().flat_map(|block| &block.batches)
     }
 
     pub(super) fn unread_bytes_before(&self, number: usize) -> u64 {
-        let unread = self.blocks.iter().take(number).filter(|block| block.batches.is_empty());
+        let unread = self.all.iter().take(number).filter(|block| block.batches.is_empty());
         unread.map(|block| block.bytes.end - block.bytes.start).sum()
     }
 
     pub(super) fn entries_before(&self, number: usize) -> &[OffsetEntry] {
-        let count = self.blocks.get(number).map_or(self.entries.len(), |block| block.entries.start);
+        let count = self.all.get(number).map_or(self.entries.len(), |block| block.entries.start);
         self.entries.get(..count).unwrap_or_default()
     }
 
@@ -124,7 +124,7 @@ impl<'a> Blocks<'a> {
     pub(super) fn find(&mut self, offset: Offset) -> Result<(usize, BatchHeader), FullReadReason> {
         // An entry has the last offset of a whole append, so the batch is in that append or after the entry before it.
         let entry = self.entries.partition_point(|entry| self.offset_of(*entry) < offset);
-        let first = self.blocks.partition_point(|block| block.entries.end < entry);
+        let first = self.all.partition_point(|block| block.entries.end < entry);
         for number in first..=self.last().min(first + 1) {
             let batches = self.read(number)?;
             if let Some(batch) = batches.iter().find(|batch| (batch.base_offset..batch.next_offset()).contains(&offset))
@@ -138,7 +138,7 @@ impl<'a> Blocks<'a> {
     /// Returns the batches of a block, and reads it if that was not done before.
     pub(super) fn read(&mut self, number: usize) -> Result<&[BatchHeader], FullReadReason> {
         let is_last = number == self.last();
-        let block = self.blocks.get_mut(number).ok_or(FullReadReason::Mismatch)?;
+        let block = self.all.get_mut(number).ok_or(FullReadReason::Mismatch)?;
         if block.batches.is_empty() {
             let len = block.bytes.end - block.bytes.start;
             if len > MAX_BLOCK_BYTES {

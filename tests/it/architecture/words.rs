@@ -10,6 +10,7 @@ use super::source::{SourceFile, all_files};
 /// The modules that parse what Kafka, Java, the system or another tool wrote.
 const FOREIGN_TEXT: &[&str] = &[
     "dashboard/kit/filter.rs",
+    "disk/mount_history.rs",
     "format/harmless.rs",
     "format/text/hosts.rs",
     "mirror/connect_file",

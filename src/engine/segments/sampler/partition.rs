@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::modified;
 use crate::disk::{FileStat, Listed};
-use crate::engine::segments::log_facts::{Files, LogFiles, LogRead, TimestampMethod, group};
+use crate::engine::segments::log_facts::{Files, LogFiles, LogRead, MAX_WALK_BYTES, TimestampMethod, group};
 use crate::engine::survey::volume_survey::{add_files, empty_usage};
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::log::Usage;
@@ -12,6 +12,9 @@ use crate::plan::retention::{SegmentFacts, TimeSource};
 use crate::plan::sample::{LogTail, PartitionSample};
 use crate::plan::volumes::SegmentTimes;
 use crate::terms::{Offset, Timestamp};
+
+/// A longer walk after the last index entry would delay the sample.
+const MAX_SAMPLED_BYTES: u64 = 2 << 20;
 
 /// File times are coarse, so a dir can change again for this many ms without getting a new time.
 const TIME_STEP_MS: u64 = 2_000;
@@ -153,11 +156,13 @@ fn read_segments(
                 tail = before.filter(|_| is_active).and_then(|it| it.sample.tail);
                 SegmentFacts { allocated: log.allocated, freed: files.allocated, ..*known }
             }
-            _ if !may_be_preallocated && (before.is_none() || has_long_tail(reader, files, method, log)) => {
-                unread(base, log, files.allocated)
-            }
+            _ if !may_be_preallocated && before.is_none() => unread(base, log, files.allocated),
             _ => {
-                let headers = reader.tail(files, method);
+                let max_bytes = if may_be_preallocated { MAX_WALK_BYTES } else { MAX_SAMPLED_BYTES };
+                let Ok(headers) = reader.tail_within(files, method, max_bytes) else {
+                    segments.push(unread(base, log, files.allocated));
+                    continue;
+                };
                 tail = headers.filter(|_| is_active).map(|it| LogTail {
                     log_end: it.next_offset.unwrap_or(base),
                     active_since: reader.first_timestamp(files),
@@ -168,12 +173,6 @@ fn read_segments(
         });
     }
     (segments, tail)
-}
-
-/// Checks whether so much follows the last index entry that walking its headers would delay the sample.
-fn has_long_tail(reader: &mut LogRead<'_>, files: &Files, method: TimestampMethod, log: &FileStat) -> bool {
-    const MAX_TAIL_BYTES: u64 = 2 << 20;
-    log.len > MAX_TAIL_BYTES && reader.walk_from(files, method).is_none_or(|it| it.0 < log.len - MAX_TAIL_BYTES)
 }
 
 fn unread(base_offset: Offset, log: &FileStat, freed: u64) -> SegmentFacts {
