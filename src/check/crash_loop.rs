@@ -79,20 +79,29 @@ pub(crate) fn forecast(prospect: &ForecastInput<'_>) -> Forecast {
     foresight
 }
 
-/// Returns the forecast for a report. `rate` is krescue's read rate on this host, if it was measured.
-pub(crate) fn forecast_report(report: &BootReport, history: &History, rate: Option<u64>) -> Forecast {
-    let mut foresight = forecast(&input_of(report, history, rate));
+/// What is known about the reads of an offline recovery.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct OfflineReads {
+    /// krescue's read rate on this host, if it was measured.
+    pub rate: Option<u64>,
+    /// About how many bytes it needs, if it can skip any.
+    pub bytes: Option<u64>,
+}
+
+/// Returns the forecast for a report.
+pub(crate) fn forecast_report(report: &BootReport, history: &History, reads: OfflineReads) -> Forecast {
+    let mut foresight = forecast(&input_of(report, history, reads));
     foresight.limit.take_if(|_| report.phase > BootPhase::Loading);
     foresight
 }
 
-fn input_of<'a>(report: &BootReport, history: &'a History, rate: Option<u64>) -> ForecastInput<'a> {
+fn input_of<'a>(report: &BootReport, history: &'a History, reads: OfflineReads) -> ForecastInput<'a> {
     ForecastInput {
         history,
         began: report.began,
         now: report.at,
         left: report.progress.and_then(|progress| progress.left).filter(|_| report.phase <= BootPhase::Loading),
-        offline: offline(report, rate),
+        offline: offline(report, reads),
     }
 }
 
@@ -109,21 +118,22 @@ pub(crate) fn failures_in_a_row(history: &History) -> Option<String> {
 
 /// Describes the crash loop that a running startup is part of, without the label.
 pub(crate) fn crash_loop_of(report: &BootReport, history: &History) -> Option<String> {
-    let input = input_of(report, history, None);
+    let input = input_of(report, history, OfflineReads::default());
     crash_loop(&input, kill(&input).as_ref())
 }
 
-/// Returns how many seconds krescue takes to read what the startup reads. It cannot beat a disk-bound broker.
-fn offline(report: &BootReport, rate: Option<u64>) -> Option<(u64, Basis)> {
+/// Returns how many seconds krescue takes to read what it needs. It reads no faster than a disk-bound broker.
+fn offline(report: &BootReport, reads: OfflineReads) -> Option<(u64, Basis)> {
     let progress = report.progress?;
-    if let Some(rate) = rate {
-        return Some((progress.bytes_total.checked_div(rate)?, Basis::Measured));
+    let needed = reads.bytes.unwrap_or(progress.bytes_total);
+    if let Some(rate) = reads.rate {
+        return Some((needed.checked_div(rate)?, Basis::Measured));
     }
     let left = progress.bytes_total.saturating_sub(progress.bytes_done);
     let seconds = u64::try_from(progress.left?.likely_ms / 1000).ok()?;
-    let as_broker = progress.bytes_total.checked_div(left.checked_div(seconds)?)?;
+    let as_broker = needed.checked_div(left.checked_div(seconds)?)?;
     let dirs = report.dirs.iter().filter_map(|dir| dir.progress);
-    let by_disk = dirs.map(|dir| dir.bytes_total / DISK_RATE).max()?;
+    let by_disk = dirs.map(|dir| dir.bytes_total.min(needed) / DISK_RATE).max()?;
     Some(if progress.on_processor && by_disk < as_broker {
         (by_disk, Basis::UsualDisk)
     } else {
@@ -338,9 +348,23 @@ fn comparison(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
     Some(format!("{advice} (assumed: {basis}{restart} to stop and start)"))
 }
 
+/// Returns the seconds that Kafka still needs and those of an offline recovery, if a stop ends the outage sooner.
+///
+/// A stop discards Kafka's progress, so it must win even against the best rate that Kafka has had.
+pub(crate) fn gain_of_stop(report: &BootReport, history: &History, reads: OfflineReads) -> Option<(u64, u64)> {
+    stop_gain(&input_of(report, history, reads))
+}
+
+fn stop_gain(prospect: &ForecastInput<'_>) -> Option<(u64, u64)> {
+    let seconds = |ms: i64| Some(u64::try_from(ms).ok()?.div_ceil(1000));
+    let offline = prospect.offline?.0.saturating_add(RESTART_S);
+    let left = prospect.left?;
+    (offline < seconds(left.least_ms)?).then_some((seconds(left.likely_ms)?, offline))
+}
+
 /// Compares the rest of this startup with a shutdown, an offline recovery and a startup that recovers nothing.
 fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
-    let left = u64::try_from(prospect.left?.likely_ms).ok()?.div_ceil(1000);
+    prospect.left?;
     let offline = prospect.offline.map(|(seconds, _)| seconds.saturating_add(RESTART_S));
     let offline_text = offline.map_or_else(|| "an unknown time".to_owned(), |s| format!("about {}", duration_text(s)));
     let stop = "Stopping discards all progress";
@@ -350,12 +374,12 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
             CommandLine::recover()
         ));
     }
-    Some(match offline {
-        Some(offline) if offline < left => format!(
+    Some(match stop_gain(prospect) {
+        Some(_) => format!(
             "recovering offline is faster: it takes {offline_text}. Stop the broker, run {} and start it again. {stop}",
             CommandLine::recover()
         ),
-        _ => format!("wait: an offline recovery takes {offline_text}. {stop}"),
+        None => format!("wait: an offline recovery takes {offline_text}. {stop}"),
     })
 }
 

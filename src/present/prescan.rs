@@ -72,7 +72,7 @@ fn full_read_cause(reason: FullReadReason) -> &'static str {
         FullReadReason::Damage => "krescue has seen signs of damage",
         FullReadReason::Transactions => "transactions need every batch",
         FullReadReason::PlainProducers => "a producer is not idempotent",
-        FullReadReason::ManyProducers => "too many producers have started or stopped",
+        FullReadReason::ManyProducers => "some producers have written only now and then",
     }
 }
 

@@ -8,7 +8,9 @@ use super::progress::startup_stall;
 use super::startup::{is_overcome, may_recover, registration_remedy};
 use super::writes::{Writes, refusing_partitions};
 use super::{ClusterAnswer, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup, StartupProgress};
-use crate::check::crash_loop::{crash_loop_of, forecast_report, is_kill_ahead, recovery_killer};
+use crate::check::crash_loop::{
+    OfflineReads, crash_loop_of, forecast_report, gain_of_stop, is_kill_ahead, recovery_killer,
+};
 use crate::check::label::Label;
 use crate::check::problems::DiskDamage;
 use crate::check::urgency::Urgency;
@@ -145,39 +147,37 @@ fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 fn doomed_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let Startup { report, history, .. } = facts.starting().filter(|it| may_recover(it.report, facts.check))?;
     let stop = facts.check.and_then(|it| it.stop_command.clone());
-    let history = match (forecast_report(report, history, None).killed, crash_loop_of(report, history)) {
-        (Some(_), Some(history)) => history,
-        (Some(kill), None) => {
-            return Some(HealthCause::KillAhead {
-                at: kill.at,
-                by: kill.who,
-                progress: StartupProgress::of(report),
-                stop,
-            });
-        }
-        // By its estimate, this startup ends in time.
-        (None, _) if report.progress.is_some_and(|it| it.left.is_some()) => return None,
-        (None, _) => {
-            let is_ahead = is_kill_ahead(history, report.at.0.saturating_sub(report.began?.0));
-            recovery_killer(history).filter(|_| is_ahead)?
-        }
-    };
+    let history =
+        match (forecast_report(report, history, OfflineReads::default()).killed, crash_loop_of(report, history)) {
+            (Some(_), Some(history)) => history,
+            (Some(kill), None) => {
+                return Some(HealthCause::KillAhead {
+                    at: kill.at,
+                    by: kill.who,
+                    progress: StartupProgress::of(report),
+                    stop,
+                });
+            }
+            // By its estimate, this startup ends in time.
+            (None, _) if report.progress.is_some_and(|it| it.left.is_some()) => return None,
+            (None, _) => {
+                let is_ahead = is_kill_ahead(history, report.at.0.saturating_sub(report.began?.0));
+                recovery_killer(history).filter(|_| is_ahead)?
+            }
+        };
     Some(HealthCause::DoomedLoop { history, stop })
 }
 
 /// After a process crash, krescue reads only a part of what Kafka's recovery reads.
 fn slow_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    /// A stop, a confirmation and another start of the JVM take about this long.
-    const RESTART_SECONDS: u64 = 60;
     let check = facts.check?;
-    let report = facts.starting()?.report;
-    let progress = StartupProgress::of(report);
-    if !progress.is_recovery || !may_recover(report, Some(check)) {
+    let Startup { report, history, .. } = facts.starting()?;
+    if !StartupProgress::of(report).is_recovery || !may_recover(report, Some(check)) {
         return None;
     }
-    let kafka_seconds = progress.seconds_left?;
-    let offline_seconds = check.offline_read_bytes?.checked_div(report.progress?.bytes_per_s?)? + RESTART_SECONDS;
-    // Both times are estimates, so only a large difference is a reason to stop.
+    let reads = OfflineReads { rate: None, bytes: Some(check.offline_read_bytes?) };
+    let (kafka_seconds, offline_seconds) = gain_of_stop(report, history, reads)?;
+    // Both times are estimates, so only a large difference belongs in the banner.
     if kafka_seconds < 2 * offline_seconds {
         return None;
     }

@@ -261,12 +261,13 @@ fn startup(phase: BootPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) 
 
 #[test]
 fn a_slow_recovery_is_stopped_only_if_that_halves_the_outage() {
-    let judge = |left_s: i64, offline_read_bytes| {
-        let left = json!({"least_ms": 0, "likely_ms": left_s * 1000, "most_ms": left_s * 2000});
+    let judge = |least_s: i64, left_s: i64, offline_read_bytes| {
+        let left = json!({"least_ms": least_s * 1000, "likely_ms": left_s * 1000, "most_ms": left_s * 2000});
+        let progress = json!({"bytes_done": 0, "bytes_total": left_s * 50_000_000, "left": left});
         let report = json!({
             "at": 100_000, "began": 0, "phase": BootPhase::Loading, "works": [], "finished": [], "segments_done": 0,
-            "dirs": [{"path": "/d", "unclean": true, "offline": false, "logs_done": 0, "failed": 0}],
-            "progress": {"bytes_done": 1, "bytes_total": 1_u64 << 36, "bytes_per_s": 50_000_000, "left": left},
+            "dirs": [{"path": "/d", "unclean": true, "offline": false, "logs_done": 0, "failed": 0, "progress": progress}],
+            "progress": progress,
             "troubles": [], "refused": 0, "sources": [{"source": "threads", "at": 100_000}],
         });
         let report: &BootReport = &serde_json::from_value(report).unwrap();
@@ -275,9 +276,9 @@ fn a_slow_recovery_is_stopped_only_if_that_halves_the_outage() {
         let startup = Startup { report, history, problems: &[], watched_since: Timestamp(0), now: report.at };
         judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
     };
-    let slow = judge(1200, Some(2_000_000_000));
+    let slow = judge(900, 1200, Some(2_000_000_000));
     assert_eq!(slow.cause, HealthCause::SlowRecovery { kafka_seconds: 1200, offline_seconds: 100, stop: None });
-    for health in [judge(199, Some(2_000_000_000)), judge(1200, None)] {
+    for health in [judge(199, 199, Some(2_000_000_000)), judge(90, 1200, Some(2_000_000_000)), judge(900, 1200, None)] {
         assert_eq!(health_step(&health).kind, StepKind::FollowStartup);
     }
 }

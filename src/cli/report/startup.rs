@@ -6,7 +6,7 @@ use std::io::{self, Write};
 
 use jiff::tz::TimeZone;
 
-use crate::check::crash_loop::{Forecast, forecast_report};
+use crate::check::crash_loop::{Forecast, OfflineReads, forecast_report};
 use crate::cli::output::{self, Style, dim};
 use crate::observe::server_log::{BootPhase, BootProblem};
 use crate::observe::{BootReport, History};
@@ -29,6 +29,7 @@ const MAX_SIMILAR: u64 = 3;
 pub(in crate::cli) struct StartupText {
     zone: TimeZone,
     history: Option<History>,
+    reads: OfflineReads,
     forecast: Forecast,
     has_first_pass: bool,
     /// Whether the newest verdict has another step than to wait. It is `None` until there is one.
@@ -44,6 +45,7 @@ impl StartupText {
         Self {
             zone: TimeZone::system(),
             history: None,
+            reads: OfflineReads::default(),
             forecast: Forecast::default(),
             has_first_pass: false,
             has_step: None,
@@ -59,6 +61,10 @@ impl StartupText {
                 labelled(out, "Last stop", printable(&stop.text))?;
                 let next = stop.next.as_deref();
                 next.map_or(Ok(()), |next| labelled(out, "Next", printable(next)))
+            }
+            Update::OfflineReads(bytes) => {
+                self.reads.bytes = bytes;
+                Ok(())
             }
             Update::Verdict { text, step } => {
                 self.has_step = Some(step.is_some());
@@ -153,7 +159,7 @@ impl StartupText {
     /// Prints the crash loop, the predicted kill and the advice when they first appear or change.
     fn forecast(&mut self, out: &mut dyn Write, report: &BootReport) -> io::Result<()> {
         let history = self.history.as_ref();
-        let now = history.map_or_default(|it| forecast_report(report, it, None));
+        let now = history.map_or_default(|it| forecast_report(report, it, self.reads));
         let before = &self.forecast;
         if let (Some(text), None, None) = (&now.crash_loop, &before.crash_loop, self.has_step) {
             labelled(out, output::danger("Warning"), sentence(text))?;

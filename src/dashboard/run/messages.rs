@@ -106,9 +106,12 @@ impl Dashboard {
             Event::Planned { .. } | Event::PlanFailed(_) | Event::PlanRefused(_) => self.planning = None,
             Event::Answered(_) => self.flags.at_once = true,
             Event::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
-            // The damage that a verify finds can change the report.
-            Event::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {
-                self.start_inspection(Purpose::Again);
+            // A verify changes which damage is known, and which bytes are unchecked.
+            Event::Verified(verified) => {
+                self.changes.diagnosis.due = None;
+                if verified.bad > 0 {
+                    self.start_inspection(Purpose::Again);
+                }
             }
             _ => {}
         }

@@ -70,9 +70,9 @@ impl Boot {
         }
     }
 
-    /// Returns the kill risk, the crash loop and the advice. `rate` is krescue's measured read rate on this host.
-    pub(crate) fn foresight(&self, rate: Option<u64>) -> Forecast {
-        crash_loop::forecast_report(&self.report, &self.history, rate)
+    /// Returns the kill risk, the crash loop and the advice.
+    pub(crate) fn foresight(&self, reads: crash_loop::OfflineReads) -> Forecast {
+        crash_loop::forecast_report(&self.report, &self.history, reads)
     }
 
     /// Returns the report of a log dir.

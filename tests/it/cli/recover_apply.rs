@@ -116,9 +116,8 @@ fn an_apply_without_open_decisions_finishes() {
     assert!(summary["job"].is_string());
     let len = fs::metadata(tree.t0(3000, "log")).unwrap().len();
     assert_eq!(len, u64::try_from(SEGMENT - 1151).unwrap());
-    // The hand-over is `verify`: the recovery point is the end, and there is no marker.
     assert_eq!(checkpoint(&tree), "0\n1\nt 0 3990\n");
-    assert!(!tree.path("d1/.kafka_cleanshutdown").exists());
+    assert!(tree.path("d1/.kafka_cleanshutdown").exists());
     // The removed bytes are in the quarantine.
     let quarantined = files_below(&tree.path("state/krescue/quarantine"));
     assert!(quarantined.iter().any(|bytes| bytes.len() == 1141), "{quarantined:?}");

@@ -215,7 +215,7 @@ fn a_recovery_that_goes_on_after_sigterm_counts_as_killed() {
     log_startups(host.home(), TERMINATED, &[55, 35]);
     say(&server_log(host.home()), "Loaded 4 logs in 5351ms (org.apache.kafka.storage.internals.log.LogManager)");
     let stop = &result(host.home(), "status")["next_text"];
-    assert!(has(stop, "recover it offline"), "{stop}");
+    assert!(has(stop, "recover offline with krescue recover."), "{stop}");
 }
 
 #[test]

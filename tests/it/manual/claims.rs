@@ -232,7 +232,8 @@ fn a_partition_on_another_volume_is_synced_before_the_marker_even_without_steps(
     if !inside() {
         return;
     }
-    let host = recovered();
+    let host = crashed();
+    host.run("recover --decide payments-1=salvage --hand-over verify --apply --yes-to-all").exits(0);
     let (dir, copy) = (host.partition("orders-1"), host.home().join("copy"));
     copy_tree(&dir, &copy);
     mount_tmpfs(&dir, "");

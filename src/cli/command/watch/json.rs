@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
-use crate::check::crash_loop::{Forecast, forecast_report};
+use crate::check::crash_loop::{Forecast, OfflineReads, forecast_report};
 use crate::check::health::diagnosis::Harm;
 use crate::cli::report::{BootFindingLine, JsonReport, Line, Report as _, time};
 use crate::log::Severity;
@@ -23,6 +23,7 @@ use crate::terms::Timestamp;
 pub(super) struct StartupJson {
     /// The earlier startups, which only the first report has.
     history: Option<History>,
+    reads: OfflineReads,
     /// The step of the newest verdict, unless that is to wait.
     step: Option<String>,
 }
@@ -42,7 +43,7 @@ impl StartupJson {
             }
             Update::Progress(report) => {
                 let history = self.history.as_ref();
-                let forecast = history.map(|it| forecast_report(report, it, None));
+                let forecast = history.map(|it| forecast_report(report, it, self.reads));
                 let mut line = boot_line(report, history, forecast.unwrap_or_default());
                 line.advice = self.step.clone().or(line.advice);
                 JsonReport::new(out).line_of("progress", &line)
@@ -57,6 +58,10 @@ impl StartupJson {
                 text: &stop.text,
                 next: stop.next.as_deref().unwrap_or_default(),
             })),
+            Update::OfflineReads(bytes) => {
+                self.reads.bytes = bytes;
+                Ok(())
+            }
             Update::Verdict { text, step } => {
                 self.step = step.map(str::to_owned);
                 JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {

@@ -68,6 +68,8 @@ pub(crate) enum Update<'a> {
         text: &'a str,
         step: Option<&'a str>,
     },
+    /// An offline recovery would read about this many bytes, if it could skip any.
+    OfflineReads(Option<u64>),
     WaitingForProcess,
     /// The server log has no line about this startup yet.
     WaitingForLog,

@@ -66,6 +66,7 @@ impl VerdictWatch {
         }
         self.checker.take_if(|_| report.is_some_and(|it| it.end.is_some()));
         let check = self.check.as_ref().filter(|_| is_ours);
+        listener(Update::OfflineReads(check.and_then(|it| it.offline_read_bytes)))?;
         let (phase, startup) = match report {
             Some(report) if report.end.is_none() => {
                 let (now, watched_since) = (report.at, *self.watched_since.get_or_insert(report.at));
@@ -80,7 +81,8 @@ impl VerdictWatch {
         let health = judge_process(&HealthFacts { phase, startup, check, ..HealthFacts::default() }, None);
         let step = health_step(&health);
         let now = Some((health.label, step.clone()));
-        let is_ordinary = health.urgency != Urgency::Danger && self.shown.is_none() && self.history.failed.len() < 2;
+        let is_urgent = health.urgency == Urgency::Danger || matches!(step.kind, StepKind::RecoverOffline(_));
+        let is_ordinary = !is_urgent && self.shown.is_none() && self.history.failed.len() < 2;
         if is_ordinary || self.shown == now {
             return Ok(());
         }

@@ -1,6 +1,7 @@
 //! The facts about the broker, its startups and the last job.
 
 use super::{Note, age, current_startup, elapsed, severity_urgency};
+use crate::check::crash_loop::OfflineReads;
 use crate::check::crash_loop::while_down;
 use crate::check::label::Label;
 use crate::dashboard::panes::recovery::state::Page;
@@ -69,7 +70,9 @@ fn failure(state: &State, end: &BootEnd, description: impl AsRef<str>) -> Vec<No
 }
 
 fn risks(state: &State, boot: &Boot) -> Vec<Note> {
-    let forecast = boot.foresight(state.shown().measured_rate);
+    let check = state.shown().logs.startup_check();
+    let bytes = check.and_then(|it| it.offline_read_bytes);
+    let forecast = boot.foresight(OfflineReads { rate: state.shown().measured_rate, bytes });
     let mut notes = Vec::new();
     let certain = forecast.killed.map(|it| (it, "Will", Urgency::Danger));
     let possible = forecast.limit.map(|it| (it, "May", Urgency::Work));
@@ -79,7 +82,6 @@ fn risks(state: &State, boot: &Boot) -> Vec<Note> {
         notes.push(Note::new("Danger", text).with(urgency));
         notes.push(Note::new("Fix", format!("Raise {}.", kill.raise)));
     }
-    let check = state.shown().logs.startup_check();
     let is_allowed = check.is_none_or(|it| it.hazard_at(&boot.report).is_none());
     notes.extend(forecast.advice.filter(|_| is_allowed).map(|it| Note::new("Advice", sentence(&it))));
     let looping = forecast.crash_loop.map(|it| Note::new("Startups", sentence(&it)));
