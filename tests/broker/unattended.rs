@@ -100,6 +100,24 @@ fn a_killed_broker_comes_back_and_kafka_recovers_no_segment() {
     host.run("systemctl is-active krescue-prescan");
 }
 
+/// `process_crash` tests which segments a recovery skips. This volume is too young for that, so the test adds the record.
+#[test]
+fn skipped_batches_are_checked_once_the_broker_is_back() {
+    let host = install("unattended-skipped");
+    host.run("systemctl start kafka");
+    host.wait_for_startup(1);
+    produce(&host);
+    host.run(
+        r#"set -e; mkdir -p /var/lib/krescue/skipped; cd /var/lib/krescue/skipped
+        name=$(printf /srv/data/orders-0/00000000000000000000.log | sha256sum | cut -c-64)
+        echo '{"log_dir": "/srv/data", "dir_name": "orders-0", "base_offset": 0, "bytes": 1000}' >$name.json"#,
+    );
+    host.run("systemctl restart kafka");
+    host.wait_for_startup(2);
+    host.wait_until("journalctl -u krescue-verify-skipped | grep 'No problems found in 1 partition'");
+    assert_eq!(output(&host, "ls /var/lib/krescue/skipped"), "");
+}
+
 /// Kills the broker, and lets `damage` change the first segment of `orders-0` before the unit starts it again.
 fn damage_and_start(host: &Systemd, damage: impl FnOnce(&mut [u8])) {
     host.run(

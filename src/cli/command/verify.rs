@@ -44,9 +44,8 @@ startup. Changes nothing without --fix --apply.
 {checks}
 
 Examples:
-  krescue verify
-  krescue verify --skipped
   krescue verify --resume --rate 20MiB/s
+  krescue verify --skipped
   krescue verify orders-7 --fix --apply
 
 {plan}

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use super::log_facts::{Gaps, LogContext, LogFiles, MAX_WALK_BYTES, log_facts};
-use crate::disk::{Listed, ReadRateLimiter, ReadTally, RealStorage, Storage as _};
+use crate::disk::{Listed, ReadRateLimiter, ReadTally, RealStorage, Storage as _, files};
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::offset_index::{self, OffsetEntry};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
@@ -29,7 +29,7 @@ struct Partition(tempfile::TempDir);
 impl Partition {
     fn new() -> Self {
         let partition = Self(tempfile::tempdir().unwrap());
-        fs::create_dir(partition.0.path().join("t-0")).unwrap();
+        files::create_dir(&partition.0.path().join("t-0"), 0o700).unwrap();
         partition.grow_to(BATCHES * BATCH);
         partition
     }
@@ -46,11 +46,11 @@ impl Partition {
             encode_batch(&header, &payload)
         };
         let log = numbers.clone().map(batch).collect::<Vec<_>>().concat();
-        fs::write(self.path(FileKind::Log), &log[..usize::try_from(len).unwrap()]).unwrap();
+        files::write(&self.path(FileKind::Log), &log[..usize::try_from(len).unwrap()]).unwrap();
         let entry = |number| OffsetEntry { relative_offset: 10 * number + 9, position: number << 16 };
         let index = offset_index::encode(&numbers.skip(1).map(entry).collect::<Vec<_>>());
-        fs::write(self.path(FileKind::Index), index).unwrap();
-        fs::File::options().write(true).open(self.path(FileKind::Index)).unwrap().set_len(10 << 20).unwrap();
+        files::write(&self.path(FileKind::Index), index).unwrap();
+        files::edit(&self.path(FileKind::Index)).unwrap().set_len(10 << 20).unwrap();
     }
 
     /// Adds the snapshot of a roll, with a transaction whose last write was `idle` before it.
@@ -66,9 +66,9 @@ impl Partition {
             current_txn_first_offset: Some(Offset(50)),
         };
         let path = self.path(FileKind::Snapshot);
-        fs::write(&path, producer_snapshot::encode(&[entry])).unwrap();
+        files::write(&path, producer_snapshot::encode(&[entry])).unwrap();
         let written: SystemTime = UNIX_EPOCH + WRITTEN;
-        fs::File::options().write(true).open(path).unwrap().set_modified(written).unwrap();
+        files::edit(&path).unwrap().set_modified(written).unwrap();
     }
 
     fn list(&self) -> Vec<Listed> {
@@ -80,7 +80,7 @@ impl Partition {
         let stat = fs::metadata(self.path(FileKind::Log)).unwrap();
         let tally = ReadTally::begin(stat.dev(), stat.ino(), stat.len());
         let pace = ReadRateLimiter::unlimited();
-        let files = LogFiles { storage: &RealStorage, pace: &pace, is_live: true, is_wanted: &|| true };
+        let log_files = LogFiles { storage: &RealStorage, pace: &pace, is_live: true, is_wanted: &|| true };
         let context = LogContext {
             topic_partition: TopicPartition::new("t", 0),
             role: LogRole::Current,
@@ -95,7 +95,7 @@ impl Partition {
             is_selected: false,
             gaps: Gaps::Unread,
         };
-        let (facts, _) = log_facts(&files, self.0.path(), "t-0", listed, context, None, earlier);
+        let (facts, _) = log_facts(&log_files, self.0.path(), "t-0", listed, context, None, earlier);
         (facts, stat.len() - tally.unread_bytes())
     }
 }
@@ -117,9 +117,9 @@ fn an_index_that_has_moved_past_the_listing_causes_no_full_read() {
 fn a_segment_whose_index_was_just_replaced_causes_no_full_read() {
     let partition = Partition::new();
     let listed = partition.list();
-    fs::write(partition.path(FileKind::Index), []).unwrap();
+    files::write(&partition.path(FileKind::Index), []).unwrap();
     let (_, read_when_empty) = partition.look(&partition.list(), None);
-    fs::remove_file(partition.path(FileKind::Index)).unwrap();
+    files::remove_file(&partition.path(FileKind::Index)).unwrap();
     let (_, read_when_gone) = partition.look(&listed, None);
     let (_, read_when_missing) = partition.look(&partition.list(), None);
     for read in [read_when_empty, read_when_gone, read_when_missing] {

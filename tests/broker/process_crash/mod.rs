@@ -208,7 +208,7 @@ fn damage_is_found(version: &str, file_system: &str) {
     let skipped = unchecked_bytes(&recovered.lines.pop().unwrap());
     node.brokers[0].start();
     node.await_load();
-    let status = |node: &Node| node.krescue("status").lines.into_iter().find(|line| line["type"] == "status").unwrap();
+    let status = |node: &Node| node.krescue("status").lines.into_iter().find(|line| line["kind"] == "status").unwrap();
     assert_eq!(status(&node)["unchecked_bytes"], skipped);
     let verified = node.krescue("verify --skipped");
     assert_eq!(verified.exit, 3, "{}", verified.tail());

@@ -101,8 +101,8 @@ impl Node {
         wait_until(|| SystemTime::now() >= time);
         for dir in ["data1", "data2"] {
             let checkpoint = self.volume.join(dir).join("replication-offset-checkpoint");
-            // A log dir without partitions has none.
-            wait_until(|| checkpoint.metadata().ok().is_none_or(|it| it.modified().unwrap() >= time));
+            // In a log dir without partitions, it stays empty.
+            wait_until(|| checkpoint.metadata().is_ok_and(|it| it.len() == 0 || it.modified().unwrap() >= time));
         }
     }
 

@@ -1,6 +1,6 @@
 //! A starting broker on the dashboard: its log dirs, its recovery threads, its losses and how the startup ends.
 
-use crate::check::crash_loop::forecast_report;
+use crate::check::crash_loop::{OfflineReads, forecast_report};
 use crate::dashboard::effect::Effect;
 use crate::dashboard::event::Event;
 use crate::dashboard::verdict::HostVerdict;
@@ -296,7 +296,7 @@ fn offline_is_advised_where_the_broker_waits_for_processors_and_not_for_its_disk
         });
         let mut report = BootReport { progress, ..middle() };
         report.dirs[0].progress = progress;
-        forecast_report(&report, &History::default(), None).advice.unwrap()
+        forecast_report(&report, &History::default(), OfflineReads::default()).advice.unwrap()
     };
     let text = advice(true);
     assert!(text.contains("is faster: it takes about 11 min"), "{text}");

@@ -44,7 +44,7 @@ impl StoppedBroker {
         let [port, controller] = listeners.map(|it| stop_listening(it).port());
         host.set_ports(port, controller);
         fs::create_dir(host.path("logs")).unwrap();
-        host.run("recover --like-kafka --apply --yes-to-all");
+        host.run("recover --like-kafka --hand-over verify --apply --yes-to-all");
         host.run("accept-loss --apply --yes-to-all");
         Self { host, port }
     }

@@ -38,7 +38,6 @@ pub(crate) const COMMANDS: &[CommandHelp] = &[
     help("log", "", "Show the Log pane"),
     help("scan", "", "Scan what Kafka checks at startup"),
     help("verify", "[DIR|PARTITION|marked]", "Check every segment"),
-    help("verify", "skipped", "Check what a recovery has skipped"),
     help("preflight", "[--stop|--fix]", "Check whether it is safe to start or to stop the broker"),
     help("recover", "[DIR|PARTITION|marked]", "Plan a recovery that deletes no valid records"),
     help("fix", "", "Fix startup problems"),
