@@ -48,8 +48,7 @@ impl PartitionPlan {
         let Some((end, (base, _))) = self.log_end_offset.zip(self.final_segment()) else {
             return;
         };
-        let kinds = [FileKind::Log, FileKind::Index, FileKind::TimeIndex];
-        let names = kinds.map(|kind| segment_file_name(end, kind));
+        let names = rolled_files(end);
         // A job tells its progress from the files, which it cannot if one is deleted and created again.
         if base >= end || self.stamps.iter().any(|it| names.contains(&it.name)) {
             return;
@@ -66,6 +65,25 @@ impl PartitionPlan {
             self.verdict = Verdict::Recover;
         }
     }
+
+    /// Takes back [`Self::roll`], which depends on the other partitions of the log dir.
+    pub(crate) fn unroll(&mut self) {
+        let (Some(end), Some((earlier, last))) = (self.log_end_offset, self.steps.split_last_chunk::<3>()) else {
+            return;
+        };
+        let writes =
+            |(step, name): (&Step, String)| step.file == name && matches!(step.action, StepAction::Write { .. });
+        if last.iter().zip(rolled_files(end)).all(writes) {
+            self.steps.truncate(earlier.len());
+            if self.steps.is_empty() {
+                self.verdict = Verdict::Nothing;
+            }
+        }
+    }
+}
+
+fn rolled_files(base_offset: Offset) -> [String; 3] {
+    [FileKind::Log, FileKind::Index, FileKind::TimeIndex].map(|kind| segment_file_name(base_offset, kind))
 }
 
 impl LogDirPlan {

@@ -72,6 +72,7 @@ impl<'a> Reusable<'a> {
     /// Returns a copy of that plan.
     pub(super) fn take(&self, target: &LogTarget) -> Option<PartitionPlan> {
         let mut plan = self.find(target)?.clone();
+        plan.unroll();
         if self.is_for_gate {
             plan.stamps = Vec::new();
             // The gate asks for the segments only to count a loss.

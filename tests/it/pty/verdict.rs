@@ -23,7 +23,7 @@ fn crashed() -> Host {
 fn recovered(decision: &str) -> Host {
     let host = crashed();
     let decide = format!("payments-1={decision}");
-    host.run(&["recover", "--apply", "--yes-to-all", "--decide", &decide]).exits(0);
+    host.run(&["recover", "--hand-over", "verify", "--apply", "--yes-to-all", "--decide", &decide]).exits(0);
     host
 }
 
