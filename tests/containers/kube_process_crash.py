@@ -4,7 +4,7 @@ import os
 import re
 from pathlib import Path
 
-from kit import APACHE, MIB, wait_for
+from kit import BITNAMI, MIB, wait_for
 from kube_kit import BAD_SETTING, Broker, assert_says, json_lines
 
 
@@ -18,7 +18,7 @@ def journal_seconds(claim):
 
 
 def drill_skipped_batches():
-    broker = Broker(APACHE, mib=256).start()
+    broker = Broker(BITNAMI, mib=256).start()
     wait_for("a mount that has been busy for minutes", lambda: journal_seconds(broker.claim) > 150, timeout=900)
     broker.wait_until_up()
     broker.oracle.create("orders")
