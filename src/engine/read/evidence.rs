@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use super::dir_facts::read_whole;
 use super::segment_file::{SegmentFile, segment_context};
 use crate::disk::Storage;
+use crate::engine::segments::read_index;
 use crate::format::file_name::{FileKind, PartitionFile, leading_offset, segment_file_name};
 use crate::format::time_index::TimeEntry;
 use crate::format::txn_index::AbortedTxn;
@@ -32,7 +33,7 @@ pub(super) fn read_witnesses(storage: &dyn Storage, dir: &Path, base: Offset, en
         let (time, offset) = std::mem::replace(&mut before, (it.timestamp.0, it.relative_offset));
         time < it.timestamp.0 && offset <= it.relative_offset
     };
-    let times = read(base, FileKind::TimeIndex);
+    let times = read_index(storage, &dir.join(segment_file_name(base, FileKind::TimeIndex))).unwrap_or_default();
     let mut lowest = base;
     let is_valid = |it: &AbortedTxn| {
         std::mem::replace(&mut lowest, it.last_offset) <= it.last_offset && it.version == txn_index::VERSION
