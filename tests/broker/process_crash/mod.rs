@@ -12,6 +12,7 @@ use nix::sys::signal::Signal;
 use serde_json::Value;
 use test_support::real_kafka::broker::STARTUP_TIMEOUT;
 use test_support::real_kafka::isolation;
+use test_support::real_kafka::kafka::Kafka;
 use test_support::real_kafka::random::Random;
 
 use self::node::{Node, wait_until};
@@ -27,6 +28,8 @@ macro_rules! scenarios {
             if isolation::is_inside() {
                 $scenario($version, $file_system);
             } else {
+                // The namespaces have no network for a download.
+                Kafka::resolve($version);
                 isolation::run_current_test_with_host_pids();
             }
         }
