@@ -1,5 +1,7 @@
 //! After a kill, `recover` skips most batches and still leaves what Kafka would. `KRESCUE_ROUNDS` sets the number of kills.
 
+#![expect(clippy::disallowed_methods, reason = "the kernel stamps files with the real clock")]
+
 mod node;
 
 use std::collections::BTreeMap;

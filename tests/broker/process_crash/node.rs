@@ -146,7 +146,7 @@ impl Node {
             let ours = self.partition_dir(topic);
             let theirs = copy.join(ours.strip_prefix(&self.volume).unwrap());
             assert_eq!(loaded[&theirs], Loaded::Yes);
-            let read = |dir| tree::read(dir, |name| !name.ends_with(".index") && !name.ends_with(".timeindex"));
+            let read = |dir| tree::read(dir, |name| !matches!(name.rsplit('.').next(), Some("index" | "timeindex")));
             assert_eq!(differences(SnapshotOrder::Free, &read(&theirs), &read(&ours)), [""; 0], "{topic}");
         }
         answer.lines.pop().unwrap()
