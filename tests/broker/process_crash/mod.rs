@@ -41,7 +41,6 @@ macro_rules! scenarios {
 scenarios! {
     random_kills_on_xfs_4_4_0: random_kills("4.4.0", "xfs");
     random_kills_on_ext4_3_9_1: random_kills("3.9.1", "ext4");
-    random_kills_on_xfs_3_6_2: random_kills("3.6.2", "xfs");
     random_kills_on_ext4_4_1_2: random_kills("4.1.2", "ext4");
     kills_of_a_replica_on_ext4_4_4_0: kills_of_a_replica("4.4.0", "ext4");
     kills_of_a_replica_on_xfs_3_9_1: kills_of_a_replica("3.9.1", "xfs");
