@@ -19,7 +19,7 @@ use crate::plan::retention::{
 };
 use crate::terms::{Offset, Position, Timestamp, TopicPartition};
 
-/// The longest walk that nobody has asked for. The default index interval is 4 KiB.
+/// The most bytes of a segment that are walked without a request. The default index interval is 4 KiB.
 pub(super) const MAX_WALK_BYTES: u64 = 16 << 20;
 
 /// The end of a segment is too far from its last index entry.
