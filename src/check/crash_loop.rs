@@ -37,6 +37,28 @@ pub(crate) struct ForecastInput<'a> {
     pub offline: Option<(u64, Basis)>,
 }
 
+impl<'a> ForecastInput<'a> {
+    pub(crate) fn of(report: &BootReport, history: &'a History, reads: OfflineReads) -> Self {
+        Self {
+            history,
+            began: report.began,
+            now: report.at,
+            left: report.progress.and_then(|progress| progress.left).filter(|_| report.phase <= BootPhase::Loading),
+            offline: offline(report, reads),
+        }
+    }
+
+    /// Returns the seconds that Kafka still needs and those of an offline recovery, if a stop ends the outage sooner.
+    ///
+    /// A stop discards Kafka's progress, so it must win even against the best rate that Kafka has had.
+    pub(crate) fn gain_of_stop(&self) -> Option<(u64, u64)> {
+        let seconds = |ms: i64| Some(u64::try_from(ms).ok()?.div_ceil(1000));
+        let offline = self.offline?.0.saturating_add(RESTART_S);
+        let left = self.left?;
+        (offline < seconds(left.least_ms)?).then_some((seconds(left.likely_ms)?, offline))
+    }
+}
+
 /// The basis of the estimate for an offline recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Basis {
@@ -90,19 +112,9 @@ pub(crate) struct OfflineReads {
 
 /// Returns the forecast for a report.
 pub(crate) fn forecast_report(report: &BootReport, history: &History, reads: OfflineReads) -> Forecast {
-    let mut foresight = forecast(&input_of(report, history, reads));
+    let mut foresight = forecast(&ForecastInput::of(report, history, reads));
     foresight.limit.take_if(|_| report.phase > BootPhase::Loading);
     foresight
-}
-
-fn input_of<'a>(report: &BootReport, history: &'a History, reads: OfflineReads) -> ForecastInput<'a> {
-    ForecastInput {
-        history,
-        began: report.began,
-        now: report.at,
-        left: report.progress.and_then(|progress| progress.left).filter(|_| report.phase <= BootPhase::Loading),
-        offline: offline(report, reads),
-    }
 }
 
 /// Returns the crash loop of a broker that is down, as a sentence; `None` if there is none.
@@ -118,7 +130,7 @@ pub(crate) fn failures_in_a_row(history: &History) -> Option<String> {
 
 /// Describes the crash loop that a running startup is part of, without the label.
 pub(crate) fn crash_loop_of(report: &BootReport, history: &History) -> Option<String> {
-    let input = input_of(report, history, OfflineReads::default());
+    let input = ForecastInput::of(report, history, OfflineReads::default());
     crash_loop(&input, kill(&input).as_ref())
 }
 
@@ -348,20 +360,6 @@ fn comparison(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
     Some(format!("{advice} (assumed: {basis}{restart} to stop and start)"))
 }
 
-/// Returns the seconds that Kafka still needs and those of an offline recovery, if a stop ends the outage sooner.
-///
-/// A stop discards Kafka's progress, so it must win even against the best rate that Kafka has had.
-pub(crate) fn gain_of_stop(report: &BootReport, history: &History, reads: OfflineReads) -> Option<(u64, u64)> {
-    stop_gain(&input_of(report, history, reads))
-}
-
-fn stop_gain(prospect: &ForecastInput<'_>) -> Option<(u64, u64)> {
-    let seconds = |ms: i64| Some(u64::try_from(ms).ok()?.div_ceil(1000));
-    let offline = prospect.offline?.0.saturating_add(RESTART_S);
-    let left = prospect.left?;
-    (offline < seconds(left.least_ms)?).then_some((seconds(left.likely_ms)?, offline))
-}
-
 /// Compares the rest of this startup with a shutdown, an offline recovery and a startup that recovers nothing.
 fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<String> {
     prospect.left?;
@@ -374,7 +372,7 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
             CommandLine::recover()
         ));
     }
-    Some(match stop_gain(prospect) {
+    Some(match prospect.gain_of_stop() {
         Some(_) => format!(
             "recovering offline is faster: it takes {offline_text}. Stop the broker, run {} and start it again. {stop}",
             CommandLine::recover()

@@ -9,7 +9,7 @@ use super::startup::{is_overcome, may_recover, registration_remedy};
 use super::writes::{Writes, refusing_partitions};
 use super::{ClusterAnswer, Health, HealthCause, HealthFacts, PartitionState, ProcessPhase, Startup, StartupProgress};
 use crate::check::crash_loop::{
-    OfflineReads, crash_loop_of, forecast_report, gain_of_stop, is_kill_ahead, recovery_killer,
+    ForecastInput, OfflineReads, crash_loop_of, forecast_report, is_kill_ahead, recovery_killer,
 };
 use crate::check::label::Label;
 use crate::check::problems::DiskDamage;
@@ -176,11 +176,7 @@ fn slow_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         return None;
     }
     let reads = OfflineReads { rate: None, bytes: Some(check.offline_read_bytes?) };
-    let (kafka_seconds, offline_seconds) = gain_of_stop(report, history, reads)?;
-    // Both times are estimates, so only a large difference belongs in the banner.
-    if kafka_seconds < 2 * offline_seconds {
-        return None;
-    }
+    let (kafka_seconds, offline_seconds) = ForecastInput::of(report, history, reads).gain_of_stop()?;
     Some(HealthCause::SlowRecovery { kafka_seconds, offline_seconds, stop: check.stop_command.clone() })
 }
 

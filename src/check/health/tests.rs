@@ -260,7 +260,7 @@ fn startup(phase: BootPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) 
 }
 
 #[test]
-fn a_slow_recovery_is_stopped_only_if_that_halves_the_outage() {
+fn a_slow_recovery_is_stopped_only_if_that_beats_its_best_rate() {
     let judge = |least_s: i64, left_s: i64, offline_read_bytes| {
         let left = json!({"least_ms": least_s * 1000, "likely_ms": left_s * 1000, "most_ms": left_s * 2000});
         let progress = json!({"bytes_done": 0, "bytes_total": left_s * 50_000_000, "left": left});
@@ -278,7 +278,9 @@ fn a_slow_recovery_is_stopped_only_if_that_halves_the_outage() {
     };
     let slow = judge(900, 1200, Some(2_000_000_000));
     assert_eq!(slow.cause, HealthCause::SlowRecovery { kafka_seconds: 1200, offline_seconds: 100, stop: None });
-    for health in [judge(199, 199, Some(2_000_000_000)), judge(90, 1200, Some(2_000_000_000)), judge(900, 1200, None)] {
+    let close = judge(101, 150, Some(2_000_000_000));
+    assert_eq!(close.cause, HealthCause::SlowRecovery { kafka_seconds: 150, offline_seconds: 100, stop: None });
+    for health in [judge(100, 150, Some(2_000_000_000)), judge(90, 1200, Some(2_000_000_000)), judge(900, 1200, None)] {
         assert_eq!(health_step(&health).kind, StepKind::FollowStartup);
     }
 }
