@@ -37,7 +37,7 @@ pub(crate) const COMMANDS: &[CommandHelp] = &[
     help("mirror", "", "Show the Mirror pane"),
     help("log", "", "Show the Log pane"),
     help("scan", "", "Scan what Kafka checks at startup"),
-    help("verify", "[DIR|PARTITION|marked]", "Check every segment"),
+    help("verify", "[DIR|PARTITION|marked|skipped]", "Check every segment"),
     help("preflight", "[--stop|--fix]", "Check whether it is safe to start or to stop the broker"),
     help("recover", "[DIR|PARTITION|marked]", "Plan a recovery that deletes no valid records"),
     help("fix", "", "Fix startup problems"),

@@ -171,7 +171,9 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
     let mut dirs = state.world.logs.dirs.iter().map(|dir| dir.label.as_str());
     match command {
         "recover" | "verify" => {
-            [with(command, &mut dirs.chain(["marked"]), part), with_names(command, &mut logs(), part)].concat()
+            let words = if command == "verify" { &["marked", "skipped"][..] } else { &["marked"] };
+            let mut targets = dirs.chain(words.iter().copied());
+            [with(command, &mut targets, part), with_names(command, &mut logs(), part)].concat()
         }
         "salvage" | "like-kafka" | "set-aside" | "cut-here" | "keep" | "leave" => {
             let asks = state.world.logs.rows();
