@@ -1,11 +1,12 @@
 //! Measures what the compaction of a partition frees, without writing anything.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use super::batches::{CompactionError, LogReader};
 use super::survey::{ReadBounds, ReadGoal, Survey};
+use crate::disk::Listed;
 use crate::engine::read::file_stamp::stamps_of;
 use crate::log::SegmentLimits;
 use crate::plan::FileStamp;
@@ -67,6 +68,15 @@ pub(crate) fn estimate_compaction(
         cache().insert(key, measured);
         return Ok(compaction);
     }
+}
+
+/// Returns the base offsets of the segments in `dir` of which an earlier estimate has found every record overwritten.
+pub(in crate::engine) fn overwritten_segments(dir: &Path, listed: &[Listed]) -> BTreeSet<Offset> {
+    let cache = MEASURED.lock().unwrap_or_else(PoisonError::into_inner);
+    let of_dir = cache.range((dir.to_owned(), Offset(i64::MIN))..=(dir.to_owned(), Offset(i64::MAX)));
+    let current = of_dir.filter(|(_, measured)| measured.stamps == stamps_of(listed));
+    let rewrites = current.flat_map(|(_, measured)| &measured.compaction.rewrites);
+    rewrites.filter(|rewrite| rewrite.is_disposable).map(|rewrite| rewrite.base_offset).collect()
 }
 
 fn measure(reader: &LogReader<'_>, survey: &Survey, limits: SegmentLimits) -> Result<Compaction, CompactionError> {

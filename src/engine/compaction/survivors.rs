@@ -10,13 +10,11 @@ use crate::format::file_name::DirName;
 use crate::format::record_batch::BatchHeader;
 use crate::log::compaction::{for_each_record, without_all_records, without_records};
 use crate::log::{IndexBuilder, SegmentLimits};
+use crate::mirror::GROUPS_TOPIC;
 use crate::terms::{Offset, Timestamp};
 
 /// The new segment is handed over in pieces of about this many bytes.
 const PIECE_BYTES: usize = 1 << 20;
-/// The group coordinator replays records of different keys that depend on each other. A single old record among the
-/// newest ones could keep it from loading, so no record of this topic stays for searches by time.
-const GROUPS_TOPIC: &str = "__consumer_offsets";
 
 /// The length and the indexes of a new segment.
 #[derive(Debug, Clone, Default)]
@@ -93,6 +91,8 @@ impl Survey {
     ) -> Result<Self, CompactionError> {
         let mut survey = Self::read(reader, bounds, goal)?;
         let name = DirName::parse(&reader.dir.file_name().unwrap_or_default().to_string_lossy());
+        // The group coordinator replays records of different keys that depend on each other. A single old record among
+        // the newest ones could keep it from loading, so no record of its topic stays for searches by time.
         if name.partition().is_some_and(|partition| partition.topic == GROUPS_TOPIC) {
             return Ok(survey);
         }

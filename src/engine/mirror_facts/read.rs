@@ -10,6 +10,7 @@ use crate::disk::{
     DiskError, EntryKind, LockState, LogDirListing, ReadOptions, ReadRateLimiter, Storage, SubDir, WindowBuffer,
     lock_state,
 };
+use crate::engine::compaction::overwritten_segments;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_end::log_end;
 use crate::engine::read_metadata_dir;
@@ -21,8 +22,8 @@ use crate::format::meta_properties::MetaProperties;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::{leader_epoch_checkpoint, txn_index};
 use crate::mirror::{
-    ClusterFacts, ClusterMetadata, CommittedRecords, Content, FactFinding, FactSource, InternalTopic, LogFacts,
-    Thinning, TopicMetadata, records_copy_progress,
+    ClusterFacts, ClusterMetadata, CommittedRecords, Content, FactFinding, FactSource, GROUPS_TOPIC, InternalTopic,
+    LogFacts, Thinning, TopicMetadata, records_copy_progress,
 };
 use crate::terms::{Offset, Timestamp, TopicPartition, limits};
 
@@ -182,7 +183,9 @@ impl Dir<'_> {
         let mut segments = vec![];
         let mut txn_indexes = vec![];
         let mut bytes = 0;
-        for entry in self.storage.list(path)? {
+        let listed = self.storage.list(path)?;
+        let overwritten = overwritten_segments(path, &listed);
+        for entry in listed {
             if entry.stat.kind != EntryKind::File || !entry.is_utf8 {
                 continue;
             }
@@ -212,6 +215,10 @@ impl Dir<'_> {
             newest_timestamp: None,
             content: None,
         };
+        if partition.topic == GROUPS_TOPIC {
+            // Only the newest record of each key counts here, unlike in the offset syncs.
+            segments.retain(|(base, _)| !overwritten.contains(base));
+        }
         if let Some(topic) = topic {
             self.content(&mut log, path, partition, topic, &segments, &txn_indexes)?;
         } else if let Some((base, name)) = segments.last() {

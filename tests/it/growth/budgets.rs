@@ -226,8 +226,7 @@ fn commits_are_read_once_and_only_for_a_plan_that_loses_records() {
     let Some(host) = TracedNode::new() else { return };
     host.node.add_commits(8 * MIB);
     let passes = |words| sum(&host.run(words).0.bytes, "/__consumer_offsets-", ".log") / (8 * MIB);
-    // The second pass reads the keys, for the row of a compaction.
-    assert_eq!(["preflight", "recover", TRUNCATE, FREE].map(passes), [0, 0, 1, 2]);
+    assert_eq!(["preflight", "recover", TRUNCATE, FREE].map(passes), [0, 0, 1, 1]);
     host.node.configure("log.cleaner.enable=false");
     assert_eq!(passes(FREE), 1);
     host.node.add_records("t1-0", &[2 * MIB]);
