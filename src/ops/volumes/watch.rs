@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use super::indexes::date_by_records;
 use super::load::ListedVolume;
 use crate::disk::{Volume, other_files};
 use crate::ops::clock;
@@ -123,12 +124,22 @@ impl Probe {
             return false;
         }
         let written = Self::of(load).log_bytes.saturating_sub(self.log_bytes);
-        if Pressure::of(load).is_soon_full() {
+        if is_soon_full_by_records(load) {
             self.fills_within(load, written, SOON_SECONDS)
         } else {
             !self.fills_within(load, written, FLOOD_SECONDS)
         }
     }
+}
+
+/// The times of copied files look like a flood, until their records have corrected them.
+fn is_soon_full_by_records(load: &VolumeLoad) -> bool {
+    if !Pressure::of(load).is_soon_full() {
+        return false;
+    }
+    let mut dated = load.clone();
+    date_by_records(&mut dated);
+    Pressure::of(&dated).is_soon_full()
 }
 
 /// Takes one sample. Returns whether the samples now show the current rates.
