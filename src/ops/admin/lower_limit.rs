@@ -38,15 +38,17 @@ pub(super) async fn lower_limit(
     if !lowers_retention && !settings.starts_compaction() && !deleted.compacts_sooner {
         return Ok(None);
     }
+    let deletes_now = deleted.heads.iter().filter_map(|head| head.range).any(|(first, end)| first < end);
+    // A search by time makes a leader read from the disk.
+    let needs_ages = settings.lowers(TIME) && !deletes_now;
     let mut logs = LeaderLogs::new();
     for (leader, partitions) in metadata.by_leader() {
-        logs.extend(ask_leader(client, leader, partitions, settings).await.unwrap_or_default());
+        logs.extend(ask_leader(client, leader, partitions, settings, needs_ages).await.unwrap_or_default());
     }
     let partitions: Vec<TopicPartition> = metadata.partitions.keys().cloned().collect();
     let knows_all_logs = !logs.is_empty() && logs.len() == partitions.len();
     // The commits are read after the log ends, so that a group which keeps up shows as little lag as possible.
     let commits = group_commits(client, &partitions).await?;
-    let deletes_now = deleted.heads.iter().filter_map(|head| head.range).any(|(first, end)| first < end);
     let start = if deletes_now {
         DeletionStart::NextCheck
     } else if settings.starts_compaction() || !lowers_retention {
@@ -72,10 +74,12 @@ async fn ask_leader(
     leader: i32,
     partitions: Vec<TopicPartition>,
     settings: &Settings<'_>,
+    needs_ages: bool,
 ) -> Result<LeaderLogs, ClientError> {
     let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions).await?;
     let ends = client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await?;
-    let first_times = client.timestamps(leader, OffsetSpec::Since(0), &partitions).await?;
+    let first_times =
+        if needs_ages { client.timestamps(leader, OffsetSpec::Since(0), &partitions).await? } else { BTreeMap::new() };
     // Brokers do not report the size of the data in remote storage.
     let sizes =
         if settings.lowers(SIZE) && !settings.is_tiered() { sizes(client, leader).await? } else { BTreeMap::new() };
