@@ -28,6 +28,8 @@ pub(crate) const VERSION: i16 = 1;
 pub(crate) const ENTRY_LEN: usize = 46;
 /// Bytes before the first entry.
 pub(crate) const HEADER_LEN: usize = 10;
+/// The length of a snapshot without producers, which need not be opened.
+pub(crate) const EMPTY_LEN: u64 = HEADER_LEN as u64;
 
 const CHECKED_FROM: usize = 6;
 const _: () = assert!(ENTRY_LEN == 8 + 2 + 4 + 8 + 4 + 8 + 4 + 8);

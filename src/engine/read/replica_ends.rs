@@ -23,8 +23,8 @@ const PRODUCER_ID_BLOCK: i64 = 1000;
 const MAX_CRASH_LEAD_MS: i64 = 5000;
 /// How much of a segment is searched for producer ids if it is newer than that.
 const SEARCHED_BYTES: u64 = 256 << 10;
-/// The search ends with the first group of this many partitions that has such an id.
-const SEARCHED_AT_ONCE: usize = 64;
+/// The search ends with the first group of partitions that has such an id. The groups double from this size on.
+const FIRST_GROUP: usize = 64;
 
 /// Completes the ends of the node's replicas. It reads no more than Kafka does at its next startup.
 pub(crate) fn read_replica_ends(
@@ -170,16 +170,22 @@ impl ProducerSearch<'_> {
 
 /// Searches `logs` in groups. Returns the highest id of the first group that has one, and the name of its partition dir.
 fn first_found(
-    logs: &[(&LogDirFacts, &PartitionFacts)],
+    mut logs: &[(&LogDirFacts, &PartitionFacts)],
     search: impl Fn(&Path, &PartitionFacts) -> Option<i64> + Sync,
 ) -> Option<(i64, String)> {
-    logs.chunks(SEARCHED_AT_ONCE).find_map(|group| {
+    let mut size = FIRST_GROUP;
+    while !logs.is_empty() {
+        let group = logs.split_off(..size.min(logs.len()))?;
         let found = map_while_waiting(group, |(dir, log)| {
             let id = search(&dir.path.join(&log.dir_name), log)?;
             Some((id, log.dir_name.clone()))
         });
-        found.into_iter().flatten().max()
-    })
+        if let Some(highest) = found.into_iter().flatten().max() {
+            return Some(highest);
+        }
+        size *= 2;
+    }
+    None
 }
 
 /// Returns the highest producer id in a batch of `__transaction_state`, or -1. Such a producer may have written nothing.
@@ -199,6 +205,9 @@ fn newest_snapshot(log: &PartitionFacts) -> Option<&EntryFacts> {
 
 /// Returns the highest producer id in a producer snapshot, or -1. Kafka discards a corrupt snapshot too.
 fn highest_in_snapshot(storage: &dyn Storage, dir: &Path, snapshot: &EntryFacts) -> Result<i64, DiskError> {
+    if snapshot.len == producer_snapshot::EMPTY_LEN {
+        return Ok(-1);
+    }
     let bytes = read_whole(storage, &dir.join(&snapshot.name), limits::PRODUCER_SNAPSHOT.bytes())?;
     let entries = producer_snapshot::decode(&bytes).unwrap_or_default();
     Ok(entries.iter().map(|entry| entry.producer_id.0).max().unwrap_or(-1))

@@ -16,11 +16,6 @@ use crate::plan::loss::SplitTransaction;
 use crate::plan::retention::{LogFacts, OpenTransaction};
 use crate::terms::{Offset, Timestamp, limits};
 
-/// The size of a snapshot without producers, which need not be opened.
-const EMPTY_SNAPSHOT: u64 = 10;
-/// By default, Kafka aborts a transaction after this time at the latest.
-const IDLE_MS: i64 = 900_000;
-
 /// What the files of a partition show about the transactions that a deletion splits.
 pub(crate) struct SplitReading {
     pub(crate) oldest: Option<SplitTransaction>,
@@ -74,7 +69,7 @@ impl LogRead<'_> {
         let (mut open, written) =
             self.at_newest_snapshot(listed, log_end, groups.last()?.base_offset, context.is_compacted)?;
         open.adds_new = context.finds_new_transactions;
-        let is_idle = |latest: Timestamp| written.0.saturating_sub(latest.0) > IDLE_MS;
+        let is_idle = |latest: Timestamp| written.0.saturating_sub(latest.0) > OpenTransaction::DEFAULT_MAX_TIMEOUT_MS;
         let idle = oldest(&open).filter(|it| is_idle(it.timestamp));
         // On a running broker, a healthy transaction can stay open for most of a segment.
         let is_limited = self.files.is_live && !context.is_selected && idle.is_none();
@@ -157,7 +152,7 @@ impl LogRead<'_> {
     }
 
     fn snapshot(&mut self, file: &Listed, is_compacted: bool) -> Option<Vec<SnapshotEntry>> {
-        if file.stat.len == EMPTY_SNAPSHOT {
+        if file.stat.len == producer_snapshot::EMPTY_LEN {
             return Some(Vec::new());
         }
         let path = self.dir.join(&file.name);

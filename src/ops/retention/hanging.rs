@@ -17,8 +17,6 @@ use crate::terms::{Offset, Timestamp, TopicPartition, shell};
 
 /// The broker setting that limits how long a coordinator lets a transaction stay open.
 const MAX_TIMEOUT_KEY: &str = "transaction.max.timeout.ms";
-/// The default of that setting.
-const DEFAULT_MAX_TIMEOUT_MS: i64 = 900_000;
 /// The coordinators are asked about a transaction whose last record is older than this.
 const IDLE_MS: i64 = 60_000;
 
@@ -33,7 +31,7 @@ pub(super) fn report_hanging(
     let settings = config.broker_settings_with_prefix(MAX_TIMEOUT_KEY);
     let configured = settings.get(MAX_TIMEOUT_KEY);
     let max_timeout = configured.and_then(|ms| ms.trim().parse().ok());
-    let max_timeout: i64 = max_timeout.unwrap_or(DEFAULT_MAX_TIMEOUT_MS);
+    let max_timeout: i64 = max_timeout.unwrap_or(OpenTransaction::DEFAULT_MAX_TIMEOUT_MS);
     // A transaction that a shutdown interrupted is not hanging. Its marker arrives once the broker is back.
     let observed = match last_write {
         Some(at) if !host.is_served => at.min(host.now),

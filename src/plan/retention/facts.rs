@@ -82,6 +82,11 @@ pub struct OpenTransaction {
     pub timestamp: Timestamp,
 }
 
+impl OpenTransaction {
+    /// The default of `transaction.max.timeout.ms`, after which Kafka aborts a transaction at the latest.
+    pub(crate) const DEFAULT_MAX_TIMEOUT_MS: i64 = 900_000;
+}
+
 /// The kind of a stale segment file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum StaleSegmentKind {
