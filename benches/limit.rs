@@ -1,7 +1,7 @@
 //! Compares krescue with the machine's limit: `recover` with the fastest plain read of the same files, and the commands
 //! that inspect 10,000 partitions with `find`. The dashboard's verdict is compared with `preflight`.
 //!
-//! `cargo bench --bench limit [-- warm|cold|inspect]`. `cold` drops the page cache, which needs root. `KRESCUE_BINARY` names
+//! `cargo bench --bench limit [-- warm|cold|inspect|segments]`. `cold` drops the page cache, which needs root. `KRESCUE_BINARY` names
 //! another binary, and `KRESCUE_BENCH_DIR` the folder, else the system's temporary one. With `KRESCUE_BENCH_KEEP`, the
 //! files stay for a profiler. The two sides run in turns, and each row is the turn with the median ratio. Nothing is
 //! asserted, because a shared machine may be busy.
@@ -36,7 +36,7 @@ const PARTITIONS: i32 = 10_000;
 const PEAK_MEMORY: &str = include_str!("peak_memory.py");
 /// Each command, and its goal as a multiple of the time of `find`.
 const INSPECTIONS: [(&str, f64); 3] =
-    [("status", 1.5), ("preflight", 3.0), ("cleanup --free 900G --on primary/data1 --quarantine none", 3.0)];
+    [("status", 1.5), ("preflight", 2.5), ("cleanup --free 900G --on primary/data1 --quarantine none", 2.5)];
 
 fn main() {
     let names: Vec<String> = env::args().skip(1).filter(|it| it != "--bench").collect();
@@ -52,6 +52,9 @@ fn main() {
     }
     if runs("inspect") {
         inspect();
+    }
+    if runs("segments") {
+        plan_on_many_segments();
     }
 }
 
@@ -167,6 +170,16 @@ fn inspect() {
         println!("  {memory} MiB (goal 256); x {growth:.1} the time of a tenth (goal 12)");
     }
     row("the dashboard's verdict", "preflight", 1.0, || (run(large, "preflight"), verdict(large)));
+}
+
+/// Prints the peak memory of a cleanup plan that deletes a few of 200,000 segments, and of one that deletes them all.
+fn plan_on_many_segments() {
+    let folder = new_folder();
+    Shape { partitions: 100, segments: 100, ..Shape::of("topics", 20) }.write(folder.path());
+    for size in ["100M", "900G"] {
+        let words = format!("cleanup --free {size} --on primary/data1 --quarantine none");
+        println!("{words}: {} MiB (goal 300)", peak_mib(folder.path(), &words));
+    }
 }
 
 /// Deletes what earlier turns have stored. The state dir is missing before the first.

@@ -12,6 +12,8 @@ use crate::format::file_name::LOCK;
 
 /// The magic numbers of XFS, btrfs and bcachefs, which report shared extents.
 const SHARING: [u32; 3] = [0x5846_5342, 0x9123_683E, 0xCA45_1A4E];
+/// The `fiemap` crate asks the kernel for this many extents at a time.
+const EXTENTS_PER_CALL: usize = 8;
 
 /// What keeps the space of a deleted file in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,6 +24,16 @@ pub(crate) enum SpaceHolder {
     SharedExtents,
     /// The id of a process that has the file open.
     Process(u32),
+}
+
+/// How many extents of a file are checked for sharing. A segment of 1 GiB can have thousands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Extents {
+    /// The file is not opened.
+    None,
+    /// The first ones, which take one system call. A snapshot or a copy includes them.
+    First,
+    All,
 }
 
 /// Checks files for space that their deletion would not free.
@@ -64,29 +76,30 @@ impl HolderSearch {
         Self { open }
     }
 
-    /// Checks whether files on the volume of `dir` can be seen to share extents.
-    pub(crate) fn reports_extents(dir: &Path) -> bool {
-        rustix::fs::statfs(dir).is_ok_and(|it| u32::try_from(it.f_type).is_ok_and(|it| SHARING.contains(&it)))
+    /// Returns the extents that can be seen to be shared on the volume of `dir`: all or none.
+    pub(crate) fn visible_extents(dir: &Path) -> Extents {
+        let magic = rustix::fs::statfs(dir).ok().and_then(|volume| u32::try_from(volume.f_type).ok());
+        if magic.is_some_and(|magic| SHARING.contains(&magic)) { Extents::All } else { Extents::None }
     }
 
     /// Works like [`Self::find`] for an entry of `dir`, and needs no system call for most.
-    pub(crate) fn find_listed(&self, dir: &Path, file: &Listed, asks_extents: bool) -> Option<(SpaceHolder, u64)> {
+    pub(crate) fn find_listed(&self, dir: &Path, file: &Listed, extents: Extents) -> Option<(SpaceHolder, u64)> {
         let is_open = self.open.contains_key(&(file.stat.device, file.stat.inode));
-        if file.is_only_name && !is_open && !asks_extents {
+        if file.is_only_name && !is_open && extents == Extents::None {
             return None;
         }
-        self.find(&dir.join(&file.name), file.stat.allocated, asks_extents)
+        self.find(&dir.join(&file.name), file.stat.allocated, extents)
     }
 
-    /// Returns what keeps some of a file's `allocated` bytes in use, and how many. Only `asks_extents` opens the file.
-    pub(crate) fn find(&self, path: &Path, allocated: u64, asks_extents: bool) -> Option<(SpaceHolder, u64)> {
+    /// Returns what keeps some of a file's `allocated` bytes in use, and how many.
+    pub(crate) fn find(&self, path: &Path, allocated: u64, extents: Extents) -> Option<(SpaceHolder, u64)> {
         let file = std::fs::symlink_metadata(path).ok().filter(|it| !it.is_dir())?;
         let holder = match self.open.get(&(file.dev(), file.ino())) {
             _ if file.is_symlink() => SpaceHolder::SymbolicLink,
             _ if file.nlink() > 1 => SpaceHolder::HardLink,
             Some(pid) => SpaceHolder::Process(*pid),
-            None if asks_extents && file.is_file() => {
-                let shared = shared_bytes(&super::files::open(path).ok()?).min(allocated);
+            None if extents != Extents::None && file.is_file() => {
+                let shared = shared_bytes(&super::files::open(path).ok()?, extents).min(allocated);
                 return (shared > 0).then_some((SpaceHolder::SharedExtents, shared));
             }
             None => return None,
@@ -96,7 +109,8 @@ impl HolderSearch {
 }
 
 /// Sums the extents that the file system marks as shared.
-fn shared_bytes(file: &File) -> u64 {
-    let extents = Fiemap::new(file).map_while(Result::ok);
+fn shared_bytes(file: &File, which: Extents) -> u64 {
+    let count = if which == Extents::First { EXTENTS_PER_CALL } else { usize::MAX };
+    let extents = Fiemap::new(file).map_while(Result::ok).take(count);
     extents.filter(|extent| extent.fe_flags.contains(FiemapExtentFlags::SHARED)).map(|extent| extent.fe_length).sum()
 }

@@ -57,7 +57,7 @@ pub(crate) use hang::{
     first_contact, has_stuck_call, is_answering_dir, report_hangs_to, spawn_without_signals, unless_hung,
     watch_failing_dir, watch_log_dirs,
 };
-pub(crate) use held::{HolderSearch, SpaceHolder};
+pub(crate) use held::{Extents, HolderSearch, SpaceHolder};
 pub(crate) use io_priority::become_idle_reader;
 pub(crate) use links::{check_container_links, refuse_links_below};
 pub(crate) use lock::{LOCK_FILE, LockError};
@@ -68,6 +68,7 @@ pub(crate) use mounts::{dirs_mounted_by_containers, mount_of, mounts_seen_from_h
 pub(crate) use new_owner::{BrokerUser, NewOwner, may_give_to_group};
 pub(crate) use open_files::{DeletedOpenFile, deleted_files_of, deleted_open_files};
 pub(crate) use ownership::Inheritance;
+pub(crate) use packed_listing::PackedListing;
 pub(crate) use pool::pool_of;
 pub(crate) use private_dir::PrivateDir;
 pub(crate) use private_mount::{mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};

@@ -7,13 +7,13 @@
 
 use super::storage::{EntryKind, FileStat, Listed};
 
-pub(super) struct PackedListing {
+pub(crate) struct PackedListing {
     entries: usize,
     bytes: Box<[u8]>,
 }
 
 impl PackedListing {
-    pub(super) fn of(listed: &[Listed]) -> Self {
+    pub(crate) fn of(listed: &[Listed]) -> Self {
         let (mut bytes, mut numbers_before, mut name_before) =
             (Vec::with_capacity(64 + 40 * listed.len()), [0; 13], "");
         for Listed { name, is_utf8, is_only_name, stat } in listed {
@@ -52,7 +52,7 @@ impl PackedListing {
         self.bytes.len()
     }
 
-    pub(super) fn unpack(&self) -> Option<Vec<Listed>> {
+    pub(crate) fn unpack(&self) -> Option<Vec<Listed>> {
         let (mut rest, mut numbers, mut name) = (&*self.bytes, [0_u64; 13], Vec::new());
         let mut listed = Vec::with_capacity(self.entries);
         while !rest.is_empty() {

@@ -14,7 +14,7 @@ use crate::plan::{LogConfig, PartitionPlan};
 impl PartitionOnDisk<'_> {
     /// Checks whether an interrupted compaction has left a segment's records in the state dir.
     pub(crate) fn is_guarded(&self) -> bool {
-        self.log.files.iter().any(|file| guarded_segment(&file.name).is_some())
+        self.log.files().iter().any(|file| guarded_segment(&file.name).is_some())
     }
 }
 
@@ -31,7 +31,7 @@ impl CleanupFiles {
         if let Some(error) = &partition.log.error {
             return Err(error.clone());
         }
-        for file in &partition.log.files {
+        for file in &partition.log.files() {
             match PartitionFile::parse(&file.name) {
                 PartitionFile::Swap { .. } => return Err("a .swap file needs a recovery first".to_owned()),
                 PartitionFile::Segment { .. } if !is_regular_file(file) => {
@@ -51,9 +51,10 @@ impl CleanupFiles {
 
 /// Adds `compaction` to the plan of a partition, after the deletion of its stale files.
 pub(super) fn add_compaction(plan: &mut PartitionPlan, log: &CleanupLog, compaction: &Compaction) {
-    plan.steps.extend(log.files.iter().filter_map(|file| guarded_segment(&file.name)).map(finishing_step));
+    let files = log.files();
+    plan.steps.extend(files.iter().filter_map(|file| guarded_segment(&file.name)).map(finishing_step));
     plan.steps.extend(compaction.rewrites.iter().map(SegmentRewrite::step));
-    plan.stamps = stamps_of(&log.files);
+    plan.stamps = stamps_of(&files);
     plan.config = LogConfig {
         index_interval_bytes: compaction.limits.index_interval_bytes,
         segment_index_bytes: compaction.limits.segment_index_bytes,

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::cleanup_log::CleanupLog;
-use crate::disk::{HolderSearch, Listed, SpaceHolder, Storage};
-use crate::format::file_name::{DirName, PartitionFile, leading_offset};
+use crate::disk::{Extents, HolderSearch, Listed, SpaceHolder, Storage};
+use crate::format::file_name::{PartitionFile, leading_offset};
 use crate::format::quantity::size_text;
 use crate::plan::cleanup::{CleanupGoal, FreeableLog, FreeableSegment};
 use crate::plan::retention::{LogFacts, RetainedLog};
@@ -57,12 +57,8 @@ impl HeldSpace {
     }
 
     fn check<'a>(&mut self, storage: &dyn Storage, dir: &Path, names: impl Iterator<Item = &'a String>) {
-        let listed = names.map(|name| CleanupLog {
-            name: name.clone(),
-            parsed: DirName::parse(name),
-            files: storage.list(&dir.join(name)).unwrap_or_default(),
-            error: None,
-        });
+        let listed =
+            names.map(|name| CleanupLog::new(name.clone(), &storage.list(&dir.join(name)).unwrap_or_default(), None));
         self.discount_files(CleanupGoal::PastRetention, dir, &mut listed.collect::<Vec<_>>());
     }
 
@@ -98,25 +94,26 @@ impl HeldSpace {
 
     /// Lowers the allocated size of each file in a log dir to what its deletion frees.
     pub(super) fn discount_files(&mut self, goal: CleanupGoal, log_dir: &Path, logs: &mut [CleanupLog]) {
-        let has_extents = HolderSearch::reports_extents(log_dir);
+        let visible = HolderSearch::visible_extents(log_dir);
         let opened = MAX_OPENED.div_ceil(logs.len().max(1));
         let takes_segments = matches!(goal, CleanupGoal::Free(_) | CleanupGoal::PastRetention);
         for log in logs.iter_mut().filter(|it| !it.parsed.is_cluster_metadata()) {
             let dir = log_dir.join(&log.name);
-            let find = |file: &Listed, may_open: bool| {
-                self.search.find_listed(&dir, file, has_extents && may_open).filter(|(_, bytes)| *bytes > 0)
+            let find = |file: &Listed, extents: Extents| {
+                self.search.find_listed(&dir, file, extents.min(visible)).filter(|(_, bytes)| *bytes > 0)
             };
             let has_records = |file: &&Listed| match PartitionFile::parse(&file.name) {
                 PartitionFile::Deleted | PartitionFile::Cleaned { .. } => true,
                 parsed => parsed.is_log() && (takes_segments || log.is_deleted_whole()),
             };
-            let mut large = log.files.iter().filter(has_records).enumerate();
-            if large.all(|(at, file)| find(file, at < opened).is_none()) {
+            let mut files = log.files();
+            let sample = |at: usize| if at < opened { Extents::First } else { Extents::None };
+            if files.iter().filter(has_records).enumerate().all(|(at, file)| find(file, sample(at)).is_none()) {
                 continue;
             }
             let mut held = HeldInDir::default();
-            for file in &mut log.files {
-                let Some((holder, bytes)) = find(file, true) else {
+            for file in &mut files {
+                let Some((holder, bytes)) = find(file, Extents::All) else {
                     continue;
                 };
                 file.stat.allocated -= bytes;
@@ -130,6 +127,7 @@ impl HeldSpace {
                 let first = || (0, dir.clone());
                 self.holders.entry(holder).or_insert_with(first).0 += bytes;
             }
+            *log = CleanupLog::new(log.name.clone(), &files, log.error.take());
             self.dirs.insert(dir, held);
         }
     }

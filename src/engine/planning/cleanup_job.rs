@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use super::cleanup_choice::Choice;
 use super::cleanup_held::HeldSpace;
-use super::cleanup_log::{CleanupLog, is_regular_file, segments_of, trim_leader_epochs};
+use super::cleanup_log::{CleanupLog, is_regular_file, trim_leader_epochs};
 use super::cleanup_ways::add_ways;
 use crate::disk::{Listed, Storage, SubDir};
 use crate::disk::{map_while_waiting, pool_of};
@@ -171,7 +171,7 @@ impl CleanupFiles {
         let unfinished: BTreeSet<(PathBuf, String)> = dirs
             .iter()
             .flat_map(|dir| dir.logs.iter().map(move |log| (dir, log)))
-            .filter(|(_, log)| log.has_unfinished())
+            .filter(|(_, log)| log.has_unfinished)
             .map(|(dir, log)| (dir.facts.path.clone(), log.name.clone()))
             .collect();
         let logs: Vec<FreeableLog> = spec
@@ -275,11 +275,10 @@ impl CleanupDir {
         let facts = DirFacts::read(storage, path)?;
         let read = |sub_dir: &SubDir| {
             let listed = if sub_dir.is_utf8 { storage.list(&path.join(&sub_dir.name)) } else { Ok(Vec::new()) };
-            let (files, error) = match listed {
-                Ok(files) => (files, None),
-                Err(error) => (Vec::new(), Some(error.message())),
-            };
-            CleanupLog { name: sub_dir.name.clone(), parsed: sub_dir.parsed.clone(), files, error }
+            match listed {
+                Ok(files) => CleanupLog::new(sub_dir.name.clone(), &files, None),
+                Err(error) => CleanupLog::new(sub_dir.name.clone(), &[], Some(error.message())),
+            }
         };
         let sub_dirs: Vec<_> = facts.listing.sub_dirs().filter(|sub_dir| sub_dir.parsed != DirName::Invalid).collect();
         Ok(Self { logs: map_while_waiting(&sub_dirs, read), facts })
@@ -290,7 +289,7 @@ impl CleanupDir {
     fn check_active_segments(&self, logs: &mut [FreeableLog]) -> Vec<(TopicPartition, Offset)> {
         let listed: BTreeMap<&String, &CleanupLog> = self.logs.iter().map(|it| (&it.name, it)).collect();
         let checked = logs.iter_mut().filter(|it| it.log_dir == self.facts.path).filter_map(|log| {
-            let base_offset = segments_of(&listed.get(&log.dir_name)?.files).last()?.base_offset;
+            let (base_offset, _) = *listed.get(&log.dir_name)?.segments.last()?;
             let end = log.segments.last().filter(|it| it.base_offset == base_offset)?.next_offset;
             let partition = &log.topic_partition;
             if Some(end) < self.facts.high_watermarks.get(partition).max(self.facts.recovery_points.get(partition)) {
@@ -321,7 +320,7 @@ impl CleanupDir {
             (!log.parsed.is_cluster_metadata()).then(|| PartitionOnDisk {
                 log_dir: &self.facts.path,
                 partition,
-                allocated: log.files.iter().map(|file| file.stat.allocated).sum(),
+                allocated: log.allocated,
                 log,
                 high_watermark: self.facts.high_watermarks.get(partition),
             })
@@ -333,8 +332,8 @@ impl CleanupDir {
         let mut found = Vec::new();
         for log in &self.logs {
             let kind = UsageKind::of_dir(&log.parsed);
-            let leftover = |kind: UsageKind, files: Vec<&Listed>, proof: StaleProof| {
-                let is_log = |file: &&&Listed| PartitionFile::parse(&file.name).is_log();
+            let leftover = |kind: UsageKind, files: Vec<Listed>, proof: StaleProof| {
+                let is_log = |file: &&Listed| PartitionFile::parse(&file.name).is_log();
                 StaleFiles {
                     log_dir: path.clone(),
                     dir_name: log.name.clone(),
@@ -350,7 +349,7 @@ impl CleanupDir {
             if log.is_deleted_whole() {
                 // Kafka too deletes only the link.
                 let is_link = path.join(&log.name).is_symlink();
-                let files: Vec<&Listed> = log.files.iter().filter(|_| !is_link).collect();
+                let files = if is_link { Vec::new() } else { log.files() };
                 if kind == UsageKind::IndexCache && files.is_empty() && log.error.is_none() {
                     continue;
                 }

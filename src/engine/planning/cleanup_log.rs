@@ -1,6 +1,6 @@
 //! Finds the deletable files of one partition directory and builds the steps that delete them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::cleanup_choice::{Choice, Oldest};
@@ -10,7 +10,7 @@ use super::cleanup_findings::{
 use super::cleanup_job::CleanupSpec;
 use super::cleanup_roll::Roll;
 use super::cleanup_uploaded::uploaded_deletion;
-use crate::disk::{EntryKind, Listed, Storage};
+use crate::disk::{EntryKind, Listed, PackedListing, Storage};
 use crate::engine::read::dir_facts::{DirFacts, read_whole};
 use crate::engine::read::file_stamp::stamps_of;
 use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT, PartitionFile, leading_offset};
@@ -26,12 +26,33 @@ use crate::terms::{Offset, Order, Timestamp, limits};
 pub(in crate::engine) struct CleanupLog {
     pub(in crate::engine) name: String,
     pub(in crate::engine) parsed: DirName,
-    /// The files are sorted by name.
-    pub(in crate::engine) files: Vec<Listed>,
     pub(in crate::engine) error: Option<String>,
+    /// The listing is packed, because a broker can have a million files. The fields below spare most of the unpacking.
+    files: PackedListing,
+    /// The base offset and the length of each segment, oldest first.
+    pub(in crate::engine) segments: Vec<(Offset, u64)>,
+    /// The disk space of all files.
+    pub(in crate::engine) allocated: u64,
+    /// Whether a compaction or a split was interrupted, which leaves it open which files are the real segments.
+    pub(in crate::engine) has_unfinished: bool,
 }
 
 impl CleanupLog {
+    pub(in crate::engine) fn new(name: String, files: &[Listed], error: Option<String>) -> Self {
+        let segments = segments_of(files).iter().map(|segment| (segment.base_offset, segment.bytes)).collect();
+        let has_unfinished = files.iter().any(|file| {
+            matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. } | PartitionFile::Cleaned { .. })
+        });
+        let allocated = files.iter().map(|file| file.stat.allocated).sum();
+        let parsed = DirName::parse(&name);
+        Self { name, parsed, error, files: PackedListing::of(files), segments, allocated, has_unfinished }
+    }
+
+    /// Returns the files, sorted by name.
+    pub(in crate::engine) fn files(&self) -> Vec<Listed> {
+        self.files.unpack().unwrap_or_default()
+    }
+
     /// Checks whether this kind of directory is deleted entirely or not at all.
     pub(in crate::engine) fn is_deleted_whole(&self) -> bool {
         matches!(
@@ -40,27 +61,20 @@ impl CleanupLog {
         )
     }
 
-    /// Checks for an interrupted compaction or split, which leaves it open which files are the real segments.
-    pub(in crate::engine) fn has_unfinished(&self) -> bool {
-        self.files.iter().any(|file| {
-            matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. } | PartitionFile::Cleaned { .. })
-        })
-    }
-
     /// Returns the stale files that Kafka would delete at startup, by kind.
-    pub(in crate::engine) fn stale_files(&self) -> Vec<(UsageKind, Vec<&Listed>)> {
+    pub(in crate::engine) fn stale_files(&self) -> Vec<(UsageKind, Vec<Listed>)> {
+        let files = self.files();
         let is_swap = |file: &Listed| matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. });
-        let has_swap = self.files.iter().any(is_swap);
-        let has_unfinished = self.has_unfinished();
-        let bases: BTreeSet<Offset> = segments_of(&self.files).iter().map(|segment| segment.base_offset).collect();
-        let mut by_kind: BTreeMap<UsageKind, Vec<&Listed>> = BTreeMap::new();
-        for file in self.files.iter().filter(|file| is_regular_file(file)) {
+        let has_swap = self.has_unfinished && files.iter().any(is_swap);
+        let has_log = |offset: Offset| self.segments.binary_search_by_key(&offset, |(base, _)| *base).is_ok();
+        let mut by_kind: BTreeMap<UsageKind, Vec<Listed>> = BTreeMap::new();
+        for file in files.into_iter().filter(is_regular_file) {
             let kind = match PartitionFile::parse(&file.name) {
                 PartitionFile::Deleted => UsageKind::DeletedFiles,
                 // The `.cleaned` files decide which `.swap` files Kafka keeps at startup.
                 PartitionFile::Cleaned { .. } if !has_swap => UsageKind::CleanedFiles,
                 PartitionFile::Segment { offset, kind }
-                    if kind.is_index() && !has_unfinished && !bases.contains(&offset) =>
+                    if kind.is_index() && !self.has_unfinished && !has_log(offset) =>
                 {
                     UsageKind::OrphanIndexes
                 }
@@ -85,27 +99,27 @@ impl CleanupLog {
         };
         let skipped = Verdict::Skipped { why: "nothing to delete".to_owned() };
         let mut plan = PartitionPlan::of(self.name.clone(), topic_partition, skipped);
-        plan.segments = segments_of(&self.files);
-        plan.segments.shrink_to_fit();
+        plan.segments = self.segments.iter().map(|(base, len)| SegmentSummary::unread(*base, *len)).collect();
         if let Some(partition) = &plan.topic_partition {
             plan.recovery_point = facts.recovery_points.get(partition);
             plan.high_watermark = facts.high_watermarks.get(partition);
         }
-        self.delete_leftovers(&mut plan, spec, choice.leftovers(path, &self.name));
+        let files = self.files();
+        self.delete_leftovers(&mut plan, spec, &files, choice.leftovers(path, &self.name));
         if let Some((log, count, cost)) = choice.segments(path, &self.name) {
             let active = plan.segments.last().map(|it| it.base_offset);
             let active = log.segments.iter().take(count).find(|it| Some(it.base_offset) == active);
             let checkpointed = plan.high_watermark.max(plan.recovery_point).max(Some(log.log_start_offset));
             let roll = active.map(|it| Roll::read(storage, &path.join(&self.name), it, checkpointed));
-            self.delete_segments(&mut plan, spec, choice.groups, (log, count, cost), roll);
+            delete_segments(&mut plan, spec, &files, choice.groups, (log, count, cost), roll);
         }
         let is_meant = |log: &FreeableLog| log.dir_name == self.name && log.log_dir == path;
-        if self.has_unfinished() && spec.on.iter().any(|dir| dir == path) && spec.logs.iter().any(is_meant) {
+        if self.has_unfinished && spec.on.iter().any(|dir| dir == path) && spec.logs.iter().any(is_meant) {
             plan.findings.push(unfinished_finding());
         }
         plan.scan_bytes = self.startup_scan_sizes(facts).iter().sum();
         if !plan.steps.is_empty() {
-            plan.stamps = stamps_of(&self.files);
+            plan.stamps = stamps_of(&files);
         }
         plan
     }
@@ -120,17 +134,16 @@ impl CleanupLog {
             return Vec::new();
         }
         let point = facts.recovery_points.get(partition).unwrap_or(Offset::ZERO);
-        let segments = segments_of(&self.files);
-        let next = segments.iter().skip(1).map(|next| Some(next.base_offset));
-        segments
+        let next = self.segments.iter().skip(1).map(|(base, _)| Some(*base));
+        self.segments
             .iter()
             .zip(next.chain([None]))
             .filter(|(_, next)| next.is_none_or(|next| next > point))
-            .map(|(segment, _)| segment.bytes)
+            .map(|((_, len), _)| *len)
             .collect()
     }
 
-    fn delete_leftovers(&self, plan: &mut PartitionPlan, spec: &CleanupSpec, chosen: &[&StaleFiles]) {
+    fn delete_leftovers(&self, plan: &mut PartitionPlan, spec: &CleanupSpec, files: &[Listed], chosen: &[&StaleFiles]) {
         for leftover in chosen {
             let cost = match leftover.kind {
                 UsageKind::StrayDirs => DeletionCost::Stray,
@@ -138,8 +151,8 @@ impl CleanupLog {
             };
             let keep = cost == DeletionCost::Stray && spec.quarantine.is_some();
             for name in &leftover.files {
-                let place = self.files.partition_point(|file| file.name < *name);
-                let Some(file) = self.files.get(place).filter(|file| file.name == *name) else {
+                let place = files.partition_point(|file| file.name < *name);
+                let Some(file) = files.get(place).filter(|file| file.name == *name) else {
                     continue;
                 };
                 let quarantine = if keep && PartitionFile::parse(name).is_log() {
@@ -177,96 +190,96 @@ impl CleanupLog {
             );
         }
     }
+}
 
-    /// Deletes the oldest segments. All files of one segment are deleted before the next, so an interruption leaves no
-    /// gap.
-    fn delete_segments(
-        &self,
-        plan: &mut PartitionPlan,
-        spec: &CleanupSpec,
-        groups: &GroupCommits,
-        (log, count, cost): Oldest<'_>,
-        roll: Option<Roll>,
-    ) {
-        let gone = log.segments.get(..count).unwrap_or_default();
-        let (Some(first), Some(last)) = (gone.first(), gone.last()) else {
-            return;
-        };
-        // The log start offset may already be inside the first remaining segment. Deleted records must not reappear.
-        let start = roll.map_or(last.next_offset, |it| it.end).max(log.log_start_offset);
-        let evidence = (spec.replicas)(&log.topic_partition);
-        let loses = gone.iter().filter(|segment| !segment.past_retention);
-        let lost_bytes: u64 = loses.clone().map(|segment| segment.bytes).sum();
-        let lost_offsets: i64 = loses.map(|segment| segment.next_offset.min(start).0 - segment.base_offset.0).sum();
-        let mut by_base = files_by_segment(&self.files);
-        for segment in gone {
-            let mut files = by_base.remove(&segment.base_offset).unwrap_or_default();
-            if let Some(roll) = roll.filter(|it| it.base_offset == segment.base_offset) {
-                plan.steps.extend(roll.steps(&mut files));
-            }
-            files.order_by_key(|file| !PartitionFile::parse(&file.name).is_log());
-            for file in files {
-                let is_log = PartitionFile::parse(&file.name).is_log();
-                // Without a quarantine, deleted files are not even read for hashing.
-                let quarantine =
-                    if is_log && spec.quarantine.is_some() { Quarantine::Keep } else { Quarantine::Regenerable };
-                plan.steps.push(remove(file, quarantine, is_log, cost.label()));
-            }
+/// Deletes the oldest segments. All files of one segment are deleted before the next, so an interruption leaves no
+/// gap.
+fn delete_segments(
+    plan: &mut PartitionPlan,
+    spec: &CleanupSpec,
+    listing: &[Listed],
+    groups: &GroupCommits,
+    (log, count, cost): Oldest<'_>,
+    roll: Option<Roll>,
+) {
+    let gone = log.segments.get(..count).unwrap_or_default();
+    let (Some(first), Some(last)) = (gone.first(), gone.last()) else {
+        return;
+    };
+    // The log start offset may already be inside the first remaining segment. Deleted records must not reappear.
+    let start = roll.map_or(last.next_offset, |it| it.end).max(log.log_start_offset);
+    let evidence = (spec.replicas)(&log.topic_partition);
+    let loses = gone.iter().filter(|segment| !segment.past_retention);
+    let lost_bytes: u64 = loses.clone().map(|segment| segment.bytes).sum();
+    let lost_offsets: i64 = loses.map(|segment| segment.next_offset.min(start).0 - segment.base_offset.0).sum();
+    let mut by_base = files_by_segment(listing);
+    for segment in gone {
+        let mut files = by_base.remove(&segment.base_offset).unwrap_or_default();
+        if let Some(roll) = roll.filter(|it| it.base_offset == segment.base_offset) {
+            plan.steps.extend(roll.steps(&mut files));
         }
-        plan.steps.extend(roll.iter().flat_map(|it| it.index_steps(&self.files)));
-        for (summary, gone) in plan.segments.iter_mut().zip(gone) {
-            summary.next_offset = Some(gone.next_offset);
-            summary.largest_timestamp = Some(gone.largest_timestamp);
+        files.order_by_key(|file| !PartitionFile::parse(&file.name).is_log());
+        for file in files {
+            let is_log = PartitionFile::parse(&file.name).is_log();
+            // Without a quarantine, deleted files are not even read for hashing.
+            let quarantine =
+                if is_log && spec.quarantine.is_some() { Quarantine::Keep } else { Quarantine::Regenerable };
+            plan.steps.push(remove(file, quarantine, is_log, cost.label()));
         }
-        if cost == DeletionCost::Uploaded {
-            let deletion = uploaded_deletion(plan, gone);
-            return add(plan, deletion);
-        }
-        plan.log_start_offset = Some(start);
-        plan.log_end_offset = roll.map(|it| it.end).or(log.log_end_offset);
-        let emptied = if roll.is_some() { ", which leaves the partition empty" } else { "" };
-        let youngest = gone.iter().map(|of| of.largest_timestamp).max();
-        plan.findings.push(
-            Finding::new(
-                FindingCode::LogStartMoves,
-                if cost == DeletionCost::Records { Severity::Loss } else { Severity::Warning },
-                format!(
-                    "Offsets {} to {} will be deleted (newest record: {}). The new log start \
-                     offset is {start}{emptied}. Kafka needs no scan for this at startup.",
-                    first.base_offset,
-                    start.0 - 1,
-                    youngest.map_or_else(|| "unknown".to_owned(), Timestamp::utc_text)
-                ),
-            )
-            .offset(first.base_offset)
-            .loses(lost_bytes, u64::try_from(lost_offsets).ok()),
-        );
-        let of_mirrors = log.mirrors.iter();
-        let begin = first.base_offset.max(log.log_start_offset);
-        plan.findings.extend(of_mirrors.filter_map(|mirror| mirror_finding(mirror, begin, start)));
-        let unknown = log.unknown_mirrors.iter();
-        plan.findings.extend(unknown.map(|why| unknown_mirror_finding(why)));
-        if let Some(evidence) = evidence {
-            plan.findings.push(head_finding(&evidence, spec.now, cost));
-        }
-        let groups = groups.below(&log.topic_partition, start);
-        if let Some(below) = groups.as_deref().filter(|below| !below.is_empty()) {
-            plan.findings.push(groups_finding(below, start));
-        }
-        add(
-            plan,
-            Deletion {
-                cost,
-                freed: gone.iter().map(|segment| segment.freed).sum(),
-                lost_bytes,
-                lost_offsets: u64::try_from(lost_offsets).ok(),
-                deleted_segments: gone.len() as u64,
-                log_start_before: Some(log.log_start_offset),
-                removes_dir: false,
-                groups,
-            },
-        );
     }
+    plan.steps.extend(roll.iter().flat_map(|it| it.index_steps(listing)));
+    for (summary, gone) in plan.segments.iter_mut().zip(gone) {
+        summary.next_offset = Some(gone.next_offset);
+        summary.largest_timestamp = Some(gone.largest_timestamp);
+    }
+    if cost == DeletionCost::Uploaded {
+        let deletion = uploaded_deletion(plan, gone);
+        return add(plan, deletion);
+    }
+    plan.log_start_offset = Some(start);
+    plan.log_end_offset = roll.map(|it| it.end).or(log.log_end_offset);
+    let emptied = if roll.is_some() { ", which leaves the partition empty" } else { "" };
+    let youngest = gone.iter().map(|of| of.largest_timestamp).max();
+    plan.findings.push(
+        Finding::new(
+            FindingCode::LogStartMoves,
+            if cost == DeletionCost::Records { Severity::Loss } else { Severity::Warning },
+            format!(
+                "Offsets {} to {} will be deleted (newest record: {}). The new log start \
+                     offset is {start}{emptied}. Kafka needs no scan for this at startup.",
+                first.base_offset,
+                start.0 - 1,
+                youngest.map_or_else(|| "unknown".to_owned(), Timestamp::utc_text)
+            ),
+        )
+        .offset(first.base_offset)
+        .loses(lost_bytes, u64::try_from(lost_offsets).ok()),
+    );
+    let of_mirrors = log.mirrors.iter();
+    let begin = first.base_offset.max(log.log_start_offset);
+    plan.findings.extend(of_mirrors.filter_map(|mirror| mirror_finding(mirror, begin, start)));
+    let unknown = log.unknown_mirrors.iter();
+    plan.findings.extend(unknown.map(|why| unknown_mirror_finding(why)));
+    if let Some(evidence) = evidence {
+        plan.findings.push(head_finding(&evidence, spec.now, cost));
+    }
+    let groups = groups.below(&log.topic_partition, start);
+    if let Some(below) = groups.as_deref().filter(|below| !below.is_empty()) {
+        plan.findings.push(groups_finding(below, start));
+    }
+    add(
+        plan,
+        Deletion {
+            cost,
+            freed: gone.iter().map(|segment| segment.freed).sum(),
+            lost_bytes,
+            lost_offsets: u64::try_from(lost_offsets).ok(),
+            deleted_segments: gone.len() as u64,
+            log_start_before: Some(log.log_start_offset),
+            removes_dir: false,
+            groups,
+        },
+    );
 }
 
 /// Adds a step that removes the deleted segments' epochs from the leader epoch checkpoint, as Kafka does. A checkpoint

@@ -10,7 +10,6 @@ use super::cleanup_log::{CleanupLog, is_regular_file};
 use crate::disk::Storage;
 use crate::engine::EngineError;
 use crate::engine::read::file_stamp::{stamp, stamps_of};
-use crate::format::file_name::PartitionFile;
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::plan::cleanup::{Deletion, DeletionCost, RemedyAction, Selection, outside_name};
 use crate::plan::recovery::refetch::emptying_steps;
@@ -119,11 +118,12 @@ fn outside<'a>(plan: &'a mut LogDirPlan, dir: &Path, kind: UsageKind, freed: u64
 
 /// Returns the steps that empty a replica, or `None` if one of its entries cannot be removed.
 fn replica_steps(log: &CleanupLog) -> Option<Vec<Step>> {
-    if log.error.is_some() || !log.files.iter().all(is_regular_file) {
+    let files = log.files();
+    if log.error.is_some() || !files.iter().all(is_regular_file) {
         return None;
     }
     let entry = |stamp| DirEntry { kind: EntryKind::File, stamp };
-    let listing: Vec<_> = stamps_of(&log.files).into_iter().map(entry).collect();
+    let listing: Vec<_> = stamps_of(&files).into_iter().map(entry).collect();
     Some(emptying_steps(&listing, false))
 }
 
@@ -136,7 +136,7 @@ impl PartitionOnDisk<'_> {
 
 fn removable_bytes(log: &CleanupLog) -> Option<u64> {
     let removed: BTreeSet<String> = replica_steps(log)?.into_iter().map(|it| it.file).collect();
-    let files = log.files.iter().filter(|it| removed.contains(&it.name));
+    let files = log.files().into_iter().filter(|it| removed.contains(&it.name));
     Some(files.map(|it| it.stat.allocated).sum())
 }
 
@@ -150,11 +150,9 @@ fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &CleanupLog, 
         ..step
     };
     plan.steps = steps.into_iter().map(reworded).collect();
-    plan.stamps = stamps_of(&log.files);
-    let segments = log.files.iter();
-    let segments = segments.filter(|it| PartitionFile::parse(&it.name).is_log());
+    plan.stamps = stamps_of(&log.files());
     plan.verdict = Verdict::Delete(Deletion {
-        lost_bytes: segments.map(|it| it.stat.len).sum(),
+        lost_bytes: log.segments.iter().map(|(_, len)| len).sum(),
         lost_offsets: None,
         ..deletion(DeletionCost::Stray, freed)
     });

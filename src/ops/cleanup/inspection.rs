@@ -175,6 +175,8 @@ impl CleanupInspection {
             parts = volume_parts(host, &spec.on, bytes, choices)?;
             spec.on = parts.iter().flat_map(|it| it.log_dirs.clone()).collect();
         }
+        // This reads the small files of all partitions in parallel, so that the later steps find them in memory.
+        let facts = host.startup();
         let may_read = (host.presence.is_down() || beside_broker) && !host.skips_batches();
         let (mut deletable, mut findings, mut logs) = (Deletable::default(), Vec::new(), Vec::new());
         let is_served = beside_broker && super::spares_broker(host, request, &choices.rows);
@@ -191,7 +193,6 @@ impl CleanupInspection {
                     && Some(&device_of(&facts.log_dir.join(&facts.dir_name))) == devices.get(&facts.log_dir)
             });
         }
-        let facts = host.startup();
         let (followers, needs) = (followers(host, &facts), space_needs(host, &facts));
         let mut own_needs = needs.clone();
         own_needs.retain(|it| !is_served && it.dirs.iter().any(|dir| spec.on.contains(dir)));

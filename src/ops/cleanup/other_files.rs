@@ -164,9 +164,9 @@ fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) -> Vec<String> {
     }
     let names: HashSet<&str> = files.iter().map(|it| it.name.as_str()).collect();
     let search = HolderSearch::with_open_files(&[], |name| names.contains(name));
-    let has_extents = HolderSearch::reports_extents(mount);
+    let extents = HolderSearch::visible_extents(mount);
     files.retain_mut(|it| {
-        let held = search.find(&it.dir.join(&it.name), it.allocated, has_extents);
+        let held = search.find(&it.dir.join(&it.name), it.allocated, extents);
         it.allocated -= held.map_or(0, |(_, bytes)| bytes);
         if let Some((holder, size @ MIN_RECLAIMABLE_BYTES..)) = held
             && it.allocated == 0
