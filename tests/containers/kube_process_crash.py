@@ -33,7 +33,8 @@ def drill_skipped_batches():
     broker.configure({})
     broker.release()
     broker.wait_until_up()
-    assert "Recovering unflushed segment" not in broker.log()
+    log = broker.log()
+    assert "Skipping recovery" in log and not re.search("orders-0.*Recovering unflushed segment", log), log
     broker.oracle.produce("orders", 10)
     broker.oracle.check("orders")
     assert_says(broker.plugin("--", "verify", "--skipped"), "No problems found in 1 partition")

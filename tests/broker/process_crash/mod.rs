@@ -16,6 +16,7 @@ use test_support::real_kafka::broker::STARTUP_TIMEOUT;
 use test_support::real_kafka::isolation;
 use test_support::real_kafka::kafka::Kafka;
 use test_support::real_kafka::random::Random;
+use test_support::real_kafka::tree;
 
 use self::node::{Node, wait_until};
 use crate::recovery_equivalence::number;
@@ -214,6 +215,10 @@ fn damage_is_found(version: &str, file_system: &str) {
     node.await_load();
     let status = |node: &Node| node.krescue("status").lines.into_iter().find(|line| line["kind"] == "status").unwrap();
     assert_eq!(status(&node)["unchecked_bytes"], skipped);
+    tree::copy(&node.folder.join("state"), &node.folder.join("state-of-prescan"));
+    let passes = node.prescan_passes("state-of-prescan", 2);
+    assert_eq!(passes[1]["problems"][0]["reason"], "corrupt_batch", "{passes:?}");
+    assert_eq!(fs::read_dir(node.folder.join("state-of-prescan/skipped")).unwrap().count(), 0);
     let verified = node.krescue("verify --skipped");
     assert_eq!(verified.exit, 3, "{}", verified.tail());
     let after = status(&node);

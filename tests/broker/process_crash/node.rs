@@ -1,9 +1,10 @@
 //! Real brokers of which the first has its log dirs on a volume of its own, and producers that outlive its crashes.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -108,10 +109,25 @@ impl Node {
 
     /// Runs krescue on the broker in `home` with the state dir of this name.
     pub(super) fn krescue_on(&self, home: &Path, state: &str, words: &str) -> Answer {
+        Answer::new(&self.command(home, state, words).output().unwrap())
+    }
+
+    /// Returns the first `count` passes of `prescan` with the state dir of this name.
+    pub(super) fn prescan_passes(&self, state: &str, count: usize) -> Vec<Value> {
+        let mut command = self.command(&self.volume, state, "prescan --interval 5s");
+        let mut service = command.stdout(Stdio::piped()).spawn().unwrap();
+        let lines = BufReader::new(service.stdout.take().unwrap()).lines();
+        let passes = lines.take(count).map(|line| serde_json::from_str(&line.unwrap()).unwrap()).collect();
+        service.kill().unwrap();
+        service.wait().unwrap();
+        passes
+    }
+
+    fn command(&self, home: &Path, state: &str, words: &str) -> Command {
         let mut command = Command::new(binary());
         command.arg("--config").arg(home.join("server.properties")).arg("--state-dir").arg(self.folder.join(state));
         command.args(["--kafka-version", &self.kafka.version]).args(words.split(' ')).arg("--json");
-        Answer::new(&command.output().unwrap())
+        command
     }
 
     pub(super) fn krescue(&self, words: &str) -> Answer {
