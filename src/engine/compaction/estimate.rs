@@ -1,11 +1,11 @@
 //! Measures what the compaction of a partition frees, without writing anything.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use super::batches::{CompactionError, LogReader};
-use super::survey::{ReadBounds, ReadGoal, Survey};
+use super::survey::{ReadBounds, ReadGoal, Survey, SurveyedSegment};
 use crate::disk::Listed;
 use crate::engine::read::file_stamp::stamps_of;
 use crate::log::SegmentLimits;
@@ -24,6 +24,8 @@ struct Measured {
     goal: ReadGoal,
     is_cut_short: bool,
     compaction: Compaction,
+    /// How many bytes at the start of a segment have only removed records, by its base offset.
+    removed_heads: BTreeMap<Offset, u64>,
 }
 
 impl Measured {
@@ -64,19 +66,21 @@ pub(crate) fn estimate_compaction(
             continue;
         }
         let is_cut_short = survey.is_cut_short;
-        let measured = Measured { stamps, bounds, goal, is_cut_short, compaction: compaction.clone() };
+        let head_of =
+            |segment: &SurveyedSegment| Some((segment.file.base_offset, survey.removed_until(segment)?.position));
+        let removed_heads = survey.segments.iter().filter_map(head_of).collect();
+        let measured = Measured { stamps, bounds, goal, is_cut_short, compaction: compaction.clone(), removed_heads };
         cache().insert(key, measured);
         return Ok(compaction);
     }
 }
 
-/// Returns the base offsets of the segments in `dir` of which an earlier estimate has found every record overwritten.
-pub(in crate::engine) fn overwritten_segments(dir: &Path, listed: &[Listed]) -> BTreeSet<Offset> {
+/// Returns for each segment in `dir` how many bytes at its start an earlier estimate has found to be overwritten.
+pub(in crate::engine) fn overwritten_heads(dir: &Path, listed: &[Listed]) -> BTreeMap<Offset, u64> {
     let cache = MEASURED.lock().unwrap_or_else(PoisonError::into_inner);
-    let of_dir = cache.range((dir.to_owned(), Offset(i64::MIN))..=(dir.to_owned(), Offset(i64::MAX)));
-    let current = of_dir.filter(|(_, measured)| measured.stamps == stamps_of(listed));
-    let rewrites = current.flat_map(|(_, measured)| &measured.compaction.rewrites);
-    rewrites.filter(|rewrite| rewrite.is_disposable).map(|rewrite| rewrite.base_offset).collect()
+    let mut of_dir = cache.range((dir.to_owned(), Offset(i64::MIN))..=(dir.to_owned(), Offset(i64::MAX)));
+    let current = of_dir.rfind(|(_, measured)| measured.stamps == stamps_of(listed));
+    current.map_or_default(|(_, measured)| measured.removed_heads.clone())
 }
 
 fn measure(reader: &LogReader<'_>, survey: &Survey, limits: SegmentLimits) -> Result<Compaction, CompactionError> {

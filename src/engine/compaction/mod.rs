@@ -20,7 +20,7 @@ mod usage;
 
 pub(crate) use batches::{CompactionError, LogReader};
 pub(crate) use estimate::estimate_compaction;
-pub(in crate::engine) use estimate::overwritten_segments;
+pub(in crate::engine) use estimate::overwritten_heads;
 pub(in crate::engine) use survey::Survey;
 pub(crate) use survey::{ReadBounds, ReadGoal};
 pub(in crate::engine) use survivors::{PieceWriter, Survivors, check_batches};

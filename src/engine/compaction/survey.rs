@@ -13,6 +13,8 @@ use crate::terms::{Offset, Timestamp};
 
 /// A survey ends before this many records, whose bits take 32 MiB. The next one gets further in the compacted log.
 const MAX_RECORDS: u32 = 1 << 28;
+/// The bytes between two places from which a segment can be read again.
+const MARK_INTERVAL: u64 = 1 << 20;
 /// With a limit on the bytes that are read in vain, each removable byte pays for reading this many.
 const READ_PER_REMOVED_BYTE: u64 = 4;
 
@@ -64,6 +66,8 @@ pub(in crate::engine) struct SurveyedSegment {
     pub(super) newest: Option<NewestBatches>,
     /// The number of its overwritten or aborted records that stay for searches by time.
     pub(super) kept_for_time: u32,
+    /// Some places that only data records precede, each with the base offset of its batch.
+    marks: Vec<(Place, Offset)>,
 }
 
 /// The batches with records that have the largest timestamp of a segment.
@@ -150,6 +154,16 @@ impl Survey {
         self.removed.count(segment.records.clone())
     }
 
+    /// Returns a place in `segment` before which nothing survives, so that no later pass needs those bytes.
+    pub(super) fn removed_until(&self, segment: &SurveyedSegment) -> Option<Place> {
+        let is_all_removed = |(place, offset): &(Place, Offset)| {
+            self.removed.count(segment.records.start..place.record) == place.record - segment.records.start
+                && !self.history.keeps_batch_in(segment.file.base_offset..*offset)
+        };
+        let last = segment.marks.partition_point(is_all_removed).checked_sub(1)?;
+        segment.marks.get(last).map(|(place, _)| *place)
+    }
+
     /// Returns the numbers of the records of the batch with this header, if `first` is the next number.
     pub(super) fn numbers(&self, header: &BatchHeader, first: u32) -> Range<u32> {
         if header.next_offset() > self.end { first..first } else { first..first.saturating_add(data_records(header)) }
@@ -233,11 +247,16 @@ impl Surveyor<'_> {
         let mut has_other_bytes = false;
         let mut newest: Option<NewestBatches> = None;
         let mut log_end = file.base_offset;
+        let (mut marks, mut next_mark) = (Vec::new(), MARK_INTERVAL);
         let valid_len = self.reader.walk(&file, 0, |position, batch| {
             let header = batch.header();
             let records = data_records(header);
             log_end = header.next_offset();
             let place = Place { segment, position, record: self.records };
+            if position >= next_mark && !has_other_bytes {
+                marks.push((place, header.base_offset));
+                next_mark = position + MARK_INTERVAL;
+            }
             let timestamp = header.max_timestamp;
             match &mut newest {
                 _ if header.records_count == 0 => {}
@@ -266,7 +285,15 @@ impl Surveyor<'_> {
             return Err(file.damaged_at(valid_len));
         }
         let records = first_record..self.records;
-        self.segments.push(SurveyedSegment { file, records, valid_len, has_other_bytes, newest, kept_for_time: 0 });
+        self.segments.push(SurveyedSegment {
+            file,
+            records,
+            valid_len,
+            has_other_bytes,
+            newest,
+            kept_for_time: 0,
+            marks,
+        });
         Ok(())
     }
 

@@ -183,7 +183,7 @@ impl Survey {
         let mut new = NewSegment::new(file, limits, write);
         let (start, mut next_record) = match segment.newest {
             Some(newest) if self.is_disposable(segment) => (newest.last.position, newest.last.record),
-            _ => (0, segment.records.start),
+            _ => self.removed_until(segment).map_or((0, segment.records.start), |place| (place.position, place.record)),
         };
         let valid_len = reader.walk(file, start, |position, batch| {
             let header = batch.header();

@@ -10,7 +10,7 @@ use crate::disk::{
     DiskError, EntryKind, LockState, LogDirListing, ReadOptions, ReadRateLimiter, Storage, SubDir, WindowBuffer,
     lock_state,
 };
-use crate::engine::compaction::overwritten_segments;
+use crate::engine::compaction::overwritten_heads;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_end::log_end;
 use crate::engine::read_metadata_dir;
@@ -22,8 +22,8 @@ use crate::format::meta_properties::MetaProperties;
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::{leader_epoch_checkpoint, txn_index};
 use crate::mirror::{
-    ClusterFacts, ClusterMetadata, CommittedRecords, Content, FactFinding, FactSource, GROUPS_TOPIC, InternalTopic,
-    LogFacts, Thinning, TopicMetadata, records_copy_progress,
+    ClusterFacts, ClusterMetadata, CommittedRecords, Content, FactFinding, FactSource, InternalTopic, LogFacts,
+    Thinning, TopicMetadata, records_copy_progress,
 };
 use crate::terms::{Offset, Timestamp, TopicPartition, limits};
 
@@ -183,9 +183,7 @@ impl Dir<'_> {
         let mut segments = vec![];
         let mut txn_indexes = vec![];
         let mut bytes = 0;
-        let listed = self.storage.list(path)?;
-        let overwritten = overwritten_segments(path, &listed);
-        for entry in listed {
+        for entry in self.storage.list(path)? {
             if entry.stat.kind != EntryKind::File || !entry.is_utf8 {
                 continue;
             }
@@ -215,10 +213,6 @@ impl Dir<'_> {
             newest_timestamp: None,
             content: None,
         };
-        if partition.topic == GROUPS_TOPIC {
-            // Only the newest record of each key counts here, unlike in the offset syncs.
-            segments.retain(|(base, _)| !overwritten.contains(base));
-        }
         if let Some(topic) = topic {
             self.content(&mut log, path, partition, topic, &segments, &txn_indexes)?;
         } else if let Some((base, name)) = segments.last() {
@@ -248,11 +242,17 @@ impl Dir<'_> {
         let first_dirty = self.first_dirty.get(partition).unwrap_or(Offset::ZERO);
         let mut content = Content::new(topic, self.request.thinning);
         let start = log.log_start_offset;
+        // Of the commits only the newest of each key counts, unlike of the offset syncs.
+        let skipped_heads = match topic {
+            InternalTopic::Groups => overwritten_heads(path, &self.storage.list(path)?),
+            _ => BTreeMap::new(),
+        };
         let read = RecordReader {
             storage: self.storage,
             manner: self.manner,
             buffer: self.buffer,
             records: CommittedRecords::on_disk(aborted, first_dirty),
+            skipped_heads,
         }
         .read(path, segments, self.tail, &mut |record| {
             if record.offset >= start {

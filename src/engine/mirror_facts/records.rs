@@ -1,5 +1,6 @@
 //! Reads a partition's records in order, as a `read_committed` consumer sees them.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::batches::each_batch_from;
@@ -25,6 +26,8 @@ pub(super) struct RecordReader<'a> {
     pub(super) manner: ReadOptions<'a>,
     pub(super) buffer: &'a mut WindowBuffer,
     pub(super) records: CommittedRecords,
+    /// How many bytes at the start of a segment are not needed, by its base offset.
+    pub(super) skipped_heads: BTreeMap<Offset, u64>,
 }
 
 impl RecordReader<'_> {
@@ -44,6 +47,7 @@ impl RecordReader<'_> {
         let (first, mut position) = start.unwrap_or_default();
         for (base, name) in segments.iter().skip(first) {
             self.records.reaches(*base);
+            position = position.max(self.skipped_heads.get(base).copied().unwrap_or(0));
             self.segment(&dir.join(name), name, position, &mut read, on_record)?;
             position = 0;
         }

@@ -104,7 +104,8 @@ impl CompactionGoal {
             return 0;
         }
         let left = self.wanted.saturating_sub(found);
-        if self.is_for_list { left.min(MAX_READ_FOR_LIST) } else { left }
+        // The step after a list may propose a larger compaction, which would read the same keys again.
+        if self.is_for_list && left > 0 { MAX_READ_FOR_LIST } else { left }
     }
 }
 

@@ -227,6 +227,10 @@ fn commits_are_read_once_and_only_for_a_plan_that_loses_records() {
     host.node.add_commits(8 * MIB);
     let passes = |words| sum(&host.run(words).0.bytes, "/__consumer_offsets-", ".log") / (8 * MIB);
     assert_eq!(["preflight", "recover", TRUNCATE, FREE].map(passes), [0, 0, 1, 1]);
+    // The commits that the keys have shown to be overwritten are skipped.
+    let (reads, output) = host.run(&FREE.replace("--free 1", "--json --free 4M"));
+    assert!(sum(&reads.bytes, "/__consumer_offsets-", ".log") < 12 * MIB, "{:?}", reads.bytes);
+    assert_eq!(objects(&output, "group", "busy")[0]["committed"], 1);
     host.node.configure("log.cleaner.enable=false");
     assert_eq!(passes(FREE), 1);
     host.node.add_records("t1-0", &[2 * MIB]);
