@@ -56,7 +56,7 @@ pub(super) fn log_planning_end(spec: &PlanSpec, plan: &RecoveryPlan, bytes_read:
         }
     }
     let (partitions, size) = (counted(scanned, "partition"), size_text(bytes_read));
-    tracing::info!(target: "engine", "The scan checked {partitions} and read {size}.");
+    tracing::info!(target: "engine", "The scan checked {partitions} ({size}).");
     if let Some(cause) = unreadable.first() {
         let partitions = counted(unreadable.len(), "partition");
         tracing::warn!(target: "engine", "krescue could not read {partitions}. The first error: {cause}");

@@ -78,6 +78,7 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
         HealthCause::CannotRegister { .. } => "The broker cannot register with a controller.",
         HealthCause::Launching => "The JVM is running.",
         HealthCause::Stopping => "The broker is shutting down.",
+        HealthCause::StoppingInRecovery(_) => "Kafka finishes its whole recovery before it shuts down.",
         HealthCause::Absent(Membership::Fenced) => "The process is up, but the cluster sees this broker as down.",
         HealthCause::Absent(_) => "The process is up, but this broker does not answer requests.",
         HealthCause::Stuck(None) => "The replicas here do not catch up.",

@@ -110,6 +110,7 @@ fn cause_step(cause: &HealthCause) -> NextStep {
         | HealthCause::Starting(_)
         | HealthCause::Launching => StepKind::FollowStartup,
         HealthCause::Stopping => StepKind::Attend(StartupTask::AwaitExit),
+        HealthCause::StoppingInRecovery(pid) => StepKind::Attend(StartupTask::Kill(*pid)),
         HealthCause::OtherKrescue(_) => StepKind::Attend(StartupTask::AwaitJob),
         HealthCause::StartupLosses(_) => StepKind::SeeLosses,
         HealthCause::Full { is_offline, .. } => StepKind::FreeSpace { is_served: !is_offline },

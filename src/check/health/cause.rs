@@ -70,7 +70,7 @@ pub(crate) enum HealthCause {
         history: String,
         stop: Option<String>,
     },
-    /// A stop and an offline recovery would end the outage much sooner than Kafka's recovery.
+    /// A stop and an offline recovery would end the outage sooner than Kafka's recovery.
     SlowRecovery {
         kafka_seconds: u64,
         offline_seconds: u64,
@@ -97,6 +97,8 @@ pub(crate) enum HealthCause {
     Starting(StartupProgress),
     Launching,
     Stopping,
+    /// The process with this id finishes its recovery before it exits.
+    StoppingInRecovery(u32),
     OtherKrescue(u32),
     StartupLosses(u64),
     Diagnosed(Box<Diagnosis>),
@@ -177,7 +179,7 @@ impl HealthCause {
             Self::FailuresOvercome { .. } | Self::SlowRecovery { .. } | Self::Starting(_) | Self::Launching => {
                 usual(Label::Starting)
             }
-            Self::Stopping => usual(Label::Stopping),
+            Self::Stopping | Self::StoppingInRecovery(_) => usual(Label::Stopping),
             Self::OtherKrescue(_) => (Label::DO_NOT_START, Urgency::Busy),
             Self::Full { .. } => usual(Label::DiskFull),
             Self::Filling { .. } => usual(Label::DiskFilling),

@@ -28,6 +28,8 @@ pub(crate) enum ProcessPhase {
     #[default]
     Running,
     Stopping,
+    /// The process with this id got a signal to stop during its recovery, which goes on.
+    StoppingInRecovery(u32),
     /// Kafka is shutting down, because its startup has failed.
     Failing,
     /// A job of the krescue with this process id changes the log dirs.

@@ -23,6 +23,9 @@ use crate::plan::preflight::Problem;
 use crate::plan::volumes::{DirState, Pressure};
 use crate::terms::broker_login::LoginOffer;
 
+/// Kafka reads in bursts, so its rate is a reason for a stop only after this many ms of watching.
+const MIN_WATCH_MS: i64 = 10_000;
+
 /// What a rule is about. The problems of one area follow from each other, so only the worst is named.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Area {
@@ -171,13 +174,16 @@ fn doomed_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 /// After a process crash, krescue reads only a part of what Kafka's recovery reads.
 fn slow_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let check = facts.check?;
-    let Startup { report, history, .. } = facts.starting()?;
-    if !StartupProgress::of(report).is_recovery || !may_recover(report, Some(check)) {
+    let Startup { report, history, watched_since, now, .. } = facts.starting()?;
+    let is_recovering = StartupProgress::of(report).is_recovery && may_recover(report, Some(check));
+    if !is_recovering || now.0.saturating_sub(watched_since.0) < MIN_WATCH_MS {
         return None;
     }
     let reads = OfflineReads { rate: None, bytes: Some(check.offline_read_bytes?) };
     let (kafka_seconds, offline_seconds) = ForecastInput::of(report, history, reads).gain_of_stop()?;
-    Some(HealthCause::SlowRecovery { kafka_seconds, offline_seconds, stop: check.stop_command.clone() })
+    // After SIGTERM, Kafka finishes its recovery first.
+    let stop = check.stop_command.clone().or_else(|| check.pid.map(|pid| format!("kill -9 {pid}")));
+    Some(HealthCause::SlowRecovery { kafka_seconds, offline_seconds, stop })
 }
 
 fn cannot_register(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
@@ -218,6 +224,7 @@ fn not_serving(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         ProcessPhase::Running => HealthCause::Starting(StartupProgress::of(facts.starting()?.report)),
         ProcessPhase::Launching => HealthCause::Launching,
         ProcessPhase::Stopping | ProcessPhase::Failing => HealthCause::Stopping,
+        ProcessPhase::StoppingInRecovery(pid) => HealthCause::StoppingInRecovery(pid),
         ProcessPhase::OtherKrescue(pid) => HealthCause::OtherKrescue(pid),
     })
 }

@@ -261,7 +261,7 @@ fn startup(phase: BootPhase, now: i64, failures: &[&str], hazards: Vec<Hazard>) 
 
 #[test]
 fn a_slow_recovery_is_stopped_only_if_that_beats_its_best_rate() {
-    let judge = |least_s: i64, left_s: i64, offline_read_bytes| {
+    let judge_since = |since_ms: i64, least_s: i64, left_s: i64, offline_read_bytes| {
         let left = json!({"least_ms": least_s * 1000, "likely_ms": left_s * 1000, "most_ms": left_s * 2000});
         let progress = json!({"bytes_done": 0, "bytes_total": left_s * 50_000_000, "left": left});
         let report = json!({
@@ -271,15 +271,18 @@ fn a_slow_recovery_is_stopped_only_if_that_beats_its_best_rate() {
             "troubles": [], "refused": 0, "sources": [{"source": "threads", "at": 100_000}],
         });
         let report: &BootReport = &serde_json::from_value(report).unwrap();
-        let check = StartupCheck { offline_read_bytes, ..StartupCheck::default() };
+        let check = StartupCheck { offline_read_bytes, pid: Some(7), ..StartupCheck::default() };
         let history = &History::default();
-        let startup = Startup { report, history, problems: &[], watched_since: Timestamp(0), now: report.at };
+        let startup = Startup { report, history, problems: &[], watched_since: Timestamp(since_ms), now: report.at };
         judge_process(&HealthFacts { startup: Some(startup), check: Some(&check), ..HealthFacts::default() }, None)
     };
+    let judge = |least_s, left_s, bytes| judge_since(0, least_s, left_s, bytes);
+    let stop = Some("kill -9 7".to_owned());
+    assert_eq!(health_step(&judge_since(91_000, 900, 1200, Some(2_000_000_000))).kind, StepKind::FollowStartup);
     let slow = judge(900, 1200, Some(2_000_000_000));
-    assert_eq!(slow.cause, HealthCause::SlowRecovery { kafka_seconds: 1200, offline_seconds: 100, stop: None });
+    assert_eq!(slow.cause, HealthCause::SlowRecovery { kafka_seconds: 1200, offline_seconds: 100, stop: stop.clone() });
     let close = judge(101, 150, Some(2_000_000_000));
-    assert_eq!(close.cause, HealthCause::SlowRecovery { kafka_seconds: 150, offline_seconds: 100, stop: None });
+    assert_eq!(close.cause, HealthCause::SlowRecovery { kafka_seconds: 150, offline_seconds: 100, stop });
     for health in [judge(100, 150, Some(2_000_000_000)), judge(90, 1200, Some(2_000_000_000)), judge(900, 1200, None)] {
         assert_eq!(health_step(&health).kind, StepKind::FollowStartup);
     }

@@ -76,6 +76,8 @@ pub(crate) enum StartupTask {
     /// Applies this remedy for a known error of the registration.
     AllowRegistration(&'static str),
     AwaitExit,
+    /// Kills the process with this id, whose recovery delays its shutdown.
+    Kill(u32),
     /// Waits for another krescue, which has locked the log dirs.
     AwaitJob,
 }

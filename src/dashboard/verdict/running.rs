@@ -50,6 +50,15 @@ pub(super) fn has_failed_to_start(world: &World) -> bool {
     })
 }
 
+/// Returns the id of the process if it was told to stop during its recovery.
+fn recovering_pid(world: &World) -> Option<u32> {
+    world.boot.as_ref().filter(|boot| boot.report.was_stopped_in_recovery())?;
+    match world.presence()? {
+        Presence::Running { pid } => *pid,
+        Presence::Down | Presence::Unknown { .. } => None,
+    }
+}
+
 /// Returns the phase of the process that holds the log dirs now.
 pub(super) fn phase(state: &State) -> Option<Phase> {
     let world = state.shown();
@@ -179,7 +188,9 @@ fn samples(state: &State) -> HealthFacts<'_> {
         phase: match phase {
             Some(Phase::Launching(_)) => ProcessPhase::Launching,
             Some(Phase::Stopping(_)) if has_failed_to_start(world) => ProcessPhase::Failing,
-            Some(Phase::Stopping(_)) => ProcessPhase::Stopping,
+            Some(Phase::Stopping(_)) => {
+                recovering_pid(world).map_or(ProcessPhase::Stopping, ProcessPhase::StoppingInRecovery)
+            }
             Some(Phase::OtherKrescue(pid)) => ProcessPhase::OtherKrescue(pid),
             Some(Phase::Running) | None => ProcessPhase::Running,
         },

@@ -147,6 +147,12 @@ impl BootReport {
         self.dirs.iter().fold((0, 0), |(done, all), dir| (done + dir.logs_done, all + dir.logs_total.unwrap_or(0)))
     }
 
+    /// Checks whether a signal has ended the startup during a recovery. Kafka finishes that before it exits.
+    pub(crate) fn was_stopped_in_recovery(&self) -> bool {
+        let is_recovering = |dir: &DirReport| dir.unclean == Some(true) && Some(dir.logs_done) < dir.logs_total;
+        matches!(self.end, Some(BootEnd::Stopped { .. })) && self.dirs.iter().any(is_recovering)
+    }
+
     /// Merges in the one-time items of an `older` report that was not delivered.
     pub(crate) fn absorb(&mut self, older: Self) {
         let finished = std::mem::take(&mut self.finished);

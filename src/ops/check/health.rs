@@ -132,7 +132,7 @@ impl ProcessSample {
                 watched_since: report.at,
                 now: report.at,
             }),
-            StartupProbe::NotStarting | StartupProbe::Unknown => None,
+            StartupProbe::NotStarting | StartupProbe::StoppedInRecovery | StartupProbe::Unknown => None,
         };
         let answer = self.cluster.iter().flatten().next();
         HealthFacts {
@@ -179,6 +179,8 @@ fn phase(host: &Host, probe: &StartupProbe, check: Option<&StartupCheck>) -> Pro
     let is_young = process_age_ms(host).is_some_and(|age| age <= MAX_LAUNCH_MS);
     if let Some(pid) = locking_krescue(&host.presence) {
         ProcessPhase::OtherKrescue(pid)
+    } else if let (StartupProbe::StoppedInRecovery, Some(pid)) = (probe, host.presence.pid()) {
+        ProcessPhase::StoppingInRecovery(pid)
     } else if process.is_some_and(|it| ShutdownWatch::new(it).poll()) {
         ProcessPhase::Stopping
     } else if matches!(probe, StartupProbe::Unknown) && check.is_some_and(|it| is_young || !it.hazards.is_empty()) {

@@ -162,7 +162,9 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     checked.probe = probe_startup(host, &plan, is_forbidden);
     match checked.probe {
         StartupProbe::Starting(_) => facts.broker = BrokerState::Starting,
-        StartupProbe::NotStarting => facts.pressure = pressures_after_startup(context, host),
+        StartupProbe::NotStarting | StartupProbe::StoppedInRecovery => {
+            facts.pressure = pressures_after_startup(context, host)
+        }
         StartupProbe::Unknown => facts.pressure = pressures(context, host),
     }
     checked.decisions = (!is_scan).then(|| OpenDecisions::of(context, host, &plan)).flatten();

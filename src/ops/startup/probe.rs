@@ -21,6 +21,8 @@ pub(crate) enum StartupProbe {
     Starting(Box<BootReport>),
     /// The broker is stopped, or up.
     NotStarting,
+    /// A signal has ended the startup, but the process goes on with its recovery.
+    StoppedInRecovery,
     Unknown,
 }
 
@@ -29,7 +31,7 @@ impl StartupProbe {
     pub(crate) fn is_starting(&self) -> Option<bool> {
         match self {
             Self::Starting(_) => Some(true),
-            Self::NotStarting => Some(false),
+            Self::NotStarting | Self::StoppedInRecovery => Some(false),
             Self::Unknown => None,
         }
     }
@@ -82,6 +84,9 @@ pub(crate) fn probe_startup(host: &Host, plan: &RecoveryPlan, is_forbidden: bool
         let Ok(mut report) = watch.poll(clock::now(), timeout) else {
             return StartupProbe::Unknown;
         };
+        if report.as_ref().is_some_and(BootReport::was_stopped_in_recovery) {
+            return StartupProbe::StoppedInRecovery;
+        }
         if report.as_ref().is_some_and(|report| report.end.is_some()) {
             return StartupProbe::NotStarting;
         }

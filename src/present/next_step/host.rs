@@ -75,6 +75,7 @@ pub(crate) fn startup_task(task: StartupTask) -> String {
         StartupTask::AwaitExit => {
             "wait until the process has exited. After a kill, the next startup needs a recovery.".to_owned()
         }
+        StartupTask::Kill(pid) => format!("kill the broker, so that krescue can recover it: kill -9 {pid}"),
         StartupTask::AwaitJob => "wait for its job.".to_owned(),
     }
 }

@@ -242,6 +242,14 @@ fn a_broker_that_shuts_down_is_left_to_finish() {
 }
 
 #[test]
+fn a_broker_that_is_stopped_during_its_recovery_is_killed() {
+    let host = StoppedBroker::new();
+    let broker = start(host.home(), &BEGUN);
+    say(&server_log(host.home()), SIGTERM);
+    assert_advice(host.home(), Some("stopping"), &format!("kill -9 {}", broker.id()));
+}
+
+#[test]
 fn a_broker_that_is_still_fenced_is_catching_up() {
     let folder = tempfile::tempdir().unwrap();
     // The controller fenced this node when it shut down.
