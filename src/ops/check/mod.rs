@@ -163,7 +163,7 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     match checked.probe {
         StartupProbe::Starting(_) => facts.broker = BrokerState::Starting,
         StartupProbe::NotStarting | StartupProbe::StoppedInRecovery => {
-            facts.pressure = pressures_after_startup(context, host)
+            facts.pressure = pressures_after_startup(context, host);
         }
         StartupProbe::Unknown => facts.pressure = pressures(context, host),
     }
