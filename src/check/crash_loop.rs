@@ -374,7 +374,7 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
     }
     Some(match prospect.gain_of_stop() {
         Some(_) => format!(
-            "recovering offline is faster: it takes {offline_text}. Stop the broker, run {} and start it again. {stop}",
+            "recovering offline is faster: it takes {offline_text}. Stop the broker, and kill it if it keeps recovering. Then run {} and start it again. {stop}",
             CommandLine::recover()
         ),
         None => format!("wait: an offline recovery takes {offline_text}. {stop}"),

@@ -28,7 +28,7 @@ pub(crate) enum ProcessPhase {
     #[default]
     Running,
     Stopping,
-    /// The process with this id got a signal to stop during its recovery, which goes on.
+    /// The process with this id got a signal to stop during its recovery, and is still recovering.
     StoppingInRecovery(u32),
     /// Kafka is shutting down, because its startup has failed.
     Failing,

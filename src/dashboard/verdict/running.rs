@@ -50,7 +50,7 @@ pub(super) fn has_failed_to_start(world: &World) -> bool {
     })
 }
 
-/// Returns the id of the process if it was told to stop during its recovery.
+/// Returns the id of the process if it got a signal to stop during its recovery.
 fn recovering_pid(world: &World) -> Option<u32> {
     world.boot.as_ref().filter(|boot| boot.report.was_stopped_in_recovery())?;
     match world.presence()? {

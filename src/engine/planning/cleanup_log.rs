@@ -246,7 +246,7 @@ fn delete_segments(
             if cost == DeletionCost::Records { Severity::Loss } else { Severity::Warning },
             format!(
                 "Offsets {} to {} will be deleted (newest record: {}). The new log start \
-                     offset is {start}{emptied}. Kafka needs no scan for this at startup.",
+                 offset is {start}{emptied}. Kafka needs no scan for this at startup.",
                 first.base_offset,
                 start.0 - 1,
                 youngest.map_or_else(|| "unknown".to_owned(), Timestamp::utc_text)

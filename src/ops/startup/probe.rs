@@ -21,7 +21,7 @@ pub(crate) enum StartupProbe {
     Starting(Box<BootReport>),
     /// The broker is stopped, or up.
     NotStarting,
-    /// A signal has ended the startup, but the process goes on with its recovery.
+    /// A signal has ended the startup, but the process continues its recovery.
     StoppedInRecovery,
     Unknown,
 }
