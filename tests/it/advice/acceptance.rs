@@ -26,9 +26,9 @@ struct Loss {
 const GROUPS: &[&str] = &["audit-0", "audit-1", "audit-2", "audit-last", "billing", "search"];
 
 const TAIL: Loss = Loss {
-    cause: |it| {
+    cause: |broker| {
         for base in [101, 137] {
-            delete_segment(&it.file(CONSUMED, base, "log"));
+            delete_segment(&broker.file(CONSUMED, base, "log"));
         }
     },
     offsets: (101, None),
@@ -36,13 +36,13 @@ const TAIL: Loss = Loss {
     groups: GROUPS,
 };
 const SEGMENT: Loss = Loss {
-    cause: |it| resize(&it.file(CONSUMED, 36, "log"), 0),
+    cause: |broker| resize(&broker.file(CONSUMED, 36, "log"), 0),
     offsets: (36, Some(69)),
     count: ("at_most", Some(34)),
     groups: &["audit-0", "billing"],
 };
 const PARTITION: Loss = Loss {
-    cause: |it| fs::remove_dir_all(it.partition(CONSUMED)).unwrap(),
+    cause: |broker| fs::remove_dir_all(broker.partition(CONSUMED)).unwrap(),
     offsets: (0, None),
     count: ("unknown", None),
     groups: GROUPS,
@@ -78,13 +78,14 @@ fn an_acceptance_is_a_plan_that_is_shown_applied_by_its_hash_and_undone() {
         let shown = broker.run("accept-loss --json").summary();
         let entry = only_entry(&shown);
         let fields = ["partition", "cause", "first_offset", "last_offset", "count", "records", "other_copies"];
-        let ((first, last), (count, records)) = (loss.offsets, loss.count);
+        let (first, last) = loss.offsets;
+        let (count, records) = loss.count;
         assert_eq!(
-            json!(fields.map(|it| &entry[it])),
+            json!(fields.map(|field| &entry[field])),
             json!([CONSUMED, "already_lost", first, last, count, records, "none"])
         );
         let groups = entry["groups"].as_array().unwrap().iter();
-        assert_eq!(groups.map(|it| &it["group"]).collect::<Vec<_>>(), loss.groups);
+        assert_eq!(groups.map(|group| &group["group"]).collect::<Vec<_>>(), loss.groups);
         assert_eq!(entry["groups_complete"], true);
         assert_eq!(broker.verdict()["verdict"], "do_not_start");
 
@@ -116,22 +117,23 @@ fn a_group_that_has_committed_beyond_the_new_end_is_named() {
     delete_segment(&broker.file(CONSUMED, 70, "log"));
     let segment = super::states::segment(&broker, CONSUMED, 36);
     let mut batches = segment.batches.iter();
-    let (batch, bytes) = batches.find(|(it, _)| it.first > 39).unwrap();
+    let (batch, bytes) = batches.find(|(batch, _)| batch.first > 39).unwrap();
     resize(&segment.path, bytes.start);
     let shown = broker.result("accept-loss");
     let entry = only_entry(&shown);
     assert_eq!(entry["first_offset"], batch.first);
     let groups = entry["groups"].as_array().unwrap().iter();
-    let effects = groups.map(|it| &it["effect"]).collect::<Vec<_>>();
-    let (unread, beyond) = ("unread", "beyond_end");
+    let effects = groups.map(|group| &group["effect"]).collect::<Vec<_>>();
+    let unread = "unread";
+    let beyond = "beyond_end";
     assert_eq!(effects, [unread, beyond, beyond, beyond, unread, beyond]);
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_further_loss_needs_a_new_acceptance() {
-    let shorter: fn(&Broker) = |it| delete_segment(&it.file(CONSUMED, 70, "log"));
-    let emptied: fn(&Broker) = |it| resize(&it.file(CONSUMED, 70, "log"), 0);
+    let shorter: fn(&Broker) = |broker| delete_segment(&broker.file(CONSUMED, 70, "log"));
+    let emptied: fn(&Broker) = |broker| resize(&broker.file(CONSUMED, 70, "log"), 0);
     let other: fn(&Broker) = super::states::lose_partition;
     for (loss, further) in [(TAIL, shorter), (SEGMENT, emptied), (PARTITION, other)] {
         let broker = after(&loss);

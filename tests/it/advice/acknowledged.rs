@@ -54,7 +54,7 @@ fn flip(bytes: &mut Vec<u8>) {
 
 fn scramble(bytes: &mut Vec<u8>) {
     let end = bytes.split_off(bytes.len() - 9);
-    bytes.extend(end.iter().map(|it| it ^ 0x5a));
+    bytes.extend(end.iter().map(|byte| byte ^ 0x5a));
 }
 
 fn tear(bytes: &mut Vec<u8>) {
@@ -134,7 +134,7 @@ fn zeros_from_inside_a_batch_hide_how_many_records_followed() {
         let (batch, bytes) = &last.batches[1];
         let end = if is_acknowledged { batch.last + 1 } else { batch.first };
         set_high_watermark(&broker, end);
-        edit(&last.path, |it| it[bytes.start + 70..].fill(0));
+        edit(&last.path, |content| content[bytes.start + 70..].fill(0));
         let verdict = broker.verdict();
         for summary in [&verdict, &broker.follow(&verdict)] {
             let entry = &losses(summary)[0];

@@ -22,7 +22,7 @@ fn end_of(broker: &Broker, partition: &str) -> i64 {
 #[track_caller]
 fn assert_empty_at(broker: &Broker, partition: &str, end: i64) {
     let log = Log::read(&broker.partition(partition));
-    let segments: Vec<_> = log.segments.iter().map(|it| (it.base, it.len)).collect();
+    let segments: Vec<_> = log.segments.iter().map(|segment| (segment.base, segment.len)).collect();
     assert_eq!((segments, log.start), (vec![(end, 0)], end));
 }
 
@@ -49,13 +49,14 @@ fn the_next_step_empties_the_topic_whose_active_segments_fill_the_volume() {
         return;
     }
     let broker = full_of(ONLY_ACTIVE);
-    let (end, before) = (end_of(&broker, ONLY_ACTIVE), contents(&broker.partition(ONLY_ACTIVE)));
+    let end = end_of(&broker, ONLY_ACTIVE);
+    let before = contents(&broker.partition(ONLY_ACTIVE));
     let verdict = broker.verdict();
     assert!(broker.step(&verdict).unwrap().contains("--from-topic one-segment"), "{verdict}");
     assert_eq!(broker.step(&broker.result("status")), None);
     let applied = broker.follow(&verdict);
-    let lost = losses(&applied).iter().filter(|it| it["cause"] == "plan" && it["state"] != "expired");
-    assert_eq!(lost.map(|it| it["partition"].as_str().unwrap()).collect::<Vec<_>>(), [ONLY_ACTIVE]);
+    let lost = losses(&applied).iter().filter(|loss| loss["cause"] == "plan" && loss["state"] != "expired");
+    assert_eq!(lost.map(|loss| loss["partition"].as_str().unwrap()).collect::<Vec<_>>(), [ONLY_ACTIVE]);
     assert_empty_at(&broker, ONLY_ACTIVE, end);
     assert!(free_bytes(&broker.path("data1")) > 39 << 20);
     assert_eq!(broker.verdict()["verdict"], "safe_to_start");
@@ -170,7 +171,8 @@ fn a_segment_that_ends_before_the_high_watermark_stays() {
 #[test]
 fn another_link_to_the_index_keeps_its_bytes() {
     let broker = Broker::sole();
-    let (link, end) = (broker.path("link"), end_of(&broker, "plain-0"));
+    let link = broker.path("link");
+    let end = end_of(&broker, "plain-0");
     fs::hard_link(broker.file("plain-0", 179, "index"), &link).unwrap();
     cleanup(&broker, &whole(&broker, "plain-0"), &format!("--quarantine none {APPLY}")).exits(0);
     assert_empty_at(&broker, "plain-0", end);

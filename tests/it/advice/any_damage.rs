@@ -20,8 +20,9 @@ const MAX_STEPS: usize = 6;
 #[test]
 fn next_commands_lead_from_any_damage_to_a_start() {
     check_seeds(sweep::seeds(0..12, 6), |mut random| {
-        let (broker, count) = (Broker::sole(), 1 + random.below(4));
-        Case::new(broker, |it| damage(it, random, count))
+        let broker = Broker::sole();
+        let count = 1 + random.below(4);
+        Case::new(broker, |broker| damage(broker, random, count))
     });
 }
 
@@ -31,7 +32,8 @@ fn next_commands_lead_from_a_full_disk_to_a_start() {
         return;
     }
     check_seeds(sweep::seeds(0..4, 4), |mut random| {
-        let (count, free) = (random.below(4), random.below(3) as u64 * 8192);
+        let count = random.below(4);
+        let free = random.below(3) as u64 * 8192;
         Case::new(Broker::sole_on_a_volume(), |broker| {
             let mut done = keeping_times(broker, || damage(broker, random, count));
             broker.fill_volume(free);
@@ -43,10 +45,10 @@ fn next_commands_lead_from_a_full_disk_to_a_start() {
 
 /// Keeps the times of the segments, as a crash does. A later time would mean that the other partitions had gone idle.
 fn keeping_times(broker: &Broker, damage: impl FnOnce() -> Damages) -> Damages {
-    let segments = read_logs(broker).into_values().flat_map(|it| it.segments);
-    let times: Vec<_> = segments.map(|it| (it.path.metadata().unwrap().modified().unwrap(), it.path)).collect();
+    let segments = read_logs(broker).into_values().flat_map(|log| log.segments);
+    let times: Vec<_> = segments.map(|segment| (segment.path.metadata().unwrap().modified().unwrap(), segment.path)).collect();
     let done = damage();
-    for (time, path) in times.into_iter().filter(|it| it.1.exists()) {
+    for (time, path) in times.into_iter().filter(|timed_file| timed_file.1.exists()) {
         File::open(path).unwrap().set_modified(time).unwrap();
     }
     done
@@ -56,7 +58,8 @@ fn check_seeds(seeds: Range<u64>, make: impl Fn(Random) -> Case) {
     let failures = seeds.filter_map(|seed| {
         let mut case = make(Random::new(seed));
         let difference = case.check().err()?;
-        let (damages, steps) = (case.damages.described.join("; "), case.steps.join("; "));
+        let damages = case.damages.described.join("; ");
+        let steps = case.steps.join("; ");
         Some(format!("seed {seed}\n  damage: {damages}\n  steps: {steps}\n  {difference}"))
     });
     let failures: Vec<String> = failures.collect();
@@ -121,17 +124,17 @@ impl Case {
             return Err(format!("exit code {}, or no job: {}", ran.exit, ran.err));
         }
         let after = read_logs(&self.broker);
-        let own = |it: &&Value| it["cause"] == "plan";
+        let own = |loss: &&Value| loss["cause"] == "plan";
         let mut deleted = missing(&batches(before, Log::on_disk), &batches(&after, Log::on_disk));
-        deleted.retain(|it| self.written[&it.0].contains(&it.1) && self.is_served(it));
-        deleted.retain(|it| !losses(&shown).iter().filter(own).any(|entry| names(entry, it)));
+        deleted.retain(|batch| self.written[&batch.0].contains(&batch.1) && self.is_served(batch));
+        deleted.retain(|batch| !losses(&shown).iter().filter(own).any(|entry| names(entry, batch)));
         if !deleted.is_empty() {
             let account = &shown["loss_account"];
             return Err(format!("deleted {} after showing {account}", ranges_text(&deleted)));
         }
         self.check_counts(&shown, &after)?;
         let told = losses(&shown).iter();
-        let told = told.filter(|it| own(it) || it["cause"] == "already_lost");
+        let told = told.filter(|loss| own(loss) || loss["cause"] == "already_lost");
         self.told.extend(told.cloned());
         Ok(after)
     }
@@ -140,11 +143,11 @@ impl Case {
     fn check_counts(&self, summary: &Value, logs: &Logs) -> Result<(), String> {
         let left = batches(logs, Log::after_startup);
         // The judge does not know where Kafka takes a log with a wrong base offset to end.
-        let is_known = |it: &&Value| {
-            it["cause"] != "startup_recovery" || !self.damages.misnumbered.contains(it["partition"].as_str().unwrap())
+        let is_known = |loss: &&Value| {
+            loss["cause"] != "startup_recovery" || !self.damages.misnumbered.contains(loss["partition"].as_str().unwrap())
         };
         let mut entries = losses(summary).iter().filter(is_known);
-        entries.try_for_each(|it| check_count(it, (&self.written, &left)))
+        entries.try_for_each(|loss| check_count(loss, (&self.written, &left)))
     }
 
     fn check_end(&self, verdict: &Value, logs: &Logs) -> Result<(), String> {
@@ -153,13 +156,14 @@ impl Case {
             if self.needs_the_operator(verdict) {
                 return Ok(());
             }
-            let (text, next) = (&verdict["verdict_text"], &verdict["next_text"]);
+            let text = &verdict["verdict_text"];
+            let next = &verdict["next_text"];
             return Err(format!("ends with {text}, and next {next}"));
         }
         let told: Vec<&Value> = self.told.iter().chain(losses(verdict)).collect();
         let mut untold = missing(&self.written, &batches(logs, Log::after_startup));
-        untold.retain(|it| self.is_served(it) && !self.left_no_trace(it));
-        untold.retain(|it| !told.iter().any(|entry| names(entry, it)));
+        untold.retain(|batch| self.is_served(batch) && !self.left_no_trace(batch));
+        untold.retain(|batch| !told.iter().any(|entry| names(entry, batch)));
         if untold.is_empty() {
             return Ok(());
         }
@@ -169,7 +173,7 @@ impl Case {
     /// Checks whether a salvage is refused after the damage destroyed a marker. Only the operator knows its outcome.
     fn has_lost_marker(&self, verdict: &Value) -> bool {
         let destroyed = missing(&self.written, &batches(&self.damaged, Log::on_disk));
-        verdict["next_code"] == "decision_refused" && destroyed.iter().any(|(_, it)| it.is_marker())
+        verdict["next_code"] == "decision_refused" && destroyed.iter().any(|(_, batch)| batch.is_marker())
     }
 
     /// Checks whether the damage explains a step outside krescue.
@@ -188,15 +192,15 @@ impl Case {
     /// Checks whether the damaged files look as if Kafka had never written a batch, or had deleted it itself.
     fn left_no_trace(&self, (name, batch): &(String, Batch)) -> bool {
         let log = &self.damaged[name];
-        let home = self.before[name].segments.iter().rfind(|it| it.base <= batch.first).unwrap();
-        let (_, bytes) = home.batches.iter().find(|(it, _)| it == batch).unwrap();
-        let now = log.segments.iter().find(|it| it.base == home.base);
-        if now.is_some_and(|it| it.used_len() > bytes.start) {
+        let home = self.before[name].segments.iter().rfind(|segment| segment.base <= batch.first).unwrap();
+        let (_, bytes) = home.batches.iter().find(|(candidate, _)| candidate == batch).unwrap();
+        let now = log.segments.iter().find(|segment| segment.base == home.base);
+        if now.is_some_and(|segment| segment.used_len() > bytes.start) {
             return false;
         }
-        let is_before_all = log.segments.first().is_some_and(|it| it.base > batch.first);
-        let is_after_all = log.segments.last().is_none_or(|it| it.base <= batch.first);
-        let has_bytes = now.is_some_and(|it| it.len > bytes.start) && !name.starts_with("preallocated");
+        let is_before_all = log.segments.first().is_some_and(|segment| segment.base > batch.first);
+        let is_after_all = log.segments.last().is_none_or(|segment| segment.base <= batch.first);
+        let has_bytes = now.is_some_and(|segment| segment.len > bytes.start) && !name.starts_with("preallocated");
         let is_checkpointed = batch.first < log.high_watermark;
         match () {
             // Retention deletes the oldest segments.

@@ -29,7 +29,7 @@ fn assert_same(case: &str, home: &Path, config: &Path) -> String {
     let key = if summary["next_command"].is_null() { "" } else { "press R to" };
     let step = squeeze(&format!("{key}{}", step.trim_end_matches('.')));
     terminal.wait_for(&format!("{case}: {summary}"), |screen| {
-        let lines = screen.lines().skip(1).take_while(|it| !it.contains("1 Overview"));
+        let lines = screen.lines().skip(1).take_while(|line| !line.contains("1 Overview"));
         let banner = squeeze(&lines.collect::<String>());
         banner.split_once("next:").is_some_and(|(head, next)| {
             head.starts_with(&label) && !head.contains("stillchecking") && next.contains(&step)
@@ -47,7 +47,8 @@ fn assert_same_in(case: &str, cluster: &Scripted) -> String {
 #[test]
 fn any_damage_of_a_sole_broker() {
     for seed in sweep::seeds(0..6, 6) {
-        let (broker, mut random) = (Broker::sole(), Random::new(seed));
+        let broker = Broker::sole();
+        let mut random = Random::new(seed);
         let count = random.below(4);
         let case = format!("seed {seed}: {:?}", damage(&broker, random, count).described);
         assert_same(&case, broker.home(), &broker.path("server.properties"));
@@ -68,12 +69,13 @@ fn any_damage_in_any_state_of_the_cluster() {
         script.listed = if (leader, isr) == (-1, &[3][..]) { 1 } else { 2 };
         script.commits = vec![("billing", [10, 4500][random.below(2)])];
         drop(script);
-        let (tree, kind) = (&cluster.tree, random.below(6));
+        let tree = &cluster.tree;
+        let kind = random.below(6);
         match kind {
             0 => tree.tear_tail(1 + random.below(50)),
-            1 => tree.edit(&tree.t0(3000, "log"), |it| {
-                let at = random.below(it.len());
-                it[at] ^= 1;
+            1 => tree.edit(&tree.t0(3000, "log"), |bytes| {
+                let at = random.below(bytes.len());
+                bytes[at] ^= 1;
             }),
             2 => delete_segment(&tree.t0([0, 1000, 3000][random.below(3)], "log")),
             3 => tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 4050\n"),

@@ -136,8 +136,8 @@ impl Broker {
     /// Opens the dashboard in a terminal of `size`.
     #[cfg(feature = "tui")]
     pub(super) fn dashboard(&self, size: (u16, u16)) -> test_support::terminal::Terminal {
-        let paths = ["server.properties", "kept"].map(|it| self.path(it));
-        let [config, state] = paths.each_ref().map(|it| it.to_str().unwrap());
+        let paths = ["server.properties", "kept"].map(|name| self.path(name));
+        let [config, state] = paths.each_ref().map(|path| path.to_str().unwrap());
         let words = ["--config", config, "--state-dir", state, "--kafka-version", "4.4.0"];
         test_support::program::open_terminal(&words, self.home(), size)
     }
@@ -161,7 +161,7 @@ impl Broker {
     /// Returns the directory of a partition.
     pub(super) fn partition(&self, name: &str) -> PathBuf {
         let mut dirs = LOG_DIRS.iter().map(|dir| self.path(dir).join(name));
-        dirs.find(|it| it.exists()).unwrap()
+        dirs.find(|dir| dir.exists()).unwrap()
     }
 
     /// Returns a file of the segment of `partition` that starts at `base`.
@@ -221,7 +221,7 @@ impl Broker {
             steps.extend(self.step(&summary));
             assert!(steps.len() <= 6, "{steps:?}");
             let applied = self.follow(&summary);
-            let deletes = losses(&applied).iter().any(|it| it["cause"] == "plan");
+            let deletes = losses(&applied).iter().any(|loss| loss["cause"] == "plan");
             assert!(!deletes, "{steps:?}: {applied}");
         }
     }

@@ -68,43 +68,43 @@ table! {
     ZeroTail => Step(states::append_zeros, RECOVER),
     PreallocatedTail => HarmlessIn(preallocate, "Kafka trims the zeros at every startup."),
     CrcMismatch | SegmentDropped => Step(states::flip_bit, SALVAGE),
-    LengthTooSmall => Step(|it| set_length(it, 3), SALVAGE),
-    LengthPastEnd => Step(|it| set_length(it, 1 << 20), SALVAGE),
+    LengthTooSmall => Step(|broker| set_length(broker, 3), SALVAGE),
+    LengthPastEnd => Step(|broker| set_length(broker, 1 << 20), SALVAGE),
     ControlRecordInvalid => UnloadableIn(break_marker, "Its checksum matches, so the batch was written that way and no repair applies."),
     OffsetsGoBack => Step(repeat_batches, "salvage plain-0 --drop-ambiguous"),
-    OffsetOverflow => Step(|it| states::append_batch_at(it, 3_000_000_000), RECOVER),
-    BaseOffsetCorrupt => AfterVerify(|it| edit_batch(it, 47, |batch| batch[5] ^= 1), SALVAGE),
+    OffsetOverflow => Step(|broker| states::append_batch_at(broker, 3_000_000_000), RECOVER),
+    BaseOffsetCorrupt => AfterVerify(|broker| edit_batch(broker, 47, |batch| batch[5] ^= 1), SALVAGE),
     LogStartBeyondEnd => OutsideIn(states::start_beyond_end, "Correcting the checkpoint keeps every record, but only the operator knows the right offset."),
     SwapIncomplete => OutsideIn(leave_broken_swap, "Moving the .swap file away keeps every record, and no plan does that."),
     Refused => Step(zeros_under_marker, "recover --distrust-marker"),
     EndBelowHighWatermark => Step(states::lose_tail, "accept-loss"),
     SegmentEmptied => Step(states::empty_segment, SALVAGE),
     LogDir => Step(states::lose_partition, "accept-loss"),
-    IndexCorrupt => AfterVerify(|it| break_index(it, 47), "verify --fix"),
-    IndexMissing => Step(|it| remove(it, 47, "index"), RECOVER),
-    TimeIndexMissing => Step(|it| remove(it, 47, "timeindex"), RECOVER),
-    TxnIndexCorrupt => Step(|it| write(it, 47, "txnindex", &[0; 34]), RECOVER),
-    IndexOrphaned => Step(|it| write(it, 50, "index", &[]), RECOVER),
-    SnapshotCorrupt => Step(|it| write(it, 130, "snapshot", b"garbage"), RECOVER),
+    IndexCorrupt => AfterVerify(|broker| break_index(broker, 47), "verify --fix"),
+    IndexMissing => Step(|broker| remove(broker, 47, "index"), RECOVER),
+    TimeIndexMissing => Step(|broker| remove(broker, 47, "timeindex"), RECOVER),
+    TxnIndexCorrupt => Step(|broker| write(broker, 47, "txnindex", &[0; 34]), RECOVER),
+    IndexOrphaned => Step(|broker| write(broker, 50, "index", &[]), RECOVER),
+    SnapshotCorrupt => Step(|broker| write(broker, 130, "snapshot", b"garbage"), RECOVER),
     IndexRebuilt | SnapshotRebuilt | UncleanStop => Harmless("It follows every crash, and Kafka's startup handles it."),
-    Leftover => HarmlessIn(|it| write(it, 47, "log.deleted", b"old"), "Kafka deletes stale files at startup."),
-    LeaderEpochsChanged => HarmlessIn(|it| remove_file(it, "data1/plain-0/leader-epoch-checkpoint"), "Kafka writes the file again at startup."),
-    CheckpointMalformed => Step(|it| it.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n9\n"), FIX),
-    PartitionMetadata => Step(|it| it.write("data1/plain-0/partition.metadata", ""), FIX),
-    StrayPartition => Step(|it| remove_file(it, "data1/plain-0/partition.metadata"), FIX),
-    ForeignName => Step(|it| fs::create_dir(it.path("data1/lost+found")).unwrap(), FIX),
+    Leftover => HarmlessIn(|broker| write(broker, 47, "log.deleted", b"old"), "Kafka deletes stale files at startup."),
+    LeaderEpochsChanged => HarmlessIn(|broker| remove_file(broker, "data1/plain-0/leader-epoch-checkpoint"), "Kafka writes the file again at startup."),
+    CheckpointMalformed => Step(|broker| broker.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n9\n"), FIX),
+    PartitionMetadata => Step(|broker| broker.write("data1/plain-0/partition.metadata", ""), FIX),
+    StrayPartition => Step(|broker| remove_file(broker, "data1/plain-0/partition.metadata"), FIX),
+    ForeignName => Step(|broker| fs::create_dir(broker.path("data1/lost+found")).unwrap(), FIX),
     DuplicatePartition => Step(add_empty_duplicate, FIX),
     WrongOwner => Step(forbid_writing, FIX),
-    MetaProperties => Step(|it| it.write("data2/meta.properties", ""), FIX),
+    MetaProperties => Step(|broker| broker.write("data2/meta.properties", ""), FIX),
     MetadataDamaged => Step(states::damage_metadata, "metadata repair"),
-    MetadataLog => Step(|it| fs::remove_dir_all(it.partition(METADATA)).unwrap(), "metadata rebuild"),
+    MetadataLog => Step(|broker| fs::remove_dir_all(broker.partition(METADATA)).unwrap(), "metadata rebuild"),
     NoSpace => OnFullVolume("cleanup --free"),
 
-    SegmentMissing => HarmlessIn(|it| delete_segment(&it.file(PLAIN, 47, "log")), "The records are gone, and the account lists them."),
-    SegmentTooLarge => OutsideIn(|it| resize(&it.file(PLAIN, 47, "log"), 1 << 31), "Kafka did not write such a file."),
-    NotAFile => OutsideIn(|it| fs::create_dir(it.file(PLAIN, 500, "snapshot")).unwrap(), "krescue does not know whose directory that is."),
-    IdentityMismatch => OutsideIn(|it| replace(it, "server.properties", "node.id=1", "node.id=7"), "Either id can be the wrong one."),
-    ConfigInvalid => OutsideIn(|it| replace(it, "server.properties", "backoff.ms=500", "backoff.ms=soon"), "krescue does not edit the configuration."),
+    SegmentMissing => HarmlessIn(|broker| delete_segment(&broker.file(PLAIN, 47, "log")), "The records are gone, and the account lists them."),
+    SegmentTooLarge => OutsideIn(|broker| resize(&broker.file(PLAIN, 47, "log"), 1 << 31), "Kafka did not write such a file."),
+    NotAFile => OutsideIn(|broker| fs::create_dir(broker.file(PLAIN, 500, "snapshot")).unwrap(), "krescue does not know whose directory that is."),
+    IdentityMismatch => OutsideIn(|broker| replace(broker, "server.properties", "node.id=1", "node.id=7"), "Either id can be the wrong one."),
+    ConfigInvalid => OutsideIn(|broker| replace(broker, "server.properties", "backoff.ms=500", "backoff.ms=soon"), "krescue does not edit the configuration."),
     MetadataIncompatible => Outside("The operator has to install another Kafka release, or change the configuration."),
     LogDirInSubfolder => Outside("The path in the configuration or in --log-dirs is wrong."),
     Unreadable => Outside("The disk or the permissions of krescue's user have to be repaired."),
@@ -158,7 +158,7 @@ fn break_index(broker: &Broker, base: i64) {
 fn break_marker(broker: &Broker) {
     let segment = segment(broker, "transactions-0", 184);
     let mut batches = segment.batches.iter().map(|(_, bytes)| bytes.clone());
-    let marker = batches.find(|it| it.len() == 78).unwrap();
+    let marker = batches.find(|bytes| bytes.len() == 78).unwrap();
     states::reseal(&segment.path, marker, |batch| batch[65] = 2);
 }
 
@@ -200,13 +200,13 @@ fn forbid_writing(broker: &Broker) {
 fn check(broker: &Broker, command: &str, code: FindingCode) -> (Value, Vec<String>) {
     let ran = broker.run(&format!("{command} --json"));
     let code = serde_json::to_value(code).unwrap();
-    let findings = ran.kind("finding").into_iter().filter(|it| it["code"] == code);
-    let severities = findings.map(|it| it["severity"].as_str().unwrap().to_owned());
+    let findings = ran.kind("finding").into_iter().filter(|finding| finding["code"] == code);
+    let severities = findings.map(|finding| finding["severity"].as_str().unwrap().to_owned());
     (ran.summary(), severities.collect())
 }
 
 fn is_serious(severities: &[String]) -> bool {
-    severities.iter().any(|it| it != "routine")
+    severities.iter().any(|severity| severity != "routine")
 }
 
 fn in_state(state: State) -> Broker {
@@ -218,7 +218,7 @@ fn in_state(state: State) -> Broker {
 fn settles(broker: &Broker, command: &str, code: FindingCode, step: &str) -> Result<(), String> {
     let (before, found) = check(broker, command, code);
     let next = broker.step(&before);
-    let is_step = |it: &String| it == step || step.starts_with("cleanup") && it.starts_with(step);
+    let is_step = |name: &String| name == step || step.starts_with("cleanup") && name.starts_with(step);
     if !is_serious(&found) || !next.as_ref().is_some_and(is_step) {
         return Err(format!("found {found:?}, and the step is {next:?}: {before}"));
     }

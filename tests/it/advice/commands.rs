@@ -33,9 +33,9 @@ fn same_step_in_text(broker: &Broker, command: &str, text: fn(RunOutput) -> Stri
 
 #[test]
 fn each_check_prints_the_command_that_makes_progress() {
-    let checkpoint: fn(&Broker) = |it| it.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n9\n");
-    let index: fn(&Broker) = |it| edit(&it.file(PLAIN, 47, "index"), |bytes| bytes[7] ^= 1);
-    let epoch: fn(&Broker) = |it| states::edit_batch(it, 47, |batch| batch[15] ^= 64);
+    let checkpoint: fn(&Broker) = |broker| broker.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n9\n");
+    let index: fn(&Broker) = |broker| edit(&broker.file(PLAIN, 47, "index"), |bytes| bytes[7] ^= 1);
+    let epoch: fn(&Broker) = |broker| states::edit_batch(broker, 47, |batch| batch[15] ^= 64);
     for (command, state, step) in sweep::slice(
         [
             ("preflight", states::flip_bit as fn(&Broker), "recover --decide plain-0=salvage"),
@@ -49,7 +49,7 @@ fn each_check_prints_the_command_that_makes_progress() {
     ) {
         let broker = Broker::sole();
         state(&broker);
-        let summary = same_step_in_text(&broker, command, |it| it.out);
+        let summary = same_step_in_text(&broker, command, |ran| ran.out);
         assert_eq!(broker.step(&summary).as_deref(), Some(step));
         broker.follow(&summary);
         let after = broker.result(command);
@@ -83,9 +83,9 @@ fn the_command_has_the_global_options_that_it_needs() {
     options.extend(["--state-dir", "my state", "--read-only"].map(str::to_owned));
     let summary = broker.run_exactly(&options, "preflight --json").summary();
     let command = next_command(&summary).unwrap();
-    assert!(command.windows(2).any(|it| it == ["--state-dir", "my state"]), "{command:?}");
+    assert!(command.windows(2).any(|pair| pair == ["--state-dir", "my state"]), "{command:?}");
     for word in ["--read-only", "--json", "--apply"] {
-        assert!(!command.iter().any(|it| it == word), "{command:?}");
+        assert!(!command.iter().any(|argument| argument == word), "{command:?}");
     }
     let printed = printed_command(&broker.run_exactly(&options, "preflight").out);
     assert_eq!(printed, command);
@@ -97,7 +97,7 @@ fn the_command_has_the_global_options_that_it_needs() {
 fn a_refusal_names_the_command_that_works() {
     let broker = Broker::sole();
     std::fs::remove_dir_all(broker.partition(super::broker::METADATA)).unwrap();
-    let refused = same_step_in_text(&broker, "metadata repair", |it| it.exits(4).err);
+    let refused = same_step_in_text(&broker, "metadata repair", |ran| ran.exits(4).err);
     assert_eq!(broker.step(&refused).as_deref(), Some("metadata rebuild"));
     broker.follow(&refused);
 
@@ -150,10 +150,10 @@ fn the_verdict_says_what_retention_deletes_at_startup() {
     broker.pass_time(Duration::from_hours(8 * 24));
     let verdict = broker.run("preflight --json").exits(0).summary();
     assert_eq!(verdict["verdict"], "safe_to_start");
-    assert!(losses(&verdict).iter().all(|it| it["cause"] == "startup_retention"));
-    let entry = |name: &str| losses(&verdict).iter().find(|it| it["partition"] == name);
+    assert!(losses(&verdict).iter().all(|loss| loss["cause"] == "startup_retention"));
+    let entry = |name: &str| losses(&verdict).iter().find(|loss| loss["partition"] == name);
     let log = &read_logs(&broker)[PLAIN];
-    let bytes: usize = log.segments.iter().map(|it| it.len).sum();
+    let bytes: usize = log.segments.iter().map(|segment| segment.len).sum();
     let plain = entry(PLAIN).unwrap();
     assert_eq!(plain["first_offset"], 0);
     assert_eq!(plain["last_offset"], log.on_disk().last().unwrap().last);
@@ -169,8 +169,8 @@ fn the_audit_log_has_the_account_of_each_apply() {
     let applied = broker.follow(&broker.verdict());
     assert_eq!(losses(&applied)[0]["cause"], "plan");
     let entries = broker.run("audit --json").exits(0).lines();
-    let accounts = entries.iter().filter_map(|it| it.get("loss_account"));
-    let accounts: Vec<_> = accounts.filter(|it| !it.is_null()).collect();
+    let accounts = entries.iter().filter_map(|entry| entry.get("loss_account"));
+    let accounts: Vec<_> = accounts.filter(|account| !account.is_null()).collect();
     assert_eq!(accounts, [&applied["loss_account"]], "{entries:?}");
 }
 
@@ -188,10 +188,10 @@ fn a_stored_scan_gives_a_metadata_repair_the_same_replica_ends() {
     let fields = regex::Regex::new(r#""(highest_\w+|last_epoch|end_offset)": ?-?\d+"#).unwrap();
     let ends = || -> Vec<String> {
         let facts = broker.run("metadata export").exits(0).out;
-        fields.find_iter(&facts).map(|it| it.as_str().to_owned()).collect()
+        fields.find_iter(&facts).map(|field| field.as_str().to_owned()).collect()
     };
     let read = ends();
-    let is_producer = |it: &String| it.contains("producer_id") && !it.ends_with("-1");
+    let is_producer = |field: &String| field.contains("producer_id") && !field.ends_with("-1");
     assert!(read.iter().any(is_producer), "{read:?}");
     broker.verdict();
     assert_eq!(ends(), read);

@@ -55,7 +55,7 @@ fn the_next_step_compacts_and_deletes_no_valid_record() {
     let step = broker.step(&verdict).unwrap();
     assert!(step.contains("--also compaction --lossless"), "{step}");
     let applied = broker.follow(&verdict);
-    assert!(losses(&applied).iter().all(|it| it["cause"] != "plan" || it["state"] == "expired"), "{applied}");
+    assert!(losses(&applied).iter().all(|loss| loss["cause"] != "plan" || loss["state"] == "expired"), "{applied}");
     assert!(free_bytes(&broker.path("data1")) > 4 << 20);
     assert!(data_offsets(&read(&broker.partition(PARTITION))).ends_with(&[3996, 3997, 3998, 3999]));
     assert!(contents(&broker.partition("plain-0")) == bystander);
@@ -79,7 +79,8 @@ fn a_small_compaction_is_taken_only_to_spare_records() {
         broker.fill_volume(0);
         broker.step(&broker.verdict()).unwrap()
     };
-    let (without, with) = (step_with(6 << 20), step_with(0));
+    let without = step_with(6 << 20);
+    let with = step_with(0);
     assert!(without.contains("--lossless") && !without.contains("compaction"), "{without}");
     assert!(with.contains("--also compaction --lossless"), "{with}");
 }
@@ -98,7 +99,8 @@ fn the_start_waits_for_room_for_the_records_that_the_cleaner_will_copy() {
         (verdict["next_text"].to_string(), verdict["verdict"] == "safe_to_start")
     };
     // Records without a key all stay, as those with keys of their own do. The closed segments have 15 MB.
-    let (kept, overwritten) = (rolled(TestLog::overwritten("____", 3, 250)), TestLog::overwritten("abcd", 4, 250));
+    let kept = rolled(TestLog::overwritten("____", 3, 250));
+    let overwritten = TestLog::overwritten("abcd", 4, 250);
     let (step, is_safe) = step_with(&kept, 8 << 20, "");
     assert!(step.contains("room for the log cleaner") && !is_safe, "{step}");
     for (log, free, setting) in
@@ -242,7 +244,7 @@ fn a_cleanup_that_would_delete_records_names_the_compaction_as_the_better_step()
     }
     let broker = filled();
     let summary = cleanup(&broker, &[], "--free 500KiB --quarantine none --json").summary();
-    assert!(losses(&summary).iter().any(|it| it["cause"] == "plan" && it["state"] == "valid"), "{summary}");
+    assert!(losses(&summary).iter().any(|loss| loss["cause"] == "plan" && loss["state"] == "valid"), "{summary}");
     assert!(summary["next_command"].to_string().contains("compaction"), "{summary}");
 }
 

@@ -96,8 +96,8 @@ impl Damager<'_> {
         for name in PARTITIONS {
             let dir = self.broker.partition(name);
             let log = Log::read(&dir);
-            let firsts = log.on_disk().into_iter().map(|it| it.first);
-            let firsts = firsts.filter(|it| *it >= log.recovery_point).collect::<Vec<_>>();
+            let firsts = log.on_disk().into_iter().map(|batch| batch.first);
+            let firsts = firsts.filter(|offset| *offset >= log.recovery_point).collect::<Vec<_>>();
             let (topic, number) = name.rsplit_once('-').unwrap();
             let line = |offset| format!("\n{topic} {number} {offset}\n");
             let file = dir.with_file_name(HIGH_WATERMARKS);
@@ -161,8 +161,8 @@ impl Damager<'_> {
             resize(&segment.path, segment.len);
         }
         let log = Log::read(&self.broker.partition(name));
-        let later = log.segments.iter().filter(|it| it.base > segment.base);
-        later.for_each(|it| delete_segment(&it.path));
+        let later = log.segments.iter().filter(|other| other.base > segment.base);
+        later.for_each(|other| delete_segment(&other.path));
         Some(format!("{what} the tail from byte {at} of {name}/{}", segment.base))
     }
 
@@ -177,8 +177,8 @@ impl Damager<'_> {
         let dir = self.pick(&LOG_DIRS);
         let of_dir = [HIGH_WATERMARKS, RECOVERY_POINTS, LOG_STARTS, "cleaner-offset-checkpoint"];
         let of_log = ["leader-epoch-checkpoint", "partition.metadata"];
-        let of_dir = of_dir.map(|it| self.broker.path(dir).join(it));
-        let of_log = of_log.map(|it| self.broker.partition(name).join(it));
+        let of_dir = of_dir.map(|file| self.broker.path(dir).join(file));
+        let of_log = of_log.map(|file| self.broker.partition(name).join(file));
         let path = self.pick(&[&of_dir[..], &of_log].concat());
         let what = self.small_file(&path)?;
         self.done.hit_topic_id |= path.ends_with("partition.metadata");
@@ -204,8 +204,8 @@ impl Damager<'_> {
 
     fn metadata(&mut self) -> Option<String> {
         let dir = self.broker.path("data1").join(METADATA);
-        let log = Some(dir.join("00000000000000000000.log")).filter(|it| it.exists())?;
-        let len = Some(Segment::read(log.clone()).used_len()).filter(|it| *it > 0)?;
+        let log = Some(dir.join("00000000000000000000.log")).filter(|path| path.exists())?;
+        let len = Some(Segment::read(log.clone()).used_len()).filter(|len| *len > 0)?;
         let at = self.random.below(len);
         let what = self.pick(&["flip a bit", "zero 512 bytes", "cut", "delete"]);
         match what {

@@ -21,13 +21,13 @@ pub(super) fn cleanup(broker: &Broker, rows: &[String], more: &str) -> RunOutput
     let mut words = Broker::options();
     words.extend(["cleanup".to_owned(), "--on".to_owned()]);
     words.push(broker.path("data1").display().to_string());
-    words.extend(rows.iter().flat_map(|it| ["--select".to_owned(), it.clone()]));
+    words.extend(rows.iter().flat_map(|row| ["--select".to_owned(), row.clone()]));
     broker.run_exactly(&words, more)
 }
 
 fn rows(ran: &RunOutput) -> Vec<Value> {
     let lines = ran.lines().into_iter();
-    lines.filter(|it| it["order"].is_u64()).collect()
+    lines.filter(|line| line["order"].is_u64()).collect()
 }
 
 pub(super) fn free_bytes(dir: &Path) -> u64 {
@@ -38,11 +38,11 @@ pub(super) fn free_bytes(dir: &Path) -> u64 {
 /// Returns the content of every segment, by partition and file name.
 fn segments(broker: &Broker) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
-    for dir in ["data1", "data2"].map(|it| broker.path(it)) {
-        let partitions = fs::read_dir(&dir).unwrap().map(|it| it.unwrap().path());
-        for partition in partitions.filter(|it| it.is_dir() && !it.to_str().unwrap().ends_with("-delete")) {
-            for file in fs::read_dir(partition).unwrap().map(|it| it.unwrap().path()) {
-                if file.extension().is_some_and(|it| it == "log") {
+    for dir in ["data1", "data2"].map(|name| broker.path(name)) {
+        let partitions = fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().path());
+        for partition in partitions.filter(|path| path.is_dir() && !path.to_str().unwrap().ends_with("-delete")) {
+            for file in fs::read_dir(partition).unwrap().map(|entry| entry.unwrap().path()) {
+                if file.extension().is_some_and(|extension| extension == "log") {
                     let name = file.strip_prefix(&dir).unwrap().to_owned();
                     assert!(found.insert(name, fs::read(&file).unwrap()).is_none());
                 }
@@ -62,12 +62,12 @@ fn the_list_is_in_the_order_of_loss_and_released_flags_take_no_new_kind() {
     broker.write(DUMP, vec![1; 4 << 20]);
     let ran = cleanup(&broker, &[], "--free 600k --quarantine none --json");
     let rows = rows(&ran);
-    let mut orders: Vec<u64> = rows.iter().map(|it| it["order"].as_u64().unwrap()).collect();
+    let mut orders: Vec<u64> = rows.iter().map(|row| row["order"].as_u64().unwrap()).collect();
     orders.dedup();
     assert_eq!(orders, [1, 2, 4, 6]);
-    let others = rows.iter().filter(|it| it["kind"] == "freeable_other");
-    assert!(others.clone().count() > 2 && others.clone().all(|it| it["chosen"] == false));
-    assert!(losses(&ran.summary()).iter().any(|it| it["cause"] == "plan"));
+    let others = rows.iter().filter(|row| row["kind"] == "freeable_other");
+    assert!(others.clone().count() > 2 && others.clone().all(|row| row["chosen"] == false));
+    assert!(losses(&ran.summary()).iter().any(|loss| loss["cause"] == "plan"));
     // The next step is the plan that loses nothing.
     let before = segments(&broker);
     let step = broker.step(&ran.summary()).unwrap();
@@ -113,8 +113,8 @@ fn volumes_has_one_next_step_and_it_deletes_no_record() {
     let of_preflight = broker.run("preflight").out;
     assert_eq!(shlex::split(of_preflight.lines().last().unwrap()).unwrap(), when_full, "{of_preflight}");
     let plan = broker.run_exactly(&when_full[1..], "--json");
-    assert!(rows(&plan).iter().any(|it| it["chosen"] == true));
-    assert!(losses(&plan.summary()).iter().all(|it| it["cause"] != "plan"));
+    assert!(rows(&plan).iter().any(|row| row["chosen"] == true));
+    assert!(losses(&plan.summary()).iter().all(|loss| loss["cause"] != "plan"));
     let when_tight = next_step(free / 12);
     let of_status = broker.run("status").out;
     assert_eq!(shlex::split(of_status.lines().last().unwrap()).unwrap(), when_tight, "{of_status}");
@@ -149,8 +149,8 @@ fn a_plan_that_deletes_records_says_how_to_delete_the_heap_dump_that_it_leaves()
     let dump = broker.path("data1/old heap.hprof").display().to_string();
     let commands = |rows: &[String], more: &str| -> Vec<Vec<String>> {
         let text = cleanup(&broker, rows, &format!("--free 1G --quarantine none {more}")).out;
-        let lines = text.lines().filter(|it| it.trim().starts_with("rm "));
-        lines.map(|it| shlex::split(it).unwrap()).collect()
+        let lines = text.lines().filter(|line| line.trim().starts_with("rm "));
+        lines.map(|line| shlex::split(line).unwrap()).collect()
     };
     assert_eq!(commands(&[], ""), [["rm", &dump]]);
     assert!(commands(&[], "--lossless").is_empty());
@@ -170,14 +170,14 @@ fn a_file_that_is_not_kafkas_is_moved_away_only_if_selected_and_undo_brings_it_b
     }
     broker.fill_volume(0);
     let listed = rows(&cleanup(&broker, &[], "--free 1g --also backups,moves,replicas --lossless --json"));
-    let files: Vec<_> = listed.iter().filter(|it| it["what"] == "other_files").collect();
-    let sizes: Vec<_> = files.iter().map(|it| (it["allocated"].as_u64(), it["chosen"].as_bool())).collect();
+    let files: Vec<_> = listed.iter().filter(|row| row["what"] == "other_files").collect();
+    let sizes: Vec<_> = files.iter().map(|file| (file["allocated"].as_u64(), file["chosen"].as_bool())).collect();
     assert_eq!(sizes, [(Some(4 << 20), Some(false)), (Some(1536 << 10), Some(false))]);
-    let names: Vec<String> = files.iter().map(|it| it["row"].as_str().unwrap().to_owned()).collect();
+    let names: Vec<String> = files.iter().map(|file| file["row"].as_str().unwrap().to_owned()).collect();
 
     let hash = cleanup(&broker, &names, "--json").summary()["plan"].as_str().unwrap().to_owned();
     let applied = cleanup(&broker, &names, &format!("--apply --yes {hash} --json")).exits(0);
-    assert!(losses(&applied.summary()).iter().all(|it| it["cause"] != "plan"));
+    assert!(losses(&applied.summary()).iter().all(|loss| loss["cause"] != "plan"));
     assert_eq!(free_bytes(&broker.path("data1")), (4 << 20) + (1536 << 10));
     assert!(!broker.path(DUMP).exists());
 
@@ -223,7 +223,7 @@ fn a_backup_on_the_volume_is_a_row_and_ends_its_undo() {
     let ran = broker.run_exactly(&truncate, &format!("plain-0 --to-offset 0 {APPLY}"));
     let hash = ran.summary()["plan"].as_str().unwrap().to_owned();
     let listed = rows(&cleanup(&broker, &[], "--free 1 --json"));
-    let backup = listed.iter().find(|it| it["what"] == "backup").unwrap();
+    let backup = listed.iter().find(|row| row["what"] == "backup").unwrap();
     assert_eq!((&backup["order"], &backup["chosen"]), (&1.into(), &false.into()));
 
     let free = free_bytes(&broker.path("data1"));
@@ -240,9 +240,10 @@ fn no_move_to_a_cordoned_log_dir_is_listed() {
         return;
     }
     let broker = Broker::sole_on_a_volume();
-    let has_move = || rows(&cleanup(&broker, &[], "--free 1 --json")).iter().any(|it| it["what"] == "move");
+    let has_move = || rows(&cleanup(&broker, &[], "--free 1 --json")).iter().any(|row| row["what"] == "move");
     assert!(has_move());
-    let (config, dir) = (broker.read("server.properties"), broker.path("data2"));
+    let config = broker.read("server.properties");
+    let dir = broker.path("data2");
     broker.write("server.properties", format!("{config}\ncordoned.log.dirs={}\n", dir.display()));
     assert!(!has_move());
 }
@@ -253,7 +254,8 @@ fn a_move_needs_no_free_byte_and_no_free_inode() {
         return;
     }
     let broker = Broker::sole_on_a_volume();
-    let (dir, before) = (broker.path("data1"), segments(&broker));
+    let dir = broker.path("data1");
+    let before = segments(&broker);
     // A clean shutdown deletes the lock file.
     let _ = fs::remove_file(dir.join(".lock"));
     broker.fill_volume(0);
@@ -278,7 +280,7 @@ fn a_plan_with_a_move_and_a_deletion_keeps_both_log_start_offsets() {
     let broker = Broker::sole_on_a_volume();
     broker.write("data1/log-start-offset-checkpoint", "0\n1\nplain 0 3\n");
     let listed = rows(&cleanup(&broker, &[], "--free 1 --json"));
-    let records = listed.iter().find(|it| it["order"] == 6 && it["dir_name"] != "plain-0");
+    let records = listed.iter().find(|row| row["order"] == 6 && row["dir_name"] != "plain-0");
     let records = records.unwrap();
     let rows = [records["row"].as_str().unwrap().to_owned(), "move:plain-0".to_owned()];
     // The move rules out a backup of the records, and only the operator may give that up.
@@ -301,9 +303,9 @@ fn every_command_gives_one_figure_for_the_space_needed() {
     let figure = regex::Regex::new(r"needs about (\S+ \S+) free").unwrap();
     let texts = [broker.run("preflight").out, cleanup(&broker, &[], "--free 1 --verbose").out];
     let found: Vec<Vec<&str>> =
-        (texts.iter()).map(|text| figure.captures_iter(text).map(|it| it.get(1).unwrap().as_str()).collect()).collect();
+        (texts.iter()).map(|text| figure.captures_iter(text).map(|captures| captures.get(1).unwrap().as_str()).collect()).collect();
     assert!(!found[0].is_empty() && !found[1].is_empty(), "{texts:#?}");
-    assert!(found.iter().flatten().all(|it| *it == found[0][0]), "{texts:#?}");
+    assert!(found.iter().flatten().all(|amount| *amount == found[0][0]), "{texts:#?}");
 }
 
 #[test]

@@ -20,7 +20,7 @@ const MIB: usize = 1 << 20;
 /// Leaves a little free space, and locks the log dirs until the result is dropped.
 fn serve(broker: &Broker) -> impl Sized {
     broker.fill_volume(1 << 20);
-    LOG_DIRS.map(|it| hold_lock_as_broker(&broker.path(it)))
+    LOG_DIRS.map(|dir| hold_lock_as_broker(&broker.path(dir)))
 }
 
 fn cleanup(broker: &Broker, more: &str) -> RunOutput {
@@ -31,17 +31,17 @@ fn cleanup(broker: &Broker, more: &str) -> RunOutput {
 
 fn ways(broker: &Broker, more: &str) -> Vec<Value> {
     let mut lines = cleanup(broker, &format!("{more} --json")).lines();
-    lines.retain(|it| it["kind"] == "live_way");
+    lines.retain(|line| line["kind"] == "live_way");
     lines
 }
 
 fn best(broker: &Broker, more: &str) -> Option<Value> {
-    ways(broker, more).into_iter().find(|it| it["best"] == true)
+    ways(broker, more).into_iter().find(|way| way["best"] == true)
 }
 
 fn segments(broker: &Broker, partition: &str) -> Vec<PathBuf> {
-    let files = fs::read_dir(broker.partition(partition)).unwrap().map(|it| it.unwrap().path());
-    let mut logs: Vec<_> = files.filter(|it| it.extension().is_some_and(|it| it == "log")).collect();
+    let files = fs::read_dir(broker.partition(partition)).unwrap().map(|entry| entry.unwrap().path());
+    let mut logs: Vec<_> = files.filter(|path| path.extension().is_some_and(|extension| extension == "log")).collect();
     logs.sort();
     logs
 }
@@ -79,7 +79,7 @@ fn a_heap_dump_is_deleted_while_kafka_writes_and_undo_brings_it_back() {
     let apply = format!("--apply --yes {hash} --json");
     let reader = File::open(broker.path(DUMP)).unwrap();
     broker.run_exactly(&command, &apply).exits(4);
-    assert!(ways(&broker, "--free 5MiB").iter().all(|it| it["what"] != "other_files"));
+    assert!(ways(&broker, "--free 5MiB").iter().all(|way| way["what"] != "other_files"));
     drop(reader);
 
     let mut active = File::options().append(true).open(segments(&broker, "plain-0").pop().unwrap()).unwrap();
@@ -136,11 +136,11 @@ fn the_ways_are_in_the_order_of_loss_and_sized_for_the_amount() {
     pad(&segments(&broker, "plain-0")[..3]);
     let _locks = serve(&broker);
     let mut ways = ways(&broker, "--free 5MiB");
-    ways.dedup_by_key(|it| it["what"].clone());
-    let mib = |it: &Value| it["allocated"].as_u64().unwrap() >> 20;
-    let rows: Vec<_> = ways.iter().map(|it| (it["what"].as_str().unwrap(), mib(it))).collect();
+    ways.dedup_by_key(|way| way["what"].clone());
+    let mib = |way: &Value| way["allocated"].as_u64().unwrap() >> 20;
+    let rows: Vec<_> = ways.iter().map(|way| (way["what"].as_str().unwrap(), mib(way))).collect();
     assert_eq!(rows, [("other_files", 4), ("move", 24), ("retention", 8), ("delete_records", 8)]);
-    assert!(ways.iter().all(|it| it["brokers"].as_array().unwrap().len() == 1));
+    assert!(ways.iter().all(|way| way["brokers"].as_array().unwrap().len() == 1));
     // Two padded segments remain.
     assert_eq!(ways[2]["command"].as_array().unwrap().last().unwrap(), "retention.bytes=16777216");
 }
@@ -158,7 +158,7 @@ fn records_go_last_and_not_while_kafka_is_freeing_space() {
     assert_eq!(best(&broker, "--free 5MiB --from-topic plain").unwrap()["what"], "retention");
     // No topic floods the volume, so only the operator chooses one.
     assert_eq!(best(&broker, "--free 5MiB"), None);
-    assert!(ways(&broker, "--free 5MiB --lossless").iter().all(|it| it["class"] != "C"));
+    assert!(ways(&broker, "--free 5MiB --lossless").iter().all(|way| way["class"] != "C"));
     fs::rename(&logs[0], logs[0].with_extension("log.deleted")).unwrap();
     assert_eq!(best(&broker, "--free 12MiB --from-topic plain"), None);
     assert_eq!(broker.result("status")["next_code"], "freeing_space");
@@ -193,8 +193,8 @@ fn a_segment_that_another_program_has_open_frees_nothing() {
     let most = || {
         ways(&broker, "--free 16MiB")
             .iter()
-            .filter(|it| it["topic"] == "plain")
-            .map(|it| it["allocated"].as_u64().unwrap() >> 20)
+            .filter(|way| way["topic"] == "plain")
+            .map(|way| way["allocated"].as_u64().unwrap() >> 20)
             .max()
     };
     assert_eq!(most(), Some(16));
@@ -220,7 +220,7 @@ fn the_dashboard_selects_a_loss_only_for_the_operator_and_one_at_a_time() {
     for (keys, is_first) in [("g ", true), ("j ", false), ("k ", true)] {
         terminal.type_keys(keys);
         terminal.wait_for("one selected row", |screen| {
-            let selected: Vec<_> = screen.lines().filter(|it| it.contains("[x]")).collect();
+            let selected: Vec<_> = screen.lines().filter(|line| line.contains("[x]")).collect();
             matches!(selected.as_slice(), [only] if only.contains("limit plain to") == is_first)
         });
     }

@@ -60,7 +60,7 @@ fn assert_spared(broker: &Broker, cause: &str) {
     let text = cleanup(broker, &[], EVERYTHING).out;
     assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(cause), "{text}");
     free_all(broker);
-    assert!(oldest(broker).iter().all(|it| it.exists()), "{cause}");
+    assert!(oldest(broker).iter().all(|path| path.exists()), "{cause}");
 }
 
 #[test]
@@ -70,7 +70,9 @@ fn linked_and_open_segments_keep_their_records_until_they_are_released() {
         return;
     }
     let broker = Broker::sole_on_a_volume();
-    let ([first, ..], link, away) = (oldest(&broker), broker.path("data1/link"), broker.path("away"));
+    let [first, ..] = oldest(&broker);
+    let link = broker.path("data1/link");
+    let away = broker.path("away");
     fs::hard_link(&first, &link).unwrap();
     assert_spared(&broker, "hard links");
     fs::copy(&first, &away).unwrap();
@@ -126,16 +128,17 @@ fn a_job_that_frees_nothing_stops_after_one_segment_and_has_copied_no_other() {
     for resumes in [true, false] {
         let broker = Broker::sole_on_a_volume();
         enlarge(&broker);
-        let (dir, before) = (broker.path("data1"), contents(&broker.partition("plain-0")));
+        let dir = broker.path("data1");
+        let before = contents(&broker.partition("plain-0"));
         let planned = delete_oldest(&broker, "--json").summary();
         let hash = planned["plan"].as_str().unwrap();
         let apply = || delete_oldest(&broker, &format!("--apply --yes {hash} --json"));
         shell(&broker, "ln data1/plain-0/*.log data1");
         let stopped = apply().exits(1).summary();
         assert!(stopped["measured_freed_bytes"].as_u64().unwrap() < 64 << 10, "{stopped}");
-        assert_eq!(oldest(&broker).map(|it| it.exists()), [false, true, true]);
+        assert_eq!(oldest(&broker).map(|path| path.exists()), [false, true, true]);
         let copies = contents(&broker.home().join("state/krescue/quarantine")).into_keys();
-        assert_eq!(copies.filter(|it| it.to_str().unwrap().contains(".log~")).count(), 1);
+        assert_eq!(copies.filter(|path| path.to_str().unwrap().contains(".log~")).count(), 1);
         broker.fill_volume(0);
         let verdict = broker.verdict();
         assert_eq!(broker.step(&verdict), None, "{verdict}");
@@ -146,7 +149,7 @@ fn a_job_that_frees_nothing_stops_after_one_segment_and_has_copied_no_other() {
             let free = free_bytes(&dir);
             let done = apply().exits(0).summary();
             assert_eq!(done["measured_freed_bytes"], free_bytes(&dir) - free);
-            assert_eq!(oldest(&broker).map(|it| it.exists()), [false; 3]);
+            assert_eq!(oldest(&broker).map(|path| path.exists()), [false; 3]);
         }
         broker.run(&format!("undo {hash} {APPLY}")).exits(0);
         assert_eq!(contents(&broker.partition("plain-0")), before);
@@ -215,7 +218,7 @@ fn no_way_promises_the_space_of_linked_partitions() {
     let offers_retention = || {
         let text = || cleanup(&broker, &[], EVERYTHING).out;
         let stopped = cleanup(&broker, &[], &format!("{EVERYTHING} --json")).out.contains("--what-if");
-        let _locks = ["data1", "data2"].map(|it| hold_lock_as_broker(&broker.path(it)));
+        let _locks = ["data1", "data2"].map(|dir| hold_lock_as_broker(&broker.path(dir)));
         [stopped, text().contains("delete-records")]
     };
     broker.pass_time(std::time::Duration::from_hours(2));

@@ -49,7 +49,7 @@ fn flooded_every(seconds: u64) -> Scripted {
         "server.properties",
         format!("{},{}\nlog.retention.ms=-1\n", config.trim_end(), tree.path("d2").display()),
     );
-    for dir in ["d1", "d2"].map(|it| tree.path(it)) {
+    for dir in ["d1", "d2"].map(|name| tree.path(name)) {
         remount_tmpfs(&dir, &format!("size={}", (12 << 20) - free_bytes(&dir)));
     }
     cluster
@@ -211,9 +211,10 @@ fn after_ordinary_growth_each_topic_with_a_time_limit_loses_the_same_share() {
         return;
     }
     let cluster = Scripted::start();
-    let (tree, topics) = (&cluster.tree, [("week", 4), ("short", 2), ("archive", 24)]);
+    let tree = &cluster.tree;
+    let topics = [("week", 4), ("short", 2), ("archive", 24)];
     let id = |hours: u64| krescue::testing::terms::Uuid([u8::try_from(hours).unwrap(); 16]);
-    crate::live::leaders::assign_topics(&cluster, &[1], 1, &topics.map(|it| (it.0, id(it.1))));
+    crate::live::leaders::assign_topics(&cluster, &[1], 1, &topics.map(|topic| (topic.0, id(topic.1))));
     fs::rename(tree.path("d1/__cluster_metadata-0"), tree.path("metadata")).unwrap();
     mount_tmpfs(&tree.path("d1"), "size=16m");
     tree.add_log_dir("d1", 1);
@@ -237,6 +238,6 @@ fn after_ordinary_growth_each_topic_with_a_time_limit_loses_the_same_share() {
     let text = cluster.run("--topic-config topics cleanup --free 2400KiB --on d1 --apply --yes-to-all").exits(0).out;
     let first =
         |topic| (0..40).find(|at| tree.path(&format!("d1/{topic}-0")).join(file_name(at * 1000, "log")).exists());
-    assert_eq!(topics.map(|it| first(it.0).unwrap()), [10, 10, 0], "{text}");
+    assert_eq!(topics.map(|topic| first(topic.0).unwrap()), [10, 10, 0], "{text}");
     assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains("5 d 4 h of week (now 6 d 16 h)"), "{text}");
 }

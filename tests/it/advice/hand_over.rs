@@ -13,9 +13,9 @@ use super::states::{PLAIN, flip_bit, tear_tail};
 const CLEAN: &str = "recover --apply --yes-to-all";
 
 fn files(broker: &Broker) -> BTreeMap<PathBuf, u64> {
-    let dirs = read_logs(broker).into_keys().map(|it| broker.partition(&it));
-    let entries = dirs.flat_map(|it| fs::read_dir(it).unwrap().map(Result::unwrap));
-    entries.map(|it| (it.path(), it.metadata().unwrap().len())).collect()
+    let dirs = read_logs(broker).into_keys().map(|name| broker.partition(&name));
+    let entries = dirs.flat_map(|dir| fs::read_dir(dir).unwrap().map(Result::unwrap));
+    entries.map(|entry| (entry.path(), entry.metadata().unwrap().len())).collect()
 }
 
 #[test]
@@ -72,8 +72,8 @@ fn a_step_keeps_the_operators_mode_and_has_no_marker_for_a_selection() {
 fn only_a_plan_without_the_marker_lets_kafka_reread() {
     let broker = Broker::sole();
     let logs = read_logs(&broker);
-    let last = logs.values().filter_map(|it| it.segments.last());
-    let bytes = last.map(|it| it.used_len() as u64).sum();
+    let last = logs.values().filter_map(|log| log.segments.last());
+    let bytes = last.map(|segment| segment.used_len() as u64).sum();
     tear_tail(&broker);
     let plan = broker.run("recover --hand-over verify").out;
     let size = krescue::testing::plan::size_text(bytes);

@@ -42,8 +42,8 @@ const TXN_FAULTS: [Fault; 7] = [
     ("cut after an entry", |index| resize(index, 68)),
     ("another producer", |index| edit(index, |bytes| bytes[4] ^= 1)),
     ("all missing", |index| {
-        let files = fs::read_dir(index.parent().unwrap()).unwrap().map(|it| it.unwrap().path());
-        files.filter(|it| it.extension() == index.extension()).for_each(|it| fs::remove_file(it).unwrap());
+        let files = fs::read_dir(index.parent().unwrap()).unwrap().map(|entry| entry.unwrap().path());
+        files.filter(|path| path.extension() == index.extension()).for_each(|path| fs::remove_file(path).unwrap());
     }),
 ];
 
@@ -142,7 +142,7 @@ fn a_wrong_time_index_of_expired_records_needs_no_repair() {
     broker.pass_time(Duration::from_hours(30 * 24));
     let checked = broker.run("preflight --json");
     assert!(!checked.codes().contains(&"index_corrupt".to_owned()));
-    assert!(losses(&checked.summary()).iter().any(|it| it["partition"] == TIMED && it["state"] == "expired"));
+    assert!(losses(&checked.summary()).iter().any(|loss| loss["partition"] == TIMED && loss["state"] == "expired"));
 }
 
 #[test]
@@ -205,7 +205,7 @@ fn the_untrimmed_time_index_of_a_stray_partition_is_no_fault() {
         tree.write("d1/.kafka_cleanshutdown", "");
         resize(&tree.path(&format!("d1/{name}/00000000000000000000.timeindex")), 16_380);
         let findings = run(&tree.path("."), &["--log-dirs", "d1", "scan", "--json"]).kind("finding");
-        let is_reported = findings.iter().any(|it| it["code"] == "index_corrupt" && it["partition"] == name);
+        let is_reported = findings.iter().any(|finding| finding["code"] == "index_corrupt" && finding["partition"] == name);
         assert_eq!(is_reported, is_fault, "{findings:?}");
     }
 }

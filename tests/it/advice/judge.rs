@@ -16,22 +16,22 @@ pub(super) fn batches(logs: &Logs, of: fn(&Log) -> BTreeSet<Batch>) -> Batches {
 
 /// Returns the batches of `before` that hold records and are not in `after`.
 pub(super) fn missing(before: &Batches, after: &Batches) -> Vec<(String, Batch)> {
-    let all = before.iter().flat_map(|(name, batches)| batches.iter().map(move |it| (name.clone(), *it)));
-    all.filter(|(name, it)| it.records > 0 && !after.get(name).is_some_and(|of| of.contains(it))).collect()
+    let all = before.iter().flat_map(|(name, batches)| batches.iter().map(move |batch| (name.clone(), *batch)));
+    all.filter(|(name, batch)| batch.records > 0 && !after.get(name).is_some_and(|of| of.contains(batch))).collect()
 }
 
 /// Checks whether the range of an entry has some offset of a batch.
 pub(super) fn names(entry: &Value, (partition, batch): &(String, Batch)) -> bool {
     entry["partition"] == *partition
         && entry["first_offset"].as_i64() <= Some(batch.last)
-        && entry["last_offset"].as_i64().is_none_or(|it| batch.first <= it)
+        && entry["last_offset"].as_i64().is_none_or(|last| batch.first <= last)
 }
 
 /// Checks the count of an entry against `written` and `left`, the batches before the damage and after the loss.
 pub(super) fn check_count(entry: &Value, (written, left): (&Batches, &Batches)) -> Result<(), String> {
     let named = |batches: Vec<(String, Batch)>| -> u64 {
-        let named = batches.into_iter().filter(|it| names(entry, it));
-        named.map(|(_, it)| it.records).sum()
+        let named = batches.into_iter().filter(|batch| names(entry, batch));
+        named.map(|(_, batch)| batch.records).sum()
     };
     let all = named(missing(written, &Batches::new()));
     let lost = named(missing(written, left));

@@ -73,7 +73,9 @@ pub(super) struct Segment {
 impl Segment {
     pub(super) fn read(path: PathBuf) -> Self {
         let bytes = fs::read(&path).unwrap();
-        let (mut batches, mut at, mut valid_len) = (Vec::new(), 0, 0);
+        let mut batches = Vec::new();
+        let mut at = 0;
+        let mut valid_len = 0;
         while at < bytes.len() {
             let Some((batch, size)) = parse(&bytes[at..]) else {
                 at += 1;
@@ -118,8 +120,8 @@ pub(super) struct Log {
 
 impl Log {
     pub(super) fn read(dir: &Path) -> Self {
-        let files = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
-        let files = files.filter(|it| it.extension().is_some_and(|it| it == "log"));
+        let files = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
+        let files = files.filter(|path| path.extension().is_some_and(|extension| extension == "log"));
         let files = files.collect::<BTreeSet<_>>();
         Self {
             segments: files.into_iter().map(Segment::read).collect(),
@@ -132,14 +134,14 @@ impl Log {
 
     /// Returns every valid batch, also those after damage.
     pub(super) fn on_disk(&self) -> BTreeSet<Batch> {
-        let batches = self.segments.iter().flat_map(|it| &it.batches);
+        let batches = self.segments.iter().flat_map(|segment| &segment.batches);
         batches.map(|(batch, _)| *batch).collect()
     }
 
     /// Checks whether startup after a crash reads the segment with this number.
     pub(super) fn is_unflushed(&self, number: usize) -> bool {
         let next = self.segments.get(number + 1);
-        !self.is_clean && next.is_none_or(|it| it.base > self.recovery_point)
+        !self.is_clean && next.is_none_or(|segment| segment.base > self.recovery_point)
     }
 
     /// Returns the valid batches that Kafka's startup leaves.
@@ -151,7 +153,7 @@ impl Log {
         for (number, segment) in self.segments.iter().enumerate() {
             let is_unflushed = self.is_unflushed(number);
             let end = if is_unflushed || !segment.has_index { segment.valid_len } else { segment.len };
-            let kept = segment.batches.iter().filter(|(_, it)| it.end <= end);
+            let kept = segment.batches.iter().filter(|(_, bytes)| bytes.end <= end);
             left.extend(kept.map(|(batch, _)| *batch));
             if is_unflushed && segment.has_index && end < segment.len {
                 break;
@@ -181,8 +183,8 @@ pub(super) type Logs = BTreeMap<String, Log>;
 
 pub(super) fn read_logs(broker: &Broker) -> Logs {
     let dirs = LOG_DIRS.map(|dir| fs::read_dir(broker.path(dir)).unwrap());
-    let dirs = dirs.into_iter().flatten().map(|it| it.unwrap().path());
-    let logs = dirs.filter(|it| it.is_dir()).filter_map(|dir| {
+    let dirs = dirs.into_iter().flatten().map(|entry| entry.unwrap().path());
+    let logs = dirs.filter(|path| path.is_dir()).filter_map(|dir| {
         let name = dir.file_name()?.to_str()?;
         name.rsplit_once('-')?.1.parse::<u32>().ok()?;
         (name != METADATA).then(|| (name.to_owned(), Log::read(&dir)))

@@ -21,8 +21,8 @@ fn damage_the_log(broker: &Broker) {
 
 /// Returns the topics whose valid records a plan deletes.
 fn losing_topics(summary: &Value) -> BTreeSet<&str> {
-    let entries = losses(summary).iter().filter(|it| it["cause"] == "plan" && it["state"] == "valid");
-    entries.map(|it| it["partition"].as_str().unwrap().rsplit_once('-').unwrap().0).collect()
+    let entries = losses(summary).iter().filter(|loss| loss["cause"] == "plan" && loss["state"] == "valid");
+    entries.map(|loss| loss["partition"].as_str().unwrap().rsplit_once('-').unwrap().0).collect()
 }
 
 fn cleanup(broker: &Broker, options: &str) -> Value {
@@ -53,7 +53,8 @@ fn follow_all(broker: &Broker) -> Vec<Value> {
 #[test]
 fn a_removed_log_that_was_saved_is_copied_back_and_not_rebuilt() {
     let broker = Broker::sole();
-    let (dir, segment) = (broker.partition(METADATA), broker.file(METADATA, 0, "log"));
+    let dir = broker.partition(METADATA);
+    let segment = broker.file(METADATA, 0, "log");
     let records = fs::read(&segment).unwrap();
     let held = (LOG_DIRS.map(|name| hold_lock(&broker.path(name))), File::open(&segment).unwrap());
     fs::remove_dir_all(&dir).unwrap();

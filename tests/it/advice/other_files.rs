@@ -164,7 +164,8 @@ fn the_dashboard_leaves_an_unrecognized_file_to_the_operator() {
 /// Returns a broker whose rotated server log is the only evidence that a startup has emptied a segment.
 fn with_logged_loss() -> Broker {
     let broker = Broker::sole_on_one_volume();
-    let (name, base) = ("consumed-0", 137);
+    let name = "consumed-0";
+    let base = 137;
     for suffix in ["log", "index", "timeindex"] {
         fs::write(broker.file(name, base, suffix), []).unwrap();
     }

@@ -13,14 +13,14 @@ const COMMANDS: [&str; 4] = ["preflight", "status", "verify", "recover"];
 /// Checks whether a sentence sends the operator to another replica.
 fn names_another_replica(advice: &str) -> bool {
     let advice = advice.to_lowercase();
-    ["other replica", "refetch", "the leader", "stopped replica"].iter().any(|it| advice.contains(it))
+    ["other replica", "refetch", "the leader", "stopped replica"].iter().any(|phrase| advice.contains(phrase))
 }
 
 /// Returns every piece of advice that a command gives: that of each finding, and its next step.
 fn advice(broker: &Broker, command: &str) -> Vec<String> {
     let lines = broker.run(&format!("{command} --json")).lines();
-    let texts = lines.iter().flat_map(|it| [&it["next"], &it["next_text"]]);
-    texts.filter_map(|it| it.as_str()).map(str::to_owned).collect()
+    let texts = lines.iter().flat_map(|line| [&line["next"], &line["next_text"]]);
+    texts.filter_map(|text| text.as_str()).map(str::to_owned).collect()
 }
 
 /// Damages the segments with these base offsets in one way each, which no plan of krescue repairs.
@@ -33,7 +33,7 @@ fn damage_beyond_repair(broker: &Broker, places: [(&str, i64); 5]) {
     fs::rename(&misnamed, misnamed.with_file_name(format!("{}.log", places[3].1))).unwrap();
     let name = places[4].0;
     let other = ["data1", "data2"].map(|dir| broker.path(dir).join(name));
-    let other = other.iter().find(|it| !it.exists()).unwrap();
+    let other = other.iter().find(|dir| !dir.exists()).unwrap();
     fs::create_dir(other).unwrap();
     fs::copy(&twice, other.join(twice.file_name().unwrap())).unwrap();
 }
@@ -57,8 +57,8 @@ fn a_sole_replica_is_never_sent_to_another_replica() {
     resize(&broker.file("transactions-0", 32, "log"), 100);
     for command in COMMANDS.into_iter().chain(["salvage many-producers-0", "salvage transactions-0"]) {
         let mut advice = advice(&broker, command);
-        assert!(advice.iter().any(|it| !it.is_empty()), "{command}");
-        advice.retain(|it| names_another_replica(it));
+        assert!(advice.iter().any(|text| !text.is_empty()), "{command}");
+        advice.retain(|text| names_another_replica(text));
         assert_eq!(advice, [""; 0], "{command}");
     }
 }
@@ -70,8 +70,8 @@ fn a_replicated_partition_is_sent_to_its_other_replicas() {
     damage_beyond_repair(&broker, places);
     let findings = broker.run("preflight --json").kind("finding");
     for (partition, _) in places {
-        let mut of_it = findings.iter().filter(|it| it["partition"] == partition);
-        assert!(of_it.any(|it| names_another_replica(it["next"].as_str().unwrap())), "{partition}");
+        let mut of_it = findings.iter().filter(|finding| finding["partition"] == partition);
+        assert!(of_it.any(|finding| names_another_replica(finding["next"].as_str().unwrap())), "{partition}");
     }
 }
 
@@ -94,9 +94,9 @@ fn the_leader_replaces_what_a_salvage_would_lose() {
         bytes[5000..9000].fill(0);
     });
     let applied = broker.follow(&broker.verdict());
-    let mut own = losses(&applied).iter().filter(|it| it["cause"] == "plan");
-    assert!(own.clone().any(|it| it["partition"] == "payments-1"), "{applied}");
-    assert!(own.all(|it| it["other_copies"] == "proved"), "{applied}");
+    let mut own = losses(&applied).iter().filter(|loss| loss["cause"] == "plan");
+    assert!(own.clone().any(|loss| loss["partition"] == "payments-1"), "{applied}");
+    assert!(own.all(|loss| loss["other_copies"] == "proved"), "{applied}");
     assert_ne!(broker.verdict()["verdict"], "do_not_start");
 }
 
@@ -136,11 +136,12 @@ fn a_cleanup_lists_what_the_other_brokers_delete_as_a_result() {
         arguments.extend(command.split(' ').chain(["--on", dir]).map(str::to_owned));
         let shown = broker.run_exactly(&arguments, "--json").summary();
         let ranges = |cause: &str| -> Vec<_> {
-            let entries = losses(&shown).iter().filter(|it| it["cause"] == cause && it["state"] == "valid");
-            entries.map(|it| ["partition", "first_offset", "last_offset", "other_copies"].map(|key| &it[key])).collect()
+            let entries = losses(&shown).iter().filter(|loss| loss["cause"] == cause && loss["state"] == "valid");
+            entries.map(|loss| ["partition", "first_offset", "last_offset", "other_copies"].map(|key| &loss[key])).collect()
         };
-        let (own, others) = (ranges("plan"), ranges("other_brokers"));
-        assert!(!own.is_empty() && own.iter().all(|it| it[3] == "none"), "{shown}");
+        let own = ranges("plan");
+        let others = ranges("other_brokers");
+        assert!(!own.is_empty() && own.iter().all(|range| range[3] == "none"), "{shown}");
         assert_eq!(others, if is_replicated { own } else { Vec::new() });
     }
 }

@@ -102,7 +102,7 @@ fn a_limit_is_not_counted_while_the_topic_has_unknown_partitions() {
     let uncounted = account(broker.result("status"));
     assert!(uncounted["unchecked"].as_array().unwrap().contains(&json!("other_partitions")), "{uncounted}");
     let entries = uncounted["entries"].as_array().unwrap();
-    assert!(entries.iter().any(|it| it["partition"] == "plain-*" && it["count"] == "unknown"), "{uncounted}");
+    assert!(entries.iter().any(|loss| loss["partition"] == "plain-*" && loss["count"] == "unknown"), "{uncounted}");
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn many_moves_for_inodes_have_one_name() {
         return;
     }
     let broker = Broker::sole_on_a_volume();
-    for entry in fs::read_dir(broker.path("data2")).unwrap().flatten().filter(|it| it.path().is_dir()) {
+    for entry in fs::read_dir(broker.path("data2")).unwrap().flatten().filter(|entry| entry.path().is_dir()) {
         let mut command = std::process::Command::new("mv");
         assert!(command.arg(entry.path()).arg(broker.path("data1")).status().unwrap().success());
     }
@@ -69,7 +69,7 @@ fn many_moves_for_inodes_have_one_name() {
     let step = broker.step(&before).unwrap();
     assert!(step.contains("move:@") && step.matches("--select").count() == 1, "{step}");
     let partitions =
-        || fs::read_dir(&dir).unwrap().flatten().filter(|it| it.path().join("partition.metadata").exists()).count();
+        || fs::read_dir(&dir).unwrap().flatten().filter(|entry| entry.path().join("partition.metadata").exists()).count();
     let count = partitions();
     broker.follow(&before);
     let moved = format!("by moving {} partitions", count - partitions());
@@ -165,7 +165,7 @@ fn an_offline_log_dir_with_enough_stale_files_is_cleaned_before_the_restart() {
     let _online = hold_lock_as_broker(&broker.path("data2"));
     let status = broker.result("status");
     assert!(broker.step(&status).unwrap().contains("--while-running"));
-    assert!(losses(&broker.follow(&status)).iter().all(|it| it["cause"] != "plan"));
+    assert!(losses(&broker.follow(&status)).iter().all(|loss| loss["cause"] != "plan"));
     assert_eq!(broker.result("status")["next_code"], "dir_offline");
 }
 
@@ -207,12 +207,12 @@ fn a_flood_loses_only_its_own_records_and_its_producers_are_stopped_before_the_s
     assert!(broker.step(&verdict).unwrap().contains("--from-topic plain"), "{verdict}");
     assert!(verdict["next_text"].as_str().unwrap().contains("(full again "));
     let words = super::broker::next_command(&verdict).unwrap();
-    let misspelled: Vec<_> = words.iter().map(|it| it.replace("plain", "plian")).collect();
+    let misspelled: Vec<_> = words.iter().map(|word| word.replace("plain", "plian")).collect();
     broker.run_exactly(&misspelled, "").exits(2);
     let applied = broker.follow(&verdict);
-    let lost = losses(&applied).iter().filter(|it| it["cause"] == "plan" && it["state"] != "expired");
-    let lost: Vec<_> = lost.map(|it| it["partition"].as_str().unwrap()).collect();
-    assert!(!lost.is_empty() && lost.iter().all(|it| it.starts_with("plain-")), "{lost:?}");
+    let lost = losses(&applied).iter().filter(|loss| loss["cause"] == "plan" && loss["state"] != "expired");
+    let lost: Vec<_> = lost.map(|loss| loss["partition"].as_str().unwrap()).collect();
+    assert!(!lost.is_empty() && lost.iter().all(|partition| partition.starts_with("plain-")), "{lost:?}");
     let stat = nix::sys::statvfs::statvfs(&broker.path("data1")).unwrap();
     assert!(stat.blocks_free() * 4 >= stat.blocks());
     let verdict = broker.verdict();
@@ -226,7 +226,7 @@ fn filled_by(partitions: &[&str]) -> Broker {
     for partition in partitions {
         let path = broker.file(partition, 0, "log");
         let written = modified(&path);
-        edit(&path, |it| it.resize(5 << 20, 0));
+        edit(&path, |bytes| bytes.resize(5 << 20, 0));
         set_modified(&path, written);
     }
     broker.fill_volume(0);
@@ -241,7 +241,7 @@ fn no_bystander_pays_for_several_floods() {
     let floods = ["plain-0", "lz4-0", "zstd-0", "gzip-0", "snappy-0"];
     let broker = filled_by(&floods);
     let step = broker.step(&broker.verdict()).unwrap();
-    let is_source = |it: &&str| step.contains(&format!("--from-topic {}", it.trim_end_matches("-0")));
+    let is_source = |partition: &&str| step.contains(&format!("--from-topic {}", partition.trim_end_matches("-0")));
     assert!(floods.iter().any(is_source), "{step}");
 }
 
@@ -274,7 +274,7 @@ fn the_banner_names_a_refilling_volume_and_its_flood_once() {
     let mut terminal = broker.dashboard((200, 50));
     let screen = terminal.see("may soon be full");
     let banner = screen.split_once("Next:").unwrap().0;
-    assert_eq!(["data1", " plain "].map(|it| banner.matches(it).count()), [1, 1], "{banner}");
+    assert_eq!(["data1", " plain "].map(|name| banner.matches(name).count()), [1, 1], "{banner}");
     terminal.type_keys("\x03");
     assert!(terminal.end());
 }
@@ -301,7 +301,8 @@ fn old_records_are_a_flood_only_in_a_replica_that_was_in_sync() {
     let text = broker.read("data1/plain-0/partition.metadata");
     let id = krescue::testing::terms::Uuid::parse(text.split_whitespace().last().unwrap()).unwrap();
     // A `PartitionRecord` by which broker 9 leads, and is alone in the ISR.
-    let (replicas, isr) = ([3, 0, 0, 0, 1, 0, 0, 0, 9], [2, 0, 0, 0, 9]);
+    let replicas = [3, 0, 0, 0, 1, 0, 0, 0, 9];
+    let isr = [2, 0, 0, 0, 9];
     let record =
         [&[1, 3, 0, 0, 0, 0, 0][..], &id.0, &replicas, &isr, &[1, 1, 0, 0, 0, 9], &[0, 0, 0, 99, 0, 0, 0, 99, 0]];
     let log = broker.partition(super::broker::METADATA);

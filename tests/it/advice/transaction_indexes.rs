@@ -141,9 +141,9 @@ fn a_partition_that_no_longer_shows_its_transactions_is_counted() {
     let before = unread_segments(&broker, "preflight --read-only");
     for file in fs::read_dir(broker.partition(SPARSE)).unwrap() {
         let path = file.unwrap().path();
-        if path.extension().is_some_and(|it| it == "txnindex") {
+        if path.extension().is_some_and(|extension| extension == "txnindex") {
             fs::remove_file(path).unwrap();
-        } else if path.extension().is_some_and(|it| it == "snapshot") {
+        } else if path.extension().is_some_and(|extension| extension == "snapshot") {
             // The producer has expired.
             fs::copy(broker.file("consumed-0", 36, "snapshot"), path).unwrap();
         }

@@ -25,7 +25,7 @@ fn garble(segment: &Segment) -> i64 {
 
 /// Returns the last line about a partition.
 fn result_of(ran: &RunOutput, name: &str) -> Value {
-    ran.kind("partition").into_iter().rfind(|it| it["dir_name"] == name).unwrap()
+    ran.kind("partition").into_iter().rfind(|result| result["dir_name"] == name).unwrap()
 }
 
 #[test]
@@ -52,12 +52,12 @@ fn a_sole_replica_loses_only_the_damaged_batch_and_the_unit_fails() {
     let damaged = garble(&states::segment(&broker, PLAIN, 155));
     broker.run(UNIT).exits(3);
     let after = log(&broker, PLAIN).after_startup();
-    assert_eq!(before.difference(&after).map(|it| it.first).collect::<Vec<_>>(), [damaged]);
+    assert_eq!(before.difference(&after).map(|batch| batch.first).collect::<Vec<_>>(), [damaged]);
 }
 
 /// Damages the last segment of the demo's `orders-0`, which has three replicas. Returns the first damaged offset.
 fn garble_replica(broker: &Broker) -> i64 {
-    garble(log(broker, "orders-0").segments.iter().rfind(|it| it.batches.len() > 3).unwrap())
+    garble(log(broker, "orders-0").segments.iter().rfind(|segment| segment.batches.len() > 3).unwrap())
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn a_replica_whose_peers_are_silent_gets_no_gap_and_keeps_a_backup() {
     let damaged = garble_replica(&broker);
     let valid = log(&broker, "orders-0").on_disk();
     let ran = broker.run(UNIT).exits(3);
-    assert_eq!(log(&broker, "orders-0").on_disk(), before.into_iter().filter(|it| it.first < damaged).collect());
+    assert_eq!(log(&broker, "orders-0").on_disk(), before.into_iter().filter(|batch| batch.first < damaged).collect());
     assert_eq!(result_of(&ran, "payments-1")["verdict"], "salvage");
     broker.run(&format!("undo {} --apply --yes-to-all", ran.summary()["plan"].as_str().unwrap()));
     assert_eq!(log(&broker, "orders-0").on_disk(), valid);

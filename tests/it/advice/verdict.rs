@@ -12,8 +12,8 @@ fn records_that_kafka_refetches_do_not_forbid_the_start() {
     let broker = Broker::replicated();
     let summary = broker.run("preflight --fail-on loss --json").exits(0).summary();
     assert_eq!(summary["verdict"], "start_with_care");
-    let cuts = losses(&summary).iter().filter(|it| it["cause"] == "startup_recovery");
-    assert_eq!(cuts.map(|it| &it["other_copies"]).collect::<Vec<_>>(), ["proved"; 2]);
+    let cuts = losses(&summary).iter().filter(|loss| loss["cause"] == "startup_recovery");
+    assert_eq!(cuts.map(|cut| &cut["other_copies"]).collect::<Vec<_>>(), ["proved"; 2]);
     assert!(broker.step(&summary).unwrap().contains("payments-1=salvage"));
     assert!(!broker.run("recover").out.contains("DO NOT START"));
 }
@@ -65,18 +65,19 @@ fn status_gives_the_report_of_a_structure_check_and_prints_why_it_fails() {
     let faults: [fn(&Broker); 5] = [
         states::flip_bit,
         states::damage_metadata,
-        |it| it.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n9\n"),
-        |it| fs::remove_dir_all(it.path("data2")).unwrap(),
-        |it| {
-            states::flip_bit(it);
-            delete_segment(&it.file("consumed-0", 70, "log"));
+        |broker| broker.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n9\n"),
+        |broker| fs::remove_dir_all(broker.path("data2")).unwrap(),
+        |broker| {
+            states::flip_bit(broker);
+            delete_segment(&broker.file("consumed-0", 70, "log"));
         },
     ];
     for fault in faults {
         let broker = Broker::sole();
         fault(&broker);
         broker.run("recover");
-        let (status, structure) = (broker.result("status"), broker.result("preflight --structure"));
+        let status = broker.result("status");
+        let structure = broker.result("preflight --structure");
         for field in ["verdict", "next_command", "next_code", "exit"] {
             assert_eq!(status[field], structure[field], "{field}: {status}");
         }

@@ -23,7 +23,7 @@ fn each_command_has_one_module_with_its_arguments_help_and_action() {
     let list = read("cli/args/command.rs");
     let (commands, _) = list.split_once("enum Incomplete").unwrap();
     let [variant, arguments, word] =
-        [r"(?m)^    ([A-Z]\w+)(\(\w+\)| \{[^}]*\})?,", r"\b[A-Z]\w+", r"\B([A-Z])"].map(|it| Regex::new(it).unwrap());
+        [r"(?m)^    ([A-Z]\w+)(\(\w+\)| \{[^}]*\})?,", r"\b[A-Z]\w+", r"\B([A-Z])"].map(|pattern| Regex::new(pattern).unwrap());
     for found in variant.captures_iter(commands) {
         let name = word.replace_all(&found[1], "-$1").to_lowercase();
         let module = match name.as_str() {
@@ -35,7 +35,7 @@ fn each_command_has_one_module_with_its_arguments_help_and_action() {
         let text = modules.remove(&module).expect(&module);
         assert!(text.contains(&format!("fn {module}(")), "{module} lacks its action");
         assert!(name == "job" || text.contains(&format!("\n== {name}\n")), "{module} lacks its help");
-        for name in arguments.find_iter(found.get(2).map_or("", |it| it.as_str())).map(|it| it.as_str()) {
+        for name in arguments.find_iter(found.get(2).map_or("", |fields| fields.as_str())).map(|name| name.as_str()) {
             let defines = |kind| text.contains(&format!("{kind} {name} "));
             assert!(defines("struct") || defines("enum"), "{module} lacks {name}");
         }
@@ -50,7 +50,7 @@ fn no_command_uses_another_except_to_open_the_dashboard() {
     for file in all_files() {
         let Some(own) = command_of(&file.module()) else { continue };
         let used = file.paths().into_iter().filter_map(|path| command_of(&path));
-        wrong.extend(used.filter(|it| *it != own && it != "dashboard").map(|it| format!("{own} uses {it}")));
+        wrong.extend(used.filter(|command| *command != own && command != "dashboard").map(|command| format!("{own} uses {command}")));
     }
     assert_none(wrong);
 }

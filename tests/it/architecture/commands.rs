@@ -32,7 +32,7 @@ const EXCEPTIONS: &[&str] = &[
 fn command_pattern() -> Regex {
     let grammar = read("terms/command_line/grammar.rs");
     let name = Regex::new(r#"\b[A-Z]\w+ [a-z_]+ "([a-z-]+)"#).unwrap();
-    let names: Vec<&str> = name.captures_iter(&grammar).map(|it| it.get(1).unwrap().as_str()).collect();
+    let names: Vec<&str> = name.captures_iter(&grammar).map(|captures| captures.get(1).unwrap().as_str()).collect();
     assert!(names.contains(&"preflight"), "{names:?}");
     let names = names.join("|");
     // `{}as that user` continues a sentence, so an inserted value must end its word.
@@ -51,13 +51,13 @@ fn commands_in(file: &SourceFile, pattern: &Regex) -> Vec<String> {
 fn a_printed_command_is_a_value() {
     let pattern = command_pattern();
     let mut files = all_files();
-    files.retain(|it| !it.path.to_string_lossy().ends_with("tests.rs"));
+    files.retain(|file| !file.path.to_string_lossy().ends_with("tests.rs"));
     let is_in = |file: &SourceFile, module: &str| file.path.starts_with(module);
-    let checked = files.iter().filter(|file| !EXCEPTIONS.iter().any(|it| is_in(file, it)));
+    let checked = files.iter().filter(|file| !EXCEPTIONS.iter().any(|module| is_in(file, module)));
     let unused = EXCEPTIONS
         .iter()
-        .filter(|it| files.iter().all(|file| !is_in(file, it) || commands_in(file, &pattern).is_empty()))
-        .map(|it| format!("{it} writes no command: remove it from the list"));
+        .filter(|module| files.iter().all(|file| !is_in(file, module) || commands_in(file, &pattern).is_empty()))
+        .map(|module| format!("{module} writes no command: remove it from the list"));
     assert_none(checked.flat_map(|file| commands_in(file, &pattern)).chain(unused));
 }
 

@@ -22,11 +22,11 @@ const OPEN_THE_DASHBOARD: [&str; 3] = ["cli/command/dashboard.rs", "cli/command/
 fn layer_rows(text: &str) -> Vec<(String, Vec<String>)> {
     let mut rows: Vec<(String, Vec<String>)> = Vec::new();
     for row in text.lines().filter_map(|line| line.strip_prefix("//! | `")) {
-        let cells: Vec<String> = row.split('|').map(|it| it.trim().replace('`', "")).collect();
+        let cells: Vec<String> = row.split('|').map(|cell| cell.trim().replace('`', "")).collect();
         let mut allowed = Vec::new();
         for entry in cells[2].split(", ").filter(|entry| *entry != "nothing") {
             // "all that X uses" stands for the entries of X's row.
-            match entry.strip_prefix("all that ").and_then(|it| it.strip_suffix(" uses")) {
+            match entry.strip_prefix("all that ").and_then(|rest| rest.strip_suffix(" uses")) {
                 Some(layer) => {
                     let earlier = rows.iter().find(|(name, _)| name == layer);
                     let (_, entries) = earlier.unwrap_or_else(|| panic!("{layer} is not an earlier row"));
@@ -61,7 +61,7 @@ fn upward_entries(text: &str) -> Vec<String> {
 
 fn may_use(file: &SourceFile, layer: &str, table: &BTreeMap<String, Vec<String>>) -> bool {
     let own = file.layer().unwrap();
-    let opens_dashboard = OPEN_THE_DASHBOARD.iter().any(|it| file.path.starts_with(it));
+    let opens_dashboard = OPEN_THE_DASHBOARD.iter().any(|module| file.path.starts_with(module));
     let row = table.get(&file.row().unwrap()).unwrap_or_else(|| panic!("{own} is not in the layer table"));
     layer == own
         || row.iter().any(|entry| entry.split(' ').next() == Some(layer))
@@ -86,7 +86,7 @@ fn forbidden_uses(files: &[SourceFile]) -> BTreeSet<String> {
             let mut used = vec![path[0].clone()];
             while let Some(origin) = (1..=path.len()).find_map(|end| origins.get(&path[..end])) {
                 path.clone_from(origin);
-                used.extend(Some(path[0].clone()).filter(|it| UPPER_LAYERS.contains(&it.as_str())));
+                used.extend(Some(path[0].clone()).filter(|layer| UPPER_LAYERS.contains(&layer.as_str())));
             }
             for layer in used.iter().filter(|layer| !may_use(file, layer, &table)) {
                 wrong.insert(format!("{} may not use {layer}", file.path.display()));
@@ -155,7 +155,7 @@ fn pure_layers_use_only_the_events_of_the_engine() {
     let engine = read("engine/mod.rs");
     let groups = ["pub use event::", "pub(crate) use event::"].map(|start| engine.split_once(start).unwrap().1);
     let events: Vec<String> =
-        groups.into_iter().flat_map(|mut group| expand(&[], &mut group)).map(|it| it.name).collect();
+        groups.into_iter().flat_map(|mut group| expand(&[], &mut group)).map(|import| import.name).collect();
     // An audit entry is a stored event.
     let is_event = |name: &String| events.contains(name) || name.starts_with("Audit");
     let table = layer_table();
@@ -194,7 +194,7 @@ fn layers_keep_out_of_the_terminal_and_the_file_system() {
 /// The tests above do not follow such paths.
 #[test]
 fn no_path_climbs_two_modules() {
-    let files = all_files().into_iter().filter(|it| it.code.contains("super::super"));
+    let files = all_files().into_iter().filter(|file| file.code.contains("super::super"));
     assert_none(files.map(|file| file.path.display().to_string()));
 }
 
@@ -217,9 +217,9 @@ fn only_the_disk_layer_changes_files() {
     let exempt = ["disk", "observe/kernel_records.rs", "client/recorded/mod.rs"];
     let mut found = Vec::new();
     for file in all_files() {
-        if !exempt.iter().any(|it| file.path.starts_with(it)) {
+        if !exempt.iter().any(|module| file.path.starts_with(module)) {
             let calls = change.find_iter(&file.code);
-            found.extend(calls.map(|it| format!("{}: use disk::files, not {}", file.path.display(), it.as_str())));
+            found.extend(calls.map(|call| format!("{}: use disk::files, not {}", file.path.display(), call.as_str())));
         }
     }
     assert_none(found);

@@ -20,7 +20,7 @@ fn led_by_a_name(files: &[SourceFile]) -> Vec<String> {
     for file in files {
         for parts in text.captures_iter(&file.code) {
             let first = match &parts[1] {
-                "" => parts.get(3).map_or("", |it| it.as_str()),
+                "" => parts.get(3).map_or("", |argument| argument.as_str()),
                 inline => inline,
             };
             let words = parts[2].split_whitespace();
@@ -36,7 +36,7 @@ fn led_by_a_name(files: &[SourceFile]) -> Vec<String> {
 #[test]
 fn no_text_starts_with_a_name() {
     let mut files = all_files();
-    files.retain(|file| !OTHER_MEANING.iter().any(|it| file.path.ends_with(it)));
+    files.retain(|file| !OTHER_MEANING.iter().any(|path| file.path.ends_with(path)));
     assert_none(led_by_a_name(&files));
 }
 

@@ -64,7 +64,7 @@ impl SourceFile {
             for (at, _) in self.code.match_indices(marker) {
                 if !self.code[..at].ends_with(is_name_char) {
                     let mut rest = &self.code[at + marker.len()..];
-                    paths.extend(expand(&prefix, &mut rest).into_iter().map(|it| it.target));
+                    paths.extend(expand(&prefix, &mut rest).into_iter().map(|import| import.target));
                 }
             }
         }
@@ -74,7 +74,7 @@ impl SourceFile {
     /// Returns the items that this file re-exports by a path that starts with `crate`.
     pub(super) fn reexports(&self) -> Vec<Import> {
         let markers = ["pub use crate::", "pub(crate) use crate::"];
-        let found = markers.iter().flat_map(|it| self.code.match_indices(it));
+        let found = markers.iter().flat_map(|marker| self.code.match_indices(marker));
         found.flat_map(|(at, marker)| expand(&[], &mut &self.code[at + marker.len()..])).collect()
     }
 }

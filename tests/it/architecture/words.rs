@@ -46,8 +46,8 @@ const SENTENCE_FIELD: &str = r"\.(?:text|next|message|cause|why|reason|version_s
 /// Returns each place that searches for a phrase, compares with one, or searches in a field that holds a sentence.
 fn tests_of_words(files: &[SourceFile]) -> Vec<(&SourceFile, String)> {
     let constant = Regex::new(&format!(r"const (\w+): &(?:'static )?str =\s*{PHRASE}")).unwrap();
-    let definitions = files.iter().flat_map(|it| constant.captures_iter(&it.code));
-    let names: BTreeSet<String> = definitions.map(|it| it[1].to_owned()).collect();
+    let definitions = files.iter().flat_map(|file| constant.captures_iter(&file.code));
+    let names: BTreeSet<String> = definitions.map(|captures| captures[1].to_owned()).collect();
     let names = Vec::from_iter(names).join("|");
     let phrase = format!(r"&?(?:Some\(|format!\(\s*)?(?:{PHRASE}|(?:\w+::)*(?:{names})\b)");
     let forms = [
@@ -75,12 +75,12 @@ fn only_parsers_decide_from_words() {
     let allowed = [FOREIGN_TEXT, TYPED_TEXT, STORED_SENTENCES].concat();
     let wrong = found
         .iter()
-        .filter(|(file, _)| !allowed.iter().any(|it| file.path.starts_with(it)))
+        .filter(|(file, _)| !allowed.iter().any(|module| file.path.starts_with(module)))
         .map(|(_, place)| format!("{place}: carry the kind as a value"));
     let unused = allowed
         .iter()
-        .filter(|it| !found.iter().any(|(file, _)| file.path.starts_with(it)))
-        .map(|it| format!("{it} reads no words: remove it from its list"));
+        .filter(|module| !found.iter().any(|(file, _)| file.path.starts_with(module)))
+        .map(|module| format!("{module} reads no words: remove it from its list"));
     assert_none(wrong.chain(unused));
 }
 

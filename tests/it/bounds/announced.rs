@@ -36,7 +36,8 @@ impl Node {
     }
 
     fn run(&self, line: &str) -> RunOutput {
-        let (config, version) = (self.tree.config.display(), self.tree.kafka_version);
+        let config = self.tree.config.display();
+        let version = self.tree.kafka_version;
         // A cleanup takes no other time than the real one.
         let now = if line.starts_with("cleanup") { String::new() } else { format!("--now {}", self.tree.now.0) };
         let line = format!("--config {config} --kafka-version {version} {now} {line} --json");
@@ -49,8 +50,8 @@ impl Node {
     }
 
     fn problems(&self) -> Problems {
-        let findings = self.run("preflight").kind("finding").into_iter().filter(|it| it["severity"] != "routine");
-        findings.map(|it| (key(&it), it["text"].to_string())).collect()
+        let findings = self.run("preflight").kind("finding").into_iter().filter(|finding| finding["severity"] != "routine");
+        findings.map(|finding| (key(&finding), finding["text"].to_string())).collect()
     }
 
     fn verdict(&self) -> Value {
@@ -59,8 +60,8 @@ impl Node {
 
     fn partitions(&self) -> Vec<PathBuf> {
         let entries = self.tree.log_dirs.iter().flat_map(|dir| fs::read_dir(dir).unwrap());
-        let mut dirs: Vec<_> = entries.map(|it| it.unwrap().path()).collect();
-        dirs.retain(|it| it.join("partition.metadata").exists() && !it.ends_with("__cluster_metadata-0"));
+        let mut dirs: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+        dirs.retain(|dir| dir.join("partition.metadata").exists() && !dir.ends_with("__cluster_metadata-0"));
         dirs.sort();
         dirs
     }
@@ -75,12 +76,12 @@ impl Node {
             // A plan that leaves a gap lists its offsets.
             let is_listed_gap = code == "segment_missing"
                 && severity == "warning"
-                && losses.iter().any(|it| it["partition"] == **partition && it["last_offset"].is_i64());
+                && losses.iter().any(|loss| loss["partition"] == **partition && loss["last_offset"].is_i64());
             // Without its marker, Kafka cuts at damage that it would have left. The plan warns of that.
             let is_exposed = plan.out.contains(REMOVES_MARKER)
-                && known.iter().any(|it| it.keys().any(|it| it[0] == "crc_mismatch" && it[1] == *partition));
-            let is_expected = known.iter().any(|it| it.contains_key(problem))
-                || announced.iter().any(|it| it[..2] == problem[..2])
+                && known.iter().any(|problems| problems.keys().any(|key| key[0] == "crc_mismatch" && key[1] == *partition));
+            let is_expected = known.iter().any(|problems| problems.contains_key(problem))
+                || announced.iter().any(|key| key[..2] == problem[..2])
                 || is_listed_gap
                 || is_exposed;
             assert!(is_expected, "{problem:?} {text} after {:#?}", self.history);
@@ -90,7 +91,7 @@ impl Node {
 
 fn key(finding: &Value) -> [String; 3] {
     let partition = finding["dir_name"].as_str().or(finding["partition"].as_str());
-    [finding["code"].as_str(), partition, finding["severity"].as_str()].map(|it| it.unwrap_or_default().to_owned())
+    [finding["code"].as_str(), partition, finding["severity"].as_str()].map(|part| part.unwrap_or_default().to_owned())
 }
 
 fn pick<'a, T>(random: &mut Random, all: &'a [T]) -> &'a T {
@@ -100,12 +101,13 @@ fn pick<'a, T>(random: &mut Random, all: &'a [T]) -> &'a T {
 /// Returns a command that changes files. Most runs begin with a recovery.
 fn any_plan(node: &Node, random: &mut Random) -> String {
     let partitions = node.partitions();
-    let sole = partitions.iter().position(|it| it.ends_with(SOLE)).filter(|_| random.below(3) == 0);
+    let sole = partitions.iter().position(|dir| dir.ends_with(SOLE)).filter(|_| random.below(3) == 0);
     let dir = &partitions[sole.unwrap_or_else(|| random.below(partitions.len()))];
     let name = dir.file_name().unwrap().display();
-    let names = fs::read_dir(dir).unwrap().map(|it| it.unwrap().file_name().into_string().unwrap());
-    let bases: Vec<usize> = names.filter_map(|it| it.strip_suffix(".log")?.parse().ok()).collect();
-    let (first, last) = (bases.iter().min().unwrap_or(&0), bases.iter().max().unwrap_or(&0));
+    let names = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let bases: Vec<usize> = names.filter_map(|name| name.strip_suffix(".log")?.parse().ok()).collect();
+    let first = bases.iter().min().unwrap_or(&0);
+    let last = bases.iter().max().unwrap_or(&0);
     let offset = first + random.below(last - first + 40);
     let hand_over = pick(random, &["none", "verify", "clean"]);
     let log_dir = pick(random, &node.tree.log_dirs).display();
@@ -197,8 +199,8 @@ fn a_truncation_of_the_batch_at_the_log_start_leaves_an_empty_log() {
     let plan = node.apply(&format!("truncate {SOLE} --delete-from 1661")).exits(0);
     assert_eq!(plan.finding("whole_batch_cut")["offset"], 1660);
     let logs = fs::read_dir(node.tree.log_dirs[0].join(SOLE)).unwrap().map(Result::unwrap);
-    let logs = logs.filter(|it| it.path().extension().is_some_and(|it| it == "log"));
-    let logs: Vec<_> = logs.map(|it| (it.file_name(), it.metadata().unwrap().len())).collect();
+    let logs = logs.filter(|entry| entry.path().extension().is_some_and(|extension| extension == "log"));
+    let logs: Vec<_> = logs.map(|entry| (entry.file_name(), entry.metadata().unwrap().len())).collect();
     assert_eq!(logs, [("00000000000000001661.log".into(), 0)]);
     assert_eq!(node.verdict(), "safe_to_start");
     node.apply(&format!("undo {}", plan.summary()["plan"].as_str().unwrap())).exits(0);

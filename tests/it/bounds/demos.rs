@@ -32,8 +32,8 @@ impl Visit {
     }
 
     fn folder(&self) -> PathBuf {
-        let mut paths = fs::read_dir(self.disk.join("tmp")).unwrap().map(|it| it.unwrap().path());
-        paths.find(|it| it.join(".krescue-demo").exists()).unwrap()
+        let mut paths = fs::read_dir(self.disk.join("tmp")).unwrap().map(|entry| entry.unwrap().path());
+        paths.find(|path| path.join(".krescue-demo").exists()).unwrap()
     }
 }
 
@@ -47,11 +47,11 @@ fn no_scenario_shows_the_viewers_disk() {
     for scenario in scenarios {
         let mut visit = Visit::of(&scenario.split(' ').collect::<Vec<_>>());
         visit.terminal.type_keys("4");
-        let volumes = visit.terminal.wait_for("a volume", |it| it.contains("┌ 4 Volumes") && it.contains("LARGEST"));
+        let volumes = visit.terminal.wait_for("a volume", |screen| screen.contains("┌ 4 Volumes") && screen.contains("LARGEST"));
         visit.terminal.type_keys("F");
         let form = visit.terminal.see_dialog();
         let folder = visit.folder();
-        let [config, state] = ["server.properties", "state"].map(|it| folder.join(it).display().to_string());
+        let [config, state] = ["server.properties", "state"].map(|name| folder.join(name).display().to_string());
         let printed = run(&visit.disk, &["--config", &config, "--state-dir", &state, "--verbose", "volumes"]).out;
         assert!(printed.contains("FREE"), "{scenario}: {printed}");
         for text in [volumes, form, printed] {
@@ -66,10 +66,11 @@ fn no_path_leads_a_change_out_of_the_demos_folder() {
         return;
     }
     let visit = Visit::of(&["retention"]);
-    let (folder, outside) = (visit.folder(), visit.disk.join("files"));
+    let folder = visit.folder();
+    let outside = visit.disk.join("files");
     std::os::unix::fs::symlink(&outside, folder.join("link")).unwrap();
     let before = contents(&outside);
-    let [config, state] = ["server.properties", "state"].map(|it| folder.join(it).display().to_string());
+    let [config, state] = ["server.properties", "state"].map(|name| folder.join(name).display().to_string());
     for place in [outside.clone(), folder.join("link"), folder.join("../../files")] {
         for line in [
             "metadata backup --to PLACE",

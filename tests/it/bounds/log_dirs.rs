@@ -32,7 +32,7 @@ const CHANGES: [&str; 17] = [
 ];
 
 fn configure(tree: &Tree, dirs: &[&str]) {
-    let dirs: Vec<_> = dirs.iter().map(|it| tree.path(it).display().to_string()).collect();
+    let dirs: Vec<_> = dirs.iter().map(|dir| tree.path(dir).display().to_string()).collect();
     tree.write(
         "server.properties",
         format!("broker.id=1\nzookeeper.connect=127.0.0.1:1\nlog.dirs={}\n", dirs.join(",")),
@@ -68,7 +68,7 @@ fn no_command_changes_a_directory_that_only_has_kafkas_kind_of_names() {
             assert_eq!(tree.fingerprint("other"), before, "{line}: {ran:#?}");
         }
         let refused = apply(&tree, "recover");
-        assert!([&refused.out, &refused.err].iter().any(|it| it.contains("not take it for a log dir")), "{refused:#?}");
+        assert!([&refused.out, &refused.err].iter().any(|text| text.contains("not take it for a log dir")), "{refused:#?}");
         let is_recovered = fs::metadata(tree.t0(3000, "log")).unwrap().len() < SEGMENT as u64 - 100;
         assert_eq!(is_recovered, dirs.len() == 2, "the real log dir is still repaired");
     }
@@ -81,7 +81,7 @@ fn any_one_of_kafkas_files_proves_a_log_dir() {
         let tree = Tree::t4_unflushed();
         tree.tear_tail(100);
         configure(&tree, &["d1"]);
-        for name in proofs.iter().chain(&["log-start-offset-checkpoint"]).filter(|it| **it != kept) {
+        for name in proofs.iter().chain(&["log-start-offset-checkpoint"]).filter(|name| **name != kept) {
             fs::remove_file(tree.path("d1").join(name)).unwrap();
         }
         let ran = apply(&tree, "recover --like-kafka");
@@ -90,8 +90,8 @@ fn any_one_of_kafkas_files_proves_a_log_dir() {
 }
 
 fn all_below(dir: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(dir).into_iter().flatten().map(|it| it.unwrap().path());
-    entries.flat_map(|it| all_below(&it)).chain([dir.to_owned()]).collect()
+    let entries = fs::read_dir(dir).into_iter().flatten().map(|entry| entry.unwrap().path());
+    entries.flat_map(|path| all_below(&path)).chain([dir.to_owned()]).collect()
 }
 
 #[test]
@@ -113,20 +113,21 @@ fn whatever_root_creates_in_a_log_dir_belongs_to_the_brokers_user() {
         let broker = write_only_copy(&tree.path("."));
         fs::set_permissions(tree.path("."), fs::Permissions::from_mode(0o755)).unwrap();
         fs::remove_file(tree.path("data1/.lock")).unwrap();
-        let files = || ["data1", "data2"].into_iter().flat_map(|it| all_below(&tree.path(it)));
+        let files = || ["data1", "data2"].into_iter().flat_map(|dir| all_below(&tree.path(dir)));
         for path in files() {
-            let user = if of_root.iter().any(|it| tree.path(it) == path) { 0 } else { NOBODY };
+            let user = if of_root.iter().any(|name| tree.path(name) == path) { 0 } else { NOBODY };
             lchown(path, Some(user), Some(user)).unwrap();
         }
         for line in lines {
             let before: Vec<_> = files().collect();
-            let (version, now) = (broker.kafka_version, broker.now.0);
+            let version = broker.kafka_version;
+            let now = broker.now.0;
             let line =
                 format!("--config server.properties --kafka-version {version} --now {now} {line} --apply --yes-to-all");
             let ran = run(&tree.path("."), &line.split(' ').collect::<Vec<_>>());
             assert!(matches!(ran.exit, 0 | 3), "{line}: {ran:#?}");
-            let new = files().filter(|it| !before.contains(it));
-            let wrong: Vec<_> = new.filter(|it| it.symlink_metadata().unwrap().uid() != NOBODY).collect();
+            let new = files().filter(|path| !before.contains(path));
+            let wrong: Vec<_> = new.filter(|path| path.symlink_metadata().unwrap().uid() != NOBODY).collect();
             assert!(wrong.is_empty(), "{of_root:?}, {line}: {wrong:?}");
         }
         assert!(tree.path("data1/.lock").exists() && tree.path("data2/payments-1").exists());

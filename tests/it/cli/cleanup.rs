@@ -127,7 +127,8 @@ fn ranked_of_demo(size: &str) -> (RunOutput, String) {
     std::fs::create_dir(&stale).unwrap();
     std::fs::write(stale.join("00000000000000000000.log"), vec![7; 9_000]).unwrap();
     let dirs: Vec<&str> = demo.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
-    let (all, version) = (dirs.join(","), demo.kafka_version.to_string());
+    let all = dirs.join(",");
+    let version = demo.kafka_version.to_string();
     let words = ["--log-dirs", &all, "--kafka-version", &version, "cleanup"];
     let free = ["--free", size, "--on", dirs[0], "--quarantine", "none"];
     let words = [&words[..], &free].concat();
@@ -203,7 +204,8 @@ fn the_oldest_segments_are_deleted_until_enough_is_free() {
     let free = || rustix::fs::statvfs(&volume).unwrap().f_bfree * 4096;
     assert_eq!(free(), 0);
     let names: Vec<&str> = dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
-    let (all, version) = (names.join(","), demo.kafka_version.to_string());
+    let all = names.join(",");
+    let version = demo.kafka_version.to_string();
     let before: Vec<_> = dirs.iter().map(|dir| contents(dir)).collect();
     let words = |rest: &[&'static str]| {
         let mut words = vec!["--log-dirs", &all, "--kafka-version", &version, "cleanup"];

@@ -118,7 +118,8 @@ fn a_partition_on_another_mount_frees_nothing_on_the_volume() {
         return;
     }
     let home = crashed(0);
-    let (log, aside) = (home.path().join("data1/orders-1"), home.path().join("aside"));
+    let log = home.path().join("data1/orders-1");
+    let aside = home.path().join("aside");
     fs::write(log.join("00000000000000000007.log.deleted"), [7; 5000]).unwrap();
     let freed = |words: &str| {
         let lines = plan(&home, words).exits(3).kind("partition").into_iter();

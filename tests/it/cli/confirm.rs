@@ -121,7 +121,7 @@ fn the_phrase_leaves_out_a_long_name() {
     let segment = tree.path(&format!("d1/{name}/00000000000000000000.log"));
     tree.edit(&segment, |bytes| bytes[100] ^= 0xff);
     let screen = refused(&tree, &["--like-kafka"], "", "y\n");
-    let question = screen.lines().find(|it| it.contains("to apply this plan: "));
+    let question = screen.lines().find(|line| line.contains("to apply this plan: "));
     let question = question.unwrap();
     assert!(question.contains(" records") && !question.contains("long."), "{screen}");
 }

@@ -89,7 +89,7 @@ fn each_damage_is_a_finding_and_none_an_error() {
 #[test]
 fn every_file_of_every_case_is_dumped() {
     let files = unpack(CASES);
-    let cases: BTreeSet<_> = files.keys().filter_map(|it| it.split('/').next()).collect();
+    let cases: BTreeSet<_> = files.keys().filter_map(|path| path.split('/').next()).collect();
     assert!(cases.len() > 50);
     for case in cases.into_iter().step_by(3) {
         codes(&files, case);

@@ -17,7 +17,7 @@ fn dump(partition: &str, options: &[&str]) -> RunOutput {
 fn json_has_the_fields_that_kafka_encoded_and_keeps_the_bytes() {
     for partition in ["__consumer_offsets-0", "__transaction_state-0"] {
         let mut records = dump(partition, &["--json"]).lines();
-        records.retain(|it| it["kind"] == "record");
+        records.retain(|line| line["kind"] == "record");
         let expected = fs::read_to_string(format!("{GOLDEN}/{partition}/fields.jsonl")).unwrap();
         assert_eq!(records.len(), expected.lines().count());
         for (record, line) in records.iter().zip(expected.lines()) {
@@ -25,7 +25,7 @@ fn json_has_the_fields_that_kafka_encoded_and_keeps_the_bytes() {
                 assert_eq!(record[&name], value, "{name} of {record}");
             }
             for names in [["key", "key_hex"], ["value", "value_hex"]] {
-                assert!(names.iter().any(|it| record.get(it).is_some()), "{record}");
+                assert!(names.iter().any(|name| record.get(name).is_some()), "{record}");
             }
         }
     }

@@ -68,7 +68,8 @@ fn the_catalog_has_exactly_the_codes_that_krescue_prints() {
     printed.extend(literal_codes());
     printed.extend(ErrorCode::ALL.iter().map(ToString::to_string));
 
-    let (mut names, mut codes) = (BTreeSet::new(), BTreeSet::new());
+    let mut names = BTreeSet::new();
+    let mut codes = BTreeSet::new();
     for line in explain(&["--json"]).exits(0).kind("explanation") {
         let code = line["code"].as_str().unwrap().to_owned();
         let aliases = line["aliases"].as_array().unwrap();

@@ -90,7 +90,7 @@ fn an_open_decision_is_the_situation() {
     assert_eq!(decided["undecided_asks"], 0);
     let situation = decided["situation"].as_str().unwrap();
     let alarms = ["DO NOT START", "would fail"];
-    assert!(!alarms.iter().any(|it| situation.contains(it)), "{situation}");
+    assert!(!alarms.iter().any(|alarm| situation.contains(alarm)), "{situation}");
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn many_hosts_make_one_table_worst_first() {
     let ran = merge(&tree, &lines, &[]).exits(3);
     super::assert_snapshot("cli-status-merge", &ran.out);
     let json = merge(&tree, &lines, &["--json"]).exits(3);
-    let hosts: Vec<Value> = json.lines().iter().map(|it| it["host"].clone()).collect();
+    let hosts: Vec<Value> = json.lines().iter().map(|line| line["host"].clone()).collect();
     assert_eq!(hosts, ["e", "b", "d", "a"]);
     merge(&tree, &line("a", 0, 0), &[]).exits(0);
     merge(&tree, "nothing\n", &[]).exits(1);

@@ -218,10 +218,11 @@ fn the_cluster_metadata_on_disk_is_reported_with_its_source() {
     assert_eq!(metadata["voters"], serde_json::json!([1]));
     assert_eq!(metadata["voters_source"], "quorum-state");
     assert!(metadata["features"]["metadata.version"].as_i64().unwrap() >= 19);
-    let (brief, verbose) = (status(&[]).out, status(&["--verbose"]).out);
+    let brief = status(&[]).out;
+    let verbose = status(&["--verbose"]).out;
     let sentences = metadata["text"].as_array().unwrap();
     assert_eq!(sentences.len(), 3);
-    for sentence in sentences.iter().map(|it| it.as_str().unwrap()) {
+    for sentence in sentences.iter().map(|sentence| sentence.as_str().unwrap()) {
         assert!(verbose.contains(sentence), "{sentence}\n{verbose}");
         assert!(!brief.contains(sentence), "{sentence}\n{brief}");
     }

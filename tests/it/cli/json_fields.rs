@@ -227,7 +227,8 @@ fn each_kind_of_retention_and_cleanup_has_its_fields() {
     std::fs::create_dir(&stale).unwrap();
     std::fs::write(stale.join("00000000000000000000.log"), vec![7; 9_000]).unwrap();
     let dirs: Vec<&str> = demo.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
-    let (all, version) = (dirs.join(","), demo.kafka_version.to_string());
+    let all = dirs.join(",");
+    let version = demo.kafka_version.to_string();
     let inspect = |words: &[&str]| {
         let named = ["--log-dirs", &all, "--kafka-version", &version];
         run(home.path(), &[&named[..], words, &["--json"]].concat())

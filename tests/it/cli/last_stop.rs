@@ -41,7 +41,7 @@ impl StoppedBroker {
         let host = Host::empty().with_options("--config server.properties --kafka-version 4.4.0");
         broker(host.home(), "");
         let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-        let [port, controller] = listeners.map(|it| stop_listening(it).port());
+        let [port, controller] = listeners.map(|listener| stop_listening(listener).port());
         host.set_ports(port, controller);
         fs::create_dir(host.path("logs")).unwrap();
         host.run("recover --like-kafka --hand-over verify --apply --yes-to-all");
@@ -85,13 +85,13 @@ impl StoppedBroker {
         let mut command = self.command("watch --json");
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        (child, lines.map(|it| serde_json::from_str(&it.unwrap()).unwrap()))
+        (child, lines.map(|line| serde_json::from_str(&line.unwrap()).unwrap()))
     }
 }
 
 #[track_caller]
 fn assert_has(value: &Value, part: &str) {
-    assert!(value.as_str().is_some_and(|it| it.contains(part)), "no {part:?} in {value}");
+    assert!(value.as_str().is_some_and(|text| text.contains(part)), "no {part:?} in {value}");
 }
 
 #[test]

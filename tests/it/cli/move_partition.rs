@@ -29,7 +29,8 @@ fn some_partition(tree: &DemoTree) -> String {
 
 fn moves(home: &Path, tree: &DemoTree, rest: &[&str]) -> RunOutput {
     let dirs: Vec<&str> = tree.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
-    let (dirs, version) = (dirs.join(","), tree.kafka_version.to_string());
+    let dirs = dirs.join(",");
+    let version = tree.kafka_version.to_string();
     run(home, &words(&dirs, &version, rest))
 }
 

@@ -119,7 +119,7 @@ fn only_options_that_work_are_offered_and_the_example_runs() {
         let needs_marker = |text: &str| text.contains("Needs --hand-over clean");
         assert_eq!(needs_marker(&ran.out), reason.ends_with("in the last segment"), "{reason}: {}", ran.out);
         let rows = rows.filter(|line| !line.contains("Not available.") && !needs_marker(line));
-        let mut offered: Vec<_> = rows.filter_map(|it| it.split_whitespace().next()).collect();
+        let mut offered: Vec<_> = rows.filter_map(|row| row.split_whitespace().next()).collect();
         let mut expected = options.to_vec();
         let salvaged = recover(&tree, &["--json", "--decide", "t-0=salvage"]);
         let can_salvage = salvaged.exit == 3 && salvaged.summary()["ask"] == 0;
@@ -128,7 +128,7 @@ fn only_options_that_work_are_offered_and_the_example_runs() {
         expected.sort_unstable();
         assert_eq!(offered, expected, "{reason}: {}", ran.out);
         // In two cases the operator can keep every record by hand, so the command is only the second choice.
-        let second_choice = ran.out.split_once("instead, run: ").map(|(_, it)| it);
+        let second_choice = ran.out.split_once("instead, run: ").map(|(_, rest)| rest);
         let is_by_hand = ["LogStartBeyondEnd", "SwapIncomplete"].contains(&reason);
         assert_eq!(second_choice.is_some(), is_by_hand, "{reason}: {}", ran.out);
         let suggestion = second_choice.unwrap_or(&ran.out);

@@ -101,7 +101,8 @@ fn state_dir_and_quarantine_are_those_of_the_policy() {
         return;
     }
     let tree = Tree::t4_torn();
-    let (state, kept) = (tree.path("fleet"), tree.path("kept"));
+    let state = tree.path("fleet");
+    let kept = tree.path("kept");
     policy(&format!("state_dir = \"{}\"\nquarantine_dir = \"{}\"\n", state.display(), kept.display()));
     refused(&tree, &["--state-dir", "elsewhere", "--apply", "--yes-to-all"], "state_dir in");
     refused(&tree, &["--quarantine", "none", "--apply", "--yes-to-all"], "quarantine_dir in");

@@ -72,7 +72,7 @@ fn repair_and_undo(tree: &Tree, version: &str) -> Vec<Value> {
 #[test]
 fn an_undamaged_crash_without_a_configuration_has_no_problems() {
     let tree = two_dirs();
-    let log_dirs = || ["d1", "d2"].map(|it| tree.fingerprint(it));
+    let log_dirs = || ["d1", "d2"].map(|dir| tree.fingerprint(dir));
     let before = log_dirs();
     let ran = preflight(&tree, "4.4.0", &[]).exits(0);
     assert_eq!(log_dirs(), before);

@@ -35,10 +35,10 @@ fn a_script_gets_progress_from_a_scan_of_a_few_seconds() {
     let length = |base| std::fs::metadata(tree.t0(base, "log")).unwrap().len();
     let total: u64 = [0, 1000, 2000, 3000].map(length).iter().sum();
     let mut lines = ran.kind("progress");
-    lines.retain(|it| it["phase"] == "scanning");
+    lines.retain(|line| line["phase"] == "scanning");
     assert!(!lines.is_empty(), "{ran:?}");
-    assert!(lines.iter().all(|it| it["bytes_total"] == total), "{lines:?}");
-    assert!(lines.is_sorted_by_key(|it| it["bytes_done"].as_u64()));
+    assert!(lines.iter().all(|line| line["bytes_total"] == total), "{lines:?}");
+    assert!(lines.is_sorted_by_key(|line| line["bytes_done"].as_u64()));
 }
 
 #[cfg(feature = "tui")]

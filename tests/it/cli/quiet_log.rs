@@ -24,7 +24,7 @@ fn a_real_log_has_the_same_outcome_without_the_info_lines_of_kafka_server() {
         ("4.4.0-sigterm-during-recovery.log", "stopped"),
     ] {
         let whole = String::from_utf8_lossy(logs()[name].as_ref()).into_owned();
-        let quiet = whole.split_inclusive('\n').filter(|it| !(it.contains("] INFO ") && it.contains("(kafka.server.")));
+        let quiet = whole.split_inclusive('\n').filter(|line| !(line.contains("] INFO ") && line.contains("(kafka.server.")));
         assert_eq!([outcome(&whole), outcome(&quiet.collect::<String>())], [expected; 2], "{name}");
     }
 }
@@ -47,7 +47,7 @@ fn only_markers_from_the_last_run_show_a_shutdown_that_was_not_logged() {
     let logged_at = test_support::fixture::modified(&host.path("logs/server.log"));
     let seconds = std::time::Duration::from_secs(5);
     for (closed_at, outcome) in [(logged_at - seconds, "startup_killed"), (logged_at + seconds, "stopped")] {
-        for marker in ["data1/.kafka_cleanshutdown", "data2/.kafka_cleanshutdown"].map(|it| host.path(it)) {
+        for marker in ["data1/.kafka_cleanshutdown", "data2/.kafka_cleanshutdown"].map(|name| host.path(name)) {
             fs::write(&marker, r#"{"version":0,"brokerEpoch":7}"#).unwrap();
             test_support::fixture::set_modified(&marker, closed_at);
         }

@@ -103,8 +103,8 @@ fn damage_in_the_last_segment_can_be_left_under_a_marker_and_loses_only_its_batc
     let tree = Tree::t4_unflushed();
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes[57_650] ^= 0xff);
     let text = recover(&tree, &["--hand-over", "clean"]).exits(3).out;
-    let row = text.lines().find(|it| it.starts_with("  leave"));
-    assert!(row.is_some_and(|it| it.contains("Needs --hand-over clean")), "{text}");
+    let row = text.lines().find(|line| line.starts_with("  leave"));
+    assert!(row.is_some_and(|row| row.contains("Needs --hand-over clean")), "{text}");
     let plan = recover(&tree, &["--hand-over", "clean", "--decide", "t-0=leave"]).out;
     assert!(plan.contains("t-0 (offsets 3,500 to 3,509, corrupt)"), "{plan}");
 }

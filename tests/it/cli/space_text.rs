@@ -23,7 +23,8 @@ struct ExpiredBroker {
 
 impl ExpiredBroker {
     fn new() -> Self {
-        let (host, demo) = (Host::empty(), tempfile::tempdir().unwrap());
+        let host = Host::empty();
+        let demo = tempfile::tempdir().unwrap();
         let crashed_at = krescue::demo::write_crashed(demo.path()).unwrap().now.0;
         let volume = host.path("volume");
         mount_tmpfs(&volume, "size=16m");
@@ -96,7 +97,7 @@ fn cleanup_text() {
         "cleanup --past-retention --quarantine none",
         "cleanup --free 1200KiB --on volume/data1 --quarantine none",
     ];
-    super::assert_snapshot("cli-cleanup", &texts.map(|it| broker.text(it)).join("\n"));
+    super::assert_snapshot("cli-cleanup", &texts.map(|command| broker.text(command)).join("\n"));
 }
 
 #[test]
@@ -108,10 +109,10 @@ fn segments_text() {
     // Segments that were written half an hour ago would hold new records with old timestamps.
     let crashed_at = UNIX_EPOCH + Duration::from_millis(broker.now - 3 * DAY_MS);
     for path in walk(&broker.host.path("volume")) {
-        if path.extension().is_some_and(|it| it == "log") {
+        if path.extension().is_some_and(|extension| extension == "log") {
             File::open(path).unwrap().set_modified(crashed_at).unwrap();
         }
     }
     let texts = ["segments", "segments audit-0,sessions-0", "segments orders-1 --what-if retention.ms=1d"];
-    super::assert_snapshot("cli-segments", &texts.map(|it| broker.text(it)).join("\n"));
+    super::assert_snapshot("cli-segments", &texts.map(|command| broker.text(command)).join("\n"));
 }

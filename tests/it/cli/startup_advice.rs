@@ -36,11 +36,12 @@ pub(crate) fn log_startups(home: &Path, name: &str, ages: &[i64]) {
     let logs = unpack(include_bytes!("../../golden/server-logs/logs.tar.zst"));
     let text = String::from_utf8_lossy(&logs[name]).replace("/var/lib/kafka", home.to_str().unwrap());
     let time = |line: &str| line.get(1..24)?.parse::<DateTime>().ok();
-    let (first, mut log) = (text.lines().find_map(time).unwrap(), server_log(home));
+    let first = text.lines().find_map(time).unwrap();
+    let mut log = server_log(home);
     let mut last = Timestamp::now();
     for age in ages {
         let began = Timestamp::now() - SignedDuration::from_secs(*age);
-        for line in text.lines().filter(|it| !it.starts_with('#')) {
+        for line in text.lines().filter(|line| !line.starts_with('#')) {
             if let Some(at) = time(line) {
                 last = began + at.duration_since(first);
                 writeln!(log, "[{}{}", last.strftime("%Y-%m-%d %H:%M:%S,%3f"), &line[24..]).unwrap();
@@ -82,7 +83,7 @@ fn result(home: &Path, command: &str) -> Value {
 /// Checks the health and a part of the step in `status` and `preflight`, and returns the result of `status`.
 #[track_caller]
 fn assert_advice(home: &Path, health: Option<&str>, step: &str) -> Value {
-    let [status, preflight] = ["status", "preflight"].map(|it| result(home, it));
+    let [status, preflight] = ["status", "preflight"].map(|command| result(home, command));
     for line in [&status, &preflight] {
         assert_eq!(line["health"].as_str(), health, "{line}");
         assert!(has(&line["next_text"], step), "{line}");
@@ -92,15 +93,15 @@ fn assert_advice(home: &Path, health: Option<&str>, step: &str) -> Value {
 }
 
 fn has(text: &Value, part: &str) -> bool {
-    text.as_str().is_some_and(|it| it.contains(part))
+    text.as_str().is_some_and(|text| text.contains(part))
 }
 
 /// Returns the first verdict of `watch`.
 fn watched(home: &Path) -> Value {
     let mut child = program(home).args(OPTIONS).args(["watch", "--json"]).stdout(Stdio::piped()).spawn().unwrap();
     let lines = BufReader::new(child.stdout.take().unwrap()).lines().take(20);
-    let mut lines = lines.map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
-    let verdict = lines.find(|it| it["code"] == "startup_verdict");
+    let mut lines = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    let verdict = lines.find(|line| line["code"] == "startup_verdict");
     child.kill().unwrap();
     child.wait().unwrap();
     verdict.unwrap()

@@ -83,7 +83,8 @@ fn a_truncation_keeps_to_its_plan_too() {
     let home = tempfile::tempdir().unwrap();
     let demo = krescue::demo::write_crashed(home.path()).unwrap();
     let dirs: Vec<&str> = demo.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
-    let (dirs, version) = (dirs.join(","), demo.kafka_version.to_string());
+    let dirs = dirs.join(",");
+    let version = demo.kafka_version.to_string();
     let now = demo.now.0.to_string();
     let krescue = |more: &[&str]| {
         let named = ["--log-dirs", &dirs, "--kafka-version", &version, "--now", &now];

@@ -15,7 +15,8 @@ fn crashed_node() -> Host {
     let mut node = Host::empty();
     let broker = write_crashed(node.home()).unwrap();
     let dirs = broker.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect::<Vec<_>>().join(",");
-    let (version, now) = (broker.kafka_version.to_string(), broker.now.0.to_string());
+    let version = broker.kafka_version.to_string();
+    let now = broker.now.0.to_string();
     node.log_dirs = broker.log_dirs;
     node.with_options(&["--log-dirs", &dirs, "--kafka-version", &version, "--now", &now])
 }

@@ -113,7 +113,8 @@ fn two_dirs_on_one_full_volume_are_counted_once() {
     let dirs = format!("{},{}", tree.path("mount/d1").display(), tree.path("mount/d2").display());
     let volumes = |exit| run(&tree.path("."), &["volumes", "--json", "--log-dirs", &dirs]).exits(exit);
     let ran = volumes(3);
-    let (first, second) = (volume(&ran, "d1"), volume(&ran, "d2"));
+    let first = volume(&ran, "d1");
+    let second = volume(&ran, "d2");
     assert_eq!(first["shares_with"], Value::Null);
     assert_eq!(second["shares_with"], first["dir"]);
     assert_eq!((&first["total"], &first["imbalance_percent"]), (&4_194_304.into(), &0.into()));
@@ -342,7 +343,8 @@ fn two_bind_mounts_of_one_volume_share_its_space() {
         mount(&["--bind", tree.path(&source).to_str().unwrap()], &tree.path(name));
     }
     let ran = run(&tree.path("."), &["--log-dirs", "d1,b1,b2", "volumes", "--json"]);
-    let (first, second) = (volume(&ran, "b1"), volume(&ran, "b2"));
+    let first = volume(&ran, "b1");
+    let second = volume(&ran, "b2");
     assert_eq!(first["shares_with"], Value::Null);
     assert_eq!(second["shares_with"], first["dir"]);
     assert_eq!(second["total"], 4 << 20);

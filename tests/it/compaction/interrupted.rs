@@ -56,7 +56,8 @@ fn has_guard(files: &Files) -> bool {
 fn assert_partly_compacted(batches: &[Batch], when: &str) {
     let original = sample().batches();
     assert!(table(batches) == table(&original), "{when}");
-    let (offsets, all) = (data_offsets(batches), data_offsets(&original));
+    let offsets = data_offsets(batches);
+    let all = data_offsets(&original);
     let cleaned_until = offsets.iter().find(|offset| !SURVIVORS.contains(offset)).unwrap_or(&i64::MAX);
     let expected: Vec<_> =
         all.into_iter().filter(|offset| offset >= cleaned_until || SURVIVORS.contains(offset)).collect();
@@ -125,8 +126,8 @@ fn the_next_step_removes_a_guard_even_after_kafka_has_tried_to_start() {
         assert!(command.contains(&"compact:t-0".into()), "{verdict}");
         for command in ["recover", "verify t-0"] {
             let findings = host.run(&format!("{command} --json")).kind("finding");
-            let of_log = findings.iter().filter(|it| it["partition"] == "t-0");
-            assert_eq!(of_log.map(|it| &it["code"]).collect::<Vec<_>>(), ["foreign_name"], "{command}");
+            let of_log = findings.iter().filter(|finding| finding["partition"] == "t-0");
+            assert_eq!(of_log.map(|finding| &finding["code"]).collect::<Vec<_>>(), ["foreign_name"], "{command}");
         }
         let copy = contents(&partition_dir(host));
         let salvage = host.run("salvage t-0 --drop-ambiguous --apply --yes-to-all");
@@ -160,7 +161,8 @@ fn cut_power_at_each_step(host: &Host) -> usize {
             .map(|(path, bytes)| (path.clone(), bytes.clone()))
             .collect()
     };
-    let (mut cuts, mut guarded) = (0, 0);
+    let mut cuts = 0;
+    let mut guarded = 0;
     storage.into_recording().cuts(1, |when, files| {
         cuts += 1;
         let mut partition = below(&files, "d1/t-0");

@@ -98,7 +98,8 @@ impl TestLog {
     }
 
     fn add(&mut self, attributes: i16, producer: i64, sequence: i32, records: Vec<Record>) -> &mut Self {
-        let (base, last) = (self.end, records.last().unwrap().offset);
+        let base = self.end;
+        let last = records.last().unwrap().offset;
         let batch = Batch { base, last, attributes, timestamp: self.timestamp + base, producer, sequence, records };
         self.segments.last_mut().unwrap().1.push(batch);
         self.end = last + 1;
@@ -113,7 +114,10 @@ impl TestLog {
     pub(crate) fn write(&self, dir: &Path) {
         let mut first_offsets = BTreeMap::new();
         for (base, batches) in &self.segments {
-            let (mut log, mut index, mut times, mut aborts) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+            let mut log = Vec::new();
+            let mut index = Vec::new();
+            let mut times = Vec::new();
+            let mut aborts = Vec::new();
             for batch in batches {
                 let relative = i32::try_from(batch.last - base).unwrap().to_be_bytes();
                 if !log.is_empty() {
@@ -161,7 +165,7 @@ impl Batch {
             let mut body = vec![0, 0];
             varint(&mut body, record.offset - self.base);
             for bytes in [&record.key, &record.value] {
-                varint(&mut body, bytes.as_ref().map_or(-1, |it| it.len().try_into().unwrap()));
+                varint(&mut body, bytes.as_ref().map_or(-1, |bytes| bytes.len().try_into().unwrap()));
                 body.extend_from_slice(bytes.as_deref().unwrap_or_default());
             }
             body.push(0);
@@ -213,8 +217,9 @@ fn take_bytes<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
 
 /// Returns the batches of a segment, which must all be intact, up to a torn one.
 pub(super) fn decode_segment(mut rest: &[u8]) -> Vec<(usize, Batch)> {
-    let (len, mut batches) = (rest.len(), Vec::new());
-    while let Some(size) = rest.get(8..12).map(|it| u32::from_be_bytes(it.try_into().unwrap()) as usize + 12)
+    let len = rest.len();
+    let mut batches = Vec::new();
+    while let Some(size) = rest.get(8..12).map(|length| u32::from_be_bytes(length.try_into().unwrap()) as usize + 12)
         && size <= rest.len()
     {
         batches.push((len - rest.len(), Batch::decode(rest.split_off(..size).unwrap())));
@@ -225,11 +230,11 @@ pub(super) fn decode_segment(mut rest: &[u8]) -> Vec<(usize, Batch)> {
 /// Returns the batches of the partition whose `files` these are. Each entry of an offset index must point to its batch.
 pub(super) fn decode(files: &BTreeMap<PathBuf, Vec<u8>>) -> Vec<Batch> {
     let mut all = Vec::new();
-    for (path, bytes) in files.iter().filter(|(path, _)| path.extension().is_some_and(|it| it == "log")) {
+    for (path, bytes) in files.iter().filter(|(path, _)| path.extension().is_some_and(|extension| extension == "log")) {
         let base: i64 = path.file_stem().unwrap().to_str().unwrap().parse().unwrap();
         let batches = decode_segment(bytes);
         for entry in files[&path.with_extension("index")].chunks(8) {
-            let [offset, position] = [&entry[..4], &entry[4..]].map(|it| u32::from_be_bytes(it.try_into().unwrap()));
+            let [offset, position] = [&entry[..4], &entry[4..]].map(|field| u32::from_be_bytes(field.try_into().unwrap()));
             let batch = batches.iter().find(|(at, _)| *at == position as usize);
             assert_eq!(batch.map(|(_, batch)| batch.last), Some(base + i64::from(offset)), "{}", path.display());
         }
@@ -248,7 +253,7 @@ pub(crate) fn read(dir: &Path) -> Vec<Batch> {
 pub(super) fn assert_searches_work(dir: &Path) {
     let files = test_support::apply::contents(dir);
     let mut segments = Vec::new();
-    for (path, bytes) in files.iter().filter(|(path, _)| path.extension().is_some_and(|it| it == "log")) {
+    for (path, bytes) in files.iter().filter(|(path, _)| path.extension().is_some_and(|extension| extension == "log")) {
         let largest = match files[&path.with_extension("timeindex")].last_chunk::<12>() {
             Some(entry) => i64::from_be_bytes(*entry.first_chunk().unwrap()),
             None => jiff::Timestamp::try_from(modified(&dir.join(path))).unwrap().as_millisecond(),
@@ -266,12 +271,13 @@ pub(super) fn assert_searches_work(dir: &Path) {
 }
 
 pub(crate) fn data_offsets(batches: &[Batch]) -> Vec<i64> {
-    batches.iter().filter(|it| !it.is_marker()).flat_map(|it| &it.records).map(|it| it.offset).collect()
+    batches.iter().filter(|batch| !batch.is_marker()).flat_map(|batch| &batch.records).map(|record| record.offset).collect()
 }
 
 /// Returns the newest committed record of each key, tombstones too.
 pub(super) fn table(batches: &[Batch]) -> BTreeMap<Vec<u8>, Record> {
-    let (mut table, mut committing) = (BTreeMap::new(), BTreeSet::new());
+    let mut table = BTreeMap::new();
+    let mut committing = BTreeSet::new();
     for batch in batches.iter().rev() {
         if batch.is_marker() && batch.commits() {
             committing.insert(batch.producer);

@@ -83,7 +83,7 @@ fn compact(host: &Host) -> RunOutput {
 fn assert_intact(host: &Host) {
     let findings = host.run("verify t-0 --json").kind("finding");
     let serious: Vec<_> =
-        findings.iter().filter(|it| it["partition"] == "t-0" && it["severity"] != "routine").collect();
+        findings.iter().filter(|finding| finding["partition"] == "t-0" && finding["severity"] != "routine").collect();
     assert!(serious.is_empty(), "{serious:#?}");
     for source in ["t-0", "d1/t-0"] {
         host.run(&format!("export {source}")).exits(0);

@@ -36,7 +36,7 @@ impl Folder {
     /// Returns the partition, broker and log end offset of each replica of `payments`.
     fn payments(&self) -> Vec<Value> {
         let replicas = self.run("replicas payments --all --json").exits(3);
-        let row = |it: Value| json!([it["partition"], it["broker"], it["log_end_offset"]]);
+        let row = |replica: Value| json!([replica["partition"], replica["broker"], replica["log_end_offset"]]);
         replicas.kind("replica").into_iter().map(row).collect()
     }
 }
@@ -95,7 +95,7 @@ fn a_refetched_replica_is_no_loss_while_the_leader_has_its_records() {
     let rescan = folder.run("recover --json");
     assert_eq!(rescan.summary()["class"], "A");
     let findings = rescan.kind("finding");
-    let serious = findings.iter().find(|it| it["severity"] != "routine");
+    let serious = findings.iter().find(|finding| finding["severity"] != "routine");
     assert_eq!(serious, None);
     // The files that the recovery wrote are now a year ahead of the demo's clock, as they are on any later date.
     folder.started_at(wall_clock() + Duration::from_hours(24 * 365));
@@ -127,7 +127,8 @@ fn commands_and_jobs_use_the_clock_of_the_demo() {
 
 #[test]
 fn log_dirs_outside_the_folder_get_neither_its_clock_nor_its_cluster() {
-    let (folder, other) = (Folder::unpack(), tempfile::tempdir().unwrap());
+    let folder = Folder::unpack();
+    let other = tempfile::tempdir().unwrap();
     let real = krescue::demo::write_crashed(other.path()).unwrap();
     folder.started_at(wall_clock() - Duration::from_hours(24 * 365 * 10));
     let log_dirs = format!("--log-dirs {}", real.log_dirs[0].display());
@@ -146,9 +147,9 @@ fn retention_verdicts_do_not_change_for_six_hours() {
         let ran = folder.run("segments --json");
         let time = |value: &Value| value.as_str()?.parse::<jiff::Timestamp>().ok();
         let now = time(&ran.kind("run")[0]["now"]).unwrap();
-        let verdict = |it: Value| {
-            let days_left = time(&it["changes_at"]).map(|at| at.duration_since(now).as_hours() / 24);
-            (it["verdict"].as_str().unwrap().to_owned(), days_left)
+        let verdict = |line: Value| {
+            let days_left = time(&line["changes_at"]).map(|at| at.duration_since(now).as_hours() / 24);
+            (line["verdict"].as_str().unwrap().to_owned(), days_left)
         };
         let segments = ran.kind("segment").into_iter();
         segments.map(verdict).collect::<Vec<_>>()
@@ -170,8 +171,8 @@ fn the_default_demo_loses_records_without_a_salvage() {
     let before = folder.run("preflight --json").exits(3).summary();
     assert_eq!(before["verdict"], "do_not_start");
     let entries = before["loss_account"]["entries"].as_array().unwrap().iter();
-    let lost = entries.filter(|it| it["cause"] == "startup_recovery" && it["other_copies"] == "none");
-    let lost: Vec<_> = lost.map(|it| json!([it["partition"], it["records"]])).collect();
+    let lost = entries.filter(|loss| loss["cause"] == "startup_recovery" && loss["other_copies"] == "none");
+    let lost: Vec<_> = lost.map(|loss| json!([loss["partition"], loss["records"]])).collect();
     assert_eq!(lost, [json!(["payments-1", 2441 - 1660])]);
 
     folder.run("recover --decide payments-1=salvage --apply --yes-to-all").exits(0);

@@ -118,7 +118,9 @@ fn removed_segments_forbid_a_stop_until_their_newest_records_are_saved() {
     let home = temp.path();
     let open =
         |name, base| File::options().read(true).append(true).open(segment(home, name, base, &[plain(base)])).unwrap();
-    let (_closed, mut active, _oldest) = (open("t-0", 0), open("t-0", 1), open("t-1", 0));
+    let _closed = open("t-0", 0);
+    let mut active = open("t-0", 1);
+    let _oldest = open("t-1", 0);
     segment(home, "t-1", 1, &[plain(1)]);
     let _lock = hold_lock(&home.join("data"));
     let forbids = || krescue(home, "preflight --stop --json").codes().contains(&"segment_missing".to_owned());
@@ -175,10 +177,10 @@ fn a_deleted_topic_is_named_until_it_is_saved_and_a_moved_replica_is_not() {
     };
     let verdict = || krescue("preflight --json").summary()["verdict_text"].clone();
     let names = || {
-        ["status", "preflight", "cleanup --stale-files"].map(|it| krescue(it).out.contains("quarantine save orders"))
+        ["status", "preflight", "cleanup --stale-files"].map(|command| krescue(command).out.contains("quarantine save orders"))
     };
     let before = verdict();
-    let current = broker.log_dirs.iter().map(|it| it.join("orders-1")).find(|it| it.exists()).unwrap();
+    let current = broker.log_dirs.iter().map(|dir| dir.join("orders-1")).find(|dir| dir.exists()).unwrap();
     let old = current.with_extension("a1-delete");
     fs::create_dir(&old).unwrap();
     fs::write(old.join("00000000000000000000.log"), plain(0)).unwrap();
@@ -202,8 +204,9 @@ fn writes_after_a_save_do_not_forbid_a_stop_if_another_replica_is_in_sync() {
     let broker = write_broker(temp.path()).unwrap();
     let krescue = |words: &[&str]| run(temp.path(), &[&["--config", broker.config.to_str().unwrap()], words].concat());
     let forbids = || krescue(&["preflight", "--stop", "--json"]).codes().contains(&"segment_missing".to_owned());
-    let log_dir = broker.log_dirs.iter().find(|it| it.join("orders-1").exists()).unwrap();
-    let (_lock, path) = (hold_lock(log_dir), log_dir.join("orders-1/00000000000000008999.log"));
+    let log_dir = broker.log_dirs.iter().find(|dir| dir.join("orders-1").exists()).unwrap();
+    let _lock = hold_lock(log_dir);
+    let path = log_dir.join("orders-1/00000000000000008999.log");
     fs::write(&path, plain(8999)).unwrap();
     let mut active = File::options().read(true).append(true).open(&path).unwrap();
     fs::remove_file(path).unwrap();

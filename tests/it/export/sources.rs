@@ -24,13 +24,13 @@ fn aborted_records_are_those_in_the_transaction_indexes_of_a_real_broker() {
     krescue::testing::disk::unpack(include_bytes!("../../golden/crashed/4.4.0.tar.zst"), home.path()).unwrap();
     let dirs = ["data1", "data2"].map(|dir| home.path().join(dir).join("transactions-0"));
     let dir = dirs.iter().find(|dir| dir.exists()).unwrap();
-    let indexes: Vec<u8> = files(dir, ".txnindex").iter().flat_map(|it| fs::read(it).unwrap()).collect();
+    let indexes: Vec<u8> = files(dir, ".txnindex").iter().flat_map(|path| fs::read(path).unwrap()).collect();
     let mut producers = BTreeMap::new();
     for path in files(dir, ".log") {
         for batch in run(home.path(), &["dump", &path, "--json"]).kind("batch") {
             let number = |field: &str| batch[field].as_i64().unwrap();
             if batch["control"] == false {
-                producers.extend((number("base_offset")..=number("last_offset")).map(|it| (it, number("producer_id"))));
+                producers.extend((number("base_offset")..=number("last_offset")).map(|offset| (offset, number("producer_id"))));
             }
         }
     }
@@ -54,7 +54,8 @@ fn aborted_records_are_those_in_the_transaction_indexes_of_a_real_broker() {
 fn the_quarantine_has_the_records_that_a_recovery_deleted() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_crashed(home.path()).unwrap();
-    let (config, version) = (broker.config.to_str().unwrap(), broker.kafka_version.to_string());
+    let config = broker.config.to_str().unwrap();
+    let version = broker.kafka_version.to_string();
     let krescue = |words: &str| -> RunOutput {
         let words: Vec<&str> = words.split(' ').collect();
         run(home.path(), &[&["--config", config, "--kafka-version", &version], &words[..]].concat())

@@ -50,7 +50,7 @@ fn only_the_first_new_log_dir_takes_over_the_directory_id() {
     krescue(&tree, "d1,d2", &format!("evacuate d1 --to n1 n2 {APPLY}")).exits(0);
     let id = |dir: &str| {
         let meta = text(&tree, &format!("{dir}/meta.properties"));
-        meta.lines().find(|it| it.starts_with("directory.id=")).unwrap().to_owned()
+        meta.lines().find(|line| line.starts_with("directory.id=")).unwrap().to_owned()
     };
     assert_eq!(id("n1"), id("d1"));
     assert!(id("n2") != id("d1") && id("n2") != id("d2"));
@@ -116,7 +116,7 @@ fn the_next_step_for_a_read_only_disk_is_its_evacuation() {
     remount_tmpfs(&tree.path("disk"), "ro");
     let moved = krescue(&tree, "disk/d1,d2", "preflight").summary();
     let next = moved["next_command"].as_array().unwrap().iter();
-    let next: Vec<_> = next.map(|it| it.as_str().unwrap()).skip_while(|it| *it != "evacuate").collect();
+    let next: Vec<_> = next.map(|word| word.as_str().unwrap()).skip_while(|word| *word != "evacuate").collect();
     krescue(&tree, "disk/d1,d2", &format!("{} {APPLY}", next.join(" "))).exits(0);
     assert!(contents(&tree.path("d1/t-0")) == contents(&tree.path("d2/t-0")));
     let checked = krescue(&tree, "disk/d1,d2", "preflight").summary();
@@ -133,7 +133,8 @@ fn a_bad_sector_costs_only_its_batches_and_is_retried_last() {
     assert_eq!(ran.kind("summary").len(), 1);
     let entry = &ran.summary()["loss_account"]["entries"][0];
     assert_eq!((&entry["first_offset"], &entry["last_offset"]), (&json!(1070), &json!(1109)));
-    let (old, new) = (segment(1000), copied(&disk.tree, 1000));
+    let old = segment(1000);
+    let new = copied(&disk.tree, 1000);
     assert!(new[..7 * BATCH] == old[..7 * BATCH] && new[7 * BATCH + 61..] == old[11 * BATCH..]);
     assert!(ran.summary()["next_text"].as_str().unwrap().contains("log.dirs="));
     assert_ne!(krescue(&disk.tree, "d2", "preflight").summary()["verdict"], "do_not_start");
@@ -180,10 +181,10 @@ fn a_bad_index_is_left_out_and_a_bad_dir_stops_no_other() {
     disk.set(&format!("bad /t-0/{} 0 4096\nfail list /u-0", file_name(0, "index")));
     let ran = disk.run(&format!("evacuate d1 {APPLY}")).exits(3);
     let mut expected = contents(&disk.tree.path("disk/t-0"));
-    expected.retain(|name, _| ["index", "timeindex"].iter().all(|it| *name != file_name(0, it)));
+    expected.retain(|name, _| ["index", "timeindex"].iter().all(|suffix| *name != file_name(0, suffix)));
     assert!(contents(&disk.tree.path("d2/t-0")) == expected);
     let partitions = ran.kind("partition");
-    let left = partitions.iter().find(|it| it["dir_name"] == "u-0");
+    let left = partitions.iter().find(|partition| partition["dir_name"] == "u-0");
     assert_eq!(left.unwrap()["verdict"], "unreadable");
     assert!(!disk.tree.path("d2/u-0").exists());
 }

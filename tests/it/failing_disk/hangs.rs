@@ -18,8 +18,8 @@ fn lines_despite(fault: &str, words: &str, last: &str) -> Option<Vec<Value>> {
 }
 
 fn verdict_of<'a>(lines: &'a [Value], partition: &str) -> Option<&'a str> {
-    let mut partitions = lines.iter().filter(|it| it["kind"] == "partition");
-    partitions.find(|it| it["dir_name"] == partition)?["verdict"].as_str()
+    let mut partitions = lines.iter().filter(|line| line["kind"] == "partition");
+    partitions.find(|line| line["dir_name"] == partition)?["verdict"].as_str()
 }
 
 #[test]
@@ -67,9 +67,9 @@ fn a_certain_step_is_printed_while_the_scan_still_runs() {
     command.stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
-    let first = lines.find(|it| it.contains("START")).unwrap();
+    let first = lines.find(|line| line.contains("START")).unwrap();
     disk.set("");
     assert!(first.contains("need not wait for the scan"), "{first}");
-    assert!(lines.any(|it| it.starts_with("DO NOT START")));
+    assert!(lines.any(|line| line.starts_with("DO NOT START")));
     assert_eq!(child.wait().unwrap().code(), Some(3));
 }

@@ -14,14 +14,15 @@ use super::{APPLY, FailingDisk, segment_path};
 fn plan(disk: &FailingDisk, target: &str) -> Option<StoredPlan> {
     let ran = disk.run(&format!("evacuate d1 --to {target}"));
     let lines = ran.kind("partition");
-    lines.iter().find(|it| it["verdict"] == "move")?;
+    lines.iter().find(|line| line["verdict"] == "move")?;
     let store = PlanStore::new(&disk.tree.path("state"));
     Some(store.find(ran.summary()["plan"].as_str().unwrap()).unwrap())
 }
 
 /// Kills the copy to `target` at every change, and finishes it with the same plan or with a new one.
 fn kill_at_every_change(disk: &FailingDisk, target: &str, plans_again: bool) {
-    let (tree, state) = (&disk.tree, disk.tree.path("state"));
+    let tree = &disk.tree;
+    let state = disk.tree.path("state");
     disk.break_sector(1000, 8192);
     let first = plan(disk, target).unwrap();
     let planned = Rewind::of(&tree.path("."), &["d2", "new", "state"]);
@@ -37,10 +38,10 @@ fn kill_at_every_change(disk: &FailingDisk, target: &str, plans_again: bool) {
         let killed = apply(&StoppingStorage::in_the_middle_after(changes), &state, &first);
         assert_ne!(killed, done, "after {changes} changes");
         // Kafka sees a partition whole and with its checkpoint entries, or not at all.
-        for name in ["t-0", "u-0"].into_iter().filter(|it| tree.path(target).join(it).exists()) {
+        for name in ["t-0", "u-0"].into_iter().filter(|name| tree.path(target).join(name).exists()) {
             let now = contents(&tree.path(target));
-            let mut needed = end.iter().filter(|(it, _)| it.starts_with(name) || it.parent() == Some("".as_ref()));
-            assert!(needed.all(|(it, bytes)| now.get(it) == Some(bytes)), "{name} after {changes} changes");
+            let mut needed = end.iter().filter(|(path, _)| path.starts_with(name) || path.parent() == Some("".as_ref()));
+            assert!(needed.all(|(path, bytes)| now.get(path) == Some(bytes)), "{name} after {changes} changes");
         }
         let new_plan = plans_again.then(|| plan(disk, target).unwrap());
         let second = new_plan.as_ref().unwrap_or(&first);

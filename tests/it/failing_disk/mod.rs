@@ -75,7 +75,7 @@ impl FailingDisk {
         tree.write("faults", "");
         let mut server = Command::new("python3");
         server.args(["-c", include_str!("failing_fs.py")]);
-        server.args(["disk", "d1", "faults", "reads"].map(|it| tree.path(it)));
+        server.args(["disk", "d1", "faults", "reads"].map(|name| tree.path(name)));
         let mut server = server.stdout(Stdio::piped()).spawn().unwrap();
         let ready = BufReader::new(server.stdout.take().unwrap()).lines().next();
         assert_eq!(ready.unwrap().unwrap(), "mounted");
@@ -103,8 +103,9 @@ impl FailingDisk {
         let mut child = command.spawn().unwrap();
         let out = BufReader::new(child.stdout.take().unwrap());
         let (sender, receiver) = mpsc::channel();
-        std::thread::spawn(move || out.lines().try_for_each(|it| sender.send(it.unwrap())));
-        let (mut text, mut has_ended) = (String::new(), false);
+        std::thread::spawn(move || out.lines().try_for_each(|line| sender.send(line.unwrap())));
+        let mut text = String::new();
+        let mut has_ended = false;
         while !has_ended && let Ok(line) = receiver.recv_timeout(Duration::from_mins(2)) {
             has_ended = line.starts_with(&format!(r#"{{"kind":"{last}""#));
             text = text + &line + "\n";

@@ -22,12 +22,12 @@ fn repair(tree: &Tree, file: &str, position: u64) -> String {
     let checked = run("preflight");
     assert_eq!(checked["verdict"], "do_not_start");
     let next = checked["next_command"].as_array().unwrap_or_else(|| panic!("{checked}"));
-    let next = next.iter().map(|it| it.as_str().unwrap());
-    let next: Vec<_> = next.skip_while(|it| !["verify", "preflight"].contains(it)).collect();
+    let next = next.iter().map(|word| word.as_str().unwrap());
+    let next: Vec<_> = next.skip_while(|word| !["verify", "preflight"].contains(word)).collect();
     let applied = run(&format!("{} {APPLY}", next.join(" ")));
     assert!(applied["job"].is_string() && applied["cause"].is_null(), "{applied}");
     let mut kept = fs::read_dir(tree.path("d1")).unwrap().flatten();
-    assert!(kept.any(|it| it.ino() == inode && it.path() != tree.path(file)));
+    assert!(kept.any(|entry| entry.ino() == inode && entry.path() != tree.path(file)));
     assert_ne!(krescue(tree, "d1", "preflight").summary()["verdict"], "do_not_start");
     applied["plan"].as_str().unwrap().to_owned()
 }
@@ -50,8 +50,8 @@ fn a_snapshot_is_removed_and_the_undo_says_when_its_original_is_gone() {
     tree.write(&file, [0; 10]);
     let plan = repair(&tree, &file, 0);
     assert!(!tree.path(&file).exists());
-    let mut files = fs::read_dir(tree.path("d1")).unwrap().flatten().map(|it| it.path());
-    let original = files.find(|it| it.extension().is_some_and(|it| it == "snapshot")).unwrap();
+    let mut files = fs::read_dir(tree.path("d1")).unwrap().flatten().map(|entry| entry.path());
+    let original = files.find(|path| path.extension().is_some_and(|extension| extension == "snapshot")).unwrap();
     fs::remove_file(&original).unwrap();
     let refused = krescue(&tree, "d1", &format!("undo {plan} {APPLY}")).exits(4);
     assert!(refused.err.contains(original.to_str().unwrap()), "{}", refused.err);
@@ -67,7 +67,7 @@ fn the_leader_epochs_are_rebuilt_from_the_batches() {
 #[test]
 fn an_offset_checkpoint_keeps_its_readable_lines() {
     let tree = Tree::t4();
-    let others = (0..999).map(|it| format!("gone {it} 5\n")).collect::<Vec<_>>();
+    let others = (0..999).map(|number| format!("gone {number} 5\n")).collect::<Vec<_>>();
     let file = "d1/log-start-offset-checkpoint";
     tree.write(file, format!("0\n1000\n{}t 0 10\n", others.concat()));
     repair(&tree, file, 0);
@@ -78,13 +78,13 @@ fn an_offset_checkpoint_keeps_its_readable_lines() {
 #[ignore = "slow"]
 fn many_bad_indexes_have_one_name_that_selects_no_other_partition() {
     let tree = Tree::t4_unflushed();
-    let names: Vec<_> = (0..30).map(|it| format!("u-{it}")).collect();
+    let names: Vec<_> = (0..30).map(|number| format!("u-{number}")).collect();
     for name in &names {
         tree.add_partition("d1", name, 2);
     }
 
     let bad =
-        names[1..].iter().map(|it| tree.path(&format!("d1/{it}/{}", file_name(1000, "index"))).canonicalize().unwrap());
+        names[1..].iter().map(|name| tree.path(&format!("d1/{name}/{}", file_name(1000, "index"))).canonicalize().unwrap());
     let bad = std::env::join_paths(bad).unwrap();
     let bad = std::cell::RefCell::new(bad);
     let run = |words: &str| {

@@ -82,13 +82,15 @@ fn each_call_meets(errors: &[i32], name: &str, tree: &Tree, plan: &dyn Fn(&Work)
     let end = work.files();
     assert!(end != before, "{name} does something");
     let calls = calls.lock().unwrap();
-    let (mut faults, mut told) = (0, 0);
+    let mut faults = 0;
+    let mut told = 0;
     for call in sweep::slice(calls.iter(), 5) {
         for &errno in sweep::slice(errors, errors.len()) {
             planned.restore();
             // With several logs in progress, the order of the calls may differ between runs.
             let hit = Arc::new(Mutex::new(call.clone()));
-            let (number, seen) = (call.number, Arc::clone(&hit));
+            let number = call.number;
+            let seen = Arc::clone(&hit);
             let outcome = work.apply(
                 &made,
                 &FaultyStorage::new(move |call| {
@@ -131,7 +133,7 @@ fn check_left((before, end): (&Files, &Files), work: &Work, call: &Call, outcome
         let is_torn = end.get(path).is_some_and(|end| bytes.len() == end.len() + 1)
             && before.get(path).is_some_and(|before| before.starts_with(bytes));
         // A salvage empties an index before it moves the batches.
-        let is_emptied = bytes.is_empty() && path.extension().is_some_and(|it| it == "index");
+        let is_emptied = bytes.is_empty() && path.extension().is_some_and(|extension| extension == "index");
         assert!(
             is_half || known || is_torn || is_emptied && what.starts_with("salvage"),
             "{what}: {} of {}",

@@ -179,7 +179,8 @@ fn a_state_dir_that_fills_up_at_any_call_loses_nothing() {
     let plan = work.plan();
     let storage = honest();
     assert_eq!(apply(&storage, &work.state(), &plan), JobOutcome::Done);
-    let (calls, end) = (storage.calls(), work.files());
+    let calls = storage.calls();
+    let end = work.files();
     let undo = work.undo(&plan);
     let storage = honest();
     assert_eq!(apply(&storage, &work.state(), &undo), JobOutcome::Done);
@@ -363,7 +364,8 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
     let tree = Tree::t4_unflushed();
     tree.tear_tail(100);
 
-    let (mut end, mut told) = (None, 0);
+    let mut end = None;
+    let mut told = 0;
     // Calls count from 1: the first run is without a fault.
     for at in std::iter::once(0).chain(sweep::slice(1.., 4)) {
         let tmp = fast_tempdir();

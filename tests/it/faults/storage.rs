@@ -100,7 +100,8 @@ const ERRORS: [i32; 5] = [ENOSPC, EIO, EROFS, EMFILE, EINTR];
 fn a_volume_that_keeps_failing_leaves_complete_files_and_no_marker() {
     let tree = torn();
     let whole = Work::copy_of(&tree);
-    let (before, storage) = (whole.contents(), honest());
+    let before = whole.contents();
+    let storage = honest();
     assert_eq!(whole.apply(&storage), JobOutcome::Done);
     let end = whole.contents();
     // The last call only lists a directory, which works on a full volume.

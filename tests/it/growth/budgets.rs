@@ -48,8 +48,8 @@ impl TracedNode {
         let folder = fast_tempdir();
         let node = Node::write(folder.path(), shape);
         // A cleanup would take these stale files first.
-        let files = fs::read_dir(node.dir("compacted-0")).unwrap().map(|it| it.unwrap().path());
-        for path in files.filter(|path| path.extension().is_some_and(|it| it == "deleted")) {
+        let files = fs::read_dir(node.dir("compacted-0")).unwrap().map(|entry| entry.unwrap().path());
+        for path in files.filter(|path| path.extension().is_some_and(|extension| extension == "deleted")) {
             fs::remove_file(path).unwrap();
         }
         Some(Self { folder, node })
@@ -83,7 +83,7 @@ impl TracedNode {
 
 /// Returns the objects at any depth of the JSON lines whose `key` has `value`.
 fn objects(output: &str, key: &str, value: &str) -> Vec<Value> {
-    let mut open: Vec<Value> = output.lines().map(|it| serde_json::from_str(it).unwrap()).collect();
+    let mut open: Vec<Value> = output.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let mut found = Vec::new();
     while let Some(next) = open.pop() {
         match next {
@@ -100,7 +100,7 @@ fn objects(output: &str, key: &str, value: &str) -> Vec<Value> {
 fn losses(output: &str, cause: &str) -> Vec<String> {
     let entries = objects(output, "cause", cause).into_iter();
     let mut all: Vec<_> =
-        entries.map(|it| format!("{} {}", it["partition"].as_str().unwrap(), it["last_offset"])).collect();
+        entries.map(|loss| format!("{} {}", loss["partition"].as_str().unwrap(), loss["last_offset"])).collect();
     all.sort();
     all.dedup();
     all
@@ -156,7 +156,7 @@ fn a_large_broker_has_all_its_time_indexes_opened_only_for_the_segments_pane() {
     assert_eq!(sum(&launch(&host, |_| {}).opens, "/t7-0/", ".timeindex"), 2);
     let reads = launch(&host, |terminal| {
         terminal.type_keys("3");
-        terminal.wait_for("the map", |it| it.contains("IN 24 H"));
+        terminal.wait_for("the map", |screen| screen.contains("IN 24 H"));
     });
     assert!(sum(&reads.opens, "/t7-0/", ".timeindex") >= 259);
     host.assert_read_once("the pane", &reads);
@@ -192,7 +192,7 @@ fn time_indexes_are_opened_up_to_the_first_kept_segment() {
     for words in ["preflight", "recover", TRUNCATE, PAST_RETENTION, FREE] {
         let (reads, output) = host.run(&format!("{words} --json"));
         let opened =
-            |partition| (0..11).filter(|it| sum(&reads.opens, partition, &format!("{it:020}.timeindex")) > 0).count();
+            |partition| (0..11).filter(|base| sum(&reads.opens, partition, &format!("{base:020}.timeindex")) > 0).count();
         assert_eq!((opened("/t6-0/"), opened("/t7-0/")), (4, 1), "{words}");
         // A modification time that confirms the index spares the batches.
         assert_eq!(sum(&reads.opens, "/t6-0/", "01.log"), 0, "{words}");
@@ -216,7 +216,7 @@ fn a_cleanup_finds_the_oldest_records_without_reading_every_time_index() {
     // A first segment takes two blocks, and a later one a third for its snapshot.
     let (reads, output) = host.run(&FREE.replace("--free 1", "--json --free 53248"));
     assert_eq!(losses(&output, "plan"), ["t5-0 2", "t6-0 1"]);
-    let opens = ["/t5-0/", "/t6-0/", "/t7-0/"].map(|it| sum(&reads.opens, it, ".timeindex"));
+    let opens = ["/t5-0/", "/t6-0/", "/t7-0/"].map(|partition| sum(&reads.opens, partition, ".timeindex"));
     assert_eq!(opens, [4, 3, 1]);
 }
 
@@ -272,14 +272,14 @@ fn a_cleanup_reads_the_ends_of_only_the_partitions_that_it_chooses_or_lists() {
     host.node.configure("log.cleaner.enable=false");
     let (reads, output) = host.run(&format!("{FREE} --json"));
     let rows = objects(&output, "kind", "freeable");
-    let row_of = |name: &str| rows.iter().find(|it| it["dir_name"] == name);
+    let row_of = |name: &str| rows.iter().find(|row| row["dir_name"] == name);
     assert!(rows.len() < 600 && !output.contains(&i64::MAX.to_string()));
-    for name in (0..600).map(|it| format!("t0-{it}")) {
+    for name in (0..600).map(|number| format!("t0-{number}")) {
         assert_eq!(sum(&reads.opens, &format!("/{name}/"), "01.log") > 0, row_of(&name).is_some(), "{name}");
         // Each segment has one record.
-        assert!(row_of(&name).is_none_or(|it| it["log_start_offset"] == it["segments"]), "{name}");
+        assert!(row_of(&name).is_none_or(|row| row["log_start_offset"] == row["segments"]), "{name}");
     }
-    assert!(rows.iter().any(|it| it["segments"] == 2));
+    assert!(rows.iter().any(|row| row["segments"] == 2));
 }
 
 #[test]
@@ -291,7 +291,8 @@ fn status_finds_an_open_decision_in_the_outline_of_a_large_plan_or_in_the_plan()
     host.run("recover");
     let folder = fs::read_dir(host.folder.path().join("state/plans")).unwrap().next().unwrap().unwrap().path();
     for name in ["plan.jsonl.lz4", "outline.json"] {
-        let (path, bytes) = (folder.join(name), fs::read(folder.join(name)).unwrap());
+        let path = folder.join(name);
+        let bytes = fs::read(folder.join(name)).unwrap();
         fs::write(&path, &bytes[..bytes.len() - 100]).unwrap();
         let output = host.run("status --json").1;
         assert_eq!(objects(&output, "cause", "startup_recovery")[0]["valid_records"], 1, "{name}");

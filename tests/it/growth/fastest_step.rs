@@ -39,7 +39,8 @@ fn follower(bytes: u64) -> (Scripted, i64) {
         )
     });
     let file = File::options().write(true).open(path).unwrap();
-    let (mut position, mut end) = (old.len() as u64, header.next_offset().0);
+    let mut position = old.len() as u64;
+    let mut end = header.next_offset().0;
     while position < bytes {
         batches.rotate_left(1);
         let batch = &mut batches[0];
@@ -73,7 +74,7 @@ fn a_large_undamaged_broker_is_recovered_first_if_its_scan_is_stored() {
     assert_eq!(again["next_text"], summary["next_text"]);
 
     let words = summary["next_command"].as_array().unwrap().iter();
-    let words = words.map(|it| it.as_str().unwrap()).chain(["--apply", "--yes-to-all"]);
+    let words = words.map(|word| word.as_str().unwrap()).chain(["--apply", "--yes-to-all"]);
     run(&cluster.tree.path("."), &words.collect::<Vec<_>>()).exits(0);
     assert!(cluster.tree.path("d1/.kafka_cleanshutdown").exists());
     assert_starts(&cluster, "");
@@ -111,7 +112,7 @@ fn assert_risk(isr: &[i32], missing: i64, risk: &str) {
         let command = test_host::for_terminal(&on_slow_disk(&cluster));
         let mut terminal = test_support::terminal::Terminal::open(command, (80, 24));
         assert!(terminal.see_wrapped(risk).contains("CHECKING"));
-        terminal.wait_for("verdict", |it| test_support::growth::reads::shows_verdict(it) && !it.contains("Next: wait"));
+        terminal.wait_for("verdict", |screen| test_support::growth::reads::shows_verdict(screen) && !screen.contains("Next: wait"));
         terminal.type_keys("q");
         assert!(terminal.end());
     }

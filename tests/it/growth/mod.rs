@@ -49,7 +49,7 @@ impl Sizes {
     fn assert_linear(&self, commands: &[&str]) {
         let mut wrong = Vec::new();
         for words in commands {
-            let [small, large] = self.0.each_ref().map(|it| count(it.path(), words));
+            let [small, large] = self.0.each_ref().map(|folder| count(folder.path(), words));
             for ((name, factor), (small, large)) in COUNTS.into_iter().zip(small.into_iter().zip(large)) {
                 if large > small * factor {
                     wrong.push(format!("{words}: {name} grow from {small} to {large}"));

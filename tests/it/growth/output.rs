@@ -49,7 +49,7 @@ fn verdicts_and_plans_take_at_most_40_lines() {
     let check = |words: &str| {
         let text = text(folder.path(), words);
         assert!((1..=40).contains(&text.lines().count()), "{words}\n{text}");
-        assert!(text.lines().all(|it| it.len() < 600), "{words}\n{text}");
+        assert!(text.lines().all(|line| line.len() < 600), "{words}\n{text}");
     };
     PLANS.into_iter().for_each(check);
     damage(folder.path());
@@ -57,7 +57,7 @@ fn verdicts_and_plans_take_at_most_40_lines() {
     let plans = ["recover", "recover --like-kafka", "recover --decide rest=best"];
     verdicts.into_iter().chain(plans).for_each(check);
     let all = text(folder.path(), "recover --verbose");
-    assert!((0..TOPICS).all(|it| all.contains(&format!("t{it}-0: needs a decision"))), "{all}");
+    assert!((0..TOPICS).all(|number| all.contains(&format!("t{number}-0: needs a decision"))), "{all}");
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn the_best_option_for_the_rest_is_the_plan_that_names_every_partition() {
     let next = summary(folder.path(), "preflight")["next_command"].to_string();
     assert!(next.contains("rest=best") && !next.contains("t1-0"), "{next}");
     let plan = |rest: &str| summary(folder.path(), &format!("recover --decide t0-0=like-kafka {rest}"))["plan"].clone();
-    let named: Vec<_> = (1..TOPICS).map(|it| format!("--decide t{it}-0=salvage")).collect();
+    let named: Vec<_> = (1..TOPICS).map(|number| format!("--decide t{number}-0=salvage")).collect();
     assert_eq!(plan("--decide rest=best").as_str().unwrap(), plan(&named.join(" ")));
 }
 

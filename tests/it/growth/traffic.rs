@@ -15,7 +15,7 @@ fn start(layout: Layout) -> (WideCluster, TempDir) {
 }
 
 fn count(cluster: &WideCluster, matches: impl Fn(&Exchange) -> bool) -> usize {
-    cluster.script().exchanges.iter().filter(|it| matches(it)).count()
+    cluster.script().exchanges.iter().filter(|exchange| matches(exchange)).count()
 }
 
 fn is_whole_metadata(exchange: &Exchange) -> bool {
@@ -36,7 +36,7 @@ fn preflight_and_a_plan_fetch_the_metadata_once_whichever_peers_are_frozen() {
         cluster.script().frozen.extend(frozen);
         let ran = run(folder.path(), &HOST.into_iter().chain(command.split(' ')).collect::<Vec<_>>());
         assert_eq!(count(&cluster, is_whole_metadata), 1, "{ran:?}");
-        assert!(count(&cluster, |it| it.api == LIST_OFFSETS) >= 2, "{ran:?}");
+        assert!(count(&cluster, |exchange| exchange.api == LIST_OFFSETS) >= 2, "{ran:?}");
         assert_eq!(count(&cluster, measures_other_partitions), 0, "{command}");
     }
 }

@@ -21,7 +21,8 @@ fn broker_on(port: u16) -> Tree {
 
 #[test]
 fn only_the_tests_own_broker_is_found() {
-    let (own, other) = (broker_on(0), broker_on(0));
+    let own = broker_on(0);
+    let other = broker_on(0);
     let config = other.path("server.properties");
     let _of_another_test = std::thread::spawn(move || FakeBroker::start(&config)).join().unwrap();
     // A configuration in the working dir would be found without a process.

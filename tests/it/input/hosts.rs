@@ -20,7 +20,8 @@ fn merge(input: &[u8], more: &[&str]) -> RunOutput {
 
 #[test]
 fn every_form_gives_the_lines_of_the_clean_input() {
-    let (a, b) = (status("a", 0), status("b", 0));
+    let a = status("a", 0);
+    let b = status("b", 0);
     let clean = merge(format!("{a}\n{b}\n").as_bytes(), &["--json"]).exits(0).out;
     for input in [
         format!("{a:#}\n{b:#}\n").into_bytes(),
@@ -38,7 +39,8 @@ fn every_form_gives_the_lines_of_the_clean_input() {
 
 #[test]
 fn a_failing_host_is_listed_and_a_silent_one_is_named() {
-    let (a, b) = (status("a", 0), status("b", 3));
+    let a = status("a", 0);
+    let b = status("b", 3);
     let input = format!(
         "a | CHANGED | rc=0 | (stdout) {a}\nb | FAILED | rc=3 | (stdout) {b}non-zero return code\nc | UNREACHABLE!: No route to host\n"
     );

@@ -38,8 +38,8 @@ pub(crate) fn events_of(log: &str) -> Vec<Event> {
             text.extend(if is_open { ["\n", line] } else { [line, "\n"] });
         }
         let event = events.last_mut().unwrap();
-        let split = event.message.strip_suffix(')').and_then(|it| it.rsplit_once(" ("));
-        if let Some((message, logger)) = split.filter(|(_, it)| is_open && it.contains('.') && !it.contains(' ')) {
+        let split = event.message.strip_suffix(')').and_then(|text| text.rsplit_once(" ("));
+        if let Some((message, logger)) = split.filter(|(_, logger)| is_open && logger.contains('.') && !logger.contains(' ')) {
             (event.message, event.logger) = (message.to_owned(), logger.to_owned());
             is_open = false;
         }
@@ -138,7 +138,10 @@ pub(crate) fn with_json(events: &[Event], layout: &str) -> String {
     for event in &events[1..] {
         let time = format!("{}Z", event.time.replace(' ', "T").replace(',', "."));
         let ms = time.parse::<jiff::Timestamp>().unwrap().as_millisecond();
-        let (level, message, logger, trace) = (&event.level, &event.message, &event.logger, &event.trace);
+        let level = &event.level;
+        let message = &event.message;
+        let logger = &event.logger;
+        let trace = &event.trace;
         let object = match layout {
             "ecs" => json!({
                 "@timestamp": time, "log.level": level, "message": message, "log.logger": logger, "error.stack_trace": trace,
@@ -179,7 +182,7 @@ fn thrown(trace: &str) -> Value {
     let first = trace.lines().find(|line| !line.starts_with('#'));
     let exceptions: Vec<&str> = first.into_iter().chain(causes).collect();
     exceptions.iter().rev().fold(Value::Null, |cause, exception| {
-        let (name, message) = exception.split_once(": ").map_or((*exception, None), |(name, it)| (name, Some(it)));
+        let (name, message) = exception.split_once(": ").map_or((*exception, None), |(name, message)| (name, Some(message)));
         json!({"name": name, "message": message, "cause": cause, "extendedStackTrace": [{"class": "a.B", "line": 1}]})
     })
 }

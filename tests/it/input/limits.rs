@@ -80,7 +80,7 @@ fn every_size_in_the_manual_is_the_limit_in_the_code() {
     let mut seen = BTreeSet::new();
     let page = include_str!("../../../docs/input.md");
     for line in page.split_once("\n## Limits\n").unwrap().1.lines() {
-        let Some((name, cell)) = line.strip_prefix("| ").and_then(|it| it.split_once(" | ")) else {
+        let Some((name, cell)) = line.strip_prefix("| ").and_then(|row| row.split_once(" | ")) else {
             continue;
         };
         let row = ROWS.iter().find(|(start, _)| name.starts_with(start));
@@ -124,7 +124,8 @@ fn expanding(start: &[u8], piece: &[u8], count: usize, end: &[u8]) -> Vec<u8> {
 }
 
 fn varint(value: usize) -> Vec<u8> {
-    let (mut bytes, mut rest) = (Vec::new(), value << 1);
+    let mut bytes = Vec::new();
+    let mut rest = value << 1;
     while rest > 127 {
         bytes.push(u8::try_from(rest & 127).unwrap() | 128);
         rest >>= 7;

@@ -24,17 +24,20 @@ struct Sample {
 }
 
 fn read(bytes: &[u8]) -> Vec<(i64, BootEvent)> {
-    let (mut reader, mut events) = (LogReader::new(), Vec::new());
+    let mut reader = LogReader::new();
+    let mut events = Vec::new();
     for piece in bytes.chunks(4093) {
         reader.feed(piece, |event| events.push(event));
     }
     reader.finish(|event| events.push(event));
     let events = events.into_iter();
-    events.map(|it| (it.time.0 / 1000 % 86_400, it.event)).collect()
+    events.map(|logged| (logged.time.0 / 1000 % 86_400, logged.event)).collect()
 }
 
 fn without_repeats(name: &str, log: &str, seen: &mut BTreeSet<String>) -> String {
-    let (mut kept, mut keeps, mut frames) = (String::new(), true, 0);
+    let mut kept = String::new();
+    let mut keeps = true;
+    let mut frames = 0;
     for line in log.lines() {
         if line.starts_with("[20") {
             let mut kind: String = line[26..].chars().filter(|c| !c.is_ascii_digit()).take(60).collect();
@@ -66,13 +69,14 @@ static SAMPLES: LazyLock<Vec<Sample>> = LazyLock::new(|| {
 
 /// Checks every log in each of `layouts`, and reports the first difference of each layout.
 fn check<B: AsRef<[u8]>>(layouts: &[&str], write: impl Fn(&[Event], &str) -> B) {
-    assert!(SAMPLES.iter().map(|it| it.expected.len()).sum::<usize>() > 300);
+    assert!(SAMPLES.iter().map(|sample| sample.expected.len()).sum::<usize>() > 300);
     let mut wrong = Vec::new();
     for layout in layouts {
         wrong.extend(sweep::slice(&*SAMPLES, 6).find_map(|sample| {
             let found = read(write(&sample.events, layout).as_ref());
             let at = (0..=found.len()).find(|at| found.get(*at) != sample.expected.get(*at))?;
-            let (found, expected) = (found.get(at), sample.expected.get(at));
+            let found = found.get(at);
+            let expected = sample.expected.get(at);
             Some(format!("{layout:?} in {}:\n  {found:?}\n  {expected:?}", sample.name))
         }));
     }
@@ -133,7 +137,7 @@ fn the_lines_of_other_services_are_skipped() {
 
 #[test]
 fn a_layout_without_a_time_takes_that_of_its_wrapper() {
-    let sample = SAMPLES.iter().find(|it| it.name == "4.4.0-fatal-lost-and-found.log").unwrap();
+    let sample = SAMPLES.iter().find(|sample| sample.name == "4.4.0-fatal-lost-and-found.log").unwrap();
     let log = with_pattern(&sample.events, "%p [%t] %c - %m");
     for wrapped in [with_prefix(&log, PREFIXES[5]), with_wrapper(&log, "docker"), with_wrapper(&log, "cri")] {
         let expected: Vec<_> = sample.expected.iter().map(|(_, event)| (6 * 3600, event.clone())).collect();
@@ -154,7 +158,7 @@ fn every_form_of_a_time_is_read() {
     ] {
         let mut reader = LogReader::new();
         reader.feed(format!("{time} INFO hello\n").as_bytes(), |_| {});
-        assert_eq!(reader.last_time().map(|it| it.0), Some(1_796_025_071_146), "{time}");
+        assert_eq!(reader.last_time().map(|timestamp| timestamp.0), Some(1_796_025_071_146), "{time}");
     }
 }
 
@@ -203,7 +207,7 @@ proptest! {
             None => with_wrapper(&log, WRAPPERS[wrapper - PREFIXES.len()]),
         };
         // A collector's time may stand in for one that is not next to the level.
-        let events = |read: &[(i64, BootEvent)]| read.iter().map(|it| it.1.clone()).collect::<Vec<_>>();
+        let events = |read: &[(i64, BootEvent)]| read.iter().map(|(_, event)| event.clone()).collect::<Vec<_>>();
         prop_assert_eq!(events(&read(&with_encoding(&log, ENCODINGS[encoding]))), events(&sample.expected));
     }
 }

@@ -128,7 +128,7 @@ fn one_connector_does_not_show_that_the_others_are_off() {
         .as_object()
         .unwrap()
         .iter()
-        .flat_map(|(key, it)| [key, "=", it.as_str().unwrap(), "\n"])
+        .flat_map(|(key, value)| [key, "=", value.as_str().unwrap(), "\n"])
         .collect();
     for text in [source.to_string(), format!("{:#}", source["config"]), properties] {
         assert_eq!(lint(&text).codes(), expected.codes(), "{text}");
@@ -174,7 +174,7 @@ proptest! {
         let source = connector("Source", &pairs);
         let text = if is_pretty { format!("{source:#}") } else { source.to_string() };
         let entries = ConnectFile::parse(&text).unwrap().unwrap().properties.entries.into_iter();
-        let own = entries.filter_map(|it| Some((format!("x{}", it.key.strip_prefix("primary->secondary.x")?), it.value)));
+        let own = entries.filter_map(|entry| Some((format!("x{}", entry.key.strip_prefix("primary->secondary.x")?), entry.value)));
         prop_assert_eq!(own.collect::<BTreeMap<_, _>>(), settings);
     }
 }

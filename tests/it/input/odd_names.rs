@@ -47,7 +47,7 @@ fn follow(tree: &Tree, ran: &RunOutput, more: &str) -> RunOutput {
 /// Returns the topics that have lost their first segment.
 fn shortened(tree: &Tree) -> Vec<&'static str> {
     let first = |topic: &str| tree.path(&format!("d1/{topic}-1/{}", file_name(0, "log")));
-    TOPICS.into_iter().filter(|it| !first(it).exists()).collect()
+    TOPICS.into_iter().filter(|topic| !first(topic).exists()).collect()
 }
 
 #[test]

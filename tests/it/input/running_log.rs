@@ -16,7 +16,7 @@ fn watch(log: &str) -> RunOutput {
 }
 
 fn codes(ran: &RunOutput) -> Vec<String> {
-    ran.kind("finding").iter().map(|it| it["code"].as_str().unwrap().to_owned()).collect()
+    ran.kind("finding").iter().map(|finding| finding["code"].as_str().unwrap().to_owned()).collect()
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn only_the_newest_process_is_diagnosed() {
     let whole = String::from_utf8(logs()["4.4.0-clean-boot.log"].clone()).unwrap();
     let started = "Kafka Server started (kafka.server.KafkaRaftServer)\n";
     let startup = whole.split_inclusive(started).next().unwrap();
-    let refuses = |log: [&str; 2]| codes(&watch(&log.concat()).exits(0)).iter().any(|it| it == "writes_refused");
+    let refuses = |log: [&str; 2]| codes(&watch(&log.concat()).exits(0)).iter().any(|code| code == "writes_refused");
     assert!(refuses([startup, MIN_ISR]));
     assert!(!refuses([MIN_ISR, startup]));
 }

@@ -15,9 +15,10 @@ const JAAS_ERROR: &str = "java.lang.IllegalArgumentException: Value not specifie
 
 /// Returns the exception that a reader finds in `log`.
 fn exception_in(log: &str) -> String {
-    let (mut reader, mut events) = (LogReader::new(), Vec::new());
-    reader.feed(log.as_bytes(), |it| events.push(it.event));
-    reader.finish(|it| events.push(it.event));
+    let mut reader = LogReader::new();
+    let mut events = Vec::new();
+    reader.feed(log.as_bytes(), |logged| events.push(logged.event));
+    reader.finish(|logged| events.push(logged.event));
     match events.pop() {
         Some(BootEvent::Cause(text)) => text,
         other => panic!("{other:?}"),

@@ -228,7 +228,8 @@ fn unrelated_output_and_endless_lines_are_not_a_startup() {
 
 #[test]
 fn fatal_errors_minutes_apart_belong_to_two_processes() {
-    let (mut reader, mut boots) = (LogReader::new(), Boots::default());
+    let mut reader = LogReader::new();
+    let mut boots = Boots::default();
     for time in ["11:19:01", "11:19:02", "11:21:03"] {
         let line = format!(
             "2026-12-30T{time}.127201755Z LogDirFailureHandler ERROR Shutdown broker because all log dirs in /k have failed\n"

@@ -135,7 +135,8 @@ fn a_shell_reads_group_names_and_their_files_back() {
 fn a_shell_reads_log_dirs_back() {
     let home = clusters(&[]);
     let home = &home.path().canonicalize().unwrap();
-    let (dir, other) = (home.join(ODD), home.join("primary/data2"));
+    let dir = home.join(ODD);
+    let other = home.join("primary/data2");
     fs::rename(home.join("primary/data1"), &dir).unwrap();
     let dirs = format!("{},{}", dir.display(), other.display());
     let dir = dir.to_str().unwrap();

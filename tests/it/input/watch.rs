@@ -124,7 +124,7 @@ fn the_end_of_a_pipe_does_not_prove_a_kill() {
 #[test]
 fn the_end_of_a_pipe_does_not_prove_that_the_local_broker_was_killed() {
     let home = tempfile::tempdir().unwrap();
-    let [config, dir] = ["server.properties", "data"].map(|it| home.path().join(it));
+    let [config, dir] = ["server.properties", "data"].map(|name| home.path().join(name));
     fs::create_dir(&dir).unwrap();
     fs::write(&config, format!("node.id=1\nlog.dirs={}\n", dir.display())).unwrap();
     let _broker = FakeBroker::with_override(&config, "node.id=1");

@@ -132,7 +132,8 @@ fn assert_same(now: &Files, want: &Files, what: &str) {
 #[test]
 fn a_job_killed_at_any_moment_can_be_resumed_or_undone() {
     let undisturbed = Undisturbed::of(LOGS);
-    let (mut in_between, mut taken_back) = (0, 0);
+    let mut in_between = 0;
+    let mut taken_back = 0;
     for part in sweep::slice(0..ROUNDS, 7) {
         let plan = undisturbed.killed(part);
         let half = undisturbed.now();

@@ -214,7 +214,8 @@ fn a_broker_started_during_an_apply_fails_on_the_lock_and_the_apply_continues() 
     let state = tree.path("state");
     let plan = stored(&state, spec(&tree));
     let tries = Arc::new(Mutex::new(Vec::new()));
-    let (seen, in_rule) = (Arc::clone(&tries), dir.clone());
+    let seen = Arc::clone(&tries);
+    let in_rule = dir.clone();
     let storage = FaultyStorage::new(move |call| {
         let changes =
             matches!(call.action, DiskAction::Write | DiskAction::SetLen | DiskAction::Rename | DiskAction::Sync);

@@ -76,7 +76,8 @@ fn one_thread_and_eight_threads_make_the_same_plan() {
         spec.threads = NonZeroUsize::new(threads);
         plan(spec)
     };
-    let (one, eight) = (with(1), with(8));
+    let one = with(1);
+    let eight = with(8);
     assert_eq!(one.plan, eight.plan);
     assert_eq!(one.hash(), eight.hash());
     assert_eq!(one.plan.log_dirs[0].partitions.len(), 12);

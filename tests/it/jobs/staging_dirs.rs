@@ -92,12 +92,14 @@ fn across_a_bind_mount_the_file_is_written_again() {
 
 #[test]
 fn staged_files_left_by_a_kill_are_removed_by_the_same_plan_or_a_new_one() {
-    let (tree, whole) = (three_logs(), StoppingStorage::never());
+    let tree = three_logs();
+    let whole = StoppingStorage::never();
     assert_eq!(apply(&whole, &tree.path("state"), &plan(&tree)), JobOutcome::Done);
     for changes in sweep::slice(0..whole.changes(), 6) {
         for anew in [false, true] {
             let tree = three_logs();
-            let (state, first) = (tree.path("state"), plan(&tree));
+            let state = tree.path("state");
+            let first = plan(&tree);
             assert_ne!(apply(&StoppingStorage::after(changes), &state, &first), JobOutcome::Done);
             let second = if anew { plan(&tree) } else { first };
             assert_eq!(apply(&RealStorage, &state, &second), JobOutcome::Done, "{changes}");
@@ -116,7 +118,9 @@ fn many_logs_use_several_staging_dirs_and_an_early_sync_error_is_reported() {
         std::fs::create_dir(&dir).unwrap();
         std::fs::write(dir.join(file_name(0, "log")), &batches).unwrap();
     }
-    let (state, plan, before) = (tree.path("state"), plan(&tree), contents(&tree.path("d1")));
+    let state = tree.path("state");
+    let plan = plan(&tree);
+    let before = contents(&tree.path("d1"));
     let mut lost = Some(Fault::Fails(nix::libc::EIO));
     let storage =
         FaultyStorage::new(move |call| lost.take_if(|_| call.action == DiskAction::Sync).unwrap_or(Fault::None));

@@ -25,7 +25,7 @@ fn applied(tree: &Tree, line: &str) -> String {
 
 fn allocated(path: &Path) -> u64 {
     match fs::read_dir(path) {
-        Ok(entries) => entries.map(|it| allocated(&it.unwrap().path())).sum(),
+        Ok(entries) => entries.map(|entry| allocated(&entry.unwrap().path())).sum(),
         Err(_) => fs::metadata(path).unwrap().blocks() * 512,
     }
 }
@@ -53,7 +53,8 @@ fn a_backup_and_its_undo_keep_holes() {
     let preallocated = tree.path(&format!("d1/t-2/{}", file_name(0, "log")));
     File::options().write(true).open(preallocated).unwrap().set_len(8 << 20).unwrap();
     mount_tmpfs(&tree.path("volume"), "size=2m");
-    let (before, size) = (contents(&tree.path("d1")), allocated(&tree.path("d1")));
+    let before = contents(&tree.path("d1"));
+    let size = allocated(&tree.path("d1"));
     let hash = applied(&tree, RECOVER);
     assert!(allocated(&tree.path("volume/quarantine")) < 100 << 10);
     applied(&tree, &format!("undo {hash}"));
@@ -71,15 +72,17 @@ fn a_job_finishes_in_the_least_space_that_the_gate_accepts() {
     let volume = tree.path("volume");
     mount_tmpfs(&volume, "size=8m");
     let hash = plan_of(&krescue(&tree, &format!("{RECOVER} --quarantine kept")));
-    let (used, apply) = (allocated(&volume), format!("recover --apply --yes {hash}"));
-    let least = (5..24).map(|it| it << 18).find(|free| {
+    let used = allocated(&volume);
+    let apply = format!("recover --apply --yes {hash}");
+    let least = (5..24).map(|quarters| quarters << 18).find(|free| {
         remount_tmpfs(&volume, &format!("size={}", used + free));
         let ran = krescue(&tree, &apply);
         let is_refused = ran.exit == 4 && !volume.join("jobs").exists();
         assert!(is_refused || ran.exit == 0, "{}", ran.summary());
         !is_refused
     });
-    let (least, written) = (least.unwrap(), allocated(&volume) - used);
+    let least = least.unwrap();
+    let written = allocated(&volume) - used;
     assert!(least > 5 << 18 && (written + 1..2 * written).contains(&least), "{least} for {written}");
 }
 
@@ -97,8 +100,8 @@ fn repeat(dir: &Path, name: &str, count: u32) {
 
 fn job_of(tree: &Tree, hash: &str) -> Option<String> {
     let jobs = fs::read_dir(tree.path("volume/jobs")).unwrap();
-    let mut names = jobs.map(|it| it.unwrap().file_name().into_string().unwrap());
-    names.find(|it| it.ends_with(&hash[..8]))
+    let mut names = jobs.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    names.find(|name| name.ends_with(&hash[..8]))
 }
 
 #[test]
@@ -106,14 +109,15 @@ fn job_of(tree: &Tree, hash: &str) -> Option<String> {
 fn old_plans_and_jobs_are_pruned_unless_something_needs_them() {
     let tree = torn(6);
     let recover = |number: u32, more: &str| format!("{RECOVER} --hand-over none --partition t-{number}{more}");
-    let [finished, killed] = [1, 2].map(|it| applied(&tree, &recover(it, " --quarantine none")));
-    let [undoable, purged] = [3, 4].map(|it| applied(&tree, &recover(it, "")));
+    let [finished, killed] = [1, 2].map(|number| applied(&tree, &recover(number, " --quarantine none")));
+    let [undoable, purged] = [3, 4].map(|number| applied(&tree, &recover(number, "")));
     let last = applied(&tree, &recover(5, " --quarantine none"));
-    let [unused, open] = ["", " --quarantine none"].map(|it| plan_of(&krescue(&tree, &recover(6, it))));
+    let [unused, open] = ["", " --quarantine none"].map(|more| plan_of(&krescue(&tree, &recover(6, more))));
     krescue(&tree, &format!("quarantine purge --plan {purged} --yes-to-all")).exits(0);
     let journal = |hash: &str| tree.path(&format!("volume/journals/{hash}.jsonl"));
     tree.edit(&journal(&killed), |bytes| bytes.truncate(bytes.len() - 3));
-    let (plans, jobs) = (tree.path("volume/plans"), tree.path("volume/jobs"));
+    let plans = tree.path("volume/plans");
+    let jobs = tree.path("volume/jobs");
     fs::remove_file(jobs.join(job_of(&tree, &killed).unwrap()).join("outcome")).unwrap();
     let _open = PlanStore::new(&tree.path("volume")).find(&open).unwrap();
     repeat(&plans, &unused, 110);
@@ -128,7 +132,7 @@ fn old_plans_and_jobs_are_pruned_unless_something_needs_them() {
         assert_eq!(job_of(&tree, hash), None);
     }
     assert!(plans.join(&open).exists() && plans.join(&last).exists() && job_of(&tree, &killed).is_some());
-    assert_eq!([&plans, &jobs].map(|it| fs::read_dir(it).unwrap().count()), [105, 102]);
+    assert_eq!([&plans, &jobs].map(|dir| fs::read_dir(dir).unwrap().count()), [105, 102]);
     assert_eq!(krescue(&tree, "audit").kind("audit"), audit);
     krescue(&tree, &format!("recover --apply --yes {killed}")).exits(0);
     applied(&tree, &format!("undo {undoable}"));

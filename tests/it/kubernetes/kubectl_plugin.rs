@@ -105,7 +105,8 @@ fn the_files_that_the_properties_name_reach_the_pod() {
     here.write("client.properties", &text);
     let ran = here.plugin(&[], &["--command-config", "client.properties", "--", "status"]).exits(0);
 
-    let (sent, original) = (here.properties_in_pod(), Properties::parse(&text).unwrap());
+    let sent = here.properties_in_pod();
+    let original = Properties::parse(&text).unwrap();
     let trust_store = sent.get("ssl.truststore.location").unwrap();
     assert_eq!(here.copy(sent.get("ssl.keystore.location").unwrap()), every_byte);
     assert_eq!(here.copy(trust_store), b"trust");
@@ -119,7 +120,7 @@ fn the_files_that_the_properties_name_reach_the_pod() {
     assert!(ran.err.contains("ticketCache"), "{}", ran.err);
     assert_eq!(here.copy_count(), 5);
 
-    let lines = |it: &Properties| it.entries.iter().map(|it| (it.key.clone(), it.line)).collect::<BTreeMap<_, _>>();
+    let lines = |properties: &Properties| properties.entries.iter().map(|entry| (entry.key.clone(), entry.line)).collect::<BTreeMap<_, _>>();
     assert_eq!(lines(&sent), lines(&original));
     assert_eq!((sent.get("ssl.key.password"), sent.get("other.location")), (Some("hunter2"), Some("unnamed")));
     assert!(!here.read("arguments").contains("hunter2"));
@@ -197,7 +198,7 @@ fn every_request_and_printed_command_has_the_cluster_and_the_user() {
     let variables = [("IS_HELD", "yes"), ("LAST_LOOK", "|u|HELD-BY-KRESCUE")];
     let ran = here.plugin(&variables, &["--kubeconfig", "it's mine", "--as=sre", "--context", "eu"]).exits(0);
     let calls = here.read("calls");
-    assert!(calls.lines().all(|it| it == "--kubeconfig=it's mine --context=eu --as=sre"), "{calls}");
+    assert!(calls.lines().all(|call| call == "--kubeconfig=it's mine --context=eu --as=sre"), "{calls}");
     let release = r"kubectl krescue kafka-0 -n prod --context eu --kubeconfig 'it'\''s mine' --as sre --release";
     assert!(ran.err.contains("still held") && ran.err.contains(release), "{}", ran.err);
 }

@@ -86,14 +86,14 @@ fn user(answer: &Value) -> (Option<u64>, Option<u64>) {
 
 fn state_dir(answer: &Value) -> &str {
     let mut variables = container(answer)["env"].as_array().unwrap().iter();
-    variables.find(|it| it["name"] == "KRESCUE_STATE_DIR").unwrap()["value"].as_str().unwrap()
+    variables.find(|variable| variable["name"] == "KRESCUE_STATE_DIR").unwrap()["value"].as_str().unwrap()
 }
 
 /// Runs the commands of a step in a shell, and returns the calls to `kubectl` without their namespace.
 fn calls(answer: &Value, phase: &str) -> Vec<String> {
     let mut steps = answer["steps"].as_array().unwrap().iter();
     let commands = steps.find(|step| step["phase"] == phase).unwrap()["commands"].as_array().unwrap();
-    let commands: Vec<&str> = commands.iter().map(|it| it.as_str().unwrap()).collect();
+    let commands: Vec<&str> = commands.iter().map(|command| command.as_str().unwrap()).collect();
     let stub = r#"kubectl() { [ "$1 $2" = "-n kafka" ] && shift 2 && echo "$*" >&2; }"#;
     let home = tempfile::tempdir().unwrap();
     let mut shell = Command::new("sh");

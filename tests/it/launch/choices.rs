@@ -54,7 +54,7 @@ fn two_installations_with_the_same_log_dirs_need_a_choice_or_a_newer_log() {
     host.tarball("/opt/kafka-a").tarball("/opt/kafka-b").log_dirs("/d");
     host.config(configs[0], "/d").config(configs[1], "/d");
     let error = host.krescue(ROOT, &["status"]).exits(2).err;
-    assert!(configs.iter().all(|it| error.contains(&format!("--config {it}"))), "{error}");
+    assert!(configs.iter().all(|config| error.contains(&format!("--config {config}"))), "{error}");
     host.write("/opt/kafka-b/logs/server.log", "\n");
     assert_eq!(host.krescue(ROOT, &["status", "--json"]).lines()[0]["config"], configs[1]);
 }
@@ -175,7 +175,7 @@ fn what_a_trial_left_in_tmp_is_never_chosen_over_another_sign_of_a_broker() {
         sign(&host);
         let error = host.krescue(user, &["preflight"]).exits(2).err;
         assert!(error.contains(&format!("--config {sample}")), "{error}");
-        for dir in ["/etc/kafka", "/etc/systemd", "/data"].iter().filter(|it| fs::exists(it).unwrap()) {
+        for dir in ["/etc/kafka", "/etc/systemd", "/data"].iter().filter(|dir| fs::exists(dir).unwrap()) {
             fs::remove_dir_all(dir).unwrap();
         }
     }
@@ -218,8 +218,8 @@ fn a_missing_first_segment_is_a_loss_if_its_index_is_left() {
     let lost = || {
         let summary = host.krescue(ROOT, &["preflight", "--json"]).summary();
         let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
-        let lost = entries.filter(|it| it["cause"] == "already_lost");
-        lost.map(|it| (it["partition"].clone(), it["first_offset"].clone())).collect::<Vec<_>>()
+        let lost = entries.filter(|loss| loss["cause"] == "already_lost");
+        lost.map(|loss| (loss["partition"].clone(), loss["first_offset"].clone())).collect::<Vec<_>>()
     };
     fs::rename(segment, format!("{segment}.deleted")).unwrap();
     assert_eq!(lost(), []);
@@ -240,7 +240,8 @@ fn only_the_plain_command_suggests_the_demo() {
 #[test]
 fn the_configuration_in_the_working_dir_counts_only_without_another_broker() {
     let Some(host) = Chroot::enter() else { return };
-    let (config, data) = ("/root/server.properties", "/app/a/b/c/d");
+    let config = "/root/server.properties";
+    let data = "/app/a/b/c/d";
     let assert_found = |user, data| {
         let status = host.krescue(user, &["status", "--json"]).exits(0).lines().remove(0);
         assert_eq!(status["log_dirs"], serde_json::json!(log_dirs_in(data)));

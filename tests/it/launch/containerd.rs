@@ -81,7 +81,7 @@ fn a_running_container_has_its_name_and_the_configuration_that_outlasts_it() {
     describe(&host, broker.id(), &[]);
     assert_says(&host, &["status"], &format!("{store}/snapshots/132/fs{CONFIG}"));
     let ran = host.krescue(ROOT, &["preflight", "--stop"]);
-    assert!(ran.out.lines().any(|it| it.contains("docker stop") && it.ends_with(" broker")), "{ran:#?}");
+    assert!(ran.out.lines().any(|line| line.contains("docker stop") && line.ends_with(" broker")), "{ran:#?}");
 }
 
 #[test]

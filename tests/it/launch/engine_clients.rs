@@ -74,12 +74,13 @@ fn seconds_ago(seconds: i64) -> jiff::Timestamp {
 }
 
 fn in_entry_script(finished_at: jiff::Timestamp) -> Value {
-    let (started_at, finished_at) = (seconds_ago(0).to_string(), finished_at.to_string());
+    let started_at = seconds_ago(0).to_string();
+    let finished_at = finished_at.to_string();
     json!({"Status": "running", "Running": true, "Pid": std::process::id(), "StartedAt": started_at, "FinishedAt": finished_at})
 }
 
 fn ended(status: &str, code: i32) -> Value {
-    let [started_at, finished_at] = [12, 1].map(|it| seconds_ago(it).to_string());
+    let [started_at, finished_at] = [12, 1].map(|seconds| seconds_ago(seconds).to_string());
     json!({"Status": status, "ExitCode": code, "StartedAt": started_at, "FinishedAt": finished_at})
 }
 

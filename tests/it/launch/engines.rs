@@ -21,7 +21,7 @@ const RECOVER: [&str; 5] = ["recover", "--hand-over", "clean", "--apply", "--yes
 /// Returns the variables for the node's settings, and `more`.
 fn variables(more: &str) -> Vec<(String, String)> {
     let settings = format!("{SETTINGS}log.dirs={}\n{more}", log_dirs_in("/data").join(","));
-    let pairs = settings.lines().filter_map(|it| it.split_once('='));
+    let pairs = settings.lines().filter_map(|line| line.split_once('='));
     pairs.map(|(key, value)| (format!("KAFKA_{}", key.to_uppercase().replace('.', "_")), value.to_owned())).collect()
 }
 
@@ -57,7 +57,7 @@ fn describe(host: &Chroot, state: &Value, settings: &str) {
 }
 
 fn findings(run: &RunOutput, code: &str) -> String {
-    run.kind("finding").iter().filter(|it| it["code"] == code).map(Value::to_string).collect()
+    run.kind("finding").iter().filter(|finding| finding["code"] == code).map(Value::to_string).collect()
 }
 
 #[test]
@@ -113,7 +113,8 @@ fn a_bad_variable_is_named_even_if_the_configuration_is_half_written() {
 fn an_edit_of_the_mounted_settings_counts_before_the_next_start() {
     let Some(host) = docker_host() else { return };
     describe(&host, &json!({}), "");
-    let (mounted, generated) = (format!("{WRITTEN}/mnt/shared/config/server.properties"), format!("{WRITTEN}{CONFIG}"));
+    let mounted = format!("{WRITTEN}/mnt/shared/config/server.properties");
+    let generated = format!("{WRITTEN}{CONFIG}");
     let text = format!("{SETTINGS}log.dirs={}\nnum.io.threads=many", log_dirs_in("/data").join(","));
     host.write(&mounted, "num.io.threads=many").write(&generated, &text);
     let problems = || findings(&host.krescue(ROOT, &["preflight", "--json"]), "config_invalid");
@@ -195,7 +196,7 @@ fn the_version_can_be_in_the_server_log_or_be_a_tag_of_confluent() {
         "Recovering 1 logs from /data/data1 since no clean shutdown file was found (kafka.log.LogManager)",
         "Kafka version: 4.4.2 (org.apache.kafka.common.utils.AppInfoParser)",
     ];
-    let log = lines.map(|it| format!("[2026-11-30 10:00:00,000] INFO {it}\n")).concat();
+    let log = lines.map(|line| format!("[2026-11-30 10:00:00,000] INFO {line}\n")).concat();
     host.log_dirs("/data").config(CONFIG, "/data").write("/opt/kafka/logs/server.log", &log);
     for (options, version) in [(&[][..], "4.4.2"), (&["--kafka-version", "7.6.1"], "3.6.1")] {
         let status = host.krescue(ROOT, &[options, &["status", "--json"]].concat()).lines().remove(0);
@@ -224,7 +225,7 @@ fn the_brokers_user_recovers_a_log_dir_that_has_roots_user_or_group() {
     for (uid, gid, mode) in [(ROOT, KAFKA, 0o2775), (KAFKA, ROOT, 0o775)] {
         chown("/data/data1", Some(uid), Some(gid)).unwrap();
         let run = host.mode("/data/data1", mode).krescue(KAFKA, &RECOVER);
-        assert_eq!(fs::metadata(marker).map(|it| [it.uid(), it.gid()]).ok(), Some([KAFKA; 2]), "{}", run.err);
+        assert_eq!(fs::metadata(marker).map(|metadata| [metadata.uid(), metadata.gid()]).ok(), Some([KAFKA; 2]), "{}", run.err);
         fs::remove_file(marker).unwrap();
     }
 }

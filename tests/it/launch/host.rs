@@ -51,7 +51,7 @@ impl Chroot {
             bind_file(from, &root.join(to));
             let libraries = Command::new("ldd").arg(from).output().unwrap().stdout;
             let libraries = String::from_utf8(libraries).unwrap();
-            for library in libraries.split_whitespace().filter_map(|it| it.strip_prefix('/')) {
+            for library in libraries.split_whitespace().filter_map(|word| word.strip_prefix('/')) {
                 bind_file(&format!("/{library}"), &root.join(library));
             }
         }
@@ -146,8 +146,9 @@ impl Chroot {
         };
         let mut command = Command::new("/unshare");
         if let Some(root) = container {
-            for file in ["java", "lib", "lib64"].iter().filter(|it| Path::new(it).exists()) {
-                let (from, to) = (format!("/{file}"), format!("{root}/{file}"));
+            for file in ["java", "lib", "lib64"].iter().filter(|path| Path::new(path).exists()) {
+                let from = format!("/{file}");
+                let to = format!("{root}/{file}");
                 if *file == "java" {
                     self.write(&to, "");
                 } else {

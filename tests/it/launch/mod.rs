@@ -154,8 +154,8 @@ impl Layout {
                 assert_eq!(line["kafka_version"], "4.4.0", "{case}");
             }
             let findings = preflight.kind("finding");
-            let serious = findings.iter().filter(|it| it["severity"] != "routine");
-            let serious: Vec<&Value> = serious.map(|it| &it["code"]).collect();
+            let serious = findings.iter().filter(|finding| finding["severity"] != "routine");
+            let serious: Vec<&Value> = serious.map(|finding| &finding["code"]).collect();
             if is_running {
                 assert_eq!(serious, ["lock_held"], "{case}");
                 let text = host.krescue(user, &["preflight"]).exits(3).out;

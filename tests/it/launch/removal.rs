@@ -49,24 +49,23 @@ fn describe(host: &Chroot, (id, name): (&str, &str), pid: u32, storage: &str, is
 /// Returns the command that a check of the stop offers, and its worst finding about the container.
 fn check_stop(host: &Chroot) -> (Option<String>, Value) {
     let text = host.krescue(ROOT, &["preflight", "--stop"]).out;
-    let mut lines = text.lines().skip_while(|it| !it.contains("this command stops it"));
+    let mut lines = text.lines().skip_while(|line| !line.contains("this command stops it"));
     let findings = host.krescue(ROOT, &["preflight", "--stop", "--json"]).kind("finding");
-    let finding = findings.into_iter().find(|it| it["code"] == "volume").unwrap_or_default();
+    let finding = findings.into_iter().find(|finding| finding["code"] == "volume").unwrap_or_default();
     assert_eq!(text.starts_with("DO NOT STOP: A stop deletes every record"), finding["severity"] == "loss", "{text}");
-    (lines.nth(1).map(|it| it.trim().to_owned()), finding)
+    (lines.nth(1).map(|line| line.trim().to_owned()), finding)
 }
 
 #[test]
 fn a_stop_that_deletes_a_log_dir_is_not_offered() {
     let Some(host) = Chroot::enter() else { return };
     let broker = start(&host);
-    let (docker, unit) = (Some("docker stop -t 600 broker"), Some("systemctl stop broker.service"));
-    let (keep, copy) =
-        ("docker create --name broker-data --volumes-from broker apache/kafka", "docker pause broker; cp -aT ");
-    let (removes, purges) = (
-        format!("{RUN}\nExecStartPre=-/usr/bin/docker rm broker"),
-        format!("{RUN}\nExecStop=/usr/bin/docker rm -fv broker"),
-    );
+    let docker = Some("docker stop -t 600 broker");
+    let unit = Some("systemctl stop broker.service");
+    let keep = "docker create --name broker-data --volumes-from broker apache/kafka";
+    let copy = "docker pause broker; cp -aT ";
+    let removes = format!("{RUN}\nExecStartPre=-/usr/bin/docker rm broker");
+    let purges = format!("{RUN}\nExecStop=/usr/bin/docker rm -fv broker");
     let prunes = format!("{RUN}\nExecStopPost=/usr/bin/docker system prune -f --volumes");
     let (down, down_all) = (
         format!("{UP}\nExecStop=/usr/bin/docker compose down"),
@@ -191,7 +190,7 @@ fn a_container_that_a_release_has_remembered_is_started_through_its_unit() {
 #[test]
 #[ignore = "writes the fixture of the commit KRESCUE_COMMIT with its program KRESCUE_PROGRAM"]
 fn writes_the_state_dirs_of_a_release() {
-    let [commit, program] = ["KRESCUE_COMMIT", "KRESCUE_PROGRAM"].map(|it| std::env::var(it).unwrap());
+    let [commit, program] = ["KRESCUE_COMMIT", "KRESCUE_PROGRAM"].map(|variable| std::env::var(variable).unwrap());
     // Neither path exists on the empty host.
     let program = std::fs::read(program).unwrap();
     let mut fixture = std::fs::File::create(remembered_by(&commit)).unwrap();

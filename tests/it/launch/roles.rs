@@ -201,8 +201,8 @@ fn zookeeper_mode_beside_its_zookeeper() {
                 assert_eq!(preflight.exits(0).summary()["verdict"], "safe_to_start");
             } else {
                 let findings = preflight.exits(3).kind("finding");
-                let serious = findings.iter().filter(|it| it["severity"] != "routine");
-                let serious: Vec<_> = serious.map(|it| &it["code"]).collect();
+                let serious = findings.iter().filter(|finding| finding["severity"] != "routine");
+                let serious: Vec<_> = serious.map(|finding| &finding["code"]).collect();
                 assert_eq!(serious, ["lock_held"]);
             }
         }

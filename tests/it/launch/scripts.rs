@@ -41,7 +41,7 @@ fn install(dir: &str, script: &str) {
 /// Returns each script, and whether krescue must understand it.
 fn scripts() -> impl Iterator<Item = (bool, &'static str)> {
     let cases = include_str!("scripts.txt").split("\n== ").skip(1);
-    cases.map(|it| (it.starts_with("known"), it.split_once('\n').unwrap().1))
+    cases.map(|case| (case.starts_with("known"), case.split_once('\n').unwrap().1))
 }
 
 #[test]

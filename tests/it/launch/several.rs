@@ -9,7 +9,8 @@ use crate::live::scripted::Scripted;
 
 /// Adds a stopped node with a unit, and returns its configuration. Its clients connect to `address`.
 fn add_node(host: &Chroot, id: i32, address: &str) -> String {
-    let (config, data) = (format!("/c/{id}.properties"), format!("/d{id}"));
+    let config = format!("/c/{id}.properties");
+    let data = format!("/d{id}");
     host.log_dirs(&data);
     for dir in log_dirs_in(&data) {
         edit_identity(&dir, "node.id=1", &format!("node.id={id}"));

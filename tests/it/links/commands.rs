@@ -7,7 +7,7 @@ use super::host::{DELETED, INDEX, LOG, METADATA, SECRET, apply, link, owned_by_u
 
 /// Returns sets of names that become links together. A name that does not exist leads to a file of root's.
 fn link_sets() -> Vec<Vec<String>> {
-    let of = |names: &[&str]| names.iter().map(|it| format!("kafka/{it}")).collect();
+    let of = |names: &[&str]| names.iter().map(|name| format!("kafka/{name}")).collect();
     let checkpoint = |kind| format!("kafka/data1/{kind}-offset-checkpoint");
     let checkpoints = ["recovery-point", "replication", "log-start", "cleaner"].map(checkpoint);
     let written = [LOG, INDEX, "kafka/data1/.krescue-accepted-losses", "kafka/data1/orders-0/leader-epoch-checkpoint"];
@@ -23,7 +23,7 @@ fn link_sets() -> Vec<Vec<String>> {
         of(&["data1/.lock", "data2/.lock"]),
         of(&["data1/.kafka_cleanshutdown", "data1/bootstrap.checkpoint"]),
         checkpoints.to_vec(),
-        written.map(|it| format!("{it}.krescue.tmp")).collect(),
+        written.map(|path| format!("{path}.krescue.tmp")).collect(),
         of(&["state"]),
         of(&["state/audit.jsonl", "out/file"]),
         of(&["quarantine"]),

@@ -50,7 +50,8 @@ pub(super) fn sh(host: &Host, script: &str) -> String {
 
 /// Makes `name` the user's link to `target`. What had that name moves there.
 pub(super) fn link(host: &Host, name: &str, target: &str) {
-    let (name, target) = (host.path(name), host.path(target));
+    let name = host.path(name);
+    let target = host.path(target);
     if name.exists() {
         fs::rename(&name, &target).unwrap();
     }

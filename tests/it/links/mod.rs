@@ -107,8 +107,10 @@ fn a_directory_that_only_the_configuration_calls_a_log_dir_is_left_alone() {
 fn a_link_that_is_swapped_in_during_a_change_gains_nothing() {
     as_root(|host| {
         link(host, "kafka/other", "vault");
-        let (dir, other) = (host.path("kafka/out"), host.path("kafka/other"));
-        let (owner, note) = (Ownership::of(&host.path(LOG)).unwrap(), dir.join("note"));
+        let dir = host.path("kafka/out");
+        let other = host.path("kafka/other");
+        let owner = Ownership::of(&host.path(LOG)).unwrap();
+        let note = dir.join("note");
         let before = host.fingerprint("vault");
         let is_done = AtomicBool::new(false);
         std::thread::scope(|scope| {
@@ -167,7 +169,8 @@ fn copies_keep_their_modes_and_the_acls_of_their_directories() {
 #[test]
 fn a_copy_keeps_holes_but_overwrites_old_bytes_with_their_zeros() {
     let dir = tempfile::tempdir().unwrap();
-    let (from, to) = (dir.path().join("from"), dir.path().join("to"));
+    let from = dir.path().join("from");
+    let to = dir.path().join("to");
     let file = fs::File::create(&from).unwrap();
     file.set_len(10 << 20).unwrap();
     for position in [9, 5 << 20] {

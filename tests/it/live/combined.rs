@@ -15,8 +15,8 @@ pub(super) fn with_quotas(quotas: &[(&str, f64)]) -> Scripted {
     let cluster = Scripted::start();
     cluster.script().replicas = vec![2, 3];
     cluster.script().several = Some(Settings {
-        topics: ["a", "b", "c"].map(|it| (it.to_owned(), "604800000".to_owned())).into(),
-        quotas: quotas.iter().map(|it| (it.0.to_owned(), it.1)).collect(),
+        topics: ["a", "b", "c"].map(|topic| (topic.to_owned(), "604800000".to_owned())).into(),
+        quotas: quotas.iter().map(|quota| (quota.0.to_owned(), quota.1)).collect(),
     });
     cluster
 }
@@ -29,7 +29,7 @@ pub(super) fn hours(cluster: &Scripted) -> Vec<u64> {
         .unwrap()
         .topics
         .values()
-        .map(|it| it.parse::<u64>().unwrap() / 3_600_000)
+        .map(|millis| millis.parse::<u64>().unwrap() / 3_600_000)
         .collect()
 }
 
@@ -54,7 +54,7 @@ fn refuse_second_change(cluster: &Scripted) {
 fn several_topics_are_changed_restored_and_kept_together() {
     let cluster = with_quotas(&[]);
     let topics = &cluster.run(&format!("{SHORTEN} --json")).lines()[0]["topics"];
-    assert_eq!([0, 1, 2].map(|it| topics[it]["lost_records"].as_u64().unwrap()), [24, 108, 24]);
+    assert_eq!([0, 1, 2].map(|index| topics[index]["lost_records"].as_u64().unwrap()), [24, 108, 24]);
     assert_eq!(topics[1]["retained"]["after"], json!({"by": "time_limit", "ms": 216_000_000}));
     assert!(topics[1]["retained"]["bytes"].as_u64().unwrap().abs_diff(60 << 20) < 1 << 20, "{topics}");
     let out = cluster.run(SHORTEN).out;

@@ -116,7 +116,7 @@ fn no_failed_request_hides_a_split_transaction_or_widens_a_deletion() {
     for failing in 0..requests {
         cluster.script().offset_requests = 0;
         cluster.script().failing_offsets = failing..failing + 1;
-        for planned in cluster.run(line).lines().iter().filter(|it| it["loss_account"].is_object()) {
+        for planned in cluster.run(line).lines().iter().filter(|line| line["loss_account"].is_object()) {
             assert_eq!(only_entry(planned)["last_offset"], 99);
             if only_entry(planned)["split_transaction"].is_null() {
                 assert_eq!(planned["loss_account"]["unchecked"], json!(["split_transactions"]));
@@ -212,10 +212,10 @@ fn an_empty_search_by_time_deletes_only_if_the_newest_record_is_older() {
 fn only_what_every_group_is_known_to_have_read_counts_as_consumed() {
     let causes: [(ScriptChange, i64); 5] = [
         (|_| {}, 1000),
-        (|it| it.commits.clear(), 0),
-        (|it| it.commits.push(("stale", 5001)), 0),
-        (|it| it.may_describe_cluster = false, 0),
-        (|it| it.group_kind = ("share", "Empty"), 0),
+        (|script| script.commits.clear(), 0),
+        (|script| script.commits.push(("stale", 5001)), 0),
+        (|script| script.may_describe_cluster = false, 0),
+        (|script| script.group_kind = ("share", "Empty"), 0),
     ];
     for (number, (cause, before)) in causes.into_iter().enumerate() {
         let cluster = young_topic("delete");

@@ -16,15 +16,15 @@ const DROP: &str = "cleanup --free 1GiB --on d1 --also replicas --lossless --qua
 
 /// Each of these takes the proof away, although the leader's log is the longer one.
 const DOUBTS: [fn(&Scripted); 7] = [
-    |it| it.script().epoch_end = Some(3500),
-    |it| it.script().epoch_end = Some(-1),
-    |it| it.script().epoch_end = None,
-    |it| it.script().topic_id = "AAAAAAAAAAAAAAAAAAA77A",
-    |it| it.script().isr = vec![1, 2, 3],
-    |it| fs::remove_file(it.tree.path("d1/t-0/leader-epoch-checkpoint")).unwrap(),
+    |cluster| cluster.script().epoch_end = Some(3500),
+    |cluster| cluster.script().epoch_end = Some(-1),
+    |cluster| cluster.script().epoch_end = None,
+    |cluster| cluster.script().topic_id = "AAAAAAAAAAAAAAAAAAA77A",
+    |cluster| cluster.script().isr = vec![1, 2, 3],
+    |cluster| fs::remove_file(cluster.tree.path("d1/t-0/leader-epoch-checkpoint")).unwrap(),
     // This replica led in an epoch that the leader never saw.
-    |it| {
-        it.tree.write("d1/t-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 3500\n");
+    |cluster| {
+        cluster.tree.write("d1/t-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 3500\n");
     },
 ];
 
@@ -48,13 +48,13 @@ fn damaged() -> Scripted {
 fn deleted(cluster: &Scripted, line: &str) -> Vec<Value> {
     let summary = cluster.run(&format!("{line} --json")).summary();
     let entries = summary["loss_account"]["entries"].as_array().into_iter().flatten();
-    let own = entries.filter(|it| it["cause"] == "plan" && it["state"] != "expired");
-    own.map(|it| json!([it["first_offset"], it["other_copies"]])).collect()
+    let own = entries.filter(|loss| loss["cause"] == "plan" && loss["state"] != "expired");
+    own.map(|loss| json!([loss["first_offset"], loss["other_copies"]])).collect()
 }
 
 fn is_proved(cluster: &Scripted, line: &str) -> bool {
     let deleted = deleted(cluster, line);
-    !deleted.is_empty() && deleted.iter().all(|it| it[1] == "proved")
+    !deleted.is_empty() && deleted.iter().all(|loss| loss[1] == "proved")
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn a_replica_that_ends_in_a_gap_is_truncated_so_that_it_fetches_the_gap() {
     for (batches, end) in [(0, "3000"), (20, "3200")] {
         let cluster = follower();
         let tree = &cluster.tree;
-        tree.edit(&tree.t0(3000, "log"), |it| it.truncate(batches * BATCH));
+        tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(batches * BATCH));
         fs::write(tree.t0(4000, "log"), "").unwrap();
         let summary = cluster.run("preflight --json").summary();
         assert_eq!(summary["verdict"], "do_not_start");
@@ -154,7 +154,8 @@ fn a_replica_that_ends_in_a_gap_is_truncated_so_that_it_fetches_the_gap() {
 fn no_target_of_an_evacuation_keeps_a_broker_epoch() {
     for is_new in [true, false] {
         let cluster = follower();
-        let (tree, marker) = (&cluster.tree, "d2/.kafka_cleanshutdown");
+        let tree = &cluster.tree;
+        let marker = "d2/.kafka_cleanshutdown";
         tree.write(MARKER, EPOCH);
         if !is_new {
             tree.add_log_dir("d2", 2);

@@ -23,13 +23,13 @@ fn with_old_epoch(end: i64, last_start: i64) -> Scripted {
     let cluster = with_groups(end);
     cluster.script().commit_epoch = 0;
     cluster.script().epoch_end = Some(100);
-    control(&cluster, |it| it.epochs[0].push((1, last_start)));
+    control(&cluster, |controller| controller.epochs[0].push((1, last_start)));
     cluster
 }
 
 fn cuts(cluster: &Scripted) -> Value {
     let commits = remote(cluster, "groups --json").kind("commit").into_iter();
-    commits.map(|it| json!([it["state"], it["cut_offset"], it["cut_source"]])).collect()
+    commits.map(|commit| json!([commit["state"], commit["cut_offset"], commit["cut_source"]])).collect()
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn the_plan_of_an_election_shows_the_cut_in_a_log_that_has_grown_but_only_once()
     cluster.script().ends = [400; 2];
     // Without a new epoch at the cut, the old leader has come back with its records.
     assert_eq!(cuts(&cluster), json!([["ok", null, null]]));
-    control(&cluster, |it| it.epochs[1].push((1, 100)));
+    control(&cluster, |controller| controller.epochs[1].push((1, 100)));
     assert_eq!(cuts(&cluster), json!([["beyond_cut", 100, "plan"]]));
     remote(&cluster, RESET).exits(0);
     assert_eq!(cluster.script().commits, [("billing", 100)]);
@@ -115,7 +115,7 @@ fn a_commit_that_an_election_could_not_read_is_unknown_once_the_log_has_grown() 
     cluster.script().group_kind = ("consumer", "Empty");
     cluster.script().commits = vec![("shipping", 250)];
     cluster.script().ends = [400; 2];
-    control(&cluster, |it| it.epochs[1].push((1, 100)));
+    control(&cluster, |controller| controller.epochs[1].push((1, 100)));
     assert_eq!(cuts(&cluster), json!([["unknown", null, null]]));
 }
 

@@ -30,7 +30,7 @@ pub(crate) fn leaderless(ends: [i64; 2]) -> Scripted {
 /// Like [`leaderless`], with a transaction that is open from offset 50.
 pub(crate) fn with_open_transaction(ends: [i64; 2]) -> Scripted {
     let cluster = leaderless(ends);
-    control(&cluster, |it| it.open_transaction = Some(50));
+    control(&cluster, |controller| controller.open_transaction = Some(50));
     cluster
 }
 
@@ -60,7 +60,8 @@ pub(crate) fn assign_partitions(cluster: &Scripted, isr: &[i32], count: i32) {
 /// Does the same for each of `topics`.
 pub(crate) fn assign_topics(cluster: &Scripted, isr: &[i32], count: i32, topics: &[(&str, Uuid)]) {
     let ids = |all: &[i32]| list(all.iter().copied().map(int));
-    let (replicas, epochs) = (ids(&cluster.script().replicas), [0; 8]);
+    let replicas = ids(&cluster.script().replicas);
+    let epochs = [0; 8];
     let mut records = vec![fields![[1, 12, 0], text("metadata.version"), [0, 21]]];
     for &(name, Uuid(id)) in topics {
         records.push(fields![[1, 2, 0], text(name), id]);
@@ -79,8 +80,8 @@ pub(crate) fn assign_topics(cluster: &Scripted, isr: &[i32], count: i32, topics:
 fn losses(summary: &Value) -> Value {
     let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
     entries
-        .filter(|it| it["state"] != "expired")
-        .map(|it| json!([it["cause"], it["first_offset"], it["last_offset"]]))
+        .filter(|loss| loss["state"] != "expired")
+        .map(|loss| json!([loss["cause"], loss["first_offset"], loss["last_offset"]]))
         .collect()
 }
 
@@ -110,7 +111,7 @@ fn the_best_replica_leads_and_the_order_is_restored() {
 #[test]
 fn the_plan_reads_well() {
     let cluster = leaderless([600, 300]);
-    control(&cluster, |it| it.epochs[1] = vec![(0, 0), (1, 100)]);
+    control(&cluster, |controller| controller.epochs[1] = vec![(0, 0), (1, 100)]);
     cluster.script().commits = vec![("billing", 350)];
     insta::assert_snapshot!(cluster.redact(&remote(&cluster, "elect t-0").exits(3).out));
 }
@@ -119,7 +120,7 @@ fn the_plan_reads_well() {
 fn a_newer_epoch_counts_only_if_it_has_records() {
     for (start, leader, truncates_to) in [(100, 3, json!(100)), (300, 2, Value::Null)] {
         let cluster = leaderless([600, 300]);
-        control(&cluster, |it| it.epochs[1] = vec![(0, 0), (1, start)]);
+        control(&cluster, |controller| controller.epochs[1] = vec![(0, 0), (1, start)]);
         let ran = remote(&cluster, APPLY).exits(0);
         let ranking = &ran.kind("live_plan")[0]["elections"][0]["ranking"];
         assert_eq!(ranking[1]["truncates_to"], truncates_to);
@@ -141,7 +142,8 @@ fn on_the_stopped_brokers_host_the_plan_knows_what_waiting_keeps() {
 #[test]
 fn the_next_run_restores_the_order_after_a_kill() {
     let cluster = leaderless([100, 300]);
-    let ((reached, at_election), (killed, is_killed)) = (mpsc::channel(), mpsc::channel::<()>());
+    let (reached, at_election) = mpsc::channel();
+    let (killed, is_killed) = mpsc::channel::<()>();
     let mut changes = 0;
     cluster.script().on_change = Box::new(move || {
         changes += 1;
@@ -178,7 +180,7 @@ fn a_refused_election_restores_the_order_and_is_not_finished() {
 #[test]
 fn an_election_is_refused_without_a_sound_ranking_or_in_zookeeper_mode() {
     let obstacles: [fn(&mut Controller); 3] =
-        [|it| it.fetch_error = 29, |it| it.adding = vec![3], |it| it.uses_zookeeper = true];
+        [|controller| controller.fetch_error = 29, |controller| controller.adding = vec![3], |controller| controller.uses_zookeeper = true];
     for obstacle in obstacles {
         let cluster = leaderless([100, 300]);
         control(&cluster, obstacle);
@@ -190,7 +192,7 @@ fn an_election_is_refused_without_a_sound_ranking_or_in_zookeeper_mode() {
 #[test]
 fn during_a_reassignment_an_election_works_if_it_needs_no_other_order() {
     let cluster = leaderless([300, 100]);
-    control(&cluster, |it| it.adding = vec![3]);
+    control(&cluster, |controller| controller.adding = vec![3]);
     remote(&cluster, APPLY).exits(0);
     assert_eq!(state(&cluster), (2, vec![1, 2, 3]));
     assert_eq!(cluster.script().changes.len(), 1);
@@ -199,8 +201,8 @@ fn during_a_reassignment_an_election_works_if_it_needs_no_other_order() {
 #[test]
 fn a_commit_on_a_diverged_replica_is_reset_to_where_the_logs_differ() {
     let cluster = leaderless([400, 150]);
-    control(&cluster, |it| {
-        it.epochs = [vec![(0, 0)], vec![(0, 0), (1, 100)]];
+    control(&cluster, |controller| {
+        controller.epochs = [vec![(0, 0)], vec![(0, 0), (1, 100)]];
     });
     cluster.script().commits = vec![("billing", 400)];
     let plan = remote(&cluster, "elect").exits(3).out;
@@ -262,10 +264,10 @@ fn a_replica_that_is_not_in_sync_is_compared_only_if_the_topic_allows_an_unclean
         let key = text("unclean.leader.election.enable");
         let config = fields![[1, 4, 0], [2], text("t"), key, text(value)];
         let log = cluster.tree.path("d1/__cluster_metadata-0/00000000000000000000.log");
-        cluster.tree.edit(&log, |it| it.extend(metadata_batch(5, &config)));
+        cluster.tree.edit(&log, |bytes| bytes.extend(metadata_batch(5, &config)));
         let findings = cluster.run("preflight --json").kind("finding");
-        let mut rules = findings.iter().map(|it| &it["rule"]);
-        assert_eq!(rules.any(|it| it == "better_replica"), is_outranked);
+        let mut rules = findings.iter().map(|finding| &finding["rule"]);
+        assert_eq!(rules.any(|rule| rule == "better_replica"), is_outranked);
     }
 }
 
@@ -276,8 +278,8 @@ fn preflight_does_not_wait_for_a_replica_that_a_reassignment_has_just_removed() 
         (cluster.script().replicas, cluster.script().leaving) = (replicas, Some(2));
         assign(&cluster, &[1]);
         let findings = cluster.run("preflight --json").kind("finding");
-        let finding = findings.iter().find(|it| it["rule"] == "first_leader");
-        let step = finding.and_then(|it| it["next"].as_str()?.split(" first").next());
+        let finding = findings.iter().find(|finding| finding["rule"] == "first_leader");
+        let step = finding.and_then(|finding| finding["next"].as_str()?.split(" first").next());
         assert_eq!(step, awaited);
     }
 }
@@ -288,7 +290,7 @@ fn preflight_says_what_is_unknown_if_no_broker_answers() {
     assign(&cluster, &[1]);
     cluster.script().cluster_id = "AAAAAAAAAAAAAAAAAAA77A";
     let ran = cluster.run("preflight --json");
-    assert!(ran.kind("finding").iter().any(|it| it["rule"] == "leader_unknown"), "{}", ran.out);
+    assert!(ran.kind("finding").iter().any(|finding| finding["rule"] == "leader_unknown"), "{}", ran.out);
     assert_eq!(ran.summary()["verdict"], "start_with_care");
 }
 
@@ -299,7 +301,7 @@ fn a_clean_hand_over_does_not_vouch_for_the_last_in_sync_replica() {
     cluster.script().cluster_id = "AAAAAAAAAAAAAAAAAAA77A";
     cluster.run("recover --hand-over clean --apply --yes-to-all").exits(0);
     let findings = cluster.run("preflight --json").kind("finding");
-    assert!(findings.iter().any(|it| it["rule"] == "leader_unknown"));
+    assert!(findings.iter().any(|finding| finding["rule"] == "leader_unknown"));
 }
 
 #[test]
@@ -348,7 +350,7 @@ fn replicas_shows_the_ends_and_prefers_waiting_to_an_election() {
 #[test]
 fn a_reassignment_to_a_dead_broker_is_canceled_unless_only_its_new_replica_is_in_sync() {
     let cluster = leaderless([300, 300]);
-    control(&cluster, |it| it.adding = vec![1]);
+    control(&cluster, |controller| controller.adding = vec![1]);
     remote(&cluster, "replicas --cancel-reassignment t-0 --apply --yes-to-all").exits(4);
     cluster.script().leader = 2;
     cluster.script().isr = vec![2, 3];
@@ -369,7 +371,7 @@ fn a_transaction_hangs_only_if_no_acl_can_hide_its_id() {
         let cluster = with_open_transaction([300, 300]);
         cluster.script().leader = 2;
         cluster.script().may_describe_cluster = may_list_acls;
-        control(&cluster, |it| it.acl = acl);
+        control(&cluster, |controller| controller.acl = acl);
         let ran = remote(&cluster, "transactions --json").exits(3);
         assert_eq!(ran.kind("transaction")[0]["state"], state);
         let abort = remote(&cluster, "transactions --abort t-0 --start-offset 50");
@@ -379,7 +381,10 @@ fn a_transaction_hangs_only_if_no_acl_can_hide_its_id() {
 
 #[test]
 fn a_transaction_hangs_only_if_every_coordinator_has_loaded_its_state() {
-    let (loading, not_available, not_coordinator, not_found) = (14, 15, 16, 105);
+    let loading = 14;
+    let not_available = 15;
+    let not_coordinator = 16;
+    let not_found = 105;
     for (error, state, exit) in [
         (not_found, "hanging", 3),
         (loading, "unknown", 4),
@@ -388,7 +393,7 @@ fn a_transaction_hangs_only_if_every_coordinator_has_loaded_its_state() {
     ] {
         let cluster = with_open_transaction([300, 300]);
         cluster.script().leader = 2;
-        control(&cluster, |it| it.coordinator_error = Some(error));
+        control(&cluster, |controller| controller.coordinator_error = Some(error));
         let ran = remote(&cluster, "transactions --json").exits(3);
         assert_eq!(ran.kind("transaction")[0]["state"], state, "{error}");
         remote(&cluster, "transactions --abort t-0 --start-offset 50").exits(exit);
@@ -415,14 +420,14 @@ fn a_transaction_that_the_cut_leaves_open_is_announced_and_leads_to_its_abort() 
     let command = summary["next_command"].as_array().unwrap();
     let abort = ["transactions", "--abort", "t-0", "--start-offset", "50"];
     assert!(command.ends_with(&abort.map(Value::from)), "{summary}");
-    control(&cluster, |it| it.acl = Some(("billing", true)));
+    control(&cluster, |controller| controller.acl = Some(("billing", true)));
     assert!(remote(&cluster, "replicas --json").summary()["next_command"].is_null());
 }
 
 #[test]
 fn a_cut_transaction_that_seems_committed_is_exported_before_its_abort() {
     let cluster = with_open_transaction([100, 300]);
-    control(&cluster, |it| it.transaction_state = Some("CompleteCommit"));
+    control(&cluster, |controller| controller.transaction_state = Some("CompleteCommit"));
     remote(&cluster, APPLY).exits(0);
     let summary = remote(&cluster, "replicas --json").summary();
     assert!(summary["next_command"].is_null(), "{summary}");
@@ -439,7 +444,7 @@ fn transactions_are_unchecked_if_the_new_leader_does_not_report_them() {
         [(0, json!([]), Value::Null), (29, json!(["transactions"]), json!("hanging_transaction"))]
     {
         let cluster = leaderless([100, 300]);
-        control(&cluster, |it| it.producers_error = code);
+        control(&cluster, |controller| controller.producers_error = code);
         let summary = remote(&cluster, APPLY).exits(0).summary();
         assert_eq!(summary["loss_account"]["unchecked"], unchecked);
         assert_eq!(summary["next_code"], next);

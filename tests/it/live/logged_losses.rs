@@ -69,7 +69,7 @@ pub(super) fn ask(cluster: &Scripted, command: &str) -> RunOutput {
 fn outcome(cluster: &Scripted) -> Value {
     let summary = ask(cluster, "preflight").summary();
     let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
-    let entries: Vec<_> = entries.map(|it| [&it["first_offset"], &it["other_copies"], &it["accepted"]]).collect();
+    let entries: Vec<_> = entries.map(|loss| [&loss["first_offset"], &loss["other_copies"], &loss["accepted"]]).collect();
     json!([summary["verdict"] == "do_not_start", entries])
 }
 
@@ -109,7 +109,7 @@ fn a_long_crash_loop_and_a_rotation_hide_no_loss() {
 #[test]
 fn what_a_startup_logs_without_losing_this_partitions_records_is_no_alarm() {
     let empty_deleted = DELETION.replace("size=909", "size=0");
-    let other_broker = [EMPTYING, CUT].map(|it| it.replace("LOADER", "[LogLoader partition=t-0, dir=DIR2]"));
+    let other_broker = [EMPTYING, CUT].map(|line| line.replace("LOADER", "[LogLoader partition=t-0, dir=DIR2]"));
     let recreated = "INFO Created log for partition t-0 in DIR/t-0 with properties {}";
     let cluster = truncated(sole_replica());
     for lines in [
@@ -157,6 +157,6 @@ fn a_last_leader_waits_for_the_other_replicas_unless_it_has_logged_its_end_on_a_
         assign(&cluster, &[1, 2, 4]);
         write_lines(&cluster, &[&[BEGIN], &lines[..], &[BEGIN]].concat());
         let findings = ask(&cluster, "preflight").kind("finding");
-        assert_eq!(findings.iter().any(|it| it["rule"] == "first_leader"), waits, "{lines:?}");
+        assert_eq!(findings.iter().any(|finding| finding["rule"] == "first_leader"), waits, "{lines:?}");
     }
 }

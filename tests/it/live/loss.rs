@@ -23,7 +23,7 @@ pub(super) fn only_entry(summary: &Value) -> &Value {
 
 fn audited_accounts(cluster: &Scripted) -> Vec<Value> {
     let entries = cluster.run("--state-dir kept audit --json").kind("audit");
-    let accounts = entries.iter().map(|it| it["loss_account"].clone());
+    let accounts = entries.iter().map(|entry| entry["loss_account"].clone());
     accounts.collect()
 }
 
@@ -175,7 +175,7 @@ fn retention_frees_nothing_in_an_offline_log_dir() {
     let shown = cluster.run("--state-dir kept retention t --json");
     let freed = shown.kind("freed");
     let brokers = freed.iter();
-    let brokers = brokers.map(|it| json!([it["broker"], it["freed_bytes"], it["reason"]]));
+    let brokers = brokers.map(|broker| json!([broker["broker"], broker["freed_bytes"], broker["reason"]]));
     let expected = [json!([2, 0, "dir_offline"]), json!([3, 0, "check_pending"])];
     assert_eq!(brokers.collect::<Vec<_>>(), expected);
 }
@@ -184,7 +184,8 @@ fn retention_frees_nothing_in_an_offline_log_dir() {
 fn the_dashboard_shows_the_account_and_the_refusal_before_any_confirmation() {
     let cluster = with_offline_dir();
     let path = |name| cluster.tree.path(name).display().to_string();
-    let (config, address) = (path("server.properties"), cluster.address());
+    let config = path("server.properties");
+    let address = cluster.address();
     // Without its cluster id, the host cannot confirm which cluster it would change.
     std::fs::remove_file(cluster.tree.path("d1/meta.properties")).unwrap();
     let words = ["--config", &config, "--bootstrap", &address];

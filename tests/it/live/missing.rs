@@ -50,7 +50,7 @@ pub(super) fn sole_replica() -> Scripted {
 }
 
 fn append(cluster: &Scripted, file: &str, more: &[u8]) {
-    cluster.tree.edit(&cluster.tree.path(file), |it| it.extend(more));
+    cluster.tree.edit(&cluster.tree.path(file), |bytes| bytes.extend(more));
 }
 
 /// Adds a run of broker 1 to its metadata log.
@@ -62,8 +62,8 @@ fn register(cluster: &Scripted, epoch: i64, is_fenced: bool) {
 /// Returns the severity of a finding, or null.
 fn severity(cluster: &Scripted, line: &str, code: &str) -> Value {
     let out = cluster.run(&format!("{line} --json")).out;
-    let mut lines = out.lines().map(|it| serde_json::from_str::<Value>(it).unwrap());
-    lines.find(|it| it["code"] == code).unwrap_or_default()["severity"].clone()
+    let mut lines = out.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    lines.find(|line| line["code"] == code).unwrap_or_default()["severity"].clone()
 }
 
 fn preflight(cluster: &Scripted) -> Value {
@@ -75,7 +75,7 @@ fn follow(cluster: &Scripted, command: &str) {
     let summary = preflight(cluster);
     assert_eq!(summary["verdict"], "do_not_start", "{summary}");
     let words: Vec<String> = serde_json::from_value(summary["next_command"].clone()).unwrap();
-    let at = words.iter().position(|it| it == command).unwrap();
+    let at = words.iter().position(|word| word == command).unwrap();
     cluster.run(&format!("{} --apply --yes-to-all", words[at..].join(" "))).exits(0);
     assert_ne!(preflight(cluster)["verdict"], "do_not_start");
 }
@@ -88,7 +88,7 @@ fn a_replica_without_its_oldest_segment_is_set_aside() {
             cluster.tree.write(MARKER, "");
         }
         let entry = &preflight(&cluster)["loss_account"]["entries"][0];
-        let lost = ["first_offset", "last_offset", "other_copies"].map(|it| &entry[it]);
+        let lost = ["first_offset", "last_offset", "other_copies"].map(|field| &entry[field]);
         assert_eq!(json!(lost), json!([0, 999, "none"]));
         follow(&cluster, "recover");
         assert!(!cluster.tree.t0(1000, "log").exists());
@@ -122,20 +122,20 @@ fn a_recovery_keeps_the_finding_with_and_without_a_leader() {
 #[test]
 fn records_that_are_meant_to_be_deleted_are_not_missing() {
     let causes: [fn(&Scripted); 7] = [
-        |it| it.script().log_start = 1000,
-        |it| it.script().first_since = Some(1000),
-        |it| {
-            it.script().first_since = Some(-1);
-            it.script().timestamp = 1;
+        |cluster| cluster.script().log_start = 1000,
+        |cluster| cluster.script().first_since = Some(1000),
+        |cluster| {
+            cluster.script().first_since = Some(-1);
+            cluster.script().timestamp = 1;
         },
-        |it| append(it, "server.properties", b"log.retention.bytes=300000\n"),
-        |it| {
-            it.tree.write("d1/log-start-offset-checkpoint", "0\n1\nt 0 1000\n");
+        |cluster| append(cluster, "server.properties", b"log.retention.bytes=300000\n"),
+        |cluster| {
+            cluster.tree.write("d1/log-start-offset-checkpoint", "0\n1\nt 0 1000\n");
         },
-        |it| it.script().topic_id = "AAAAAAAAAAAAAAAAAAA77A",
-        |it| {
-            it.tree.write(EPOCHS, "0\n1\n0 1000\n");
-            it.script().leader = -1;
+        |cluster| cluster.script().topic_id = "AAAAAAAAAAAAAAAAAAA77A",
+        |cluster| {
+            cluster.tree.write(EPOCHS, "0\n1\n0 1000\n");
+            cluster.script().leader = -1;
         },
     ];
     for (number, cause) in causes.iter().enumerate() {
@@ -206,7 +206,7 @@ fn a_commit_beyond_the_end_of_an_old_disk_needs_an_acceptance() {
     register(&cluster, 5, false);
     cluster.script().commits = vec![("billing", 4700)];
     let entry = &preflight(&cluster)["loss_account"]["entries"][0];
-    let lost = ["first_offset", "records", "count"].map(|it| &entry[it]);
+    let lost = ["first_offset", "records", "count"].map(|field| &entry[field]);
     assert_eq!(json!(lost), json!([4000, 700, "at_least"]));
     assert_eq!(cluster.run("recover --json").summary()["loss_account"]["entries"][0]["records"], 700);
     follow(&cluster, "accept-loss");
@@ -216,10 +216,11 @@ fn a_commit_beyond_the_end_of_an_old_disk_needs_an_acceptance() {
 fn a_server_log_that_continues_after_the_last_write_shows_an_old_disk() {
     for (days, may_be_offline, is_old) in [(0, false, false), (9, false, true), (9, true, false)] {
         let cluster = sole_replica();
-        let (tree, day) = (&cluster.tree, Duration::from_hours(24));
+        let tree = &cluster.tree;
+        let day = Duration::from_hours(24);
         if may_be_offline {
             tree.add_log_dir("d2", 2);
-            let [first, second] = ["d2", "d1"].map(|it| tree.path(it).display().to_string());
+            let [first, second] = ["d2", "d1"].map(|dir| tree.path(dir).display().to_string());
             fs::rename(tree.path("d1/__cluster_metadata-0"), tree.path("d2/__cluster_metadata-0")).unwrap();
             append(&cluster, "server.properties", format!("log.dirs={first},{second}\n").as_bytes());
         }
@@ -272,7 +273,7 @@ fn commits_are_asked_once_and_after_a_verdict_that_they_cannot_change() {
         .unwrap();
     let calls = fs::read_to_string(cluster.tree.path("calls")).unwrap();
     let (before, after) = calls.split_once("START WITH CARE").expect(&calls);
-    let requests = |part: &str| part.lines().filter(|it| it.contains("billing") && !it.contains("(1,")).count();
+    let requests = |part: &str| part.lines().filter(|line| line.contains("billing") && !line.contains("(1,")).count();
     assert_eq!([before, after].map(requests), [0, 1], "{calls}");
     assert!(after.contains("[end_below_high_watermark]"), "{calls}");
 }
@@ -328,7 +329,8 @@ fn a_removed_segment_whose_indexes_remain_is_counted_once() {
 
 #[test]
 fn a_sole_replica_and_a_running_follower_warn_unless_kafka_deleted_the_segment() {
-    let (sole, running) = (without(sole_replica(), 0), without_head());
+    let sole = without(sole_replica(), 0);
+    let running = without_head();
     let id = krescue::testing::terms::Uuid::parse(running.script().topic_id).unwrap().0;
     let led_by_3 = [vec![1, 5, 0], int(0), id.to_vec(), vec![1, 1, 4], int(3)].concat();
     append(&running, "d1/__cluster_metadata-0/00000000000000000000.log", &metadata_batch(5, &led_by_3));
@@ -365,7 +367,8 @@ fn a_follower_with_more_of_this_leaders_records_shows_lost_writes() {
 fn the_metadata_log_shows_that_a_high_watermark_is_from_a_deleted_topic() {
     const WATERMARKS: &str = "d1/replication-offset-checkpoint";
     let cluster = sole_replica();
-    let (tree, old_id) = (&cluster.tree, [9; 16]);
+    let tree = &cluster.tree;
+    let old_id = [9; 16];
     tree.write(WATERMARKS, "0\n1\nt 0 5000\n");
     // The times are in seconds after the last record, whose batch has its newest timestamp at byte 35.
     let logged_ms = u64::from_be_bytes(metadata_batch(4, &[0])[35..43].try_into().unwrap());
@@ -375,7 +378,7 @@ fn the_metadata_log_shows_that_a_high_watermark_is_from_a_deleted_topic() {
             let time = SystemTime::UNIX_EPOCH + Duration::from_millis(logged_ms + 1000 * seconds);
             set_modified(&tree.path(file), time);
         }
-        ["preflight", "scan", "recover"].map(|it| severity(&cluster, it, "end_below_high_watermark") == "loss")
+        ["preflight", "scan", "recover"].map(|command| severity(&cluster, command, "end_below_high_watermark") == "loss")
     };
     assert_eq!(is_reported(1, 2), [true; 3]);
     let id = krescue::testing::terms::Uuid::parse(cluster.script().topic_id).unwrap().0;

@@ -14,7 +14,7 @@ const REPLICAS: &str = "--state-dir kept replicas";
 pub(super) fn follow(cluster: &Scripted, summary: &Value) -> RunOutput {
     let words = summary["next_command"].as_array();
     let words = words.unwrap_or_else(|| panic!("{summary}")).iter();
-    let words = words.map(|it| it.as_str().unwrap());
+    let words = words.map(|word| word.as_str().unwrap());
     let words: Vec<_> = words.chain(["--apply", "--yes-to-all", "--json"]).collect();
     run(&cluster.tree.path("."), &words)
 }

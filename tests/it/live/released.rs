@@ -59,7 +59,7 @@ fn without_leader() -> Scripted {
 /// Returns the cluster of [`without_leader`] after its election and 300 more records.
 fn after_election() -> Scripted {
     let cluster = without_leader();
-    control(&cluster, |it| it.epochs[1].push((1, 100)));
+    control(&cluster, |controller| controller.epochs[1].push((1, 100)));
     let mut script = cluster.script();
     (script.leader, script.isr, script.ends) = (3, vec![3], [400; 2]);
     drop(script);
@@ -69,7 +69,7 @@ fn after_election() -> Scripted {
 fn with_reassignment() -> Scripted {
     let cluster = with_groups(300);
     cluster.script().replicas = vec![1, 2, 3];
-    control(&cluster, |it| it.adding = vec![1]);
+    control(&cluster, |controller| controller.adding = vec![1]);
     cluster
 }
 
@@ -82,14 +82,14 @@ fn with_frozen_replica() -> Scripted {
 fn with_hidden_transactions() -> Scripted {
     const TOPIC_DENIED: i16 = 29;
     let cluster = without_leader();
-    control(&cluster, |it| it.producers_error = TOPIC_DENIED);
+    control(&cluster, |controller| controller.producers_error = TOPIC_DENIED);
     cluster
 }
 
 /// Returns a cluster in which [`DELETE`] takes the first record of an open transaction.
 fn with_open_transaction() -> Scripted {
     let cluster = with_groups(100);
-    control(&cluster, |it| it.open_transaction = Some(79));
+    control(&cluster, |controller| controller.open_transaction = Some(79));
     cluster
 }
 
@@ -116,7 +116,7 @@ fn restored(name: &str, start: fn() -> Scripted) -> impl Iterator<Item = Scripte
 
 /// Works like [`restored`], for the release `first` and each later one.
 fn restored_since(first: &str, name: &str, start: fn() -> Scripted) -> impl Iterator<Item = Scripted> {
-    let at = RELEASES.iter().position(|it| *it == first).unwrap();
+    let at = RELEASES.iter().position(|release| *release == first).unwrap();
     RELEASES[at..].iter().map(move |commit| {
         let cluster = start();
         copy(&fixture(commit, name), &cluster.tree.path(STATE_DIR));
@@ -295,7 +295,7 @@ fn a_split_transaction_and_a_lower_limit_are_read_from_the_stored_loss_account()
 #[test]
 #[ignore = "writes the fixtures of the commit KRESCUE_COMMIT with its program KRESCUE_PROGRAM"]
 fn writes_the_state_dirs_of_a_release() {
-    let [commit, program] = ["KRESCUE_COMMIT", "KRESCUE_PROGRAM"].map(|it| env::var(it).unwrap());
+    let [commit, program] = ["KRESCUE_COMMIT", "KRESCUE_PROGRAM"].map(|variable| env::var(variable).unwrap());
     let start = |cluster: &Scripted, name: &str, line: &str| {
         let mut command = Command::new(&program);
         let state_dir = fixture(&commit, name);
@@ -303,7 +303,7 @@ fn writes_the_state_dirs_of_a_release() {
         command.args(line.split(' ')).stdout(Stdio::null()).spawn().unwrap()
     };
     let [elect, reset, shorten, lower] =
-        ["elect", RESET, SHORTEN, LOWER_QUOTAS].map(|it| format!("{it} --apply --yes-to-all"));
+        ["elect", RESET, SHORTEN, LOWER_QUOTAS].map(|command| format!("{command} --apply --yes-to-all"));
     for (cluster, name, line, exit) in [
         (without_leader(), "elect", "elect", 3),
         (with_groups(100), "reset", RESET, 3),

@@ -21,9 +21,11 @@ const TOPIC: [u8; 16] = [9; 16];
 
 /// Returns a cluster with all replicas in sync, and the client port of this host's broker.
 fn cluster() -> (Scripted, TcpListener) {
-    let (cluster, port) = (Scripted::start(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let cluster = Scripted::start();
+    let port = TcpListener::bind("127.0.0.1:0").unwrap();
     cluster.script().replicas = vec![2, 3];
-    let (address, dir) = (port.local_addr().unwrap(), cluster.tree.path("d1"));
+    let address = port.local_addr().unwrap();
+    let dir = cluster.tree.path("d1");
     cluster.tree.write(
         "server.properties",
         format!("node.id=1\nlisteners=PLAINTEXT://{address}\nlog.dirs={}\n", dir.display()),
@@ -87,7 +89,7 @@ fn status(cluster: &Scripted) -> serde_json::Value {
 
 fn diagnoses(cluster: &Scripted) -> Vec<String> {
     let status = status(cluster);
-    status["diagnoses"].as_array().into_iter().flatten().map(|it| it["code"].as_str().unwrap().to_owned()).collect()
+    status["diagnoses"].as_array().into_iter().flatten().map(|diagnosis| diagnosis["code"].as_str().unwrap().to_owned()).collect()
 }
 
 #[test]
@@ -120,9 +122,9 @@ fn a_silent_metadata_log_without_a_majority_is_a_lost_quorum_in_every_command() 
         let (cluster, port) = cluster();
         let mut controllers = Vec::from([(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap()));
         let voters: Vec<_> =
-            (7..).zip(&controllers).map(|(id, it)| format!("{id}@{}", it.local_addr().unwrap())).collect();
+            (7..).zip(&controllers).map(|(id, listener)| format!("{id}@{}", listener.local_addr().unwrap())).collect();
         let config = cluster.tree.path("server.properties");
-        cluster.tree.edit(&config, |it| it.extend(format!("controller.quorum.voters={}\n", voters.join(",")).bytes()));
+        cluster.tree.edit(&config, |bytes| bytes.extend(format!("controller.quorum.voters={}\n", voters.join(",")).bytes()));
         for stopped in controllers.split_off(running) {
             stop_listening(stopped);
         }
@@ -140,10 +142,10 @@ fn a_silent_metadata_log_without_a_majority_is_a_lost_quorum_in_every_command() 
 fn a_voter_must_not_stop_while_the_quorum_needs_it() {
     let (cluster, port) = cluster();
     let controllers = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let voters: Vec<_> = (1..).zip(&controllers).map(|(id, it)| format!("{id}@{}", it.local_addr().unwrap())).collect();
+    let voters: Vec<_> = (1..).zip(&controllers).map(|(id, listener)| format!("{id}@{}", listener.local_addr().unwrap())).collect();
     let config = cluster.tree.path("server.properties");
     let settings = format!("process.roles=broker,controller\ncontroller.quorum.voters={}\n", voters.join(","));
-    cluster.tree.edit(&config, |it| it.extend(settings.bytes()));
+    cluster.tree.edit(&config, |bytes| bytes.extend(settings.bytes()));
     let _broker = FakeBroker::writing(&config, OwnedFd::from(port));
     let verdict = || {
         let now = SystemTime::try_from(jiff::Timestamp::now()).unwrap();
@@ -224,13 +226,14 @@ fn the_banner_follows_a_quota_of_another_krescue() {
     ask(&cluster, "quota --producer-rate 1MiB/s --apply --yes-to-all").exits(0);
     terminal.see("An emergency setting");
     ask(&cluster, "quota --restore --apply --yes-to-all").exits(0);
-    terminal.wait_for("no alarm", |it| !it.contains("DEGRADED"));
+    terminal.wait_for("no alarm", |screen| !screen.contains("DEGRADED"));
 }
 
 #[test]
 fn a_log_dir_that_failed_in_the_previous_process_is_not_offline() {
     let (cluster, port) = cluster();
-    let (log, dir) = (cluster.tree.path("server.log"), cluster.tree.path("d1"));
+    let log = cluster.tree.path("server.log");
+    let dir = cluster.tree.path("d1");
     let _broker = FakeBroker::with_open_files(&cluster.tree.path("server.properties"), OwnedFd::from(port), &[&log]);
     for (seconds, is_offline) in [(-60, false), (2, true)] {
         let at = &jiff::ZonedDateTime::now() + jiff::SignedDuration::from_secs(seconds);
@@ -338,7 +341,8 @@ fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
     const STEP: &str = "the controller listener's port";
     let home = tempfile::tempdir().unwrap();
     crate::cli::preflight_stop::broker(home.path(), "");
-    let (config, path) = (home.path().join("server.properties"), home.path().join("server.log"));
+    let config = home.path().join("server.properties");
+    let path = home.path().join("server.log");
     let broker = FakeBroker::writing(&config, File::create(&path).unwrap());
     let now = jiff::ZonedDateTime::now().strftime("[%Y-%m-%d %H:%M:%S,%3f]").to_string();
     let lines = VOTER_IS_BROKER.split_inclusive('\n').map(|line| match line.split_once(']') {

@@ -280,13 +280,13 @@ fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<(
             API_VERSIONS => {
                 let spoken = SPOKEN.iter().filter(|(key, _)| *key != PARTITIONS || script.describes_partitions);
                 let more = controller::SPOKEN.iter().filter(|(key, _)| {
-                    let offers = |it: &Controller| *key != controller::QUORUM || !it.uses_zookeeper;
+                    let offers = |controller: &Controller| *key != controller::QUORUM || !controller.uses_zookeeper;
                     script.controller.as_ref().is_some_and(offers)
                 });
-                let apis = spoken.chain(more).map(|&(key, it)| {
+                let apis = spoken.chain(more).map(|&(key, listed_version)| {
                     let has_space = key == LOG_DIRS && script.space.is_some();
-                    let it = if key == LIST_OFFSETS { script.list_offsets_version } else { it };
-                    let version = short(if has_space { 4 } else { it });
+                    let spoken_version = if key == LIST_OFFSETS { script.list_offsets_version } else { listed_version };
+                    let version = short(if has_space { 4 } else { spoken_version });
                     fields![short(key), version, version]
                 });
                 fields![correlation, short(0), list(apis), int(0)]
@@ -308,7 +308,7 @@ impl Script {
         let tail = |len: usize| &request[request.len() - len..];
         let topic_settings = |code| [short(code), vec![0, 2], text("t")].concat();
         let broker_settings = [short(0), vec![0, 4], text(&id.to_string())].concat();
-        let is_cordon = request.windows(CORDONED.len()).any(|it| it == CORDONED.as_bytes());
+        let is_cordon = request.windows(CORDONED.len()).any(|window| window == CORDONED.as_bytes());
         let named = (key == METADATA).then(|| named_topics(request)).flatten();
         self.reads += u32::from(named.as_ref().is_none_or(|names| !names.is_empty()));
         match key {
@@ -316,17 +316,17 @@ impl Script {
             LIST_GROUPS => {
                 let groups = self.commits.iter().filter(|_| id == 2);
                 let (kind, state) = self.group_kind;
-                let groups = groups.map(|it| fields![text(it.0), text(kind), text(state)]);
+                let groups = groups.map(|commit| fields![text(commit.0), text(kind), text(state)]);
                 [short(0), list(groups)].concat()
             }
             OFFSET_FETCH => {
                 self.ends = self.later_ends.unwrap_or(self.ends);
-                let commit = self.commits.iter().find(|it| body(request).starts_with(&text(it.0)));
+                let commit = self.commits.iter().find(|commit| body(request).starts_with(&text(commit.0)));
                 let offset = long(commit.unwrap().1);
                 let partition = fields![int(0), offset, int(self.commit_epoch), text(""), short(0)];
                 [of_t(partition), short(0)].concat()
             }
-            ACLS if let Some((name, _)) = self.controller.as_ref().and_then(|it| it.acl) => {
+            ACLS if let Some((name, _)) = self.controller.as_ref().and_then(|controller| controller.acl) => {
                 let literal = fields![[5], text(name), [3], list([])];
                 // Only null filters for the name, the principal and the host match every ACL.
                 let matches = [1, 3, 4].iter().all(|at| body(request)[*at] == 0);
@@ -341,7 +341,7 @@ impl Script {
                 [list([self.topic(partition)]), vec![0xff]].concat()
             }
             LIST_OFFSETS if self.leaving == Some(id) => {
-                self.replicas.retain(|it| *it != id);
+                self.replicas.retain(|replica| *replica != id);
                 of_t(fields![int(0), short(NOT_LEADER), [0xff; 20]])
             }
             LIST_OFFSETS => self.offset(id, request),
@@ -365,11 +365,11 @@ impl Script {
                 list([fields![broker_settings, list([entry])]])
             }
             ALTER_CONFIGS if is_cordon => list([fields![broker_settings]]),
-            CONFIGS if request.windows(HOURS.len()).any(|it| it == HOURS.as_bytes()) => {
+            CONFIGS if request.windows(HOURS.len()).any(|window| window == HOURS.as_bytes()) => {
                 let entry = |hours| fields![text(HOURS), text(hours), [1, 4, 0], list([]), [0, 0]];
                 list([fields![broker_settings, list(self.retention_hours[usize::from(id == 3)].map(entry))]])
             }
-            CONFIGS if request.windows(QUOTA_PLUGIN.len()).any(|it| it == QUOTA_PLUGIN.as_bytes()) => {
+            CONFIGS if request.windows(QUOTA_PLUGIN.len()).any(|window| window == QUOTA_PLUGIN.as_bytes()) => {
                 let class = self.quota_plugins[usize::from(id == 3)].map_or(vec![0], text);
                 list([fields![
                     broker_settings,
@@ -431,7 +431,7 @@ impl Script {
 
     fn metadata(&self, named: Option<Vec<String>>) -> Vec<u8> {
         let broker = |(id, port)| fields![int(id), text("127.0.0.1"), int(i32::from(port)), [0]];
-        let others: Vec<_> = self.several.iter().flat_map(|it| it.topics.keys().cloned()).collect();
+        let others: Vec<_> = self.several.iter().flat_map(|settings| settings.topics.keys().cloned()).collect();
         let visible = Vec::from_iter(self.may_describe_topics.then(|| "t".to_owned()));
         let topics = named.unwrap_or_else(|| [visible, others.clone()].concat()).into_iter().map(|name| {
             let error = |code| fields![short(code), text(&name), [0; 17], list([]), int(0)];
@@ -440,7 +440,7 @@ impl Script {
             } else if name == "t" {
                 self.topic(fields![self.partition(), self.down()])
             } else if others.contains(&name)
-                || name == "__transaction_state" && self.controller.iter().any(|it| it.coordinator_error.is_some())
+                || name == "__transaction_state" && self.controller.iter().any(|controller| controller.coordinator_error.is_some())
             {
                 let partition = fields![self.partition(), self.down()];
                 fields![short(0), text(&name), [1; 17], list([partition]), int(0)]
@@ -486,7 +486,7 @@ impl Script {
             (replica(0, 0), replica(self.moving.remove(0), 1))
         };
         let (code, first) = if self.dir_offline == Some(id) { (STORAGE_ERROR, list([])) } else { (0, first) };
-        let (no_error, space) = self.space.map_or_default(|it| (short(0), it.map(long).concat()));
+        let (no_error, space) = self.space.map_or_default(|sizes| (short(0), sizes.map(long).concat()));
         let dirs =
             list([fields![short(code), text("/d1"), first, space], fields![short(0), text("/d2"), second, space]]);
         [no_error, dirs].concat()

@@ -39,7 +39,8 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
     let mut request = Reader(body(request));
     Some(match key {
         CONFIGS if request.0[1] == 2 => list((0..request.count()).map(|_| {
-            let (_, topic) = (request.take::<1>(), request.text());
+            let _ = request.take::<1>();
+            let topic = request.text();
             for _ in 0..request.count() {
                 request.text();
             }
@@ -50,7 +51,8 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
             fields![short(0), [0, 2], text(&topic), list(values)]
         })),
         ALTER_CONFIGS => {
-            let (_, topic) = (request.take::<2>(), request.text());
+            let _ = request.take::<2>();
+            let topic = request.text();
             let (.., value) = (request.count(), request.text(), request.take::<1>(), request.text());
             let code = (!request.0.ends_with(&[1, 0])).then(|| script.change(id));
             if code == Some(0) {
@@ -59,7 +61,9 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
             list([fields![short(code.unwrap_or(0)), [0, 2], text(&topic)]])
         }
         LIST_OFFSETS => {
-            let (_, topic, _) = (request.take::<6>(), request.text(), request.take::<9>());
+            let _ = request.take::<6>();
+            let topic = request.text();
+            let _ = request.take::<9>();
             let first = jiff::Timestamp::now().as_millisecond() - RECORDS * HOUR;
             let offset = match i64::from_be_bytes(request.take()) {
                 -1 => RECORDS,
@@ -84,7 +88,9 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
         ALTER_QUOTAS => {
             request.count();
             let parts = (0..request.count()).map(|_| {
-                let (kind, name, _) = (request.text(), request.text(), request.take::<1>());
+                let kind = request.text();
+                let name = request.text();
+                let _ = request.take::<1>();
                 if name.is_empty() { kind } else { format!("{kind}={name}") }
             });
             let level = parts.collect::<Vec<_>>().join(",");

@@ -11,13 +11,13 @@ fn truncations(cluster: &Scripted, line: &str) -> (Vec<Value>, bool) {
     let summary = cluster.run(&format!("{line} --json")).summary();
     let list = |name: &str| summary["loss_account"][name].as_array().unwrap().clone();
     let mut entries = list("entries");
-    entries.retain(|it| it["cause"] == "startup_truncation");
+    entries.retain(|loss| loss["cause"] == "startup_truncation");
     (entries, !list("unchecked").contains(&json!("leader")))
 }
 
 fn offsets(entries: &[Value]) -> Value {
     let each = entries.iter();
-    each.map(|it| json!([it["first_offset"], it["last_offset"]])).collect()
+    each.map(|loss| json!([loss["first_offset"], loss["last_offset"]])).collect()
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn records_that_the_leader_has_expired_are_no_data_loss() {
 #[test]
 fn a_truncation_stays_unchecked_without_the_answer_of_the_leader() {
     let scripts: [fn(&Scripted); 3] =
-        [|it| it.script().epoch_end = None, |it| it.script().leader = -1, |it| it.script().frozen = Some(3)];
+        [|cluster| cluster.script().epoch_end = None, |cluster| cluster.script().leader = -1, |cluster| cluster.script().frozen = Some(3)];
     for script in scripts {
         let cluster = Scripted::start();
         cluster.tree.write("client", "request.timeout.ms=1000\nsocket.connection.setup.timeout.ms=1000\n");

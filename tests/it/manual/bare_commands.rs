@@ -20,8 +20,8 @@ fn list(host: &Host, line: &str) -> String {
 /// Runs the listed command that has `part` with `--json`, and returns its summary. It must show a plan.
 #[track_caller]
 fn follow(host: &Host, list: &str, part: &str) -> serde_json::Value {
-    let mut commands = list.lines().filter_map(|it| it.split_once("krescue --"));
-    let Some((_, command)) = commands.find(|(_, it)| it.contains(part)) else {
+    let mut commands = list.lines().filter_map(|line| line.split_once("krescue --"));
+    let Some((_, command)) = commands.find(|(_, command)| command.contains(part)) else {
         panic!("no {part} in {list}");
     };
     let command = format!("--{command} --json");

@@ -27,7 +27,7 @@ fn table<'a>(page: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
     let rows = rows.take_while(|line| line.starts_with('|')).skip(2);
     let cells = |row: &'a str| {
         let cells = row.trim_matches('|').split('|');
-        cells.map(|it| it.trim().trim_matches('`')).collect()
+        cells.map(|cell| cell.trim().trim_matches('`')).collect()
     };
     let rows: Vec<_> = rows.map(cells).collect();
     assert!(!rows.is_empty(), "{heading}");
@@ -44,7 +44,8 @@ fn preflight_has_the_verdicts_and_exit_codes_of_its_table() {
             "A warning, such as records that Kafka deletes and refetches" => crashed(),
             _ => recovered(),
         };
-        let (mut line, mut lock) = ("preflight --json", None);
+        let mut line = "preflight --json";
+        let mut lock = None;
         match row[1] {
             "A skipped check" => line = "preflight --json --structure",
             "The broker is running" => lock = Some(hold_lock_as_broker(&host.log_dirs[0])),
@@ -88,7 +89,9 @@ fn confirm(host: &Host, line: &str, phrase: &str) -> (String, u32) {
     drop(pair.slave);
     let mut writer = pair.master.take_writer().unwrap();
     let mut reader = pair.master.try_clone_reader().unwrap();
-    let (mut screen, mut buffer, mut question) = (Vec::new(), [0; 4096], String::new());
+    let mut screen = Vec::new();
+    let mut buffer = [0; 4096];
+    let mut question = String::new();
     while let Ok(read @ 1..) = reader.read(&mut buffer) {
         screen.extend_from_slice(&buffer[..read]);
         if question.is_empty() && (screen.ends_with(b"this plan: ") || screen.ends_with(b"y/N ")) {
@@ -117,7 +120,7 @@ fn each_risk_class_asks_for_the_phrase_of_its_row() {
 /// Adds the names of all fields in `value`, except the keys of maps.
 fn add_fields(value: &Value, fields: &mut BTreeSet<String>) {
     match value {
-        Value::Array(items) => items.iter().for_each(|it| add_fields(it, fields)),
+        Value::Array(items) => items.iter().for_each(|item| add_fields(item, fields)),
         Value::Object(object) => {
             for (name, inner) in object {
                 fields.insert(name.clone());
@@ -234,7 +237,8 @@ fn a_partition_on_another_volume_is_synced_before_the_marker_even_without_steps(
     }
     let host = crashed();
     host.run("recover --decide payments-1=salvage --hand-over verify --apply --yes-to-all").exits(0);
-    let (dir, copy) = (host.partition("orders-1"), host.home().join("copy"));
+    let dir = host.partition("orders-1");
+    let copy = host.home().join("copy");
     copy_tree(&dir, &copy);
     mount_tmpfs(&dir, "");
     for file in fs::read_dir(copy).unwrap().map(Result::unwrap) {
@@ -245,8 +249,8 @@ fn a_partition_on_another_volume_is_synced_before_the_marker_even_without_steps(
     assert_eq!(ran.summary()["steps"], 0);
     let log = fs::read_to_string(host.home().join("log")).unwrap();
     let (before, _) = log.split_once("Finished a log dir").unwrap();
-    let mut syncs = before.lines().filter(|it| it.contains("Synced a "));
-    assert!(syncs.any(|it| it.contains("orders-1")), "{log}");
+    let mut syncs = before.lines().filter(|line| line.contains("Synced a "));
+    assert!(syncs.any(|line| line.contains("orders-1")), "{log}");
 }
 
 #[test]

@@ -10,8 +10,8 @@ use super::host::crashed;
 #[test]
 fn the_short_help_fits_one_screen() {
     let help = run_line(Tree::t4().home(), "-h").exits(0).out;
-    assert!(help.lines().count() <= 22 && help.lines().all(|it| it.len() <= 80), "{help}");
-    assert_eq!(help.lines().filter(|it| it.starts_with("  ")).count(), 12);
+    assert!(help.lines().count() <= 22 && help.lines().all(|line| line.len() <= 80), "{help}");
+    assert_eq!(help.lines().filter(|line| line.starts_with("  ")).count(), 12);
 }
 
 #[test]
@@ -47,8 +47,8 @@ fn a_plain_name_selects_a_topic_or_a_partition() {
         let run = |names: &str| run_line(tree.home(), &format!("--log-dirs d1 {command} {names} --json"));
         for (names, expected) in [("a", "a-0 a-1"), ("a-1", "a-1"), ("a-1:", "a-1-0"), ("b-2 a:0", "a-0 b-2-0")] {
             let lines = run(names).lines();
-            let of_logs = lines.iter().filter(|it| it["kind"] != "finding" && it["verdict"] != "skipped");
-            let mut shown: Vec<_> = of_logs.filter_map(|it| it["dir_name"].as_str()).collect();
+            let of_logs = lines.iter().filter(|line| line["kind"] != "finding" && line["verdict"] != "skipped");
+            let mut shown: Vec<_> = of_logs.filter_map(|line| line["dir_name"].as_str()).collect();
             shown.sort_unstable();
             shown.dedup();
             assert_eq!(shown.join(" "), expected, "{command} {names}");
@@ -62,7 +62,7 @@ fn a_next_command_repeats_the_topic_and_not_its_partitions() {
     let host = crashed();
     let plan = host.run("recover clicks").out;
     let (_, command) =
-        plan.lines().filter_map(|it| it.split_once("krescue ")).find(|(_, it)| it.contains("--yes")).unwrap();
+        plan.lines().filter_map(|line| line.split_once("krescue ")).find(|(_, command)| command.contains("--yes")).unwrap();
     assert!(command.contains("recover clicks --"), "{plan}");
     run(host.home(), &command.split(' ').collect::<Vec<_>>()).exits(0);
 }
@@ -78,14 +78,14 @@ fn a_topic_shows_its_segments_only_with_verbose() {
 #[ignore = "slow"]
 fn each_spelling_makes_the_same_plan() {
     let host = crashed();
-    let [first, second] = [0, 1].map(|it| host.log_dirs[it].display().to_string());
+    let [first, second] = [0, 1].map(|index| host.log_dirs[index].display().to_string());
     // In this directory, no short name is a path.
     let elsewhere = tempfile::tempdir().unwrap();
     let plan = |line: &str| -> Value {
         let line =
             format!("--log-dirs {first},{second} --kafka-version 4.4.0 --now 2100-01-01T00:00:00Z {line} --json");
         let ran = run(elsewhere.path(), &line.split(' ').collect::<Vec<_>>()).exits(3);
-        ["plan", "freed_bytes", "lost_records"].map(|it| ran.summary()[it].clone()).to_vec().into()
+        ["plan", "freed_bytes", "lost_records"].map(|field| ran.summary()[field].clone()).to_vec().into()
     };
     let (to, path) =
         if host.partition("orders-1").starts_with(&first) { ("data2", &second) } else { ("data1", &first) };
@@ -107,7 +107,8 @@ fn the_only_log_dir_needs_no_on() {
     let tree = Tree::t4();
     for amount in ["1KiB", "1%"] {
         let line = format!("--log-dirs d1 cleanup --free {amount} --quarantine none --json");
-        let (implied, named) = (run_line(tree.home(), &line), run_line(tree.home(), &format!("{line} --on d1")));
+        let implied = run_line(tree.home(), &line);
+        let named = run_line(tree.home(), &format!("{line} --on d1"));
         assert!(!named.kind("freeable").is_empty(), "{}", named.err);
         assert_eq!(implied.kind("freeable"), named.kind("freeable"), "{}", implied.err);
     }

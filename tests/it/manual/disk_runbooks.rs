@@ -49,7 +49,7 @@ fn a_disk_is_failing() {
     let home = tempfile::tempdir().unwrap();
     let broker = krescue::testing::demo::write_broker(home.path()).unwrap();
     let mut book = Runbook::open("failing-disk", home.path()).on_host_of(&broker);
-    let [kept, failing] = [0, 1].map(|it| broker.log_dirs[it].to_str().unwrap());
+    let [kept, failing] = [0, 1].map(|index| broker.log_dirs[index].to_str().unwrap());
     book.replace("/data2 --to /data1", &format!("{failing} --to {kept}"));
 
     book.json("preflight").exits(3);
@@ -70,15 +70,15 @@ fn a_running_broker_fills_its_disk() {
     let broker = krescue::demo::write_crashed(home.path()).unwrap();
     let volume = home.path().join("volume");
     mount_tmpfs(&volume, "size=64m");
-    let dirs = ["data1", "data2"].map(|it| volume.join(it));
+    let dirs = ["data1", "data2"].map(|name| volume.join(name));
     let mut copy = std::process::Command::new("cp");
     assert!(copy.arg("-a").args(&broker.log_dirs).arg(&volume).status().unwrap().success());
     let config = fs::read_to_string(&broker.config).unwrap();
-    let [old, new] = [home.path(), &volume].map(|it| it.to_str().unwrap());
+    let [old, new] = [home.path(), &volume].map(|path| path.to_str().unwrap());
     fs::write(&broker.config, config.replace(old, new)).unwrap();
     let dump = dirs[0].join("java_pid4711.hprof");
     fs::write(&dump, vec![7; 58 << 20]).unwrap();
-    let _locks = dirs.each_ref().map(|it| hold_lock_as_broker(it));
+    let _locks = dirs.each_ref().map(|dir| hold_lock_as_broker(dir));
     let mut book = Runbook::open("disk-full", home.path()).on_host_of(&broker);
     book.replace("/data1", dirs[0].to_str().unwrap());
 
@@ -93,7 +93,8 @@ fn all_topics_have_grown() {
     if !inside() {
         return;
     }
-    let (home, now) = (tempfile::tempdir().unwrap(), 1_800_000_000);
+    let home = tempfile::tempdir().unwrap();
+    let now = 1_800_000_000;
     let dir = home.path().join("data1");
     mount_tmpfs(&dir, "size=100m");
     fs::write(dir.join("meta.properties"), "version=0\nbroker.id=1\n").unwrap();

@@ -41,8 +41,8 @@ fn the_controller_will_not_start_or_all_topics_are_gone() {
     assert!(node.path("data1/orders-0").exists());
     let ready = book.json("preflight").exits(3);
     assert_eq!(ready.summary()["verdict"], "start_with_care");
-    let warnings = ready.kind("finding").into_iter().filter(|it| it["severity"] != "routine");
-    assert_eq!(warnings.map(|it| it["code"].clone()).collect::<Vec<_>>(), ["retention_suspended"]);
+    let warnings = ready.kind("finding").into_iter().filter(|finding| finding["severity"] != "routine");
+    assert_eq!(warnings.map(|warning| warning["code"].clone()).collect::<Vec<_>>(), ["retention_suspended"]);
     assert_eq!(book.json("metadata show").kind("metadata_partition").len(), 33);
 
     book.text("metadata export").exits(0);

@@ -20,5 +20,5 @@ fn repository() -> &'static Path {
 
 /// Returns the commands in a page's code blocks.
 fn shell_lines(page: &str) -> Vec<&str> {
-    examples(page).iter().map(|it| it.command).collect()
+    examples(page).iter().map(|example| example.command).collect()
 }

@@ -52,7 +52,8 @@ fn has_anchor(page: &str, anchor: &str) -> bool {
 
 #[test]
 fn every_relative_link_leads_to_a_file_and_a_heading() {
-    let (mut checked, mut broken) = (0, Vec::new());
+    let mut checked = 0;
+    let mut broken = Vec::new();
     for (path, page) in pages() {
         for link in links(&page).filter(|link| !link.contains("://")) {
             let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
@@ -73,7 +74,8 @@ fn every_relative_link_leads_to_a_file_and_a_heading() {
 
 #[test]
 fn every_repository_path_exists() {
-    let (mut checked, mut missing) = (0, Vec::new());
+    let mut checked = 0;
+    let mut missing = Vec::new();
     for (path, page) in pages() {
         let words = inline_code(&page).flat_map(str::split_whitespace);
         for word in words.filter(|word| TOP_FOLDERS.iter().any(|top| word.starts_with(top))) {
@@ -102,7 +104,8 @@ fn the_readme_is_short_and_links_to_every_page() {
 #[ignore = "slow"]
 fn every_command_has_only_options_that_exist() {
     let home = tempfile::tempdir().unwrap();
-    let (mut checked, mut rejected) = (0, Vec::new());
+    let mut checked = 0;
+    let mut rejected = Vec::new();
     for (path, page) in pages() {
         let lines = shell_lines(&page).into_iter().chain(inline_code(&page));
         for command in lines.flat_map(|line| line.split(" | ")) {
@@ -145,7 +148,8 @@ fn every_option_exists() {
     let home = tempfile::tempdir().unwrap();
     let script = run(home.path(), &["completions", "bash"]).exits(0).out;
     let known: BTreeSet<&str> = script.split([' ', '"']).chain(NOT_COMPLETED).collect();
-    let (mut checked, mut unknown) = (0, Vec::new());
+    let mut checked = 0;
+    let mut unknown = Vec::new();
     for (path, page) in pages() {
         for code in inline_code(&page).filter(|code| code.starts_with("--")) {
             let option = code.split([' ', '=']).next().unwrap();

@@ -39,9 +39,9 @@ impl Runbook {
         Self {
             name,
             home: home.to_owned(),
-            shows_output: commands.iter().map(|it| !it.output.is_empty()).collect(),
+            shows_output: commands.iter().map(|example| !example.output.is_empty()).collect(),
             paths: Vec::new(),
-            remaining: commands.iter().map(|it| it.command.to_owned()).collect(),
+            remaining: commands.iter().map(|example| example.command.to_owned()).collect(),
             prelude: REMOTE_TOOLS.to_owned(),
             plan: String::new(),
         }
@@ -117,7 +117,7 @@ impl Runbook {
     /// Skips the commands before the first that contains `part`. Another test runs them.
     #[track_caller]
     pub(super) fn skip_to(&mut self, part: &str) {
-        let first = self.remaining.iter().position(|it| it.contains(part));
+        let first = self.remaining.iter().position(|command| command.contains(part));
         self.remaining.drain(..first.unwrap());
     }
 

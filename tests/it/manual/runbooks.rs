@@ -51,12 +51,12 @@ fn the_broker_will_not_start() {
     let sole = write_crashed(sole_home.path()).unwrap();
     let checkpoint = sole.log_dirs[0].join("replication-offset-checkpoint");
     let text = fs::read_to_string(&checkpoint).unwrap();
-    let old = text.lines().find(|it| it.starts_with("audit 0 ")).unwrap();
+    let old = text.lines().find(|line| line.starts_with("audit 0 ")).unwrap();
     fs::write(&checkpoint, text.replace(old, "audit 0 90000")).unwrap();
     book = book.on_host_of(&sole);
     let shown = book.json("accept-loss").exits(3).summary();
     let entries = shown["loss_account"]["entries"].as_array().unwrap();
-    let lost = entries.iter().find(|it| it["partition"] == "audit-0");
+    let lost = entries.iter().find(|loss| loss["partition"] == "audit-0");
     let number = |field: &str| lost.unwrap()[field].as_u64().unwrap();
     assert_eq!(number("first_offset") + number("records"), 90_000);
     book.text("accept-loss --apply").exits(0);
@@ -115,7 +115,7 @@ fn the_disk_is_full() {
     let lossless = book.json("--also moves --lossless").exits(3).summary();
     assert!(lossless["freed_bytes"].as_u64().unwrap() >= 256 << 10);
     let mut losses = lossless["loss_account"]["entries"].as_array().unwrap().iter();
-    assert!(!losses.any(|it| it["cause"] == "plan" && it["state"] == "valid"), "{lossless}");
+    assert!(!losses.any(|loss| loss["cause"] == "plan" && loss["state"] == "valid"), "{lossless}");
     book.text("--lossless --apply").exits(0);
     let after_lossless = free();
     assert!(after_lossless >= 256 << 10, "{after_lossless}");
@@ -270,7 +270,7 @@ fn mirror_failover() {
 fn a_partition_is_corrupt() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_broker(home.path()).unwrap();
-    let clicks = broker.log_dirs.iter().map(|it| it.join("clicks-0")).find(|it| it.exists()).unwrap();
+    let clicks = broker.log_dirs.iter().map(|dir| dir.join("clicks-0")).find(|dir| dir.exists()).unwrap();
     let copy = home.path().join("copy");
     copy_tree(&clicks, &copy);
     let segment = clicks.join("00000000000000000000.log");
@@ -286,7 +286,7 @@ fn a_partition_is_corrupt() {
     assert!(next.contains("payments-1=salvage"), "{next}");
     let findings = found.kind("finding");
     for name in ["payments-1", "clicks-0"] {
-        assert!(findings.iter().any(|it| it["partition"] == name && it["severity"] == "loss"), "{name}");
+        assert!(findings.iter().any(|finding| finding["partition"] == name && finding["severity"] == "loss"), "{name}");
     }
     book.json("salvage payments-1").exits(3);
     assert_eq!(book.json("--apply").exits(0).summary()["lost_records"], 0);
@@ -326,8 +326,8 @@ fn records_were_deleted() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_broker(home.path()).unwrap();
     for name in ["clicks-0", "clicks-1", "clicks-2"] {
-        let mut dirs = broker.log_dirs.iter().map(|it| it.join(name));
-        let dir = dirs.find(|it| it.exists()).unwrap();
+        let mut dirs = broker.log_dirs.iter().map(|dir| dir.join(name));
+        let dir = dirs.find(|dir| dir.exists()).unwrap();
         fs::rename(&dir, dir.with_extension("5f1c".repeat(8) + "-delete")).unwrap();
     }
     let mut book = Runbook::open("deleted-records", home.path()).on_host_of(&broker);
@@ -356,14 +356,15 @@ fn every_runbook_shows_output() {
     for entry in fs::read_dir(super::repository().join("docs/runbooks")).unwrap() {
         let path = entry.unwrap().path();
         let page = fs::read_to_string(&path).unwrap();
-        assert!(examples(&page).iter().any(|it| !it.output.is_empty()), "{}", path.display());
+        assert!(examples(&page).iter().any(|example| !example.output.is_empty()), "{}", path.display());
     }
 }
 
 #[test]
 fn shown_output_may_differ_in_hashes_and_sizes_but_not_in_counts_or_order() {
     let printed = "Plan 7f3a91c2 frees 1.13 MiB.\nMore.\nDeletes 781 records.\n";
-    let (first, last) = ("Plan 00aa11bb frees 900 KiB.", "Deletes 781 records.");
+    let first = "Plan 00aa11bb frees 900 KiB.";
+    let last = "Deletes 781 records.";
     assert!(is_excerpt(&[first, "...", last], printed));
     assert!(!is_excerpt(&[last, first], printed));
     assert!(!is_excerpt(&["Deletes 773 records."], printed));

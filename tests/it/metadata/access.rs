@@ -93,9 +93,11 @@ fn a_node_of_unknown_principal_needs_super_users() {
 
 #[test]
 fn a_known_backup_is_used_and_only_newer_topics_are_closed() {
-    let (node, earlier) = (Node::new(), Node::new());
+    let node = Node::new();
+    let earlier = Node::new();
     earlier.log.end_before("last");
-    let (dir, state) = (node.path("backups"), node.state());
+    let dir = node.path("backups");
+    let state = node.state();
     let options = ["--config", "server.properties", "--state-dir", state.to_str().unwrap(), "metadata", "backup"];
     let earlier = earlier.into_controller();
     test_support::program::run(earlier.root(), &[&options[..], &["--to", dir.to_str().unwrap()]].concat()).exits(0);

@@ -79,7 +79,7 @@ fn only_the_newest_backups_of_this_cluster_are_kept() {
         files.push(node.path(save(&node, &["--keep", "2"])["file"].as_str().unwrap()));
     }
     assert_eq!(save(&node, &["--keep", "2"])["written"], false);
-    assert_eq!(files.iter().map(|it| it.exists()).collect::<Vec<_>>(), [false, true, true]);
+    assert_eq!(files.iter().map(|file| file.exists()).collect::<Vec<_>>(), [false, true, true]);
     assert_eq!(names(&node.path("backups")).len(), 2 + foreign.len());
     node.text(&["metadata", "backup", "--to", "backups", "--keep", "0"]).exits(2);
 }
@@ -128,7 +128,8 @@ fn a_damaged_backup_is_refused() {
 
 #[test]
 fn a_backup_of_another_cluster_is_refused() {
-    let (node, other) = (Node::small(), Node::small());
+    let node = Node::small();
+    let other = Node::small();
     other.replace("data1/meta.properties", "MkU3OEVBNTcwNTJENDM2Qg", "J8aAPcfLQt2bqs1JT_rMgQ");
     node.log.lose();
     node.refuses(&["rebuild", "--backup", &backup_of(&other)], "cluster_mismatch");
@@ -136,14 +137,15 @@ fn a_backup_of_another_cluster_is_refused() {
 
 #[test]
 fn a_restore_follows_the_disks_and_lists_the_changes() {
-    let (node, old) = (Node::new(), Node::new());
+    let node = Node::new();
+    let old = Node::new();
     old.log.end_before("late");
     let backup = backup_of(&old);
     node.log.lose();
     let dirs_of = |topic: &str| {
-        let dirs = ["data1", "data2"].map(|it| node.path(it));
+        let dirs = ["data1", "data2"].map(|name| node.path(name));
         let all = dirs.iter().flat_map(|dir| names(dir).into_iter().map(move |name| dir.join(name)));
-        all.filter(|it| it.file_name().unwrap().to_str().unwrap().starts_with(topic)).collect::<Vec<_>>()
+        all.filter(|path| path.file_name().unwrap().to_str().unwrap().starts_with(topic)).collect::<Vec<_>>()
     };
     for dir in dirs_of("payments-") {
         fs::remove_dir_all(dir).unwrap();
@@ -170,9 +172,9 @@ fn a_restore_follows_the_disks_and_lists_the_changes() {
     }
     let shown = node.metadata(&["show"]);
     let mut partitions = shown.kind("metadata_partition");
-    assert!(partitions.iter().all(|it| it["topic"] != "payments"));
-    partitions.retain(|it| it["topic"] == "orders");
-    let replicas: Vec<String> = partitions.iter().map(|it| it["replicas"].to_string()).collect();
+    assert!(partitions.iter().all(|partition| partition["topic"] != "payments"));
+    partitions.retain(|partition| partition["topic"] == "orders");
+    let replicas: Vec<String> = partitions.iter().map(|partition| partition["replicas"].to_string()).collect();
     assert_eq!(replicas, ["[1]", "[2]", "[1]", "[1]"]);
     assert_eq!(node.configs("orders")["retention.ms"], "-1");
 }
@@ -181,7 +183,8 @@ fn a_restore_follows_the_disks_and_lists_the_changes() {
 fn trusted_settings_stay_and_no_counter_goes_back() {
     let node = Node::new();
     change(&node, "5000");
-    let (backup, before) = (backup_of(&node), node.metadata(&["show"]));
+    let backup = backup_of(&node);
+    let before = node.metadata(&["show"]);
     node.log.lose();
     let segment = fs::File::open(node.path("data1/orders-0/00000000000000000000.log")).unwrap();
     segment.set_modified(UNIX_EPOCH + Duration::from_secs(2_000_000_000)).unwrap();
@@ -190,7 +193,7 @@ fn trusted_settings_stay_and_no_counter_goes_back() {
 
     let after = node.metadata(&["show"]);
     assert_eq!(after.kind("metadata_topic"), before.kind("metadata_topic"));
-    let [old, new] = [&before, &after].map(|it| it.kind("metadata_image").remove(0));
+    let [old, new] = [&before, &after].map(|ran| ran.kind("metadata_image").remove(0));
     for field in ["features", "acls", "scram_credentials", "quotas", "broker_configs"] {
         assert_eq!(new[field], old[field], "{field}");
     }
@@ -243,7 +246,7 @@ fn the_backup_of_the_timer_is_found_without_its_state_dir() {
         return;
     }
     let unit = include_str!("../../../packaging/krescue-metadata-backup.service");
-    let dir = unit.split(' ').skip_while(|it| *it != "--to").nth(1).unwrap();
+    let dir = unit.split(' ').skip_while(|word| *word != "--to").nth(1).unwrap();
     assert!(dir.starts_with("/var/"));
     mount(&["-t", "tmpfs", "tmpfs"], "/var".as_ref());
     let node = Node::new();
@@ -271,7 +274,7 @@ fn a_backup_replaces_a_merge_only_if_it_drops_no_change() {
 fn the_last_backup_before_each_rebuild_outlives_the_rotation() {
     let node = Node::small();
     let rotate = |changes: u32| {
-        (0..changes).for_each(|it| change(&node, &it.to_string()));
+        (0..changes).for_each(|number| change(&node, &number.to_string()));
         node.path(save(&node, &["--keep", "2"])["file"].as_str().unwrap())
     };
     let mut files = vec![rotate(0), rotate(1)];
@@ -283,7 +286,7 @@ fn the_last_backup_before_each_rebuild_outlives_the_rotation() {
     node.log.lose();
     node.apply(&["rebuild", "--backup", "none"]);
     files.extend([rotate(2), rotate(1), rotate(1)]);
-    let kept: Vec<bool> = files.iter().map(|it| it.exists()).collect();
+    let kept: Vec<bool> = files.iter().map(|file| file.exists()).collect();
     assert_eq!(kept, [false, true, false, true, false, true, true]);
 }
 

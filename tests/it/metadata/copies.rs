@@ -28,7 +28,8 @@ fn facts_of_broker_without_log() -> (Node, String) {
 
 #[test]
 fn a_copy_must_know_the_partitions_of_the_brokers() {
-    let (controller, copy) = (Node::new().into_controller(), outdated());
+    let controller = Node::new().into_controller();
+    let copy = outdated();
     let (_broker, facts) = facts_of_broker_without_log();
     controller.log.lose();
     let refusal = controller.refuses(&["repair", "--from", &log_dir(&copy), "--facts", &facts], "metadata_incomplete");
@@ -47,14 +48,15 @@ fn a_controller_that_lacks_the_partitions_of_the_brokers_gets_no_all_clear() {
 
 #[test]
 fn an_old_backup_is_used_only_with_retention_turned_off() {
-    let (node, backup) = (Node::new(), Node::new());
+    let node = Node::new();
+    let backup = Node::new();
     node.log.lose();
     let segment = fs::File::open(node.path("data1/orders-0/00000000000000000000.log")).unwrap();
     segment.set_modified(UNIX_EPOCH + Duration::from_secs(4_000_000_000)).unwrap();
     let refusal = node.refuses(&["repair", "--from", &log_dir(&backup)], "metadata_incomplete");
     assert!(refusal.contains("may be outdated"), "{refusal}");
     let applied = node.apply(&["rebuild", "--from", &log_dir(&backup)]);
-    assert!(applied.codes().iter().any(|it| it == "retention_suspended"));
+    assert!(applied.codes().iter().any(|code| code == "retention_suspended"));
 }
 
 #[test]
@@ -95,7 +97,8 @@ fn settings_for_the_topics_of_other_nodes_are_used() {
 
 #[test]
 fn a_controller_takes_a_copy_with_replicated_partitions_only_after_a_comparison() {
-    let (copy, broker) = (Node::small(), Node::small().into_second_broker());
+    let copy = Node::small();
+    let broker = Node::small().into_second_broker();
     copy.log.lose();
     broker.log.lose();
     let facts = broker.export();

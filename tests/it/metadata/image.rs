@@ -25,7 +25,7 @@ struct Node {
 
 fn nodes() -> Vec<Node> {
     let files = unpack(NODES);
-    let names: BTreeSet<_> = files.keys().filter_map(|it| it.split('/').next()).collect();
+    let names: BTreeSet<_> = files.keys().filter_map(|path| path.split('/').next()).collect();
     names
         .into_iter()
         .map(|name| Node {
@@ -56,7 +56,7 @@ fn image_when_told(node: &Node) -> MetadataImage {
 }
 
 fn is_segment(name: &str) -> bool {
-    Path::new(name).extension().is_some_and(|it| it == "log")
+    Path::new(name).extension().is_some_and(|extension| extension == "log")
 }
 
 #[test]
@@ -66,7 +66,8 @@ fn incremental_replay_of_a_growing_log_equals_a_full_replay() {
         let newest = names.iter().filter(|name| is_segment(name)).max();
         let newest = newest.unwrap();
         let whole = node.dir[newest].len();
-        let (mut followed, mut read_bytes) = (FollowedDir::default(), 0);
+        let mut followed = FollowedDir::default();
+        let mut read_bytes = 0;
         // The log is cut at arbitrary bytes, also inside a batch. The last step adds nothing.
         for part in [1, 3, 4, 9, 10, 10] {
             let mut dir = node.dir.clone();
@@ -136,7 +137,7 @@ fn features_and_log_dirs_match_the_broker() {
 fn server_properties(node: &Node) -> BTreeMap<String, String> {
     let text = node.told["server_properties"].as_str().unwrap();
     let entries = Properties::parse(text.as_bytes()).unwrap().entries;
-    entries.into_iter().map(|it| (it.key, it.value)).collect()
+    entries.into_iter().map(|entry| (entry.key, entry.value)).collect()
 }
 
 #[test]

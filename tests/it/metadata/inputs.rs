@@ -33,7 +33,8 @@ fn a_controller_that_does_not_answer_is_not_stopped() {
     let while_down = plan_of(&node.metadata(&["rebuild", "--allow-missing"]).exits(3));
 
     let (listener, _queue) = silent_controller();
-    let (silent, stopped) = (listener.local_addr().unwrap().to_string(), down.split(',').next().unwrap());
+    let silent = listener.local_addr().unwrap().to_string();
+    let stopped = down.split(',').next().unwrap();
     node.configure(&format!("{ONLY_VOTER},{stopped},3@{silent}"));
     let refusal = node.refuses(&["rebuild", "--allow-missing"], "quorum_unsafe");
     assert!(refusal.contains(&format!("running: {silent} (the connection timed out)")), "{refusal}");
@@ -47,7 +48,8 @@ fn a_controller_that_does_not_answer_is_not_stopped() {
 
 #[test]
 fn facts_that_are_cut_off_or_an_error_are_refused() {
-    let (node, other) = (lost(), lost().into_second_broker());
+    let node = lost();
+    let other = lost().into_second_broker();
     let whole = fs::read_to_string(other.export()).unwrap();
     let third = whole.replace("\"node_id\":2", "\"node_id\":3");
     let cuts = [1, 30, third.len() / 2, third.len() - 2].map(|end| third[..end].to_owned());
@@ -64,7 +66,8 @@ fn facts_that_are_cut_off_or_an_error_are_refused() {
 
 #[test]
 fn each_brokers_own_authorizer_is_described() {
-    let (controller, broker) = (lost().into_controller(), lost().into_second_broker());
+    let controller = lost().into_controller();
+    let broker = lost().into_second_broker();
     controller.add_setting(AUTHORIZER);
     broker.add_setting(&format!("{AUTHORIZER}\nallow.everyone.if.no.acl.found=true"));
     let path = broker.export();
@@ -84,7 +87,8 @@ fn features(node: &Node) -> Value {
 
 #[test]
 fn lost_feature_levels_are_those_of_the_oldest_installed_release() {
-    let (node, other) = (lost(), lost().into_second_broker());
+    let node = lost();
+    let other = lost().into_second_broker();
     let path = other.export();
     fs::write(&path, fs::read_to_string(&path).unwrap().replace("\"4.4.0\"", "\"3.9.1\"")).unwrap();
     node.apply(&["rebuild", "--facts", &path]);
@@ -93,7 +97,8 @@ fn lost_feature_levels_are_those_of_the_oldest_installed_release() {
 
 #[test]
 fn the_levels_of_the_formatting_are_not_used() {
-    let (node, old) = (lost(), tempfile::tempdir().unwrap());
+    let node = lost();
+    let old = tempfile::tempdir().unwrap();
     let archive = include_bytes!("../../golden/damaged-metadata/broker-3.9.1.tar.zst");
     krescue::testing::disk::unpack(archive, old.path()).unwrap();
     let formatted = "data1/bootstrap.checkpoint";

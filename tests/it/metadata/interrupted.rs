@@ -52,7 +52,7 @@ fn cut_everywhere(node: &Node, plan: &StoredPlan) {
     finish(&storage, node, plan);
     let recording = storage.into_recording();
     let ends = [recording.before(), recording.end()].map(visible);
-    assert!(ends.iter().all(|it| !it.contains_key(Path::new(GUARD))));
+    assert!(ends.iter().all(|files| !files.contains_key(Path::new(GUARD))));
     let mut guarded = 0;
     recording.cuts(1, |what, files| {
         let files = visible(files);

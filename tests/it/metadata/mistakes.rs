@@ -56,7 +56,7 @@ fn serve(node: &Node) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let meta = fs::read_to_string(node.path("data1/meta.properties")).unwrap();
-    let id = compact(meta.lines().find_map(|it| it.strip_prefix("cluster.id=")).unwrap());
+    let id = compact(meta.lines().find_map(|line| line.strip_prefix("cluster.id=")).unwrap());
     let answer = move |stream: &mut TcpStream| {
         let mut size = [0; 4];
         stream.read_exact(&mut size).ok()?;
@@ -157,7 +157,8 @@ fn a_lowered_retention_is_named_while_its_records_can_be_saved() {
         |time| node.run(&["status", "--bootstrap", &address, "--now", time]).out.contains("orders (retention.ms=");
     let names = || names_at("2026-12-26T05:46:00Z");
     let set = |value| node.append(&[config(2, "orders", "retention.ms", Some(value))]);
-    let (live, deleted) = (node.path(OTHER), node.path(&format!("{OTHER}.deleted")));
+    let live = node.path(OTHER);
+    let deleted = node.path(&format!("{OTHER}.deleted"));
     File::open(&live).unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(1_798_263_001)).unwrap();
     fs::rename(&live, &deleted).unwrap();
     set("9999999999");

@@ -108,7 +108,8 @@ impl Node {
 
     /// Appends a batch with these records to the metadata log.
     pub(super) fn append(&self, values: &[Vec<u8>]) {
-        let (mut records, count) = (Vec::new(), i32::try_from(values.len()).unwrap());
+        let mut records = Vec::new();
+        let count = i32::try_from(values.len()).unwrap();
         if count == 0 {
             return;
         }
@@ -117,7 +118,8 @@ impl Node {
             NewRecord { offset_delta, value, ..NewRecord::default() }.encode_into(&mut records);
         }
         let end = self.check();
-        let (offset, time) = (end["end_offset"].as_i64().unwrap(), Timestamp(1_798_263_900_000));
+        let offset = end["end_offset"].as_i64().unwrap();
+        let time = Timestamp(1_798_263_900_000);
         let header = BatchHeader {
             partition_leader_epoch: LeaderEpoch(end["epoch"].as_i64().unwrap().try_into().unwrap()),
             ..plain_header(offset, time, count)
@@ -132,7 +134,7 @@ impl Node {
     /// Returns the overrides of a topic in the metadata log.
     pub(super) fn configs(&self, topic: &str) -> Value {
         let mut topics = self.metadata(&["show"]).kind("metadata_topic").into_iter();
-        topics.find(|it| it["topic"] == topic).unwrap()["configs"].take()
+        topics.find(|line| line["topic"] == topic).unwrap()["configs"].take()
     }
 
     pub(crate) fn root(&self) -> &Path {
@@ -196,7 +198,7 @@ impl Node {
     /// Returns the name and the id of each topic in the metadata log.
     pub(super) fn topics(&self) -> Vec<(Value, Value)> {
         let topics = self.metadata(&["show"]).kind("metadata_topic").into_iter();
-        topics.map(|it| (it["topic"].clone(), it["topic_id"].clone())).collect()
+        topics.map(|topic| (topic["topic"].clone(), topic["topic_id"].clone())).collect()
     }
 
     /// Checks that `metadata WORDS --apply` fails with the error `code` and changes no file. Returns the output.
@@ -220,7 +222,7 @@ impl Node {
     pub(super) fn into_controller(self) -> Self {
         for dir in ["data1", "data2"].map(|name| self.path(name)) {
             let partitions = names(&dir).into_iter().map(|name| dir.join(name));
-            for path in partitions.filter(|it| it.is_dir() && *it != self.log.0) {
+            for path in partitions.filter(|path| path.is_dir() && *path != self.log.0) {
                 fs::remove_dir_all(path).unwrap();
             }
         }

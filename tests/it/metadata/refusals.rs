@@ -27,7 +27,8 @@ fn a_running_node_is_refused() {
 
 #[test]
 fn mixed_cluster_ids_are_refused() {
-    let (node, other) = (lost(), Node::small().into_second_broker());
+    let node = lost();
+    let other = Node::small().into_second_broker();
     for file in ["data1/meta.properties", "data2/meta.properties"] {
         other.replace(file, CLUSTER, OTHER_ID);
     }
@@ -54,7 +55,7 @@ fn an_unknown_record_version_is_refused() {
     node.log.edit(&segment, |bytes| {
         let length = u32::from_be_bytes(bytes[start + 8..start + 12].try_into().unwrap());
         let batch = &mut bytes[start..start + 12 + length as usize];
-        let record = batch.windows(8).position(|it| it == b"\x01\x02\x00\x05last");
+        let record = batch.windows(8).position(|window| window == b"\x01\x02\x00\x05last");
         batch[record.unwrap() + 2] = 99;
         let crc = crc32c::crc32c(&batch[21..]);
         batch[17..21].copy_from_slice(&crc.to_be_bytes());
@@ -123,7 +124,8 @@ fn an_intact_log_is_not_rebuilt() {
 
 #[test]
 fn a_damaged_copy_is_not_taken() {
-    let (node, other) = (lost(), Node::small().into_second_broker());
+    let node = lost();
+    let other = Node::small().into_second_broker();
     damage("only snapshot: truncated")(&other.log);
     let copy = other.path("data1");
     node.refuses(&["repair", "--from", copy.to_str().unwrap()], "metadata_incomplete");
@@ -167,7 +169,8 @@ fn the_other_voters_of_a_dynamic_quorum_count_as_missing() {
 
 #[test]
 fn a_host_that_gave_no_facts_is_named() {
-    let (node, other) = (lost(), lost().into_second_broker());
+    let node = lost();
+    let other = lost().into_second_broker();
     let facts = fs::read_to_string(other.export()).unwrap();
     let answered = format!("kafka-2 | CHANGED | rc=0 >>\n{facts}\n");
     let all = format!("{answered}kafka-3 | FAILED | rc=127 >>\nkrescue: not found\n");

@@ -11,7 +11,7 @@ use super::node::{Node, config};
 
 fn repairs_and_undoes(repair: &str) {
     let topics = Node::new().topics();
-    for (name, damage, _) in DAMAGE.iter().filter(|(.., it)| *it == repair) {
+    for (name, damage, _) in DAMAGE.iter().filter(|(.., needed)| *needed == repair) {
         let node = Node::new();
         damage(&node.log);
         let before = node.files();
@@ -74,12 +74,12 @@ fn a_rebuild_says_what_is_lost_and_suspends_retention() {
     node.metadata(&["rebuild", "--apply", "--yes", &plan_of(&shown)]).exits(0);
     let image = node.metadata(&["show"]);
     let topics = image.kind("metadata_topic");
-    let orders = topics.iter().find(|it| it["topic"] == "orders").unwrap();
+    let orders = topics.iter().find(|topic| topic["topic"] == "orders").unwrap();
     assert_eq!(orders["configs"]["retention.ms"], "-1");
     assert_eq!(orders["configs"]["retention.bytes"], "-1");
     let partitions = image.kind("metadata_partition");
     assert_eq!(partitions.len(), 33);
-    assert!(partitions.iter().all(|it| it["leader_epoch"].as_i64() >= Some(1000)));
+    assert!(partitions.iter().all(|partition| partition["leader_epoch"].as_i64() >= Some(1000)));
     let next_producer_id = &image.kind("metadata_image")[0]["next_producer_id"];
     assert!(next_producer_id.as_i64() >= Some(1_000_000_000));
 }
@@ -119,17 +119,19 @@ fn a_stray_replaces_the_empty_partition_that_kafka_created() {
 
 #[test]
 fn the_copy_of_another_node_is_taken() {
-    let (node, other) = (Node::new(), Node::new().into_second_broker());
+    let node = Node::new();
+    let other = Node::new().into_second_broker();
     damage("only snapshot: empty")(&node.log);
     node.apply(&["repair", "--from", other.path("data1").to_str().unwrap()]);
     assert_eq!(node.check()["startup"], "starts");
-    let [ours, theirs] = [node, other].map(|it| it.metadata(&["show"]).kind("metadata_topic"));
+    let [ours, theirs] = [node, other].map(|node| node.metadata(&["show"]).kind("metadata_topic"));
     assert_eq!(ours, theirs);
 }
 
 #[test]
 fn the_replica_with_the_newest_log_leads() {
-    let (node, other) = (Node::small(), Node::small().into_second_broker());
+    let node = Node::small();
+    let other = Node::small().into_second_broker();
     node.log.lose();
     other.log.lose();
     fs::write(node.path("data1/orders-0/00000000000000000000.log"), "").unwrap();

@@ -37,7 +37,8 @@ fn repaired_with(values: &[Vec<u8>]) -> (Node, String) {
 
 #[test]
 fn a_new_snapshot_has_no_setting_of_a_deleted_topic() {
-    let (node, copy) = (Node::new(), Node::new());
+    let node = Node::new();
+    let copy = Node::new();
     copy.append(&[
         topic("reborn", 7),
         config(TOPIC, "reborn", "retention.ms", Some("61234")),
@@ -50,7 +51,7 @@ fn a_new_snapshot_has_no_setting_of_a_deleted_topic() {
     node.apply(&["repair", "--from", copy.path("data1").to_str().unwrap()]);
     assert!(snapshot_has(&node, "reborn"));
     assert!(!snapshot_has(&node, "61234") && !snapshot_has(&node, "75678"));
-    let [ours, theirs] = [&node, &copy].map(|it| it.metadata(&["show"]));
+    let [ours, theirs] = [&node, &copy].map(|node| node.metadata(&["show"]));
     assert_eq!(ours.kind("metadata_partition"), theirs.kind("metadata_partition"));
     for field in ["brokers", "features", "acls", "scram_credentials", "quotas"] {
         assert_eq!(ours.kind("metadata_image")[0][field], theirs.kind("metadata_image")[0][field]);
@@ -121,7 +122,8 @@ fn a_topic_that_may_be_tiered_needs_its_setting() {
 
 #[test]
 fn the_tiering_of_a_broker_counts_on_the_controller() {
-    let (controller, broker) = (Node::small().into_controller(), Node::small().into_second_broker());
+    let controller = Node::small().into_controller();
+    let broker = Node::small().into_second_broker();
     broker.add_setting("remote.log.storage.system.enable=true");
     controller.log.lose();
     broker.log.lose();

@@ -12,7 +12,7 @@ const FLOW: &str = "primary->secondary";
 const NOW: &str = "1796026300000";
 
 fn line_with(lines: Vec<Value>, key: &str, value: &str) -> Value {
-    lines.into_iter().find(|it| it[key] == value).unwrap()
+    lines.into_iter().find(|line| line[key] == value).unwrap()
 }
 
 #[test]
@@ -44,14 +44,14 @@ fn losses_and_headroom_have_times() {
     assert_eq!(lag["overtaken_assumed"], true);
     let later = (time("newest_copied") + 50_000).to_string();
     let output = mirror.run(&["failover", FLOW, "--now", &later]).out;
-    let row = output.lines().find(|it| it.trim_start().starts_with("sensor-suhu-0")).unwrap();
+    let row = output.lines().find(|line| line.trim_start().starts_with("sensor-suhu-0")).unwrap();
     let words: Vec<&str> = row.split_whitespace().collect();
     assert_eq!(words[1..5], ["64", "50", "s", "ago"]);
     let output = mirror.run(&["failover", FLOW, "--now", NOW]).out;
     // Heartbeats continued for a minute after the last record, and do not count as copied records.
     let value = |label: &str| {
         let mut lines = output.lines().map(str::trim);
-        lines.find_map(|it| it.strip_prefix(label)).unwrap().trim()
+        lines.find_map(|line| line.strip_prefix(label)).unwrap().trim()
     };
     assert!(value("Newest copied record").starts_with("2 min "), "{output}");
     assert_eq!(value("Last heartbeat"), "1 min 39 s ago");
@@ -69,7 +69,7 @@ fn each_translation_has_a_reason() {
         ("c-5", "too_old", "older"),
     ] {
         assert_eq!(line_with(lines.clone(), "group", group)["why"], why);
-        let is_other = |it: &&str| it.split_whitespace().next() != Some(group);
+        let is_other = |line: &&str| line.split_whitespace().next() != Some(group);
         let reason = output.lines().skip_while(is_other).nth(1);
         assert!(reason.unwrap().contains(words), "{reason:?}");
     }
@@ -114,7 +114,7 @@ fn an_unread_partition_is_reported_with_its_host_and_dir() {
         logs.as_object_mut().unwrap().remove("1");
     });
     let meta = fs::read_to_string(mirror.path("primary/meta.properties")).unwrap();
-    let id = meta.lines().find(|it| it.starts_with("directory.id=")).unwrap();
+    let id = meta.lines().find(|line| line.starts_with("directory.id=")).unwrap();
     let text = ran.finding("partition_missing")["text"].to_string();
     assert!(text.contains("broker 1 (127.0.0.1, ") && text.contains(id), "{text}");
 }

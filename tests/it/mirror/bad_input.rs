@@ -95,7 +95,7 @@ fn truncated_offset_syncs_are_used_up_to_the_damage() {
     assert!(finding["text"].as_str().unwrap().contains("incomplete batch"), "{finding}");
     // The target's log end offset still shows what was copied. The remaining syncs show less.
     let lines = ran.kind("mirrored_partition");
-    let orders = lines.iter().find(|it| it["topic"] == "sensor-suhu" && it["flow"] == "primary->secondary").unwrap();
+    let orders = lines.iter().find(|line| line["topic"] == "sensor-suhu" && line["flow"] == "primary->secondary").unwrap();
     assert!(orders["last_sync_upstream"].as_i64().unwrap() < 285, "{orders}");
     assert_eq!(orders["position"], 285);
 }
@@ -114,7 +114,7 @@ fn an_unreachable_cluster_is_reported_and_the_rest_is_used() {
     assert!(reported.contains("127.0.0.1:1"), "{reported}");
     let positions = ran.kind("position");
     assert!(positions.len() > 25);
-    assert!(positions.iter().all(|it| it["position"].is_i64()));
+    assert!(positions.iter().all(|line| line["position"].is_i64()));
     let failed = run(home, &["mirror", "flows", "--cluster", dead]).exits(1);
     assert!(failed.err.contains("127.0.0.1:1"), "{}", failed.err);
     assert!(failed.err.contains("--cluster ALIAS=DIR"), "{}", failed.err);
@@ -142,6 +142,6 @@ fn two_flows_to_one_topic_are_an_error() {
     let ran = run(mirror.folder.path(), &["mirror", "lint", "--json", "--mm2", "alone.properties"]);
     let silent = ran.kind("silent");
     let is_it =
-        |it: &Value| it["code"] == "E-REMOTE-SHARED" && it["missing"] == "the topics of other (pass its log dirs)";
+        |line: &Value| line["code"] == "E-REMOTE-SHARED" && line["missing"] == "the topics of other (pass its log dirs)";
     assert!(silent.iter().any(is_it), "{silent:?}");
 }

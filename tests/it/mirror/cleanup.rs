@@ -47,7 +47,7 @@ fn cleanup(mirror: &Mirror, words: &[&str]) -> RunOutput {
 
 fn of_topic(ran: &RunOutput) -> Value {
     let partitions = ran.kind("partition");
-    let found = partitions.into_iter().find(|it| it["topic"] == TOPIC && it["verdict"] == "delete");
+    let found = partitions.into_iter().find(|partition| partition["topic"] == TOPIC && partition["verdict"] == "delete");
     found.unwrap_or_else(|| panic!("{}", ran.out))
 }
 
@@ -71,7 +71,7 @@ fn expired_records_that_the_mirror_may_lack_are_data_loss() {
     assert!(text.contains("secondary may not have copied all deletable records of 1 partition"), "{text}");
     // The expired active segments of other topics come first.
     let harmless = cleanup(&mirror, &["--free", "1GiB", "--lossless", "--json"]);
-    assert!(!harmless.kind("partition").iter().any(|it| it["topic"] == TOPIC && it["verdict"] == "delete"));
+    assert!(!harmless.kind("partition").iter().any(|partition| partition["topic"] == TOPIC && partition["verdict"] == "delete"));
     let amount = harmless.summary()["freed_bytes"].as_u64().unwrap() + 1024;
     let freed = cleanup(&mirror, &["--free", &amount.to_string(), "--json"]).exits(3);
     assert_eq!(freed.summary()["class"], "C");
@@ -117,7 +117,7 @@ fn keep_syncs_on_the_target(mirror: &Mirror) {
     while at < bytes.len() {
         let size = 12 + i32::from_be_bytes(bytes[at + 8..at + 12].try_into().unwrap());
         let batch = &mut bytes[at..at + usize::try_from(size).unwrap()];
-        let found = batch.windows(old.len()).position(|it| it == old);
+        let found = batch.windows(old.len()).position(|window| window == old);
         if let Some(found) = found {
             batch[found..found + old.len()].copy_from_slice(&new);
             let crc = crc32c::crc32c(&batch[21..]);
@@ -160,8 +160,8 @@ fn unreadable_mirror_settings_leave_its_progress_unknown() {
     // Valid records are kept if no metadata shows their other replicas.
     let ran = cleanup(&mirror, &["--past-retention", TOPIC, "--json"]).exits(0);
     let doubts = ran.kind("doubt");
-    let warns = doubts.iter().any(|it| {
-        let text = it["text"].as_str().unwrap();
+    let warns = doubts.iter().any(|doubt| {
+        let text = doubt["text"].as_str().unwrap();
         text.contains("mm2-configs.secondary.internal indicates MirrorMaker 2")
     });
     assert!(warns, "{doubts:?}");

@@ -75,7 +75,8 @@ fn only_the_keys_that_reach_the_producer_of_the_copies_end_the_warning() {
 
 #[test]
 fn a_step_names_the_place_of_its_setting() {
-    let (connect, strimzi) = (connector(&[]).to_string(), strimzi().to_string());
+    let connect = connector(&[]).to_string();
+    let strimzi = strimzi().to_string();
     for (configuration, code, words) in [
         (DEDICATED, "W-MAXREQ", format!("a->b.{OVERRIDE} = 5000000")),
         (&connect, "W-MAXREQ", format!("Set {OVERRIDE} = 5000000 in the config of the MirrorSourceConnector")),

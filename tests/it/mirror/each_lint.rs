@@ -21,11 +21,11 @@ fn topics<'a>(clusters: &'a mut Value, cluster: &str) -> &'a mut Value {
 fn group<'a>(clusters: &'a mut Value, name: &str) -> &'a mut Value {
     let partitions = clusters["secondary"]["logs"]["__consumer_offsets"].as_object_mut().unwrap();
     let mut groups = partitions.values_mut().map(|log| &mut log["content"]["folded"]["groups"]);
-    &mut groups.find(|it| it.get(name).is_some()).unwrap()[name]
+    &mut groups.find(|groups| groups.get(name).is_some()).unwrap()[name]
 }
 
 fn topic(partitions: i32) -> Value {
-    let replicas: serde_json::Map<String, Value> = (0..partitions).map(|it| (it.to_string(), json!([1]))).collect();
+    let replicas: serde_json::Map<String, Value> = (0..partitions).map(|number| (number.to_string(), json!([1]))).collect();
     json!({ "replicas": replicas, "configs": {} })
 }
 
@@ -88,7 +88,7 @@ fn each_thing_that_is_wrong_has_its_rule() {
     let clean = lint(&mirror, "", |_| {});
     let mut wrong = vec![];
     for (code, place, change) in CASES {
-        let told = |ran: &RunOutput| places(ran, code).iter().any(|it| it.starts_with(place));
+        let told = |ran: &RunOutput| places(ran, code).iter().any(|reported| reported.starts_with(place));
         if told(&clean) || !told(&lint(&mirror, "", change)) {
             wrong.push(format!("{code} at {place}"));
         }
@@ -136,17 +136,17 @@ fn many_partitions_of_a_group_are_one_line_with_their_count() {
         // The group also commits there on the source, but nothing of that topic was ever copied.
         let partitions = clusters["primary"]["logs"]["__consumer_offsets"].as_object_mut().unwrap();
         let mut groups = partitions.values_mut().map(|log| &mut log["content"]["folded"]["groups"]);
-        let there = groups.find(|it| it.get("g-101").is_some()).unwrap();
+        let there = groups.find(|groups| groups.get("g-101").is_some()).unwrap();
         there["g-101"]["commits"]["empty-topic"] = three;
     });
     for (code, place, words) in [
         ("W-NO-CP", "g-101 empty-topic", "plus 2 partitions like it"),
         ("W-GRP-NEG", "g-101 primary.empty-topic", "plus 1 partition like it"),
     ] {
-        let here = |it: &String| it.starts_with(place);
+        let here = |reported: &String| reported.starts_with(place);
         assert_eq!(places(&ran, code).into_iter().filter(here).collect::<Vec<_>>(), [place]);
         let findings = ran.kind("finding");
-        let line = findings.iter().find(|it| it["code"] == code && it["place"] == place).unwrap();
+        let line = findings.iter().find(|finding| finding["code"] == code && finding["place"] == place).unwrap();
         assert!(line["text"].as_str().unwrap().contains(words), "{line}");
     }
 }

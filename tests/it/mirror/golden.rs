@@ -41,7 +41,7 @@ fn every_commit_is_translated_as_remote_cluster_utils_does() {
                     let later = LATER.iter().find(|(name, at, _)| !back && *name == group && *at == place);
                     let told = match later {
                         Some((_, _, offset)) => Some(*offset),
-                        None => answers.get(&group).and_then(|it| it.get(&remote)).copied(),
+                        None => answers.get(&group).and_then(|offsets| offsets.get(&remote)).copied(),
                     };
                     let key = (format!("{source}->{target}"), group.clone(), place.clone());
                     assert_eq!(lines.remove(&key), Some((commit, told)), "{version} {key:?}");
@@ -58,7 +58,7 @@ fn every_commit_is_translated_as_remote_cluster_utils_does() {
 fn every_log_ends_where_the_broker_said() {
     for version in VERSIONS {
         let mirror = Mirror::unpack(version);
-        let told = BTreeMap::from(["primary", "secondary"].map(|it| (it, mirror.ends(it))));
+        let told = BTreeMap::from(["primary", "secondary"].map(|cluster| (cluster, mirror.ends(cluster))));
         let lines = mirror.run(&["flows", "--json"]).exits(0).kind("mirrored_partition");
         let mut seen = 0;
         for line in lines {
@@ -131,7 +131,7 @@ fn flows_and_topics_are_found_without_a_configuration_file() {
             let counted = format!("mc {target} replicationHops(");
             for line in mirror.reported(&counted) {
                 let (cluster, count) = line.split_once(")=").unwrap();
-                let told = hops.get(cluster).map_or(-1, |it| it.as_i64().unwrap());
+                let told = hops.get(cluster).map_or(-1, |hops| hops.as_i64().unwrap());
                 assert_eq!(told.to_string(), count, "{version} {target} {cluster}");
             }
         }
@@ -170,10 +170,10 @@ fn groups_checkpoints_and_heartbeats_match_kafka() {
         for cluster in ["primary", "secondary"] {
             let mut commits: BTreeMap<String, BTreeMap<String, i64>> = BTreeMap::new();
             for groups in contents(&facts, cluster, "__consumer_offsets", "groups") {
-                for (group, it) in groups.as_object().unwrap() {
+                for (group, state) in groups.as_object().unwrap() {
                     let here = commits.entry(group.clone()).or_default();
-                    assert_eq!(it["members"], Value::Array(vec![]), "{version} {group}");
-                    for (topic, partitions) in it["commits"].as_object().unwrap() {
+                    assert_eq!(state["members"], Value::Array(vec![]), "{version} {group}");
+                    for (topic, partitions) in state["commits"].as_object().unwrap() {
                         for (partition, commit) in partitions.as_object().unwrap() {
                             let offset = commit["offset"].as_i64().unwrap();
                             here.insert(format!("{topic}-{partition}"), offset);
@@ -197,8 +197,8 @@ fn groups_checkpoints_and_heartbeats_match_kafka() {
             for groups in contents(&facts, cluster, &topic, "checkpoints") {
                 for (group, topics) in groups.as_object().unwrap() {
                     for (topic, partitions) in topics.as_object().unwrap() {
-                        for (partition, it) in partitions.as_object().unwrap() {
-                            let offsets = ["upstream", "downstream"].map(|key| it[key].as_i64().unwrap());
+                        for (partition, checkpoint) in partitions.as_object().unwrap() {
+                            let offsets = ["upstream", "downstream"].map(|key| checkpoint[key].as_i64().unwrap());
                             let key = (group.clone(), format!("{topic}-{partition}"));
                             read.insert(key, (offsets[0], offsets[1]));
                         }
@@ -267,7 +267,7 @@ fn a_group_that_is_left_out_says_by_which_rule() {
         let ran = mirror.run(&["translate", group, "--json"]).exits(3);
         let findings = ran.kind("finding");
         assert!(
-            findings.iter().any(|it| it["code"] == code && it["text"].to_string().contains(cause)),
+            findings.iter().any(|finding| finding["code"] == code && finding["text"].to_string().contains(cause)),
             "{group}: {findings:?}"
         );
     }

@@ -43,8 +43,8 @@ fn merged_facts_equal_those_of_a_single_host() {
         assert_eq!(ran.codes(), ["no_position"]);
     }
     let ran = merged(&["a.json", "c.json"]).exits(3);
-    let missing: Vec<Value> = ran.kind("finding").into_iter().filter(|it| it["code"] == "partition_missing").collect();
-    let places: Vec<&str> = missing.iter().filter_map(|it| it["place"].as_str()).collect();
+    let missing: Vec<Value> = ran.kind("finding").into_iter().filter(|finding| finding["code"] == "partition_missing").collect();
+    let places: Vec<&str> = missing.iter().filter_map(|finding| finding["place"].as_str()).collect();
     assert_eq!(
         places,
         [
@@ -94,7 +94,7 @@ fn missing_sources_are_reported_with_the_option_to_add() {
     assert_eq!(line["behind"], Value::Null);
     let positions = target_alone.kind("position");
     assert!(positions.len() > 25);
-    assert!(positions.iter().all(|it| it["position"].is_i64()));
+    assert!(positions.iter().all(|line| line["position"].is_i64()));
     let translate = run(
         home,
         &["mirror", "translate", "--all", "--json", "--flow", "primary->secondary", "--cluster", "secondary=secondary"],
@@ -114,5 +114,5 @@ fn a_filter_that_is_not_understood_keeps_commits_from_being_translated() {
     let reported = finding["text"].as_str().unwrap();
     assert!(reported.contains("t[0-9]{1|3}"), "{reported}");
     let flows: Vec<Value> = ran.kind("translation");
-    assert!(flows.iter().all(|it| it["flow"] == "secondary->primary"));
+    assert!(flows.iter().all(|line| line["flow"] == "secondary->primary"));
 }

@@ -39,9 +39,9 @@ fn each_mistake_in_a_file_has_its_rule() {
         ("topics = a\ntopics = b\n", "W-TWICE"),
     ] {
         let found = codes(&format!("{TWO}{lines}"));
-        assert!(found.iter().any(|it| it == code), "{code} in {lines}: {found:?}");
+        assert!(found.iter().any(|reported| reported == code), "{code} in {lines}: {found:?}");
         let clean = codes(&on);
-        assert!(!clean.iter().any(|it| it == code), "{code} in a good file");
+        assert!(!clean.iter().any(|reported| reported == code), "{code} in a good file");
     }
     for (lines, code) in [
         ("topics = t[0-9]{1,3}\n", "E-RE-SYNTAX"),
@@ -68,8 +68,8 @@ fn each_mistake_in_a_file_has_its_rule() {
         ("secondary.exactly.once.source.support = enabled\n", "W-EOS-ISO"),
     ] {
         let found = codes(&format!("{on}{lines}"));
-        assert!(found.iter().any(|it| it == code), "{code} in {lines}: {found:?}");
-        assert!(!codes(&on).iter().any(|it| it == code), "{code} in a good file");
+        assert!(found.iter().any(|reported| reported == code), "{code} in {lines}: {found:?}");
+        assert!(!codes(&on).iter().any(|reported| reported == code), "{code} in a good file");
     }
     let no_address = "clusters = a, b\na.bootstrap.servers = a:1\na->b.enabled = true\n";
     assert!(codes(no_address).contains(&"E-BOOT".to_owned()));
@@ -95,11 +95,11 @@ fn each_mistake_in_a_file_has_its_rule() {
 fn an_unknown_version_keeps_the_warnings_of_each_possible_one() {
     let mirror = Mirror::unpack("3.9.1");
     let warning = mirror.run(&["lint", "--json"]).finding("W-VER").to_string();
-    assert!(["3.3.0", "3.4.1", "3.5.2", "3.7.0"].iter().all(|it| warning.contains(it)), "{warning}");
+    assert!(["3.3.0", "3.4.1", "3.5.2", "3.7.0"].iter().all(|version| warning.contains(version)), "{warning}");
     assert!(!mirror.run(&["lint", "--json", "--mm2-version", "3.9.1"]).codes().contains(&"W-VER".to_owned()));
     assert_eq!(mirror.run(&["flows", "--json"]).kind("flow")[0]["mm2_version_known"], false);
     let text = mirror.run(&["flows"]).out;
-    let version = text.lines().find_map(|it| it.trim().strip_prefix("Version")).unwrap();
+    let version = text.lines().find_map(|line| line.trim().strip_prefix("Version")).unwrap();
     assert!(version.trim().starts_with("unknown"), "{text}");
 }
 
@@ -140,7 +140,7 @@ fn findings_have_line_numbers_and_skipped_checks_name_the_missing_data() {
     assert!(
         silent
             .iter()
-            .any(|it| it["code"] == "E-KEY-SPLIT" && it["missing"] == "MirrorMaker 2's properties file (--mm2 FILE)")
+            .any(|check| check["code"] == "E-KEY-SPLIT" && check["missing"] == "MirrorMaker 2's properties file (--mm2 FILE)")
     );
 }
 
@@ -151,8 +151,8 @@ fn what_went_wrong_in_the_golden_mirrors_is_found() {
         let ran = mirror.run(&["lint", "--json", "--mm2", "mm2.properties"]).exits(3);
         let findings = ran.kind("finding");
         let places = |code: &str| -> Vec<String> {
-            let of_flow = findings.iter().filter(|it| it["code"] == code && it["flow"] == "primary->secondary");
-            of_flow.filter_map(|it| it["place"].as_str()).map(str::to_owned).collect()
+            let of_flow = findings.iter().filter(|finding| finding["code"] == code && finding["flow"] == "primary->secondary");
+            of_flow.filter_map(|finding| finding["place"].as_str()).map(str::to_owned).collect()
         };
         // The README of these clusters describes what happened to them.
         assert_eq!(places("W-GAP"), ["race-0"], "{version}");
@@ -162,11 +162,11 @@ fn what_went_wrong_in_the_golden_mirrors_is_found() {
         assert_eq!(places("W-GRP-EXCL"), ["connect-sink", "console-consumer-1"], "{version}");
         assert_eq!(places("W-GRP-TOPIC"), ["only-excl"], "{version}");
         assert_eq!(places("W-GRP-AHEAD"), ["g-251 primary.sensor-suhu-0"], "{version}");
-        assert!(places("W-NO-CP").iter().any(|it| it == "c-5 compacted-0"), "{version}");
-        assert!(places("W-FALSE-CYCLE").iter().any(|it| it == "secondary.t"), "{version}");
-        assert!(places("W-FALSE-REMOTE").iter().any(|it| it == "primary.t"), "{version}");
-        assert!(places("W-HB-NAME").iter().any(|it| it == "orders.heartbeats"), "{version}");
-        assert!(places("W-INTERNAL-NAME").iter().any(|it| it == "orders.replica"), "{version}");
+        assert!(places("W-NO-CP").iter().any(|place| place == "c-5 compacted-0"), "{version}");
+        assert!(places("W-FALSE-CYCLE").iter().any(|place| place == "secondary.t"), "{version}");
+        assert!(places("W-FALSE-REMOTE").iter().any(|place| place == "primary.t"), "{version}");
+        assert!(places("W-HB-NAME").iter().any(|place| place == "orders.heartbeats"), "{version}");
+        assert!(places("W-INTERNAL-NAME").iter().any(|place| place == "orders.replica"), "{version}");
         assert_eq!(places("W-MAXREQ"), ["orders"], "{version}");
         for absent in
             ["W-CONF-DRIFT", "E-TASK-FAILED", "W-INT-POLICY", "E-RF", "W-GRP-BUSY", "E-PURGED", "W-FOREIGN-ARITH"]
@@ -183,7 +183,7 @@ fn promotion_steps_are_ordered_and_have_facts() {
         .run(&["promote", "primary->secondary", "--json", "--mm2", "mm2.properties", "--now", "1796026300000"])
         .exits(0)
         .kind("promote_step");
-    let titles: Vec<&str> = steps.iter().filter_map(|it| it["title"].as_str()).collect();
+    let titles: Vec<&str> = steps.iter().filter_map(|step| step["title"].as_str()).collect();
     assert_eq!(titles[0], "stop the flow");
     assert_eq!(
         steps[0]["why"],
@@ -191,11 +191,11 @@ fn promotion_steps_are_ordered_and_have_facts() {
          ones"
     );
     let facts = |title: &str| -> Vec<&str> {
-        let step: &Value = steps.iter().find(|it| it["title"] == title).unwrap();
+        let step: &Value = steps.iter().find(|step| step["title"] == title).unwrap();
         step["facts"].as_array().unwrap().iter().filter_map(Value::as_str).collect()
     };
     assert_eq!(facts("check what is lost")[0], "69 records of primary not copied (15 partitions compared)");
-    assert!(facts("start the consumers").iter().any(|it| it.starts_with("topic orders is primary.orders, read by ")));
+    assert!(facts("start the consumers").iter().any(|fact| fact.starts_with("topic orders is primary.orders, read by ")));
     assert!(
         facts("act before offsets expire")[0].contains(" expires first, in 6 d 23 h"),
         "{:?}",

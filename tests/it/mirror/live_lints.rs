@@ -26,19 +26,19 @@ pub(super) fn lint(mirror: &Mirror, file: &str, change: impl FnOnce(&mut Value))
 
 pub(super) fn places(ran: &RunOutput, code: &str) -> Vec<String> {
     let findings = ran.kind("finding");
-    let of_flow = findings.iter().filter(|it| it["code"] == code && it["flow"] == FLOW);
-    of_flow.map(|it| it["place"].as_str().unwrap_or_default().to_owned()).collect()
+    let of_flow = findings.iter().filter(|finding| finding["code"] == code && finding["flow"] == FLOW);
+    of_flow.map(|finding| finding["place"].as_str().unwrap_or_default().to_owned()).collect()
 }
 
 fn text<'a>(findings: &'a [Value], code: &str) -> &'a str {
-    let found = findings.iter().find(|it| it["code"] == code && it["flow"] == FLOW);
+    let found = findings.iter().find(|finding| finding["code"] == code && finding["flow"] == FLOW);
     found.unwrap_or_else(|| panic!("{code}: {findings:?}"))["text"].as_str().unwrap()
 }
 
 fn missing(ran: &RunOutput, code: &str) -> Vec<String> {
     let silent = ran.kind("silent");
-    let of_code = silent.iter().filter(|it| it["code"] == code);
-    of_code.map(|it| it["missing"].as_str().unwrap().to_owned()).collect()
+    let of_code = silent.iter().filter(|check| check["code"] == code);
+    of_code.map(|check| check["missing"].as_str().unwrap().to_owned()).collect()
 }
 
 /// Returns an ACL. A topic that ends in `^` is a prefix.
@@ -94,7 +94,7 @@ fn an_active_producer_id_is_reported_unless_mirror_maker_uses_ids() {
     let eos = lint(&mirror, "secondary.exactly.once.source.support = enabled\n", producers);
     assert_eq!(places(&eos, "E-FOREIGN"), Vec::<String>::new());
     assert!(
-        missing(&eos, "E-FOREIGN").iter().any(|it| it.starts_with("MirrorMaker 2's producer ids")),
+        missing(&eos, "E-FOREIGN").iter().any(|text| text.starts_with("MirrorMaker 2's producer ids")),
         "{:?}",
         missing(&eos, "E-FOREIGN")
     );
@@ -103,7 +103,7 @@ fn an_active_producer_id_is_reported_unless_mirror_maker_uses_ids() {
     // Records are not read if the facts come from another host.
     let blind = lint(&mirror, "", |_| {});
     assert!(
-        missing(&blind, "E-FOREIGN").iter().any(|it| it.starts_with("the records of the remote topics on secondary")),
+        missing(&blind, "E-FOREIGN").iter().any(|text| text.starts_with("the records of the remote topics on secondary")),
     );
 }
 
@@ -144,7 +144,7 @@ fn records_of_other_producers_are_found_in_remote_topics() {
             );
             let again = places(&ran, "I-RECOPY");
             for twice in ["orders-0", "sensor-suhu-0"] {
-                assert!(again.iter().any(|it| it == twice), "{version}: {again:?}");
+                assert!(again.iter().any(|place| place == twice), "{version}: {again:?}");
             }
             assert_eq!(places(&ran, "W-FOREIGN-ARITH"), Vec::<String>::new(), "{version}");
             assert_eq!(places(&ran, "I-CODEC"), Vec::<String>::new(), "{version}");

@@ -77,7 +77,7 @@ fn facts((from, to): ((i64, i64), (i64, i64)), position: Option<i64>, pairs: &[(
         target.put("mm2-offsets.primary.internal", 0, log);
     }
     let clusters = [("primary", source), ("secondary", target)];
-    Facts { clusters: clusters.map(|(alias, it)| (alias.to_owned(), it)).into(), ..Facts::default() }
+    Facts { clusters: clusters.map(|(alias, cluster)| (alias.to_owned(), cluster)).into(), ..Facts::default() }
 }
 
 fn cluster<'a>(facts: &'a mut Facts, alias: &str) -> &'a mut ClusterFacts {
@@ -111,8 +111,8 @@ fn put_group(facts: &mut Facts, alias: &str, name: &str, group: GroupFacts) {
 /// Returns the text of a finding about the topic or its copy.
 fn finding_text(report: &LintReport, code: &str) -> Option<String> {
     let of_topic = |place: &str| place == "t-0" || place == "primary.t-0" || !place.contains("t-0");
-    let mut found = report.lints.iter().filter(|it| it.code == code);
-    found.find(|it| it.place.as_deref().is_none_or(of_topic)).map(|it| it.text.clone())
+    let mut found = report.lints.iter().filter(|lint| lint.code == code);
+    found.find(|lint| lint.place.as_deref().is_none_or(of_topic)).map(|lint| lint.text.clone())
 }
 
 #[track_caller]
@@ -137,7 +137,7 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
     let properties = Properties::parse(text.as_bytes()).unwrap();
     let file = MirrorProperties::new("mm2.properties", &properties, text.as_bytes());
     let flows = flows_of_file(&file, NEW);
-    let states: Vec<_> = flows.iter().map(|it| (it.name.to_string(), it.state)).collect();
+    let states: Vec<_> = flows.iter().map(|flow| (flow.name.to_string(), flow.state)).collect();
     assert_eq!(
         states,
         [
@@ -168,7 +168,7 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
         let (key, rest) = lint.text.split_once(" is ")?;
         Some((key.to_owned(), rest.chars().next()?))
     };
-    let of_flow = |it: &&krescue::testing::mirror::Lint| it.code == "E-RF" && it.flow.as_ref() == Some(&to.name);
+    let of_flow = |lint: &&krescue::testing::mirror::Lint| lint.code == "E-RF" && lint.flow.as_ref() == Some(&to.name);
     let factors: BTreeMap<String, char> = report.lints.iter().filter(of_flow).filter_map(factor).collect();
     for (key, wanted) in [
         ("replication.factor", '2'),
@@ -178,7 +178,7 @@ fn a_file_with_one_flow_makes_the_topics_that_were_seen() {
     ] {
         assert_eq!(factors.get(key), Some(&wanted), "{key}: {factors:?}");
     }
-    assert!(factors.values().filter(|it| **it == '3').count() >= 6, "{factors:?}");
+    assert!(factors.values().filter(|factor| **factor == '3').count() >= 6, "{factors:?}");
 }
 
 #[test]
@@ -192,7 +192,7 @@ fn an_alias_with_the_separator_in_it_hides_cycles() {
     let flows = flows_of_file(&file, NEW);
     let facts = Facts { properties: Some(file), ..Facts::default() };
     let report = lint(&facts, &flows);
-    assert!(report.lints.iter().any(|it| it.code == "E-ALIAS-SEP"), "{:?}", report.lints);
+    assert!(report.lints.iter().any(|lint| lint.code == "E-ALIAS-SEP"), "{:?}", report.lints);
 }
 
 #[test]
@@ -200,7 +200,7 @@ fn translation_differs_from_the_nearest_sync_alone() {
     let facts = facts(((0, 8), (0, 8)), None, &[(0, 0), (3, 3), (7, 7)]);
     let syncs = facts.clusters["primary"]
         .offset_syncs("mm2-offset-syncs.secondary.internal")
-        .and_then(|it| it.get(TOPIC, 0))
+        .and_then(|syncs| syncs.get(TOPIC, 0))
         .unwrap();
     for (commit, floor, real) in [(2, 0, 1), (6, 3, 4)] {
         assert_eq!(syncs.best_pair(Offset(commit)).unwrap().downstream, Offset(floor));
@@ -246,7 +246,7 @@ fn only_a_later_checkpoint_replaces_a_commit_on_the_target() {
         let checkpoints = Folded::Checkpoints(BTreeMap::from([("g".to_owned(), of_group)]));
         let log = holding(InternalTopic::Checkpoints, checkpoints);
         cluster(&mut facts, "secondary").put("primary.checkpoints.internal", 0, log);
-        let commits: Vec<(&str, i64)> = commit.iter().map(|it| (REMOTE, *it)).collect();
+        let commits: Vec<(&str, i64)> = commit.iter().map(|offset| (REMOTE, *offset)).collect();
         let mut there = group(&commits);
         there.state = Some(state.to_owned());
         put_group(&mut facts, "secondary", "g", there);
@@ -273,7 +273,7 @@ fn only_a_later_checkpoint_replaces_a_commit_on_the_target() {
 fn between_spaced_syncs_a_commit_is_read_again_by_less_than_the_spacing() {
     for (spacing, pairs) in [
         (101, vec![(0, 0), (101, 101), (202, 202)]),
-        (1, (0..=5).map(|it| (it, it)).collect()),
+        (1, (0..=5).map(|offset| (offset, offset)).collect()),
         (2, vec![(0, 0), (2, 2), (4, 4)]),
     ] {
         let (last, _) = *pairs.last().unwrap();
@@ -281,15 +281,15 @@ fn between_spaced_syncs_a_commit_is_read_again_by_less_than_the_spacing() {
         let flow = flow();
         // The newest two pairs are always kept.
         for commit in last - spacing..=last + spacing {
-            let it = translate(&facts, &flow, ("g", TOPIC, 0), Offset(commit));
-            let again = commit - it.downstream.unwrap().0;
-            assert!((0..spacing.max(2)).contains(&again), "{spacing}: {it:?}");
-            assert_eq!(it.read_again, u64::try_from(again).ok(), "{spacing}: {it:?}");
+            let translated = translate(&facts, &flow, ("g", TOPIC, 0), Offset(commit));
+            let again = commit - translated.downstream.unwrap().0;
+            assert!((0..spacing.max(2)).contains(&again), "{spacing}: {translated:?}");
+            assert_eq!(translated.read_again, u64::try_from(again).ok(), "{spacing}: {translated:?}");
         }
     }
     let flushed = facts(((0, 251), (0, 251)), None, &[(0, 0), (101, 101), (202, 202), (250, 250)]);
-    let it = translate(&flushed, &flow(), ("g", TOPIC, 0), Offset(250));
-    assert_eq!((it.downstream, it.why), (Some(Offset(250)), TranslationReason::Exact));
+    let translated = translate(&flushed, &flow(), ("g", TOPIC, 0), Offset(250));
+    assert_eq!((translated.downstream, translated.why), (Some(Offset(250)), TranslationReason::Exact));
 }
 
 /// The records are (0,0) (1,1) (2,2) (5,3) (6,4) (7,1). The first, the gap and the recreated target each get a sync.
@@ -300,7 +300,7 @@ fn a_gap_and_a_recreated_target_each_have_a_sync() {
     let at = |commit: i64| translate(&facts, &flow(), ("g", TOPIC, 0), Offset(commit)).downstream;
     assert_eq!([at(7), at(8)], [Some(Offset(1)), Some(Offset(2))]);
     let syncs = facts.clusters["primary"].offset_syncs("mm2-offset-syncs.secondary.internal");
-    let syncs = syncs.and_then(|it| it.get(TOPIC, 0)).unwrap();
+    let syncs = syncs.and_then(|syncs| syncs.get(TOPIC, 0)).unwrap();
     assert_eq!(syncs.best_pair(Offset(6)), None, "what was before is gone from the target");
 }
 
@@ -383,7 +383,7 @@ fn a_second_copy_moves_later_commits_and_all_syncs_know_more_than_the_store() {
         assert_eq!(at(commit), Some(Offset(told)), "{commit}");
     }
     let syncs = facts.clusters["primary"].offset_syncs("mm2-offset-syncs.secondary.internal");
-    let syncs = syncs.and_then(|it| it.get(TOPIC, 0)).unwrap();
+    let syncs = syncs.and_then(|syncs| syncs.get(TOPIC, 0)).unwrap();
     for (commit, told) in [(101, 101), (230, 203)] {
         let pair = syncs.best_pair(Offset(commit)).unwrap();
         let behind = i64::from(pair.upstream < Offset(commit));
@@ -484,7 +484,7 @@ fn progress_on_a_copy_is_not_carried_back() {
     let log = holding(InternalTopic::OffsetSyncs, Folded::OffsetSyncs(none));
     cluster(&mut facts, "secondary").put("mm2-offset-syncs.primary.internal", 0, log);
     let all = translations(&facts, &back).unwrap();
-    let told: Vec<_> = all.iter().map(|it| (it.topic.as_str(), it.downstream, it.why)).collect();
+    let told: Vec<_> = all.iter().map(|translation| (translation.topic.as_str(), translation.downstream, translation.why)).collect();
     assert_eq!(told, [(REMOTE, None, TranslationReason::NoSync)]);
     assert_eq!(all[0].remote_topic.as_deref(), Some(TOPIC), "by its name at home");
     let positions = failover_positions(&facts, &back);
@@ -497,17 +497,17 @@ fn a_group_that_reads_nothing_that_is_copied_gets_no_checkpoint() {
     put_group(&mut facts, "primary", "g-out", group(&[("left.replica", 5)]));
     put_group(&mut facts, "primary", "g-in", group(&[(TOPIC, 5)]));
     cluster(&mut facts, "primary").metadata = Some(ClusterMetadata {
-        topics: BTreeMap::from([TOPIC, "left.replica"].map(|it| (it.to_owned(), TopicMetadata::default()))),
+        topics: BTreeMap::from([TOPIC, "left.replica"].map(|topic| (topic.to_owned(), TopicMetadata::default()))),
         ..ClusterMetadata::default()
     });
     for keys in [&[][..], &[("groups", "g-.*")]] {
         let flow = flow_with(("primary", "secondary"), keys, NEW);
         let report = lint(&facts, std::slice::from_ref(&flow));
-        let found: Vec<_> = report.lints.iter().filter(|it| it.code == "W-GRP-TOPIC").collect();
+        let found: Vec<_> = report.lints.iter().filter(|lint| lint.code == "W-GRP-TOPIC").collect();
         assert_eq!(found.len(), 1, "{:?}", report.lints);
         assert_eq!(found[0].place.as_deref(), Some("g-out"));
         let all = translations(&facts, &flow).unwrap();
-        let groups: Vec<_> = all.iter().map(|it| it.group.as_str()).collect();
+        let groups: Vec<_> = all.iter().map(|translation| translation.group.as_str()).collect();
         assert_eq!(groups, ["g-in"]);
     }
 }
@@ -516,8 +516,8 @@ fn a_group_that_reads_nothing_that_is_copied_gets_no_checkpoint() {
 fn resume_offset(mut facts: Facts, commit: i64, there: i64) -> (i64, Vec<PositionNote>) {
     put_group(&mut facts, "primary", "g", group(&[(TOPIC, commit)]));
     put_group(&mut facts, "secondary", "g", group(&[(REMOTE, there)]));
-    let it = failover_positions(&facts, &flow()).remove(0);
-    (it.position.unwrap().0, it.notes)
+    let resume = failover_positions(&facts, &flow()).remove(0);
+    (resume.position.unwrap().0, resume.notes)
 }
 
 #[test]
@@ -527,7 +527,7 @@ fn offsets_from_before_a_target_was_recreated_are_ignored() {
     let kafkas = translate(&rebuilt, &flow(), ("g", TOPIC, 0), Offset(3));
     assert_eq!(kafkas.downstream, Some(Offset(1)));
     // However much happens after it.
-    pairs.extend((1..40).map(|it| (10 + it * 5, it)));
+    pairs.extend((1..40).map(|offset| (10 + offset * 5, offset)));
     for mut facts in [rebuilt, facts(((0, 300), (0, 40)), None, &pairs)] {
         let checkpoint = CheckpointFact {
             upstream: Offset(3),

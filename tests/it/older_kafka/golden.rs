@@ -30,7 +30,7 @@ fn files(dir: &Path) -> BTreeMap<String, Vec<u8>> {
     for entry in fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         let mut bytes = fs::read(&path).unwrap();
-        match path.extension().and_then(|it| it.to_str()) {
+        match path.extension().and_then(|extension| extension.to_str()) {
             Some("deleted" | "tmp") => continue,
             // The active segment's indexes are preallocated.
             Some("index" | "timeindex") => {
@@ -60,7 +60,8 @@ fn recover(version: &str) -> (BTreeSet<String>, Vec<String>) {
     assert!(!ran.codes().contains(&"partition_metadata".to_owned()));
     let partitions = ran.kind("partition");
     assert_eq!(partitions.len(), 31);
-    let (mut skipped, mut different) = (BTreeSet::new(), Vec::new());
+    let mut skipped = BTreeSet::new();
+    let mut different = Vec::new();
     for line in partitions {
         let name = line["dir_name"].as_str().unwrap();
         if line["verdict"] == "skipped" {
@@ -120,7 +121,7 @@ fn watch_reads_the_losses_the_counts_and_the_start_of_older_releases() {
         let findings = ran.kind("finding");
         let count = |code: &str, severity: Option<&str>| {
             let of_code = findings.iter().filter(|line| line["code"] == code);
-            of_code.filter(|line| severity.is_none_or(|it| line["severity"] == it)).count()
+            of_code.filter(|line| severity.is_none_or(|wanted| line["severity"] == wanted)).count()
         };
         let corrupt = log.matches(": Record is corrupt").count() + log.matches(": Record batch is corrupt").count();
         assert!(corrupt > 0);

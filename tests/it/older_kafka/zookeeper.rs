@@ -212,7 +212,8 @@ fn vendor_versions_are_mapped_to_kafkas() {
 #[test]
 fn an_empty_meta_properties_beside_a_valid_one_prevents_startup_before_3_7() {
     let host = ZooKeeperBroker::new();
-    let (d1, d2) = (host.path("d1"), host.path("d2"));
+    let d1 = host.path("d1");
+    let d2 = host.path("d2");
     host.configure(&format!("{}\nlog.dirs={},{}", host.zookeeper.address, d1.display(), d2.display()));
     fs::create_dir(d2).unwrap();
     host.write("d2/log-start-offset-checkpoint", "0\n0\n");

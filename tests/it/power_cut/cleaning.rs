@@ -130,7 +130,8 @@ fn wrong(before: &Files, now: &Files) -> Option<String> {
             .filter(|(path, _)| path.starts_with("t-0") && path.extension().is_some_and(|end| end == "log"));
         of_it.map(|(path, bytes)| (path.clone(), bytes.clone())).collect()
     };
-    let (old, new) = (log(before), log(now));
+    let old = log(before);
+    let new = log(now);
     if !old.ends_with(&new) || new.len() < 2 {
         return Some(format!("{} segments are no suffix", new.len()));
     }
@@ -228,7 +229,8 @@ fn a_power_cut_during_a_cleanup_leaves_an_intact_log() {
         let storage = RecordingStorage::new(host.root.path());
         assert_eq!(apply(&storage, &host.path("state"), &plan), JobOutcome::Done);
         let recording = storage.into_recording();
-        let (mut cuts, mut failures) = (0, Vec::new());
+        let mut cuts = 0;
+        let mut failures = Vec::new();
         recording.cuts(7, |cut, files| {
             cuts += 1;
             let dir: Files = files
@@ -254,7 +256,7 @@ fn a_power_cut_during_a_cleanup_leaves_an_intact_log() {
 
 /// Returns the end of the last segment of the partition in `dir`. A segment has 1000 offsets or none.
 fn end_offset(files: &Files, dir: &str) -> i64 {
-    let is_log = |path: &Path| path.starts_with(dir) && path.extension().is_some_and(|it| it == "log");
+    let is_log = |path: &Path| path.starts_with(dir) && path.extension().is_some_and(|extension| extension == "log");
     let (path, bytes) = files.iter().rfind(|(path, _)| is_log(path)).unwrap();
     assert!([0, SEGMENT].contains(&bytes.len()), "{}: {} bytes", path.display(), bytes.len());
     let base: i64 = path.file_stem().unwrap().to_str().unwrap().parse().unwrap();
@@ -264,7 +266,8 @@ fn end_offset(files: &Files, dir: &str) -> i64 {
 #[test]
 fn the_deletion_of_an_active_segment_can_be_resumed_or_undone_after_any_kill() {
     let first = CleanupCase { deleted: 4, ..CleanupCase::new([false, true]) };
-    let (whole, storage) = (first.copy(), StoppingStorage::never());
+    let whole = first.copy();
+    let storage = StoppingStorage::never();
     assert_eq!(apply(&storage, &whole.path("state"), &whole.plan()), JobOutcome::Done);
     assert_eq!(whole.files()[Path::new(EPOCHS)], b"0\n1\n5 4000\n");
     for stop in sweep::slice(0..storage.changes(), 4) {

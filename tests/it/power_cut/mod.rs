@@ -190,7 +190,8 @@ struct Cut<'a> {
 impl Cut<'_> {
     /// Applies a plan, cuts the power at every point and simulates a startup. Returns the number of trees checked.
     fn everywhere(&self, failures: &mut Vec<String>) -> usize {
-        let (name, inputs) = (self.name, self.inputs);
+        let name = self.name;
+        let inputs = self.inputs;
         let state = fast_tempdir();
         let mut spec = spec(&self.root.join("d1"), inputs);
         spec.hand_over = self.hand_over;
@@ -201,7 +202,8 @@ impl Cut<'_> {
         let outcome = apply(&storage, state.path(), &plan);
         assert_eq!(outcome, JobOutcome::Done, "{}", self.what);
         let recording = storage.into_recording();
-        let (before, end) = (recording.before(), recording.end());
+        let before = recording.before();
+        let end = recording.end();
         let right = self.right_ends(&before, &end);
         let judge = Judge { name, inputs, plan: &plan, before: &before, end: &end, right };
         let mut booted = 0;
@@ -247,7 +249,8 @@ impl Cut<'_> {
     }
 
     fn right_ends(&self, before: &Files, end: &Files) -> Vec<Booted> {
-        let (name, inputs) = (self.name, self.inputs);
+        let name = self.name;
+        let inputs = self.inputs;
         // A second startup may add leader epochs that a stale entry kept out of the first.
         let mut unmarked = end.clone();
         unmarked.remove(Path::new(MARKER));

@@ -37,7 +37,8 @@ fn a_power_cut_during_a_move_leaves_a_complete_log_that_startup_finds() {
         let before = recording.before();
         let old = logs(&before, "d1");
         assert_eq!(old.len(), 4);
-        let (mut cuts, mut failures) = (0, Vec::new());
+        let mut cuts = 0;
+        let mut failures = Vec::new();
         let mut seen = BTreeMap::<(bool, bool), usize>::new();
         recording.cuts(5, |cut, files| {
             cuts += 1;

@@ -171,7 +171,8 @@ fn differ(found: &Files, want: &Files) -> String {
         .into_iter()
         .filter(|name| found.get(*name) != want.get(*name))
         .map(|name| {
-            let (found, want) = (len(found, name), len(want, name));
+            let found = len(found, name);
+            let want = len(want, name);
             format!("{}: {found:?}, not {want:?}", name.display())
         })
         .collect::<Vec<_>>()

@@ -15,17 +15,18 @@ use crate::salvage::{damaged, spec};
 #[test]
 fn a_power_cut_during_a_salvage_leaves_whole_segments_with_fitting_indexes() {
     for is_standalone in [true, false] {
-        let (root, state) = (fast_tempdir(), fast_tempdir());
+        let root = fast_tempdir();
+        let state = fast_tempdir();
         copy_tree(&damaged().path("d1"), &root.path().join("d1"));
         let spec = spec(&root.path().join("d1"), &root.path().join("quarantine"), is_standalone);
         let plan = stored(state.path(), spec);
         let storage = RecordingStorage::new(root.path());
         assert_eq!(apply(&storage, state.path(), &plan), JobOutcome::Done);
         let recording = storage.into_recording();
-        let [before, end] = [recording.before(), recording.end()].map(|it| log(&it, "t-0").files);
+        let [before, end] = [recording.before(), recording.end()].map(|files| log(&files, "t-0").files);
         let kept = |files: &_| -> usize {
             let booted = boot(files, "t-0", &inputs(0)).unwrap().into_iter();
-            booted.filter(|(name, _)| name.strip_suffix(".log").is_some()).map(|(_, it)| it.unwrap().len()).sum()
+            booted.filter(|(name, _)| name.strip_suffix(".log").is_some()).map(|(_, bytes)| bytes.unwrap().len()).sum()
         };
         let least = kept(&recording.before());
         assert!(kept(&recording.end()) > 3 * least);
@@ -39,7 +40,7 @@ fn a_power_cut_during_a_salvage_leaves_whole_segments_with_fitting_indexes() {
                 };
                 assert!([&before[name], &end[name]].contains(&bytes), "{cut}: {name}");
                 let is_backed_up =
-                    files.iter().any(|(path, it)| path.starts_with("quarantine") && Some(it) == before[name].as_ref());
+                    files.iter().any(|(path, bytes)| path.starts_with("quarantine") && Some(bytes) == before[name].as_ref());
                 assert!(*bytes == before[name] || is_backed_up, "{cut}: {name} has no backup");
                 let index = format!("{stem}.index");
                 let entries = offset_index::decode(left[&index].as_deref().unwrap()).count();

@@ -23,7 +23,8 @@ use crate::recovery::golden_on_disk::{spec, topic_of, write};
 fn a_power_cut_during_a_truncation_leaves_no_hole_and_keeps_all_below_the_target() {
     let files = unpack(PACKED);
     let mut random = Random::new(7);
-    let (mut booted, mut failures) = (0, Vec::new());
+    let mut booted = 0;
+    let mut failures = Vec::new();
     for name in names(&files).into_iter().step_by(6) {
         let mut case = case(&files, &name, VERSIONS[1]);
         let whole = case.dir.plan(&case.inputs);
@@ -62,7 +63,8 @@ fn a_power_cut_during_a_truncation_leaves_no_hole_and_keeps_all_below_the_target
         let what = format!("{name} to {target}, marked {marked}");
         assert_eq!(outcome, JobOutcome::Done, "{what}");
         let recording = storage.into_recording();
-        let (before, after) = (recording.before(), recording.end());
+        let before = recording.before();
+        let after = recording.end();
         let first = logs(&boot(&before, &case.dir.name, &case.inputs));
         let last = logs(&boot(&after, &case.dir.name, &case.inputs));
         recording.cuts(3, |cut, left| {
@@ -91,7 +93,9 @@ fn logs(booted: &Booted) -> Vec<(String, Vec<u8>)> {
 fn not_between(first: &[(String, Vec<u8>)], found: &[(String, Vec<u8>)], last: &[(String, Vec<u8>)]) -> Option<String> {
     // An empty segment at the end is optional, because it holds no data.
     let bytes = |logs: &[(String, Vec<u8>)]| -> Vec<u8> { logs.iter().flat_map(|(_, bytes)| bytes.clone()).collect() };
-    let (first, found, last) = (bytes(first), bytes(found), bytes(last));
+    let first = bytes(first);
+    let found = bytes(found);
+    let last = bytes(last);
     if !first.starts_with(&found) {
         return Some("a hole, or other bytes".to_owned());
     }

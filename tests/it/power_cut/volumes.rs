@@ -64,7 +64,8 @@ fn a_power_cut_on_two_volumes_leaves_each_as_planned_or_as_before() {
     assert_eq!(apply(&undoing, state.path(), &undo), JobOutcome::Done);
 
     let logs = [("d1", "t-0", "t"), ("d2", "u-0", "u")];
-    let (before, end) = (recording.before(), recording.end());
+    let before = recording.before();
+    let end = recording.end();
     let booted = |files: &Files, at: usize| {
         let (dir, name, topic) = logs[at];
         let mut inputs = inputs(0);
@@ -74,7 +75,8 @@ fn a_power_cut_on_two_volumes_leaves_each_as_planned_or_as_before() {
     };
     let boots = |files: &Files| [booted(files, 0), booted(files, 1)];
     // The final state without the marker, and with the old recovery points.
-    let (mut unmarked, mut unpointed) = (end.clone(), end.clone());
+    let mut unmarked = end.clone();
+    let mut unpointed = end.clone();
     for dir in ["d1", "d2"].map(Path::new) {
         let points = dir.join("recovery-point-offset-checkpoint");
         for files in [&mut unmarked, &mut unpointed] {
@@ -83,7 +85,8 @@ fn a_power_cut_on_two_volumes_leaves_each_as_planned_or_as_before() {
         unpointed.insert(points.clone(), before[&points].clone());
     }
     let right = [&before, &end, &unmarked, &unpointed].map(boots);
-    let (mut cuts, mut failures) = (0, Vec::new());
+    let mut cuts = 0;
+    let mut failures = Vec::new();
     let mut known = BTreeSet::new();
     for recording in [recording, undoing.into_recording()] {
         recording.cuts(7, |cut, files| {

@@ -40,15 +40,16 @@ const FAULTS: [Fault; 8] = [
 const PARTITIONS: [&str; 3] = ["clicks-1", "orders-1", "metrics-0"];
 
 fn files(dir: &Path) -> Vec<PathBuf> {
-    let paths: BTreeSet<_> = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path()).collect();
+    let paths: BTreeSet<_> = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.into_iter().collect()
 }
 
 impl Fault {
     fn apply(self, dir: &Path, random: &mut Random) {
         let mut segments = files(dir);
-        segments.retain(|it| it.extension().is_some_and(|it| it == "log") && it.metadata().unwrap().len() > 0);
-        let (segment, last) = (&segments[random.below(segments.len())], segments.last().unwrap());
+        segments.retain(|path| path.extension().is_some_and(|extension| extension == "log") && path.metadata().unwrap().len() > 0);
+        let segment = &segments[random.below(segments.len())];
+        let last = segments.last().unwrap();
         let epochs = dir.join("leader-epoch-checkpoint");
         let read_only = |path: &Path| fs::set_permissions(path, fs::Permissions::from_mode(0o444)).unwrap();
         let open = |path: &Path| fs::File::options().read(true).write(true).open(path).unwrap();
@@ -66,7 +67,8 @@ impl Fault {
             Self::NoIndex => fs::remove_file(segment.with_extension("index")).unwrap(),
             Self::NoSegment => fs::remove_file(segment).unwrap(),
             Self::FlippedBit => {
-                let (file, mut byte) = (open(segment), [0]);
+                let file = open(segment);
+                let mut byte = [0];
                 let position = random.below(usize::try_from(file.metadata().unwrap().len()).unwrap()) as u64;
                 file.read_exact_at(&mut byte, position).unwrap();
                 file.write_all_at(&[byte[0] ^ 1], position).unwrap();
@@ -87,7 +89,7 @@ fn give_away(path: &Path) {
 }
 
 fn has_fatal(ran: &RunOutput) -> bool {
-    ran.kind("finding").iter().any(|it| it["severity"] == "fatal")
+    ran.kind("finding").iter().any(|finding| finding["severity"] == "fatal")
 }
 
 fn verdict(line: &Value) -> String {
@@ -96,24 +98,26 @@ fn verdict(line: &Value) -> String {
 
 /// Orders the verdicts from the best to the worst.
 fn rank(verdict: &str) -> usize {
-    ["safe_to_start", "start_with_care", "do_not_start"].iter().position(|it| *it == verdict).unwrap()
+    ["safe_to_start", "start_with_care", "do_not_start"].iter().position(|known| *known == verdict).unwrap()
 }
 
 /// Returns the verdict of `preflight` on the broker of `seed`, and whether its startup fails.
 fn compare(seed: u64) -> (String, bool) {
-    let (home, folder, mut random) = (fast_tempdir(), fast_tempdir(), Random::new(seed));
+    let home = fast_tempdir();
+    let folder = fast_tempdir();
+    let mut random = Random::new(seed);
     let tree = krescue::testing::demo::write_broker(folder.path()).unwrap();
     // The demo's own damage would decide every verdict.
     for name in ["payments-1", "orders-2"] {
         fs::remove_dir_all(tree.log_dirs[0].join(name)).unwrap();
     }
     let faults: Vec<_> =
-        PARTITIONS.iter().take(random.below(4)).map(|it| (it, FAULTS[random.below(FAULTS.len())])).collect();
+        PARTITIONS.iter().take(random.below(4)).map(|partition| (partition, FAULTS[random.below(FAULTS.len())])).collect();
     for (partition, fault) in &faults {
         fault.apply(&tree.log_dirs[0].join(partition), &mut random);
     }
     if is_root() {
-        tree.log_dirs.iter().for_each(|it| give_away(it));
+        tree.log_dirs.iter().for_each(|dir| give_away(dir));
     }
     let dirs = format!("{},{}", tree.log_dirs[0].display(), tree.log_dirs[1].display());
     let options = ["--log-dirs", &dirs, "--kafka-version", "4.4.0", "--read-only"];
@@ -132,7 +136,8 @@ fn compare(seed: u64) -> (String, bool) {
     assert!(fs::read_to_string(&metrics).unwrap().contains(&label), "{case}");
 
     // These read the batches too.
-    let (preflight, verify) = (json(&["preflight"]), json(&["verify"]));
+    let preflight = json(&["preflight"]);
+    let verify = json(&["verify"]);
     let full = verdict(&preflight.summary());
     assert!(verdict(&status) != "do_not_start" || full == "do_not_start", "{case}");
     let verified = verdict(&verify.summary());
@@ -176,11 +181,12 @@ fn every_command_the_metrics_and_the_banner_give_one_verdict() {
 /// Kafka replaces this file by a rename, so it starts although it may not write to it.
 #[test]
 fn a_read_only_epoch_checkpoint_is_fatal_for_no_command() {
-    let (home, folder) = (fast_tempdir(), fast_tempdir());
+    let home = fast_tempdir();
+    let folder = fast_tempdir();
     let tree = krescue::testing::demo::write_broker(folder.path()).unwrap();
     Fault::ReadOnlyEpochs.apply(&tree.log_dirs[0].join("orders-1"), &mut Random::new(0));
     if is_root() {
-        tree.log_dirs.iter().for_each(|it| give_away(it));
+        tree.log_dirs.iter().for_each(|dir| give_away(dir));
     }
     for command in ["preflight", "scan", "recover"] {
         let ran = run(
@@ -193,7 +199,8 @@ fn a_read_only_epoch_checkpoint_is_fatal_for_no_command() {
 
 #[test]
 fn a_plan_names_a_duplicate_partition_once() {
-    let (home, folder) = (fast_tempdir(), fast_tempdir());
+    let home = fast_tempdir();
+    let folder = fast_tempdir();
     let tree = krescue::testing::demo::write_broker(folder.path()).unwrap();
     Fault::Duplicate.apply(&tree.log_dirs[0].join("orders-1"), &mut Random::new(0));
     let ran = run(home.path(), &["--config", tree.config.to_str().unwrap(), "--kafka-version", "4.4.0", "recover"]);

@@ -85,8 +85,8 @@ fn two_log_dirs_on_one_full_volume_are_one_problem_with_a_cleanup() {
     let words = ["--log-dirs=mount/d1,mount/d2", "--kafka-version=3.9.1", "preflight"];
     let ran = run(&tree.path("."), &[&words[..], &["--json"]].concat()).exits(3);
     let findings = ran.kind("finding");
-    let of_space = findings.iter().filter(|it| it["severity"] == "fatal" && it["code"] != "metadata_log");
-    assert_eq!(of_space.map(|it| &it["code"]).collect::<Vec<_>>(), ["no_space"]);
+    let of_space = findings.iter().filter(|finding| finding["severity"] == "fatal" && finding["code"] != "metadata_log");
+    assert_eq!(of_space.map(|finding| &finding["code"]).collect::<Vec<_>>(), ["no_space"]);
     assert_eq!(ran.summary()["next_command"][4], "cleanup");
 }
 
@@ -121,7 +121,7 @@ fn a_plan_and_the_check_each_report_an_unwritable_file_once() {
         fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
         for command in ["recover", "preflight"] {
             let mut found = run(&tree.path("."), &["--log-dirs=d1", command, "--json"]).kind("finding");
-            found.retain(|it| it["file"] == name || it["code"] == "wrong_owner");
+            found.retain(|finding| finding["file"] == name || finding["code"] == "wrong_owner");
             assert_eq!(found.len(), reports, "{command} {name} {mode:o}: {found:?}");
         }
     }
@@ -226,7 +226,7 @@ fn few_inodes_are_a_warning_even_with_one_partition() {
         mount_tmpfs(&tree.path("mount"), &format!("nr_inodes={inodes}"));
         copy_tree(&tree.path("d1"), &tree.path("mount/d1"));
         let findings = preflight(&tree, "mount/d1", "4.4.0").kind("finding");
-        let warns = findings.iter().any(|it| it["code"] == "no_inodes" && it["severity"] == "warning");
+        let warns = findings.iter().any(|finding| finding["code"] == "no_inodes" && finding["severity"] == "warning");
         assert_eq!(warns, is_short, "{findings:?}");
     }
 }

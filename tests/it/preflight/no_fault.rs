@@ -24,7 +24,7 @@ struct Node {
 
 impl Node {
     fn of(version: &'static str, name: &str) -> Self {
-        nodes(version).into_iter().find(|it| it.folder.ends_with(name)).unwrap()
+        nodes(version).into_iter().find(|node| node.folder.ends_with(name)).unwrap()
     }
 
     fn now_ms(&self) -> String {
@@ -50,7 +50,7 @@ impl Node {
     fn deletes(&self, stray: &str) -> bool {
         let (dir, name) = stray.rsplit_once('/').unwrap();
         let plan = self.run(&format!("cleanup --strays --quarantine none --on {dir}"));
-        plan.kind("step").iter().any(|it| it.to_string().contains(name))
+        plan.kind("step").iter().any(|step| step.to_string().contains(name))
     }
 
     fn run(&self, command: &str) -> RunOutput {
@@ -66,9 +66,9 @@ fn nodes(version: &'static str) -> Vec<Node> {
     let home = temporary.path();
     let archive = format!("{}/tests/golden/no-fault/{version}.tar.zst", env!("CARGO_MANIFEST_DIR"));
     krescue::testing::disk::unpack(&fs::read(archive).unwrap(), home).unwrap();
-    let states = fs::read_dir(home).unwrap().map(|it| it.unwrap().path());
-    let nodes = states.flat_map(|it| [it.join("node1"), it.join("node2")]);
-    let mut nodes: Vec<_> = nodes.filter(|it| it.exists()).collect();
+    let states = fs::read_dir(home).unwrap().map(|entry| entry.unwrap().path());
+    let nodes = states.flat_map(|state| [state.join("node1"), state.join("node2")]);
+    let mut nodes: Vec<_> = nodes.filter(|dir| dir.exists()).collect();
     nodes.sort();
     for node in &nodes {
         let file = node.join("config/server.properties");
@@ -86,8 +86,8 @@ fn nodes(version: &'static str) -> Vec<Node> {
 fn assert_quiet(version: &'static str) {
     let nodes = nodes(version);
     assert!(nodes.len() >= 3);
-    let mut alarms: Vec<_> = sweep::slice(&nodes, 8).map(|it| (&it.folder, it.alarms())).collect();
-    alarms.retain(|it| !it.1.is_empty());
+    let mut alarms: Vec<_> = sweep::slice(&nodes, 8).map(|node| (&node.folder, node.alarms())).collect();
+    alarms.retain(|of_node| !of_node.1.is_empty());
     assert!(alarms.is_empty(), "{alarms:#?}");
 }
 
@@ -105,13 +105,13 @@ fn undamaged_nodes_of_3_9_1_raise_no_alarm() {
 #[ignore = "slow"]
 fn a_flipped_bit_in_the_same_state_raises_one() {
     let node = Node::of("4.4.0", "stopped/node2");
-    let copies = ["a", "b"].map(|it| node.folder.join(format!("disks/{it}/data/table-0/{:020}.log", 0)));
-    let segment = copies.iter().find(|it| it.exists()).unwrap();
+    let copies = ["a", "b"].map(|disk| node.folder.join(format!("disks/{disk}/data/table-0/{:020}.log", 0)));
+    let segment = copies.iter().find(|path| path.exists()).unwrap();
     let mut bytes = fs::read(segment).unwrap();
     bytes[30] ^= 1;
     fs::write(segment, bytes).unwrap();
     let alarms = node.alarms();
-    assert!(alarms.iter().any(|it| it.starts_with("verify: loss")), "{alarms:?}");
+    assert!(alarms.iter().any(|alarm| alarm.starts_with("verify: loss")), "{alarms:?}");
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn two_copies_are_the_end_of_a_move_only_while_kafka_has_both_log_dirs() {
     tree.add_partition("d2", "t-0", 4);
     let is_reported = |command: &str| {
         let answer = run(&tree.path(""), &["--log-dirs", "d1,d2", command, "--json"]);
-        answer.codes().iter().any(|it| it == "duplicate_partition")
+        answer.codes().iter().any(|code| code == "duplicate_partition")
     };
     assert!(is_reported("preflight") && is_reported("scan"));
     let _first = hold_lock_as_broker(&tree.path("d1"));

@@ -21,11 +21,11 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     terminal.see("DO NOT START");
     terminal.open_step();
     let screen = terminal.see("Enter Review the plan");
-    let kafka = screen.lines().find(|it| it.contains("Do what Kafka would"));
+    let kafka = screen.lines().find(|line| line.contains("Do what Kafka would"));
     assert!(kafka.unwrap().contains(" 781  Deletes 80.2 KiB"), "{screen}");
-    let gap = screen.lines().find(|it| it.contains("Truncate only the"));
+    let gap = screen.lines().find(|line| line.contains("Truncate only the"));
     assert!(gap.unwrap().contains(" 123 "), "{screen}");
-    let best = screen.lines().find(|it| it.contains("› Salvage the damaged batches (best)"));
+    let best = screen.lines().find(|line| line.contains("› Salvage the damaged batches (best)"));
     assert!(best.unwrap().contains(" 0 "), "{screen}");
     terminal.type_keys("\r");
     terminal.see("Kafka skips recovery");
@@ -41,11 +41,11 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     assert!(screen.contains("┌ 4 Volumes"), "the overview stays\n{screen}");
     terminal.type_keys("U");
     let screen = terminal.see("Enter Review the undo");
-    let row = screen.lines().find(|it| it.contains("› Recover the broker"));
+    let row = screen.lines().find(|line| line.contains("› Recover the broker"));
     assert!(row.unwrap().contains(" KiB"), "indexes do not count\n{screen}");
     terminal.press_escape();
-    terminal.wait_for("the overview", |it| !it.contains("Review the undo"));
-    terminal.wait_for("a recovered broker", |it| it.contains("SAFE TO START") && it.contains("STOPPED (recovered)"));
+    terminal.wait_for("the overview", |screen| !screen.contains("Review the undo"));
+    terminal.wait_for("a recovered broker", |screen| screen.contains("SAFE TO START") && screen.contains("STOPPED (recovered)"));
     terminal.type_keys("7");
     terminal.see_wrapped("as shut down cleanly");
     terminal.type_keys("q");
@@ -59,7 +59,8 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
 #[ignore = "slow"]
 fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     let temp = tempfile::tempdir().unwrap();
-    let (home, state) = (temp.path().join("broker"), temp.path().join("state"));
+    let home = temp.path().join("broker");
+    let state = temp.path().join("state");
     std::fs::create_dir(&home).unwrap();
     let demo = test_support::demo::write_only_copy(&home);
     let config = demo.config.to_str().unwrap();
@@ -100,7 +101,7 @@ fn a_truncation_is_previewed_applied_and_undone() {
     terminal.see("Truncated orders-1");
     terminal.type_keys("U");
     let screen = terminal.see("Enter Review the undo");
-    let row = screen.lines().find(|it| it.contains("› Truncate orders-1"));
+    let row = screen.lines().find(|line| line.contains("› Truncate orders-1"));
     // The backup has preallocated indexes of 10 MiB each, but the whole broker holds only 3 MiB.
     assert!(row.unwrap().contains(" KiB"), "{screen}");
     terminal.type_keys("\r");
@@ -118,7 +119,8 @@ fn an_undo_restores_the_files_of_a_recovery() {
     tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 3000\n");
     let dir = tree.path("d1");
     let before = contents(&dir);
-    let (dir, state) = (dir.to_str().unwrap(), tree.path("state"));
+    let dir = dir.to_str().unwrap();
+    let state = tree.path("state");
     let words = ["--kafka-version", "4.4.0", "--log-dirs", dir, "--state-dir"];
     let words = [&words[..], &[state.to_str().unwrap()]].concat();
     let mut terminal = open_terminal(&words, &tree.path("."), (120, 32));
@@ -225,7 +227,7 @@ fn the_job_of_another_krescue_is_not_a_broker() {
         std::thread::sleep(Duration::from_micros(200));
         job.signal(Signal::SIGSTOP);
     }
-    let own = words.iter_mut().find(|it| Path::new(it) == state).unwrap();
+    let own = words.iter_mut().find(|word| Path::new(word) == state).unwrap();
     own.push_str("-of-another-user");
     let mut terminal = open_terminal(&as_str(&words), temp.path(), (120, 32));
     let screen = terminal.see("Another krescue (process");
@@ -274,7 +276,7 @@ fn a_killed_job_is_in_the_verdict_until_it_is_finished() {
     if has_backup {
         terminal.see("› Recover the broker");
         terminal.press_escape();
-        terminal.wait_for("the overview", |it| !it.contains("Undo an applied plan"));
+        terminal.wait_for("the overview", |screen| !screen.contains("Undo an applied plan"));
     } else {
         terminal.see("Nothing to undo");
     }

@@ -24,7 +24,7 @@ fn each_report_shows_the_text_of_its_command() {
         ("explain crc_mismatch", "checksum"),
     ] {
         terminal.type_keys(&format!(":{command}\r"));
-        terminal.wait_for(text, |it| it.contains(text) && it.contains("Esc Close") && !it.contains("Reading…"));
+        terminal.wait_for(text, |screen| screen.contains(text) && screen.contains("Esc Close") && !screen.contains("Reading…"));
         terminal.press_escape();
         terminal.see("? Help");
     }
@@ -34,10 +34,12 @@ fn each_report_shows_the_text_of_its_command() {
 
 #[test]
 fn the_repair_dialog_leads_to_a_donor() {
-    let (tree, donor) = (Tree::t4_unflushed(), Tree::t4());
+    let tree = Tree::t4_unflushed();
+    let donor = Tree::t4();
     let segment = tree.t0(1000, "log");
     tree.edit(&segment, |bytes| bytes[57_650..57_700].fill(0xff));
-    let (dir, state) = (tree.path("d1"), tree.path("state"));
+    let dir = tree.path("d1");
+    let state = tree.path("state");
     let words = ["--kafka-version", "4.4.0", "--log-dirs", dir.to_str().unwrap()];
     let words = [&words[..], &["--state-dir", state.to_str().unwrap()]].concat();
     let mut terminal = open_terminal(&words, &tree.path("."), (80, 24));

@@ -16,7 +16,7 @@ fn one_pass(tree: &Tree, options: &[&str]) {
     command.args(options).args(["prescan", "--json"]);
     let mut service = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
     let mut lines = BufReader::new(service.stdout.take().unwrap()).lines();
-    let has_passed = lines.any(|it| it.unwrap().contains(r#""kind":"pass""#));
+    let has_passed = lines.any(|line| line.unwrap().contains(r#""kind":"pass""#));
     service.kill().unwrap();
     service.wait().unwrap();
     assert!(has_passed);
@@ -27,7 +27,7 @@ fn metrics(tree: &Tree, options: &[&str]) -> [Option<usize>; 2] {
     run(&tree.path("."), &[options, &["status", "--prometheus", "krescue.prom"]].concat());
     let text = fs::read_to_string(tree.path("krescue.prom")).unwrap();
     ["krescue_prescan_unscanned_bytes{", "krescue_prescan_age_seconds{"].map(|name| {
-        let line = text.lines().find(|it| it.starts_with(name))?;
+        let line = text.lines().find(|line| line.starts_with(name))?;
         Some(line.split_once("d1\"} ").unwrap().1.parse().unwrap())
     })
 }
@@ -35,7 +35,8 @@ fn metrics(tree: &Tree, options: &[&str]) -> [Option<usize>; 2] {
 #[test]
 fn a_pass_leaves_only_the_later_batches_to_recover() {
     let tree = Tree::t4();
-    let (dir, state) = (tree.path("d1"), tree.path("state"));
+    let dir = tree.path("d1");
+    let state = tree.path("state");
     let _lock = hold_lock_as_broker(&dir);
     let options =
         ["--log-dirs", dir.to_str().unwrap(), "--state-dir", state.to_str().unwrap(), "--kafka-version", "4.4.0"];
@@ -53,8 +54,8 @@ fn a_pass_leaves_only_the_later_batches_to_recover() {
     let [unscanned, age] = metrics(&tree, &[&options[..], &["--read-only"]].concat());
     assert_eq!(unscanned, Some(BATCH));
     assert!(age.unwrap() as u64 <= begin.elapsed().as_secs() + 1);
-    terminal.wait_for("the saved scan without the remedies", |it| {
-        it.contains("113 KiB, 1 s  1.12 KiB, 1 s") && !it.contains("segment.bytes")
+    terminal.wait_for("the saved scan without the remedies", |screen| {
+        screen.contains("113 KiB, 1 s  1.12 KiB, 1 s") && !screen.contains("segment.bytes")
     });
     terminal.type_keys(":quit\r");
     assert!(terminal.end());

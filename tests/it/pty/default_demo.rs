@@ -18,22 +18,23 @@ fn demo(size: (u16, u16), flags: &[&str]) -> (TempDir, Terminal) {
 
 fn folder(temp: &TempDir) -> Option<PathBuf> {
     let entries = std::fs::read_dir(temp).unwrap();
-    entries.map(|it| it.unwrap().path()).find(|it| it.is_dir())
+    entries.map(|entry| entry.unwrap().path()).find(|path| path.is_dir())
 }
 
 /// Returns every screen up to the first with the verdict `end`.
 fn screens_until(terminal: &mut Terminal, end: &str) -> Vec<String> {
-    let (mut screens, begin) = (vec![terminal.text()], Instant::now());
-    while let Some(last) = screens.last().filter(|it| verdict(it) != Some(end)) {
+    let mut screens = vec![terminal.text()];
+    let begin = Instant::now();
+    while let Some(last) = screens.last().filter(|screen| verdict(screen) != Some(end)) {
         assert!(begin.elapsed() < 2 * TIMEOUT, "no {end}:\n{last}");
-        screens.push(terminal.wait_for("another screen", |it| it != last));
+        screens.push(terminal.wait_for("another screen", |screen| screen != last));
     }
     screens
 }
 
 /// Returns the successive values that `read` finds on the screens.
 fn values<'a>(screens: &'a [String], read: impl Fn(&'a str) -> Option<&'a str>) -> Vec<&'a str> {
-    let mut values: Vec<_> = screens.iter().filter_map(|it| read(it)).collect();
+    let mut values: Vec<_> = screens.iter().filter_map(|screen| read(screen)).collect();
     values.dedup();
     values
 }
@@ -54,7 +55,7 @@ fn apply(terminal: &mut Terminal, keys: &str) {
 }
 
 fn see_verdict(terminal: &mut Terminal, wanted: &str) {
-    terminal.wait_for(wanted, |it| verdict(it) == Some(wanted));
+    terminal.wait_for(wanted, |screen| verdict(screen) == Some(wanted));
 }
 
 fn start(terminal: &mut Terminal) {
@@ -70,15 +71,16 @@ fn stop(terminal: &mut Terminal) {
 
 /// Returns the segments of a partition dir, joined.
 fn log(dir: &Path) -> Vec<u8> {
-    let mut paths: Vec<_> = std::fs::read_dir(dir).unwrap().map(|it| it.unwrap().path()).collect();
-    paths.retain(|it| it.extension().is_some_and(|suffix| suffix == "log"));
+    let mut paths: Vec<_> = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
+    paths.retain(|path| path.extension().is_some_and(|suffix| suffix == "log"));
     paths.sort();
-    paths.iter().flat_map(|it| std::fs::read(it).unwrap()).collect()
+    paths.iter().flat_map(|path| std::fs::read(path).unwrap()).collect()
 }
 
 /// Runs a command on the demo's folder, as from another terminal.
 fn command(temp: &TempDir, line: &str) -> test_support::program::RunOutput {
-    let (config, home) = (folder(temp).unwrap().join("server.properties"), tempfile::tempdir().unwrap());
+    let config = folder(temp).unwrap().join("server.properties");
+    let home = tempfile::tempdir().unwrap();
     run(home.path(), &["--config", config.to_str().unwrap()].into_iter().chain(line.split(' ')).collect::<Vec<_>>())
 }
 
@@ -97,7 +99,7 @@ fn recover(terminal: &mut Terminal, keys: &str) {
 fn the_demo_leads_from_the_scan_to_a_healthy_broker() {
     let (temp, mut terminal) = demo((160, 45), &[]);
     let scan = screens_until(&mut terminal, "DO NOT START");
-    let percents = values(&scan, |it| Some(it.lines().nth(1)?.split_once('%')?.0));
+    let percents = values(&scan, |screen| Some(screen.lines().nth(1)?.split_once('%')?.0));
     assert!(percents.len() >= 3, "{percents:?}");
     terminal.see("The brokers and the volumes are simulated.");
     recover(&mut terminal, "");
@@ -108,14 +110,14 @@ fn the_demo_leads_from_the_scan_to_a_healthy_broker() {
     terminal.see("STARTING");
     let startup = screens_until(&mut terminal, "HEALTHY");
     let mut verdicts = values(&startup, verdict);
-    verdicts.retain(|it| *it != "CHECKING");
+    verdicts.retain(|verdict| *verdict != "CHECKING");
     assert_eq!(verdicts, ["STARTING", "CATCHING UP", "HEALTHY"]);
-    let in_sync = values(&startup, |it| {
-        let row = it.split_once("3 this")?.1;
+    let in_sync = values(&startup, |screen| {
+        let row = screen.split_once("3 this")?.1;
         row.split_whitespace().find(|word| word.ends_with("/19"))
     });
     assert!(matches!(in_sync[..], ["0/19", _, .., "19/19"]), "{in_sync:?}");
-    terminal.wait_for("the end of Kafka's retention check", |it| !it.contains("delete now"));
+    terminal.wait_for("the end of Kafka's retention check", |screen| !screen.contains("delete now"));
     // Without the salvage, Kafka deletes the three segments after segment 1531.
     assert!(folder(&temp).unwrap().join("data1/payments-1/00000000000000002425.log").exists());
     assert!(!folder(&temp).unwrap().join("data1/metrics-0/00000000000000000000.log").exists());
@@ -169,7 +171,7 @@ fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
 
     terminal.type_keys("1");
     let free = |screen: &str| screen.split_once(" MiB free")?.0.rsplit(' ').next()?.parse::<f64>().ok();
-    terminal.wait_for("no expired segment", |it| free(it).is_some() && !it.contains("delete now"));
+    terminal.wait_for("no expired segment", |screen| free(screen).is_some() && !screen.contains("delete now"));
     // The pane may still show the free space from before the refetch.
     let before = command(&temp, "volumes --json").kind("volume")[0]["free"].as_f64().unwrap() / f64::from(1 << 20);
     terminal.type_keys("3/orders\r");
@@ -181,9 +183,9 @@ fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
     assert!(log(&orders).len() < whole.len() / 4);
     terminal.press_escape();
     terminal
-        .wait_for("the rest of orders", |it| it.lines().any(|row| row.contains(" 55.8 KiB") && row.contains("1 day")));
+        .wait_for("the rest of orders", |screen| screen.lines().any(|row| row.contains(" 55.8 KiB") && row.contains("1 day")));
     terminal.type_keys("1");
-    terminal.wait_for("more free space", |it| free(it) > Some(before + 0.4));
+    terminal.wait_for("more free space", |screen| free(screen) > Some(before + 0.4));
 
     stop(&mut terminal);
     command(&temp, "verify").exits(0);
@@ -199,11 +201,11 @@ fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
 fn the_full_disk_is_full_and_then_projected_to_fill_again() {
     let (_temp, mut terminal) = demo((160, 45), &["full-disk"]);
     demos::stop_the_loop(&mut terminal);
-    terminal.wait_for("a full volume", |it| it.lines().any(|row| row.contains(" 0 B") && row.contains("100%")));
+    terminal.wait_for("a full volume", |screen| screen.lines().any(|row| row.contains(" 0 B") && row.contains("100%")));
     terminal.type_keys("F");
     terminal.see("Press Space if this is no longer needed");
     apply(&mut terminal, " \r");
-    terminal.wait_for("a step after the cleanup", |it| it.contains("START WITH CARE") && it.contains("Next: press"));
+    terminal.wait_for("a step after the cleanup", |screen| screen.contains("START WITH CARE") && screen.contains("Next: press"));
     // Without the limit, the flood continues.
     apply(&mut terminal, "B");
     screens_until(&mut terminal, "DISK FILLING");
@@ -226,7 +228,7 @@ fn a_cordon_is_read_back_from_the_settings_of_the_broker() {
 fn the_boot_demo_fills_all_four_panes_until_the_broker_is_healthy() {
     let (_temp, mut terminal) = demo((160, 45), &["boot"]);
     let facts = ["STARTING", "KiB/s", "281 KiB", "MiB free", "0/19"];
-    terminal.wait_for("a fact of each pane", |screen| facts.iter().all(|it| screen.contains(it)));
+    terminal.wait_for("a fact of each pane", |screen| facts.iter().all(|fact| screen.contains(fact)));
     let screens = screens_until(&mut terminal, "HEALTHY");
     assert!(!values(&screens, verdict).contains(&"DEGRADED"));
 }
@@ -246,10 +248,12 @@ fn the_broker_starts_after_an_election_and_after_a_rebuild_of_its_metadata() {
 
 #[test]
 fn the_simulated_broker_does_not_start_on_a_log_dir_outside_its_folder() {
-    let (temp, outside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let temp = tempfile::tempdir().unwrap();
+    let outside = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&["demo", "retention"], temp.path(), (160, 45));
     terminal.see("Next: press B");
-    let (dir, moved) = (folder(&temp).unwrap().join("data2"), outside.path().join("data2"));
+    let dir = folder(&temp).unwrap().join("data2");
+    let moved = outside.path().join("data2");
     std::fs::rename(&dir, &moved).unwrap();
     std::os::unix::fs::symlink(&moved, &dir).unwrap();
     let before = contents(&moved);
@@ -279,7 +283,7 @@ fn a_partition_moves_between_the_simulated_volumes() {
     let mut terminal = open_terminal(&["demo"], temp.path(), (120, 32));
     terminal.see("Next: press R");
     let demo = folder(&temp).unwrap();
-    let [config, to] = ["server.properties", "data2"].map(|it| demo.join(it).display().to_string());
+    let [config, to] = ["server.properties", "data2"].map(|name| demo.join(name).display().to_string());
     let words = ["--config", &config, "move", "clicks-1", "--to", &to, "--apply", "--yes-to-all"];
     let state = demo.join("state").display().to_string();
     run(temp.path(), &[&["--state-dir", &state][..], &words].concat()).exits(0);

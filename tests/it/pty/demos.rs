@@ -96,8 +96,8 @@ fn the_log_pane_uses_the_clock_of_the_demo() {
     let (_temp, mut terminal) = demo(&["--now", "2026-12-26T15:30:00Z"], (120, 32));
     terminal.see("DO NOT START");
     terminal.type_keys("7");
-    let screen = terminal.wait_for("a log line", |it| it.contains("┌ 7 Log") && it.contains("checked 19 partitions"));
-    let line = screen.lines().find(|it| it.contains("checked 19"));
+    let screen = terminal.wait_for("a log line", |screen| screen.contains("┌ 7 Log") && screen.contains("checked 19 partitions"));
+    let line = screen.lines().find(|line| line.contains("checked 19"));
     assert!(line.unwrap().contains(" 15:3"), "{screen}");
     terminal.quit_with(":quit\r");
 }
@@ -128,8 +128,8 @@ fn the_read_only_boot_demo_starts_right_before_the_progress() {
     terminal.wait_for("progress", |screen| {
         let verdict = screen.lines().nth(1).unwrap_or_default();
         let percent = verdict.split_once('%').map(|(before, _)| before.trim_end());
-        let digits = percent.and_then(|it| it.rsplit(|c: char| !c.is_ascii_digit()).next());
-        verdict.contains("STARTING") && digits.is_some_and(|it| !matches!(it, "" | "0"))
+        let digits = percent.and_then(|text| text.rsplit(|c: char| !c.is_ascii_digit()).next());
+        verdict.contains("STARTING") && digits.is_some_and(|digits| !matches!(digits, "" | "0"))
     });
     terminal.quit_with(":quit\r");
 }
@@ -193,14 +193,14 @@ fn the_lost_metadata_log_of_the_demo_is_rebuilt() {
 /// Returns the line of the next step.
 fn next_line(screen: &str) -> &str {
     let mut lines = screen.lines();
-    lines.find(|it| it.contains("Next: ")).unwrap_or_default()
+    lines.find(|line| line.contains("Next: ")).unwrap_or_default()
 }
 
 /// Returns the folder of a running demo, with the volumes that only its process sees.
 fn folder_of(temp: &TempDir, terminal: &Terminal) -> PathBuf {
     let entries = std::fs::read_dir(temp.path()).unwrap();
-    let mut folders = entries.map(|it| it.unwrap().path());
-    let folder = folders.find(|it| it.join("data1").exists()).unwrap();
+    let mut folders = entries.map(|entry| entry.unwrap().path());
+    let folder = folders.find(|folder| folder.join("data1").exists()).unwrap();
     let pid = terminal.child.process_id().unwrap();
     PathBuf::from(format!("/proc/{pid}/root{}", folder.display()))
 }
@@ -228,10 +228,10 @@ fn the_dying_disk_is_evacuated_and_the_broker_may_start() {
     terminal.type_keys("1");
     apply_next_step(&mut terminal, "copy the partitions off");
     terminal.see("Demo: log.dirs is edited for you");
-    terminal.wait_for("a safe start without data2", |it| it.contains("SAFE TO START") && !it.contains("data2"));
+    terminal.wait_for("a safe start without data2", |screen| screen.contains("SAFE TO START") && !screen.contains("data2"));
     let entries = std::fs::read_dir(folder.join("data2")).unwrap();
-    let dirs = entries.map(|it| it.unwrap().path());
-    let partitions: Vec<_> = dirs.filter(|it| it.is_dir()).collect();
+    let dirs = entries.map(|entry| entry.unwrap().path());
+    let partitions: Vec<_> = dirs.filter(|path| path.is_dir()).collect();
     assert_eq!(partitions.len(), 7);
     for old in partitions {
         let new = folder.join("data1").join(old.file_name().unwrap());
@@ -263,8 +263,8 @@ fn number_after(text: &str, words: &str) -> Option<u64> {
 fn the_headline_of_the_large_demo_counts_all_partitions() {
     let (temp, mut terminal) = demo(&["large", "--size", "24MiB"], (160, 45));
     let screen = terminal.see("Next: press R to salvage 5 partitions");
-    let rows = screen.lines().filter(|it| it.contains("Needs decision"));
-    let losses: Vec<_> = rows.filter_map(|it| number_after(it, "iB ")).collect();
+    let rows = screen.lines().filter(|line| line.contains("Needs decision"));
+    let losses: Vec<_> = rows.filter_map(|row| number_after(row, "iB ")).collect();
     assert_eq!(losses.len(), 5, "{screen}");
     // The corrupt last batch of orders-2 has one more record.
     let total = losses.iter().sum::<u64>() + 1;
@@ -313,10 +313,10 @@ fn the_recovery_pane_says_that_an_undo_restored_the_files() {
 fn watch(name: &str, pane: char, end: &str) -> Vec<String> {
     let (_temp, mut terminal) = demo(&[name, "--read-only"], (160, 45));
     let mut screens = vec![terminal.see(&format!("┌ {pane} "))];
-    while let Some(last) = screens.last().filter(|it| !it.contains(end)) {
+    while let Some(last) = screens.last().filter(|screen| !screen.contains(end)) {
         assert!(!next_line(last).contains(&format!("press {pane} ")), "{last}");
         assert!(screens.len() < 5000, "{last}");
-        screens.push(terminal.wait_for("another screen", |it| it != last));
+        screens.push(terminal.wait_for("another screen", |screen| screen != last));
     }
     terminal.quit_with(":quit\r");
     screens
@@ -338,7 +338,7 @@ fn the_boot_demo_shows_one_time_left_until_kafka_has_started() {
 #[ignore = "slow"]
 fn the_cluster_demo_ends_with_a_broker_that_has_caught_up() {
     let screens = watch("cluster", '5', "CATCHING UP");
-    assert!(screens.iter().any(|it| it.contains("DEGRADED")));
+    assert!(screens.iter().any(|screen| screen.contains("DEGRADED")));
 }
 
 #[test]
@@ -366,7 +366,7 @@ fn records_that_kafka_refetches_are_not_called_a_loss() {
     let (_temp, mut terminal) = demo(&[], (160, 45));
     terminal.see("Next: press R");
     terminal.type_keys("2");
-    terminal.wait_for("the two partitions with a leader", |it| it.matches("none: refetch").count() == 2);
+    terminal.wait_for("the two partitions with a leader", |screen| screen.matches("none: refetch").count() == 2);
     terminal.type_keys("j");
     terminal.see("› orders-2");
     terminal.type_keys("d");
@@ -414,7 +414,8 @@ pub(super) fn stop_the_loop(terminal: &mut Terminal) {
 /// Opens the broker of the default demo, on a volume that deleted partitions have filled. It needs a mount namespace.
 pub(super) fn damaged_and_full(size: (u16, u16)) -> (TempDir, Terminal) {
     let temp = tempfile::tempdir().unwrap();
-    let (home, dir) = (temp.path(), temp.path().join("data1"));
+    let home = temp.path();
+    let dir = temp.path().join("data1");
     mount_tmpfs(&dir, "size=64m");
     let tree = krescue::testing::demo::write_broker(home).unwrap();
     krescue::testing::disk::unpack(include_bytes!("../../../demo-data/only-copy.tar.zst"), home).unwrap();

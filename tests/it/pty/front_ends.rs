@@ -135,10 +135,10 @@ fn sole_replicas(home: &Path) -> &'static str {
 /// Returns the cells of the indented rows after the line that starts with `heading`.
 fn table<'a>(printed: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
     let mut lines: Vec<_> = printed.lines().collect();
-    let start = lines.iter().rposition(|it| it.starts_with(heading));
+    let start = lines.iter().rposition(|line| line.starts_with(heading));
     let rows = lines.split_off(start.map_or(lines.len(), |at| at + 1));
-    let cells = |row: &'a str| row.split("  ").map(str::trim).filter(|it| !it.is_empty()).collect();
-    rows.into_iter().take_while(|it| it.starts_with("  ")).map(cells).collect()
+    let cells = |row: &'a str| row.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect();
+    rows.into_iter().take_while(|row| row.starts_with("  ")).map(cells).collect()
 }
 
 fn label(option: &str) -> &'static str {
@@ -165,13 +165,14 @@ fn assert_same_options(case: &Case, printed: &str, terminal: &mut Terminal) {
             "-" => assert!(row[1].starts_with("Not available"), "{printed}"),
             lost => assert_eq!(row[1], format!("{lost} records")),
         }
-        let line = lines.find(|it| it.contains(label(option)));
-        assert!(line.is_some_and(|it| it.contains(&format!("  {lost}  "))), "{option}\n{screen}");
+        let line = lines.find(|line| line.contains(label(option)));
+        assert!(line.is_some_and(|line| line.contains(&format!("  {lost}  "))), "{option}\n{screen}");
     }
 }
 
 fn assert_same(case: &Case) {
-    let (name, home) = (case.name, tempfile::tempdir().unwrap());
+    let name = case.name;
+    let home = tempfile::tempdir().unwrap();
     let options = (case.host)(home.path());
     let words = |text: &str| -> Vec<String> {
         let text = text.replace("{}", home.path().to_str().unwrap());
@@ -212,7 +213,7 @@ fn assert_same(case: &Case) {
     }
     let risk = rows.iter().find(|row| row[0] == "Risk").unwrap();
     assert!(risk[1].starts_with(case.risk), "{both}");
-    assert!(screen.lines().any(|it| it.contains('┐') && it.contains(case.risk)), "{both}");
+    assert!(screen.lines().any(|line| line.contains('┐') && line.contains(case.risk)), "{both}");
 
     assert!(case.refusal.into_iter().chain(case.way_on).all(in_both), "{both}");
     assert_eq!(printed.contains("This plan cannot be applied"), case.refusal.is_some(), "{both}");

@@ -17,7 +17,8 @@ fn a_closed_terminal_ends_the_dashboard_without_an_error() {
         let pair = native_pty_system().openpty(PtySize::default()).unwrap();
         let mut child = pair.slave.spawn_command(command).unwrap();
         drop(pair.slave);
-        let (mut reader, mut output) = (pair.master.try_clone_reader().unwrap(), Vec::new());
+        let mut reader = pair.master.try_clone_reader().unwrap();
+        let mut output = Vec::new();
         while memchr::memmem::find(&output, b"payments").is_none() {
             let mut bytes = [0; 4096];
             let len = reader.read(&mut bytes).unwrap();
@@ -25,7 +26,8 @@ fn a_closed_terminal_ends_the_dashboard_without_an_error() {
             output.extend(&bytes[..len]);
         }
         drop((reader, pair.master));
-        let (mut killer, (ended, end)) = (child.clone_killer(), std::sync::mpsc::channel());
+        let mut killer = child.clone_killer();
+        let (ended, end) = std::sync::mpsc::channel();
         std::thread::spawn(move || ended.send(child.wait().unwrap()));
         let status = end.recv_timeout(TIMEOUT).inspect_err(|_| drop(killer.kill())).unwrap();
         assert!(status.success(), "controlling: {is_controlling}, {status}");

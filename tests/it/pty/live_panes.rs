@@ -9,7 +9,7 @@ use test_support::lock::hold_lock_as_broker;
 use super::*;
 
 fn open(tree: &Tree, dirs: &[&str]) -> Terminal {
-    let dirs: Vec<_> = dirs.iter().map(|it| tree.path(it).display().to_string()).collect();
+    let dirs: Vec<_> = dirs.iter().map(|dir| tree.path(dir).display().to_string()).collect();
     let state = tree.path("state").display().to_string();
     let options = ["--log-dirs", &dirs.join(","), "--state-dir", &state, "--kafka-version", "4.4.0"];
     open_terminal(&options, &tree.path("."), (200, 50))
@@ -24,8 +24,8 @@ fn append_segment(tree: &Tree, file: i64, base: i64) {
 fn see_size(terminal: &mut Terminal, size: &str) -> String {
     let pattern = regex::Regex::new(r"t-0 +([\d.]+ KiB)").unwrap();
     terminal.wait_for(size, |screen| {
-        let sizes: Vec<_> = pattern.captures_iter(screen).map(|it| it[1].to_owned()).collect();
-        assert!(sizes.iter().all(|it| *it == sizes[0]), "{screen}");
+        let sizes: Vec<_> = pattern.captures_iter(screen).map(|captures| captures[1].to_owned()).collect();
+        assert!(sizes.iter().all(|shown| *shown == sizes[0]), "{screen}");
         sizes == [size, size]
     })
 }
@@ -64,11 +64,11 @@ fn a_stopped_brokers_panes_follow_a_deletion_and_events_lists_each_verdict() {
     terminal.see("Verdict: start with care.");
     terminal.see("449 KiB");
     fs::remove_file(tree.t0(0, "log")).unwrap();
-    terminal.wait_for("only the new size", |it| it.contains("337 KiB") && !it.contains("449 KiB"));
+    terminal.wait_for("only the new size", |screen| screen.contains("337 KiB") && !screen.contains("449 KiB"));
     let _lock = hold_lock_as_broker(&tree.path("d1"));
     terminal.see("Verdict: unknown.");
     terminal.type_keys("7");
-    terminal.wait_for("the earlier verdict", |it| it.contains("┌ 7 Log") && it.contains("Verdict: start with care."));
+    terminal.wait_for("the earlier verdict", |screen| screen.contains("┌ 7 Log") && screen.contains("Verdict: start with care."));
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }
@@ -84,11 +84,11 @@ fn the_verdict_on_a_running_broker_follows_an_emptied_segment() {
     terminal.see("DEGRADED  A segment of t-0 has lost its records");
     terminal.type_keys("?");
     let is_alarm = |screen: &str| screen.contains("DEGRADED  A segment of t-0");
-    terminal.wait_for("the alarm above the help", |it| it.contains("Esc Close") && is_alarm(it));
+    terminal.wait_for("the alarm above the help", |screen| screen.contains("Esc Close") && is_alarm(screen));
     fs::write(&segment, records).unwrap();
-    terminal.wait_for("the restored segment", |it| it.contains("Esc Close") && !is_alarm(it));
+    terminal.wait_for("the restored segment", |screen| screen.contains("Esc Close") && !is_alarm(screen));
     terminal.type_keys("\x1b");
-    terminal.wait_for("the end of the help", |it| !it.contains("Esc Close"));
+    terminal.wait_for("the end of the help", |screen| !screen.contains("Esc Close"));
     // A new partition starts an inspection, and a check follows it.
     fs::write(&segment, "").unwrap();
     tree.add_partition("d1", "t-1", 1);
@@ -101,13 +101,13 @@ fn the_verdict_on_a_running_broker_follows_an_emptied_segment() {
 fn the_verdict_follows_a_log_dir_that_vanishes_returns_and_goes_offline() {
     let tree = Tree::t4();
     tree.add_log_dir("d2", 2);
-    let [_first, second] = ["d1", "d2"].map(|it| hold_lock_as_broker(&tree.path(it)));
+    let [_first, second] = ["d1", "d2"].map(|dir| hold_lock_as_broker(&tree.path(dir)));
     let mut terminal = open(&tree, &["d1", "d2"]);
     terminal.see("LARGEST");
     fs::rename(tree.path("d2"), tree.path("away")).unwrap();
     terminal.see("DEGRADED");
     fs::rename(tree.path("away"), tree.path("d2")).unwrap();
-    terminal.wait_for("the returned dir", |it| !it.contains("DEGRADED"));
+    terminal.wait_for("the returned dir", |screen| !screen.contains("DEGRADED"));
     drop(second);
     terminal.see("DEGRADED");
     terminal.type_keys(":quit\r");

@@ -7,7 +7,7 @@ use super::*;
 /// Runs a command on a crashed broker in a terminal of `rows`, and returns every line that it printed.
 fn printed(command: &str, rows: u16) -> Vec<String> {
     let temp = tempfile::tempdir().unwrap();
-    let dirs: Vec<_> = write_only_copy(temp.path()).log_dirs.iter().map(|it| it.display().to_string()).collect();
+    let dirs: Vec<_> = write_only_copy(temp.path()).log_dirs.iter().map(|dir| dir.display().to_string()).collect();
     let line = format!("--log-dirs {} --kafka-version 4.4.0 --color never {command}", dirs.join(","));
     let terminal = open_terminal(&line.split(' ').collect::<Vec<_>>(), temp.path(), (80, rows));
     let bytes: Vec<u8> = std::iter::from_fn(|| terminal.output.recv_timeout(TIMEOUT).ok()).flatten().collect();
@@ -31,7 +31,7 @@ fn each_long_result_ends_with_its_verdict() {
 
 #[test]
 fn a_verdict_is_repeated_only_for_people_who_no_longer_see_it() {
-    let count = |command, rows| printed(command, rows).iter().filter(|it| it.starts_with("DO NOT START")).count();
+    let count = |command, rows| printed(command, rows).iter().filter(|line| line.starts_with("DO NOT START")).count();
     assert_eq!([count("preflight", 10), count("preflight", 200), count("preflight --json", 10)], [2, 1, 1]);
 }
 

@@ -19,7 +19,7 @@ fn the_mirror_demo_ends_with_offset_files_and_a_checklist() {
     terminal.see("--group billing --reset-offsets");
 
     let only_entry = |dir: &Path, below: &str| {
-        let paths = std::fs::read_dir(dir).unwrap().map(|it| it.unwrap().path().join(below));
+        let paths = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path().join(below));
         let mut paths: Vec<_> = paths.filter(|path| path.exists()).collect();
         assert_eq!(paths.len(), 1, "{paths:?}");
         paths.remove(0)
@@ -40,7 +40,8 @@ fn mirror_without_a_command_shows_what_is_named_and_plans_for_the_flows_target()
     let demo = krescue::testing::demo::write_mirror(temp.path()).unwrap();
     let source = format!("primary={}", demo.tree.log_dirs[0].display());
     // Naming a broker prevents the chooser, whatever runs on this host.
-    let (config, mm2) = (demo.tree.config.to_str().unwrap(), demo.mm2.to_str().unwrap());
+    let config = demo.tree.config.to_str().unwrap();
+    let mm2 = demo.mm2.to_str().unwrap();
     // Both the local cluster and the target are a port of this process that closes every connection.
     let client = test_support::fake_broker::unreachable_cluster(temp.path());
     let properties = std::fs::read_to_string(&client).unwrap();

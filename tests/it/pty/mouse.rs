@@ -68,7 +68,7 @@ fn clicks_select_and_sort_and_the_selection_stays_on_its_row() {
     terminal.click("3 Segments  4");
     terminal.see("RETENTION");
     terminal.type_keys("/-\r");
-    terminal.wait_for("all partitions", |it| it.contains("PARTITION") && it.contains("Clear filter"));
+    terminal.wait_for("all partitions", |screen| screen.contains("PARTITION") && screen.contains("Clear filter"));
     terminal.click("clicks-0 ");
     terminal.see("› clicks-0");
     terminal.click("PARTITION");
@@ -155,7 +155,7 @@ fn a_click_on_a_scroll_hint_scrolls() {
     terminal.click("d More");
     terminal.see("Corrupt batch at offsets 1660");
     terminal.click("J/K Scroll");
-    terminal.wait_for("later lines", |it| !it.contains("Corrupt batch at offsets 1660"));
+    terminal.wait_for("later lines", |screen| !screen.contains("Corrupt batch at offsets 1660"));
     terminal.quit_with("\x03");
 }
 

@@ -25,13 +25,13 @@ fn open_next_step(terminal: &mut Terminal) -> String {
     let is_plan = |screen: &str| screen.contains("c Show command");
     let mut answered = None;
     loop {
-        let title = |screen: &str| screen.lines().find(|it| it.contains("┌ Repair ")).map(str::to_owned);
+        let title = |screen: &str| screen.lines().find(|line| line.contains("┌ Repair ")).map(str::to_owned);
         let screen =
-            terminal.wait_for("options or plan", |it| is_plan(it) || it.contains("(best)") && title(it) != answered);
+            terminal.wait_for("options or plan", |screen| is_plan(screen) || screen.contains("(best)") && title(screen) != answered);
         if is_plan(&screen) {
             return screen;
         }
-        assert!(screen.lines().any(|it| it.contains('›') && it.contains("(best)")), "{screen}");
+        assert!(screen.lines().any(|line| line.contains('›') && line.contains("(best)")), "{screen}");
         answered = title(&screen);
         terminal.type_keys("\r");
     }
@@ -43,7 +43,7 @@ fn apply(terminal: &mut Terminal) -> String {
     terminal.type_keys("w");
     let phrase = confirmation_phrase(terminal);
     let screen = terminal.text();
-    terminal.type_keys(&phrase.map_or("y".to_owned(), |it| format!("{it}\r")));
+    terminal.type_keys(&phrase.map_or("y".to_owned(), |phrase| format!("{phrase}\r")));
     screen
 }
 
@@ -54,17 +54,18 @@ fn follow(terminal: &mut Terminal) -> Vec<String> {
 
 /// Also calls `on_plan` while each plan is open.
 fn follow_with(terminal: &mut Terminal, mut on_plan: impl FnMut(&mut Terminal)) -> Vec<String> {
-    let step = |screen: &str| screen.lines().find(|it| it.contains("Next: ")).map(|it| it.trim().to_owned());
-    let (mut confirmed, mut taken) = (Vec::new(), Vec::new());
+    let step = |screen: &str| screen.lines().find(|line| line.contains("Next: ")).map(|line| line.trim().to_owned());
+    let mut confirmed = Vec::new();
+    let mut taken = Vec::new();
     loop {
-        let screen = terminal.wait_for("a new next step", |it| {
+        let screen = terminal.wait_for("a new next step", |screen| {
             let is_step = [START, START_WITH_CARE, "press B to start", "Next: press B", "Next: press R"]
                 .iter()
-                .any(|words| step(it).is_some_and(|line| line.contains(words)));
+                .any(|words| step(screen).is_some_and(|line| line.contains(words)));
             // A small volume that was freed holds less than an hour of its growth.
             let may_refill =
-                shows_whole(it, "may soon be full.") && it.contains("Next: read the findings, then start the broker");
-            (is_step || may_refill) && !taken.contains(&step(it))
+                shows_whole(screen, "may soon be full.") && screen.contains("Next: read the findings, then start the broker");
+            (is_step || may_refill) && !taken.contains(&step(screen))
         });
         if !screen.contains("Next: press R") {
             assert!(!screen.contains("DO NOT START"), "{screen}");
@@ -81,14 +82,14 @@ fn follow_with(terminal: &mut Terminal, mut on_plan: impl FnMut(&mut Terminal)) 
 fn segments(broker: &Path) -> BTreeMap<(String, String), Vec<u8>> {
     let names = |dir: &Path| -> Vec<String> {
         let entries = fs::read_dir(dir).into_iter().flatten();
-        entries.map(|it| it.unwrap().file_name().into_string().unwrap()).collect()
+        entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
     };
     let mut segments = BTreeMap::new();
-    for dir in ["data1", "data2"].map(|it| broker.join(it)) {
+    for dir in ["data1", "data2"].map(|name| broker.join(name)) {
         let is_topic = |name: &String| !name.contains('.') && !name.starts_with("__cluster_metadata");
         for partition in names(&dir).into_iter().filter(is_topic) {
             let files = names(&dir.join(&partition)).into_iter();
-            for file in files.filter(|it| Path::new(it).extension() == Some("log".as_ref())) {
+            for file in files.filter(|name| Path::new(name).extension() == Some("log".as_ref())) {
                 let bytes = fs::read(dir.join(&partition).join(&file)).unwrap();
                 segments.insert((partition.clone(), file), bytes);
             }
@@ -100,10 +101,11 @@ fn segments(broker: &Path) -> BTreeMap<(String, String), Vec<u8>> {
 /// Checks that a confirmation names what `partition` loses, and that the details list only a torn batch or expired records.
 fn is_named_as_harmless(partition: &str, confirmed: &str, details: &str) -> bool {
     let flat = |text: &str| text.replace(['│', '┃'], " ").split_whitespace().collect::<Vec<_>>().join(" ");
-    let (confirmed, details) = (flat(confirmed), flat(details));
+    let confirmed = flat(confirmed);
+    let details = flat(details);
     let is_named_after = |phrase: &str| {
         let mut sentences = confirmed.split(phrase).skip(1);
-        sentences.any(|it| it.split(['.', ',']).next().unwrap().split(' ').any(|it| it == partition))
+        sentences.any(|sentence| sentence.split(['.', ',']).next().unwrap().split(' ').any(|word| word == partition))
     };
     let parts: Vec<_> = details.split(&format!(" of {partition} (")).collect();
     parts.len() > 1
@@ -120,8 +122,8 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) -> String 
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = open_terminal(&[&["demo"], words].concat(), temp.path(), SIZE);
     terminal.see("Next: ");
-    let folders = fs::read_dir(temp.path()).unwrap().map(|it| it.unwrap().path());
-    let broker = folders.into_iter().find(|it| it.join("data1").exists()).unwrap();
+    let folders = fs::read_dir(temp.path()).unwrap().map(|entry| entry.unwrap().path());
+    let broker = folders.into_iter().find(|folder| folder.join("data1").exists()).unwrap();
     // A full volume is mounted only for the demo's own process.
     let pid = terminal.child.process_id().unwrap();
     let broker = PathBuf::from(format!("/proc/{pid}/root{}", broker.display()));
@@ -199,7 +201,7 @@ fn the_retention_demo_ends_with_a_broker_that_may_start() {
     assert!(plan.contains("Unchanged."), "{plan}");
     terminal.see_wrapped("The setting is unchanged.");
     terminal.see("Next: press B");
-    terminal.wait_for("freed space", |it| it.contains("Freed ") && it.contains("SAFE TO START"));
+    terminal.wait_for("freed space", |screen| screen.contains("Freed ") && screen.contains("SAFE TO START"));
     terminal.quit_with("\x03");
 }
 
@@ -238,7 +240,7 @@ fn the_key_of_a_recorded_demo_opens_the_pane_that_it_names() {
         terminal.type_keys("7");
         terminal.see("┌ 7 Log");
         terminal.wait_for("the key", |screen| {
-            screen.lines().any(|it| it.contains("Next: ") && it.contains(&format!("press {key} ")))
+            screen.lines().any(|line| line.contains("Next: ") && line.contains(&format!("press {key} ")))
         });
         terminal.type_keys(key);
         terminal.see(pane);
@@ -381,7 +383,7 @@ fn a_full_log_dir_that_is_offline_is_cleaned_up_beside_the_broker() {
     assert!(shows_whole(&screen, "runs no retention there."), "{screen}");
     open_next_step(&mut terminal);
     apply(&mut terminal);
-    terminal.wait_for("space", |it| it.contains("Freed ") && !it.contains("DISK FULL"));
+    terminal.wait_for("space", |screen| screen.contains("Freed ") && !screen.contains("DISK FULL"));
     assert!(!tree.path("d2/u-0/00000000000000000007.log.deleted").exists());
     terminal.quit_with("\x03");
 }
@@ -411,7 +413,8 @@ fn with_heap_dumps(is_running: bool) -> (Tree, impl Sized, Terminal) {
     fs::create_dir(tree.path("v/dumps")).unwrap();
     fs::write(tree.path("v/dumps/large.hprof"), vec![7; 12 << 20]).unwrap();
     fs::write(tree.path("v/dumps/small.hprof"), vec![7; 3 << 20]).unwrap();
-    let (dir, state) = (tree.path("v/d2"), tree.path("state"));
+    let dir = tree.path("v/d2");
+    let state = tree.path("state");
     let lock = is_running.then(|| hold_lock_as_broker(&dir));
     let words =
         ["--state-dir", state.to_str().unwrap(), "--log-dirs", dir.to_str().unwrap(), "--kafka-version", "4.4.0"];
@@ -438,7 +441,7 @@ fn four_keys_free_a_running_broker_of_a_heap_dump() {
     terminal.type_keys("w");
     assert_eq!(confirmation_phrase(&mut terminal), None);
     terminal.type_keys("y");
-    terminal.wait_for("space", |it| it.contains("Freed ") && !it.contains("DISK F"));
+    terminal.wait_for("space", |screen| screen.contains("Freed ") && !screen.contains("DISK F"));
     assert_eq!(dumps(&tree), [false, true]);
     terminal.quit_with("\x03");
 }

@@ -13,10 +13,10 @@ const SIZE: (u16, u16) = (160, 45);
 
 /// Returns the numbers of `text` that are in `range` and are followed by one of `units`.
 fn numbers(text: &str, range: Range<f64>, units: &[&str]) -> BTreeSet<String> {
-    let words: Vec<_> = text.split([' ', '\n', '(']).filter(|it| !it.is_empty()).collect();
+    let words: Vec<_> = text.split([' ', '\n', '(']).filter(|word| !word.is_empty()).collect();
     let pairs = words.windows(2).filter(|pair| {
         let number = pair[0].replace(',', "").parse::<f64>();
-        number.is_ok_and(|it| range.contains(&it)) && units.iter().any(|it| pair[1].starts_with(it))
+        number.is_ok_and(|number| range.contains(&number)) && units.iter().any(|unit| pair[1].starts_with(unit))
     });
     pairs.map(|pair| pair[0].to_owned()).collect()
 }
@@ -25,9 +25,9 @@ fn numbers(text: &str, range: Range<f64>, units: &[&str]) -> BTreeSet<String> {
 fn assert_counts_the_cut(text: &str) {
     let counts = numbers(text, 600.0..900.0, &["record", "valid", "offset"]);
     assert_eq!(Vec::from_iter(counts), ["781"], "{text}");
-    let lines = text.lines().filter(|it| it.contains("781"));
+    let lines = text.lines().filter(|line| line.contains("781"));
     let sizes = numbers(&lines.collect::<Vec<_>>().join("\n"), 78.0..82.0, &["KiB"]);
-    assert!(sizes.iter().all(|it| it == "80.2"), "{text}");
+    assert!(sizes.iter().all(|size| size == "80.2"), "{text}");
 }
 
 /// Returns the size that follows `words`.
@@ -58,8 +58,8 @@ fn the_commands_and_the_dashboard_count_the_same_partitions() {
     let config = tree.config.to_str().unwrap();
     for command in ["status", "scan", "recover"] {
         let out = run(home.path(), &["--config", config, "--kafka-version", "4.4.0", command]).out;
-        let dirs = out.lines().filter(|it| it.starts_with('/') && it.contains("unclean"));
-        let counts = dirs.filter_map(|it| it.split(' ').find_map(|word| word.parse::<u64>().ok()));
+        let dirs = out.lines().filter(|line| line.starts_with('/') && line.contains("unclean"));
+        let counts = dirs.filter_map(|line| line.split(' ').find_map(|word| word.parse::<u64>().ok()));
         assert_eq!(counts.sum::<u64>(), 19, "{out}");
     }
     let (_temp, mut terminal) = demo(&[], SIZE);
@@ -75,7 +75,7 @@ fn status_repeats_the_total_of_preflight_once_a_plan_has_counted_it() {
     let tree = test_support::demo::write_only_copy(home.path());
     let config = tree.config.to_str().unwrap();
     let [preflight, _, status] = ["preflight", "recover", "status"]
-        .map(|it| run(home.path(), &["--config", config, "--kafka-version", "4.4.0", it]).out);
+        .map(|command| run(home.path(), &["--config", config, "--kafka-version", "4.4.0", command]).out);
     for out in [preflight, status] {
         assert!(out.contains("Kafka would delete 781 records of payments-1."), "{out}");
     }
@@ -118,8 +118,8 @@ fn a_bound_stays_a_bound_after_the_job() {
     terminal.type_keys(":truncate orders-2 5\r");
     terminal.see("At least 242 records");
     confirm(&mut terminal);
-    let is_summary = |it: &str| it.contains("Changed 1 partition") && it.contains("Deleted at least 242 records");
-    terminal.wait_for("the job's summary", |it| it.lines().any(is_summary));
+    let is_summary = |line: &str| line.contains("Changed 1 partition") && line.contains("Deleted at least 242 records");
+    terminal.wait_for("the job's summary", |screen| screen.lines().any(is_summary));
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn a_plan_shows_its_own_loss_and_folds_the_others() {
     terminal.see("(best)");
     terminal.type_keys("\r");
     let plan = terminal.see("w Enable changes");
-    let first = plan.lines().skip_while(|it| !it.starts_with("┌ Recover the broker")).nth(1).unwrap();
+    let first = plan.lines().skip_while(|line| !line.starts_with("┌ Recover the broker")).nth(1).unwrap();
     assert!(first.contains("Salvages payments-1"), "{plan}");
     assert!(plan.contains("5 records of orders-2"), "{plan}");
     assert!(plan.contains("a loss in telemetry-0 from another cause"), "{plan}");

@@ -16,8 +16,10 @@ fn demo(temp: &Path) -> Terminal {
 }
 
 fn open(tree: &Tree, more: &[&str]) -> Terminal {
-    let (dir, state) = (tree.path("d1"), tree.path("state"));
-    let (dir, state) = (dir.to_str().unwrap(), state.to_str().unwrap());
+    let dir = tree.path("d1");
+    let state = tree.path("state");
+    let dir = dir.to_str().unwrap();
+    let state = state.to_str().unwrap();
     let words = ["--kafka-version", "4.4.0", "--log-dirs", dir, "--state-dir", state];
     let mut terminal = open_terminal(&[&words, more].concat(), &tree.path("."), (120, 32));
     terminal.see("Next: press");
@@ -37,7 +39,7 @@ fn open_crashed(home: &Path, more: &[&str]) -> Terminal {
 /// Waits until the cursor is on `offset`, and returns the screen.
 fn at(terminal: &mut Terminal, offset: &str) -> String {
     let title = format!("├ Offset {offset} ─");
-    terminal.wait_for(&title, |it| it.contains(&title) && !it.contains("Reading…"))
+    terminal.wait_for(&title, |screen| screen.contains(&title) && !screen.contains("Reading…"))
 }
 
 /// Returns the offsets in the first column of the table.
@@ -46,7 +48,7 @@ fn offsets(screen: &str) -> Vec<i64> {
         let cell = line.strip_prefix('│')?.trim_start_matches([' ', '›']);
         cell.split(' ').next()?.replace(',', "").parse().ok()
     };
-    screen.lines().take_while(|it| !it.starts_with('├')).filter_map(first).collect()
+    screen.lines().take_while(|line| !line.starts_with('├')).filter_map(first).collect()
 }
 
 #[test]
@@ -57,7 +59,7 @@ fn the_first_screen_leads_to_the_doomed_records() {
     terminal.type_keys("V");
     let screen = at(&mut terminal, "1,660");
     assert!(screen.contains("▒ Corrupt data at offsets 1,660 to 1,667"), "{screen}");
-    let row = |offset: &str| screen.lines().find(|it| it.starts_with(&format!("│     {offset}"))).unwrap();
+    let row = |offset: &str| screen.lines().find(|line| line.starts_with(&format!("│     {offset}"))).unwrap();
     assert!(row("1,668").contains("at risk") && !row("1,659").contains("at risk"), "{screen}");
     assert!(regex::Regex::new(r"\d\d-\d\d \d\d:\d\d:\d\d").unwrap().is_match(row("1,668")));
     terminal.type_keys("j\r");
@@ -123,7 +125,7 @@ fn a_plan_shows_its_records_and_each_esc_goes_one_step_back() {
     terminal.see("165 records to delete");
     let screen = at(&mut terminal, "100");
     let is_marked =
-        |offset| screen.lines().any(|it| it.starts_with('│') && it.contains(offset) && it.contains("to delete"));
+        |offset| screen.lines().any(|line| line.starts_with('│') && line.contains(offset) && line.contains("to delete"));
     assert!(is_marked("   101  ") && !is_marked("    99  "), "{screen}");
     terminal.press_escape();
     terminal.see("w Enable changes");
@@ -163,7 +165,8 @@ fn an_offset_a_time_and_a_text_are_found() {
 #[ignore = "slow"]
 fn paging_skips_no_record_across_windows_and_damage() {
     let tree = Tree::t4();
-    let (mut log, mut index) = (Vec::new(), Vec::new());
+    let mut log = Vec::new();
+    let mut index = Vec::new();
     for number in 0..1000_i32 {
         if number > 0 && number % 4 == 0 {
             let position = i32::try_from(log.len()).unwrap() + i32::from((500..600).contains(&number));
@@ -192,11 +195,11 @@ fn paging_skips_no_record_across_windows_and_damage() {
             terminal.see("An offset, or a time");
             terminal.press_escape();
             screen =
-                terminal.wait_for("the page", |it| !it.contains("An offset, or a time") && !it.contains("Reading…"));
+                terminal.wait_for("the page", |screen| !screen.contains("An offset, or a time") && !screen.contains("Reading…"));
             seen.extend(offsets(&screen));
         }
-        let missing: Vec<_> = range.clone().filter(|it| !seen.contains(it)).collect();
-        let corrupt: Vec<_> = (11_100..11_110).filter(|it| range.contains(it)).collect();
+        let missing: Vec<_> = range.clone().filter(|offset| !seen.contains(offset)).collect();
+        let corrupt: Vec<_> = (11_100..11_110).filter(|offset| range.contains(offset)).collect();
         assert_eq!(missing, corrupt, "{screen}");
     }
     terminal.quit_with(":quit\r");
@@ -211,7 +214,7 @@ fn an_aborted_record_is_marked() {
     let mut terminal = open(&tree, &[]);
     terminal.type_keys(":records t-0 4000\r");
     let screen = at(&mut terminal, "4,000");
-    let has = |offset, note| screen.lines().any(|it| it.contains(offset) && it.contains(note));
+    let has = |offset, note| screen.lines().any(|line| line.contains(offset) && line.contains(note));
     assert!(has("›   4,000", "aborted") && has("4,001", "abort marker") && !has("3,999", "abort"), "{screen}");
     terminal.quit_with(":quit\r");
 }
@@ -262,8 +265,8 @@ fn records_reach_neither_the_terminal_as_escapes_nor_any_file() {
     let temp = tempfile::tempdir().unwrap();
     let home = temp.path();
     let dirs = write_crashed(home).unwrap().log_dirs;
-    let files = dirs.iter().filter_map(|it| fs::read_dir(it.join("orders-1")).ok()).flatten();
-    let segments = files.map(|it| it.unwrap().path()).filter(|it| it.extension().is_some_and(|it| it == "log"));
+    let files = dirs.iter().filter_map(|dir| fs::read_dir(dir.join("orders-1")).ok()).flatten();
+    let segments = files.map(|entry| entry.unwrap().path()).filter(|path| path.extension().is_some_and(|extension| extension == "log"));
     let segment = segments.max().unwrap();
     let bytes = fs::read(&segment).unwrap();
     let mut batch = BatchSpec { records: 1, value_len: VALUE.len(), ..BatchSpec::new(265) }.encode();
@@ -274,7 +277,8 @@ fn records_reach_neither_the_terminal_as_escapes_nor_any_file() {
     // The leader epoch.
     batch[12..16].copy_from_slice(&bytes[12..16]);
     fs::write(&segment, [bytes, batch].concat()).unwrap();
-    let (recording, log) = (home.join("recording"), home.join("log"));
+    let recording = home.join("recording");
+    let log = home.join("log");
     let files = ["--record", recording.to_str().unwrap(), "--log-file", log.to_str().unwrap()];
     let mut terminal = open_crashed(home, &files);
     terminal.type_keys(":records orders-1\r/secret\r");
@@ -310,7 +314,7 @@ fn the_policy_forbids_the_view_and_the_export() {
     assert!(!screen.contains("AAAA"), "{screen}");
     let file = tree.path("saved.jsonl");
     terminal.type_keys(&format!("E{}\r", file.display()));
-    terminal.wait_for("both refusals", |it| it.matches("forbids the view").count() == 2);
+    terminal.wait_for("both refusals", |screen| screen.matches("forbids the view").count() == 2);
     terminal.quit_with(":quit\r");
     assert!(!file.exists());
 }

@@ -15,13 +15,13 @@ fn plan(usable: i64, limit: &str) -> (Scripted, Terminal, impl Sized + use<>) {
     let cluster = Scripted::start();
     cluster.script().space = Some([1_000_000, usable]);
     // Other writers to this host's disk must not make the log dir look short of space.
-    let [dir, files] = ["d1", "files"].map(|it| cluster.tree.path(it));
+    let [dir, files] = ["d1", "files"].map(|name| cluster.tree.path(name));
     std::fs::rename(&dir, &files).unwrap();
     mount_tmpfs(&dir, "size=1g");
     let copied = std::process::Command::new("cp").arg("-aT").args([&files, &dir]).status();
     assert!(copied.unwrap().success());
     let lock = hold_lock_as_broker(&dir);
-    let [config, state] = ["server.properties", "kept"].map(|it| cluster.tree.path(it));
+    let [config, state] = ["server.properties", "kept"].map(|name| cluster.tree.path(name));
     let address = cluster.address();
     let words = [
         "--config",
@@ -117,14 +117,14 @@ fn a_cleanup_keeps_a_backup_unless_it_would_be_on_a_volume_that_is_freed() {
         std::fs::remove_dir_all(tree.path("first/data2")).unwrap();
         let text = std::fs::read_to_string(&broker.config).unwrap();
         std::fs::write(&broker.config, text.replace("first/data2", "second/data2")).unwrap();
-        let [config, state] = [broker.config, tree.path(state)].map(|it| it.display().to_string());
+        let [config, state] = [broker.config, tree.path(state)].map(|path| path.display().to_string());
         let global = ["--config", &config, "--state-dir", &state, "--kafka-version", "4.4.0"];
         let files = || std::fs::read_dir(tree.path("first/data1/metrics-0")).unwrap().count();
         let before = files();
         let mut terminal = open_terminal(&global, &tree.path("."), (120, 40));
         terminal.see("START");
         terminal.type_keys("3/metrics\r");
-        terminal.wait_for("one topic", |it| it.contains("metrics") && !it.contains("clicks"));
+        terminal.wait_for("one topic", |screen| screen.contains("metrics") && !screen.contains("clicks"));
         terminal.type_keys("W1s");
         terminal.see_wrapped(if has_backup { "Copying takes" } else { "cannot be undone" });
         terminal.type_keys("\r");
@@ -133,6 +133,6 @@ fn a_cleanup_keeps_a_backup_unless_it_would_be_on_a_volume_that_is_freed() {
         terminal.see("Freed");
         assert!(files() < before);
         let backups = run(&tree.path("."), &[&global[..], &["quarantine", "ls", "--json"]].concat()).lines();
-        assert_eq!(backups.iter().any(|it| it["can_undo"] == true), has_backup, "{state}");
+        assert_eq!(backups.iter().any(|backup| backup["can_undo"] == true), has_backup, "{state}");
     }
 }

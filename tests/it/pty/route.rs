@@ -18,7 +18,7 @@ fn run_route(terminal: &mut Terminal, key: &str) -> String {
 fn steps(screen: &str, mark: char) -> Vec<String> {
     let rows = screen.lines().filter_map(|line| line.split_once(&format!("│ {mark} ")));
     let titles =
-        rows.filter_map(|(_, row)| row.strip_prefix(|it: char| it.is_ascii_digit())?.trim().split("  ").next());
+        rows.filter_map(|(_, row)| row.strip_prefix(|character: char| character.is_ascii_digit())?.trim().split("  ").next());
     titles.map(str::to_owned).collect()
 }
 

@@ -43,7 +43,7 @@ fn enter() -> Option<Host> {
 }
 
 fn with_unit() -> Option<Host> {
-    enter().inspect(|it| install_unit(it.home(), ""))
+    enter().inspect(|host| install_unit(host.home(), ""))
 }
 
 fn open_dashboard(host: &Host, arguments: &[&str]) -> Terminal {
@@ -59,8 +59,8 @@ fn open_dashboard(host: &Host, arguments: &[&str]) -> Terminal {
 /// Returns the act and the outcome of each audit entry.
 fn audit(host: &Host) -> Vec<String> {
     let text = fs::read_to_string(host.path("state/audit.jsonl")).unwrap_or_default();
-    let entries = text.lines().map(|it| serde_json::from_str::<serde_json::Value>(it).unwrap());
-    entries.map(|it| it["outcome"].as_str().or(it["act"].as_str()).unwrap().to_owned()).collect()
+    let entries = text.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
+    entries.map(|entry| entry["outcome"].as_str().or(entry["act"].as_str()).unwrap().to_owned()).collect()
 }
 
 fn calls() -> String {
@@ -209,7 +209,7 @@ fn the_flag_and_the_policy_forbid_both() {
             terminal.see("Esc Close");
             terminal.type_keys("wy");
             terminal.press_escape();
-            terminal.wait_for("closed dialog", |it| !it.contains("Esc Close"));
+            terminal.wait_for("closed dialog", |screen| !screen.contains("Esc Close"));
         }
         terminal.type_keys("\x03\x03");
         assert!(terminal.end());
@@ -259,7 +259,7 @@ fn a_program_of_supervisord_is_named_only_by_a_protected_file() {
         write(PROGRAMS, &text);
         chown(PROGRAMS, Some(owner), None).unwrap();
         let printed = host.run(&["preflight", "--stop"]).out;
-        let found = printed.lines().find_map(|it| it.trim().strip_prefix("supervisorctl stop "));
+        let found = printed.lines().find_map(|line| line.trim().strip_prefix("supervisorctl stop "));
         assert_eq!(found, wanted, "{text}{printed}");
         assert_eq!(printed.contains("10 s (stopwaitsecs"), wanted.is_some(), "{printed}");
     }
@@ -304,7 +304,7 @@ fn neither_key_runs_a_unit_that_deletes_the_volume() {
         assert!(!terminal.text().contains("$ systemctl"));
         terminal.type_keys("y");
         terminal.press_escape();
-        terminal.wait_for("no dialog", |it| !it.contains("Esc Close"));
+        terminal.wait_for("no dialog", |screen| !screen.contains("Esc Close"));
     }
     terminal.type_keys(":quit\r");
     assert!(terminal.end());

@@ -62,7 +62,7 @@ fn assert_one_verdict(lines: &[&str], label: &str, name: &str) {
         say(&log, line);
     }
     let mut terminal = dashboard_of(temp.path(), &VERSION);
-    terminal.wait_for(label, |it| it.lines().nth(1).is_some_and(|it| it.contains(label)));
+    terminal.wait_for(label, |screen| screen.lines().nth(1).is_some_and(|line| line.contains(label)));
     let metrics = temp.path().join("krescue.prom");
     for command in [&["status", "--prometheus", metrics.to_str().unwrap()][..], &["preflight"], &["verify"]] {
         let words = [&["--config", config.to_str().unwrap()][..], &VERSION, command, &["--json"]].concat();

@@ -74,7 +74,7 @@ impl User {
     fn broker(&self) -> PathBuf {
         let entries = fs::read_dir(self.temp.path()).unwrap();
         let mut folders = entries.map(|entry| entry.unwrap().path());
-        folders.find(|it| it.join("data1").exists()).unwrap()
+        folders.find(|folder| folder.join("data1").exists()).unwrap()
     }
 
     /// Returns `data1` as the demo sees it. Its full volume is mounted only for its own process.
@@ -89,14 +89,14 @@ impl User {
         let all = ["data1", "data2"].map(|dir| files(&broker.join(dir)));
         let segments = all.into_iter().flatten();
         segments
-            .filter(|path| path.extension().is_some_and(|it| it == "log"))
+            .filter(|path| path.extension().is_some_and(|extension| extension == "log"))
             .map(|path| (path.strip_prefix(&broker).unwrap().to_owned(), fs::read(path).unwrap()))
             .collect()
     }
 }
 
 fn files(dir: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
+    let paths = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     let expand = |path: PathBuf| {
         if path.is_dir() { files(&path) } else { vec![path] }
     };
@@ -140,8 +140,8 @@ fn truncating_takes_at_most_15_keys() {
     let mut user = User::launch(&["demo"]);
     let end = |user: &User| {
         let segments = user.segments();
-        let of_partition = segments.iter().filter(|it| it.0.parent().unwrap().ends_with("orders-1"));
-        of_partition.filter_map(|it| end_offset(it.1)).max().unwrap()
+        let of_partition = segments.iter().filter(|segment| segment.0.parent().unwrap().ends_with("orders-1"));
+        of_partition.filter_map(|segment| end_offset(segment.1)).max().unwrap()
     };
     let before = end(&user);
     assert!(before > 1000);
@@ -192,7 +192,7 @@ fn freeing_500_kib_takes_at_most_15_keys() {
     let mut user = User::launch(&["demo", "full-disk"]);
     let allocated = |user: &User| -> u64 {
         let files = files(&user.first_log_dir());
-        files.iter().map(|it| it.metadata().unwrap().blocks() * 512).sum()
+        files.iter().map(|file| file.metadata().unwrap().blocks() * 512).sum()
     };
     let before = allocated(&user);
     user.follow("F Free space", "F");
@@ -215,7 +215,7 @@ fn previewing_a_retention_of_one_day_takes_at_most_5_keys() {
         let mut lines = screen.lines();
         screen.contains("= 1 day")
             && !screen.contains("all topics  ")
-            && lines.any(|it| it.contains("Would delete") && it.contains("KiB in"))
+            && lines.any(|line| line.contains("Would delete") && line.contains("KiB in"))
     });
     assert!(user.segments() == before);
     user.finish_within(5);

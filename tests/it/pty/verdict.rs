@@ -37,7 +37,7 @@ fn last_segment(host: &Host, partition: &str) -> PathBuf {
     let files = dirs.iter().filter_map(|dir| std::fs::read_dir(dir).ok()).flatten();
     let segments = files
         .map(|file| file.unwrap().path())
-        .filter(|path| path.extension().is_some_and(|it| it == "log") && path.metadata().unwrap().len() > 0);
+        .filter(|path| path.extension().is_some_and(|extension| extension == "log") && path.metadata().unwrap().len() > 0);
     segments.max().unwrap()
 }
 
@@ -171,7 +171,7 @@ fn a_recovery_uses_the_plan_of_the_check() {
 /// Returns a log dir whose scan takes far longer than a test: its 2,048 partitions are links to one large segment.
 fn endless_scan() -> (Tree, Terminal) {
     let tree = Tree::t4();
-    let batches = (0..400).map(|it| test_support::fixture::segment(it * 1000));
+    let batches = (0..400).map(|number| test_support::fixture::segment(number * 1000));
     tree.write("large", batches.collect::<Vec<_>>().concat());
     for number in 0..2048 {
         let dir = tree.path(&format!("d1/u-{number}"));
@@ -182,7 +182,8 @@ fn endless_scan() -> (Tree, Terminal) {
         std::fs::File::create(dir.join(file_name(0, "index"))).unwrap();
         std::fs::hard_link(tree.path("large"), dir.join(file_name(0, "log"))).unwrap();
     }
-    let (dir, state) = (tree.path("d1"), tree.path("state"));
+    let dir = tree.path("d1");
+    let state = tree.path("state");
     let options = [
         ["--log-dirs", dir.to_str().unwrap()],
         ["--state-dir", state.to_str().unwrap()],
@@ -267,7 +268,8 @@ fn keys_are_answered_while_a_broker_is_waited_for() {
     // Each is waited for in turn: together for longer than this test waits for a screen.
     let silent = [(); 20].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
     let list = silent.each_ref().map(|peer| peer.local_addr().unwrap().to_string());
-    let (list, dir) = (list.join(","), tree.path("d1"));
+    let list = list.join(",");
+    let dir = tree.path("d1");
     let words = ["--bootstrap", &list, "--log-dirs", dir.to_str().unwrap()];
     let mut terminal = open_terminal(&words, &tree.path("."), (120, 32));
     // The check does not wait for the brokers either.

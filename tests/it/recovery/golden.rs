@@ -89,7 +89,8 @@ fn difference(version: KafkaVersion, ours: &MemoryDir, kafka: &BTreeMap<String, 
     let mut differences = Vec::new();
     let all: std::collections::BTreeSet<&str> = kafka.keys().map(String::as_str).chain(ours.keys().copied()).collect();
     for name in all {
-        let (ours, kafka) = (ours.get(name).copied(), kafka.get(name).map(Vec::as_slice));
+        let ours = ours.get(name).copied();
+        let kafka = kafka.get(name).map(Vec::as_slice);
         let same = match (ours, kafka) {
             (Some(_) | None, Some(_) | None) if is_active_index(name) && empty_active => true,
             (Some(ours), Some(kafka)) if is_active_index(name) => {

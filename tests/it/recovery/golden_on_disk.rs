@@ -80,7 +80,8 @@ fn the_files_end_as_the_plan_says() {
             let plan = case.dir.plan(&case.inputs);
             let want = applied(&case.dir, &plan);
             let work = fast_tempdir();
-            let (state, log_dir) = (work.path().join("state"), work.path().join("d1"));
+            let state = work.path().join("state");
+            let log_dir = work.path().join("d1");
             write(&case.dir, &files, &name, &log_dir);
             let on_disk = stored(&state, spec(&log_dir, &case.inputs));
             let outcome = apply(&StoppingStorage::never(), &state, &on_disk);

@@ -151,7 +151,8 @@ fn preallocated_indexes_take_no_space_and_have_the_entries_that_are_in_them() {
     let ran = looks(&tree, &["segments", "t-0", "--json"]);
     let last = ran.kind("segment").pop().unwrap();
     assert_eq!(last["base_offset"], 3000);
-    let (bytes, allocated) = (&last["bytes"], &last["allocated"]);
+    let bytes = &last["bytes"];
+    let allocated = &last["allocated"];
     assert!(bytes.as_u64().unwrap() < 21_200_000, "{last}");
     assert!(allocated.as_u64().unwrap() < 200_000, "{last}");
     krescue(&tree, &["recover", "--apply", "--yes-to-all"]).exits(0);

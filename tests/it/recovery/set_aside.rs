@@ -211,7 +211,8 @@ fn undone(state: &Path, plan: &StoredPlan, storage: &dyn Storage) -> JobOutcome 
 #[test]
 fn a_run_killed_at_any_change_can_be_resumed_and_undone() {
     let damaged = Damaged::new();
-    let (state, dir) = (Path::new("state"), Path::new("d1"));
+    let state = Path::new("state");
+    let dir = Path::new("d1");
     let whole = damaged.copy();
     let [state_dir, log_dir] = [state, dir].map(|name| whole.path().join(name));
     let before = contents(&log_dir);
@@ -317,12 +318,13 @@ fn trusted() -> tempfile::TempDir {
 #[test]
 fn no_power_cut_in_an_apply_or_its_undo_leaves_a_broker_epoch_beside_a_short_log() {
     let segments = |files: &Files| {
-        let here = files.iter().filter(|(it, _)| it.starts_with("d1"));
-        let logs = here.filter(|(it, _)| it.extension().is_some_and(|it| it == "log"));
+        let here = files.iter().filter(|(path, _)| path.starts_with("d1"));
+        let logs = here.filter(|(path, _)| path.extension().is_some_and(|extension| extension == "log"));
         logs.map(|(_, bytes)| bytes.len()).sum::<usize>()
     };
     for hand_over in [HandOver::Verify, HandOver::Clean] {
-        let (work, state) = (trusted(), fast_tempdir());
+        let work = trusted();
+        let state = fast_tempdir();
         let plan = stored(state.path(), spec(work.path(), hand_over));
         let applying = RecordingStorage::new(work.path());
         assert_eq!(apply(&applying, state.path(), &plan), JobOutcome::Done);
@@ -333,7 +335,7 @@ fn no_power_cut_in_an_apply_or_its_undo_leaves_a_broker_epoch_beside_a_short_log
         assert_eq!(std::fs::read(work.path().join(MARKER)).unwrap(), EPOCH);
         for recording in [applying, undoing.into_recording()] {
             recording.cuts(1, |cut, files| {
-                let is_trusted = files.get(Path::new(MARKER)).is_some_and(|it| it == EPOCH);
+                let is_trusted = files.get(Path::new(MARKER)).is_some_and(|marker| marker == EPOCH);
                 assert!(!is_trusted || segments(&files) == 5 * SEGMENT, "{cut}");
             });
         }
@@ -343,13 +345,15 @@ fn no_power_cut_in_an_apply_or_its_undo_leaves_a_broker_epoch_beside_a_short_log
 #[test]
 fn the_broker_epoch_returns_after_a_kill_of_the_apply_and_of_its_undo() {
     for stop in sweep::slice(0.., 8) {
-        let (work, state) = (trusted(), fast_tempdir());
-        let (state, never) = (state.path(), StoppingStorage::never());
+        let work = trusted();
+        let state = fast_tempdir();
+        let state = state.path();
+        let never = StoppingStorage::never();
         let plan = stored(state, spec(work.path(), HandOver::Verify));
         let is_applied = apply(&StoppingStorage::after(stop), state, &plan) == JobOutcome::Done;
         assert!(is_applied || apply(&never, state, &plan) == JobOutcome::Done, "{stop}");
         let is_undone = undone(state, &plan, &StoppingStorage::after(stop)) == JobOutcome::Done;
-        let is_trusted = || std::fs::read(work.path().join(MARKER)).is_ok_and(|it| it == EPOCH);
+        let is_trusted = || std::fs::read(work.path().join(MARKER)).is_ok_and(|marker| marker == EPOCH);
         if !is_trusted() {
             assert_eq!(undone(state, &plan, &never), JobOutcome::Done, "{stop}");
         }
@@ -362,7 +366,8 @@ fn the_broker_epoch_returns_after_a_kill_of_the_apply_and_of_its_undo() {
 
 #[test]
 fn an_undo_withholds_the_broker_epoch_while_a_later_plan_keeps_a_replica_short() {
-    let (work, state) = (trusted(), fast_tempdir());
+    let work = trusted();
+    let state = fast_tempdir();
     let never = StoppingStorage::never();
     let [first, _] = ["t", "u"].map(|topic| {
         let mut spec = spec(work.path(), HandOver::None);

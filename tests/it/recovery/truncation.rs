@@ -304,7 +304,8 @@ fn a_truncation_killed_at_any_change_can_be_resumed_by_hash_and_undone() {
     let end = whole_files(&whole);
     let points = &end[Path::new("recovery-point-offset-checkpoint")];
     assert_eq!(points, b"0\n2\nt 0 1500\nt 1 2000\n");
-    let (mut resumed, mut undone) = (0, 0);
+    let mut resumed = 0;
+    let mut undone = 0;
     // The first half of the changes is made outside the log dir.
     for changes in sweep::slice(storage.changes() / 2..storage.changes(), 6) {
         let tree = two_logs();

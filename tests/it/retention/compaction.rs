@@ -49,7 +49,7 @@ fn broker(segments: &[Segment], cleaned: i64, end: i64) -> Tree {
 
 /// 1,000 records with keys of their own are cleaned, 200 are dirty, and 10 are in the active segment.
 fn growing() -> Tree {
-    let segments = [0..500, 500..1000, 1000..1200, 1200..1210].map(|it| values(it.start, it, i64::MAX));
+    let segments = [0..500, 500..1000, 1000..1200, 1200..1210].map(|offsets| values(offsets.start, offsets, i64::MAX));
     broker(&segments, 1000, 1210)
 }
 
@@ -76,7 +76,7 @@ fn compaction(tree: &Tree, topic_config: &str, more: &[&str]) -> Value {
 }
 
 fn causes(compaction: &Value) -> Vec<&str> {
-    compaction["causes"].as_array().unwrap().iter().map(|it| it["cause"].as_str().unwrap()).collect()
+    compaction["causes"].as_array().unwrap().iter().map(|cause| cause["cause"].as_str().unwrap()).collect()
 }
 
 fn key_bytes(live: u64, overwritten: u64, deleted: u64) -> Value {

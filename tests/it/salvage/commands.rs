@@ -42,7 +42,7 @@ fn the_crashed_demo_loses_no_record_where_kafka_would_lose_205() {
     ran(&["salvage", "payments-1"]).exits(0);
     let recovered = ran(&["recover", "--json", "--apply", "--yes-to-all"]).exits(0);
     let partitions = recovered.kind("partition");
-    let payments = partitions.iter().find(|it| it["dir_name"] == "payments-1").unwrap();
+    let payments = partitions.iter().find(|partition| partition["dir_name"] == "payments-1").unwrap();
     assert_eq!(payments["log_end_offset"], 540);
 }
 
@@ -70,7 +70,7 @@ fn each_header_field_is_corrected_below_the_recovery_point() {
         }
     });
     let ran = salvage(&tree, &[]).exits(0);
-    let fields: Vec<_> = ran.kind("range").iter().map(|it| it["corrections"][0]["field"].clone()).collect();
+    let fields: Vec<_> = ran.kind("range").iter().map(|range| range["corrections"][0]["field"].clone()).collect();
     assert_eq!(fields, ["base_offset", "length", "leader_epoch", "magic"]);
     assert!(contents(&tree.path("d1")) == before);
 }
@@ -97,13 +97,14 @@ fn records_are_dropped_only_if_no_other_replica_has_them() {
     let dropped = salvage(&tree, &["--no-other-copy"]).exits(3);
     assert_eq!(ranges(&dropped, "lost_offsets"), json!([[[1070, 1109]]]));
     assert_eq!(dropped.summary()["class"], "C");
-    let (old, new) = (segment(1000), read(&tree, 1000));
+    let old = segment(1000);
+    let new = read(&tree, 1000);
     let (kept, rest) = new.split_at(7 * BATCH);
     assert!(kept == &old[..7 * BATCH] && rest[61..] == old[11 * BATCH..]);
     assert_eq!(rest[..12], [&1109_i64.to_be_bytes()[..], &[0, 0, 0, 49]].concat());
     assert_eq!(rest[35..43], old[6 * BATCH + 35..6 * BATCH + 43], "the previous largest timestamp");
     assert_ne!(fs::read(tree.t0(1000, "index")).unwrap(), indexes(1000).0);
-    assert!(!krescue(&tree, &["verify"]).codes().iter().any(|it| it.contains("corrupt") || it.contains("crc")));
+    assert!(!krescue(&tree, &["verify"]).codes().iter().any(|code| code.contains("corrupt") || code.contains("crc")));
     assert!(krescue(&tree, &["audit"]).out.contains(r#""lost_offsets":[[1070,1109]]"#));
 
     let summary = dropped.summary();
@@ -115,7 +116,7 @@ fn records_are_dropped_only_if_no_other_replica_has_them() {
 fn a_replicated_partition_names_the_brokers_that_may_have_the_records() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_broker(home.path()).unwrap();
-    let dir = broker.log_dirs.iter().map(|it| it.join("payments-1")).find(|it| it.exists());
+    let dir = broker.log_dirs.iter().map(|dir| dir.join("payments-1")).find(|dir| dir.exists());
     let log = dir.unwrap().join("00000000000000001531.log");
     let mut bytes = fs::read(&log).unwrap();
     bytes[4096..8192].fill(0);

@@ -20,7 +20,9 @@ const BASES: [i64; 4] = [0, 1000, 2000, 3000];
 fn large() -> Tree {
     let tree = Tree::t4();
     for base in BASES {
-        let (mut log, mut offsets, mut times) = (Vec::new(), Vec::new(), Vec::new());
+        let mut log = Vec::new();
+        let mut offsets = Vec::new();
+        let mut times = Vec::new();
         for first in (0..1000_i32).step_by(10) {
             let batch = BatchSpec { value_len: 8000, ..BatchSpec::new(base + i64::from(first)) };
             if first > 0 {
@@ -55,7 +57,7 @@ fn passes(tree: &Tree, words: &[&str]) -> (u64, RunOutput) {
         .output();
     let ran = run_output(output.unwrap());
     let io = fs::read_to_string(tree.path("io")).unwrap();
-    let bytes = io.lines().find_map(|it| it.strip_prefix("rchar: "));
+    let bytes = io.lines().find_map(|line| line.strip_prefix("rchar: "));
     ((bytes.unwrap().parse::<u64>().unwrap() + SIZE / 2) / SIZE, ran)
 }
 
@@ -131,7 +133,7 @@ fn holes_are_not_read_and_a_batch_after_one_is_found() {
     open("log").write_all_at(&batch[6..], 1 << 24).unwrap();
     let (count, ran) = passes(&tree, &["recover"]);
     assert!(count <= 3, "{count}");
-    assert!(ran.kind("finding").iter().any(|it| it["lost_records"] == 10), "{}", ran.out);
+    assert!(ran.kind("finding").iter().any(|finding| finding["lost_records"] == 10), "{}", ran.out);
 }
 
 #[test]
@@ -155,11 +157,11 @@ fn the_total_of_a_scan_does_not_grow_and_its_count_does_not_restart() {
     fs::remove_file(tree.t0(0, "index")).unwrap();
     fs::remove_file(tree.t0(3000, "snapshot")).unwrap();
     let handle = start_plan(spec(&tree.path("d1"), &tree.path("q"), false)).unwrap();
-    let is_listing = |it: &JobEvent| !matches!(it, JobEvent::Phase { phase: Phase::Scanning });
+    let is_listing = |event: &JobEvent| !matches!(event, JobEvent::Phase { phase: Phase::Scanning });
     let events = handle.events().iter().skip_while(is_listing);
     let seen: Vec<_> = events.map(|_| handle.progress().bytes()).collect();
     assert!(seen.is_sorted_by(|a, b| a.0 <= b.0 && a.1 >= b.1), "{seen:?}");
-    assert!(seen.last().is_some_and(|it| it.0 == it.1 && it.0 > SIZE));
+    assert!(seen.last().is_some_and(|bytes| bytes.0 == bytes.1 && bytes.0 > SIZE));
 }
 
 #[test]
@@ -184,7 +186,8 @@ fn damage_among_very_many_batches_costs_no_more() {
 
 #[test]
 fn a_donor_costs_no_further_pass() {
-    let (tree, donor) = (large(), large());
+    let tree = large();
+    let donor = large();
     tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 1000\n");
     tree.edit(&tree.t0(1000, "log"), |log| log[409_600..413_696].fill(0));
     let from = donor.path("d1").display().to_string();

@@ -63,7 +63,7 @@ fn a_donor_of_another_topic_is_refused() {
 fn a_donor_with_another_neighbor_is_refused() {
     for neighbor in [6, 11] {
         let tree = with_donor();
-        replace_donor_batch(&tree, neighbor, |it| it.timestamp += 1);
+        replace_donor_batch(&tree, neighbor, |batch| batch.timestamp += 1);
         assert_refused(&tree, "differs from the valid one");
     }
 }
@@ -81,7 +81,7 @@ fn a_donor_without_either_neighbor_is_refused() {
 fn a_donor_whose_batches_have_another_length_is_refused() {
     for (len, why) in [(99, "of valid batches"), (101, "longer")] {
         let tree = with_donor();
-        replace_donor_batch(&tree, 9, |it| it.value_len = len);
+        replace_donor_batch(&tree, 9, |batch| batch.value_len = len);
         assert_refused(&tree, why);
     }
 }
@@ -160,7 +160,7 @@ fn a_donor_refills_a_short_tail_of_a_replica() {
     let tree = Tree::t4();
     tree.add_partition("d2", "t-0", 4);
     tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 4000\n");
-    tree.edit(&tree.t0(3000, "log"), |it| it.truncate(90 * BATCH));
+    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(90 * BATCH));
     let ran = salvage(&tree, &["--from", "d2"]).exits(0);
     assert_eq!(ranges(&ran, "repair"), json!(["copy"]));
     assert!(read(&tree, 3000) == segment(3000));

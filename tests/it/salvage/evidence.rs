@@ -57,7 +57,7 @@ fn a_sector_that_no_file_describes_needs_a_donor_or_a_decision() {
 #[test]
 fn batches_at_the_base_offset_of_their_segment_need_no_decision() {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(1000, "log"), |it| it[3 * BATCH..][..100].fill(0));
+    tree.edit(&tree.t0(1000, "log"), |bytes| bytes[3 * BATCH..][..100].fill(0));
     assert_eq!(krescue(&tree, &["export", "t-0"]).exits(3).lines().len(), 3990);
     let ran = salvage(&tree, &["--no-other-copy"]).exits(3);
     assert_eq!(ranges(&ran, "lost_offsets"), json!([[[1030, 1039]]]));
@@ -67,9 +67,9 @@ fn batches_at_the_base_offset_of_their_segment_need_no_decision() {
 fn a_batch_whose_base_offset_cannot_be_corrected_needs_a_decision() {
     for wiped in [49, 51] {
         let tree = Tree::t4();
-        tree.edit(&tree.t0(1000, "log"), |it| {
-            it[50 * BATCH..][..8].copy_from_slice(&7_i64.to_be_bytes());
-            it[wiped * BATCH..][..BATCH].fill(0);
+        tree.edit(&tree.t0(1000, "log"), |bytes| {
+            bytes[50 * BATCH..][..8].copy_from_slice(&7_i64.to_be_bytes());
+            bytes[wiped * BATCH..][..BATCH].fill(0);
         });
         let ran = salvage(&tree, &["--no-other-copy"]).exits(4);
         assert!(ran.err.contains("base offset 7 "), "{}", ran.err);
@@ -104,13 +104,13 @@ fn the_next_step_keeps_ambiguous_batches_and_export_prints_them_on_request() {
     let offset = i64::from_be_bytes(island[..8].try_into().unwrap());
     let is_exported = |options: &[&str]| {
         let lines = run(&[&global, &["export", "orders-0", "--isolation-level=read_uncommitted"], options]).lines();
-        lines.iter().any(|it| it["offset"] == offset)
+        lines.iter().any(|line| line["offset"] == offset)
     };
     assert!(!is_exported(&[]) && is_exported(&["--keep-ambiguous"]));
 
     let checked = run(&[&global, &["preflight", "--json"]]).summary();
     let next = checked["next_command"].as_array().unwrap();
-    let next: Vec<_> = next.iter().map(|it| it.as_str().unwrap()).collect();
+    let next: Vec<_> = next.iter().map(|word| word.as_str().unwrap()).collect();
     assert!(next.ends_with(&["orders-0", "--keep-ambiguous"]), "{next:?}");
     run(&[&next, &super::APPLY]).exits(3);
     assert!(is_exported(&[]));

@@ -12,7 +12,7 @@ use super::{APPLY, krescue, ranges, read, salvage};
 /// The ways to lose the only segment.
 const LOSSES: [fn(&Tree); 3] = [
     |tree| fs::remove_file(tree.t0(0, "log")).unwrap(),
-    |tree| ["log", "index", "timeindex"].into_iter().for_each(|it| fs::remove_file(tree.t0(0, it)).unwrap()),
+    |tree| ["log", "index", "timeindex"].into_iter().for_each(|suffix| fs::remove_file(tree.t0(0, suffix)).unwrap()),
     |tree| tree.edit(&tree.t0(0, "log"), Vec::clear),
 ];
 
@@ -32,7 +32,7 @@ fn after(loss: fn(&Tree)) -> Tree {
 fn lost(ran: &RunOutput) -> Value {
     let summary = ran.summary();
     let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
-    entries.map(|it| json!([it["first_offset"], it["records"], it["cause"]])).collect()
+    entries.map(|loss| json!([loss["first_offset"], loss["records"], loss["cause"]])).collect()
 }
 
 fn undo(tree: &Tree, ran: &RunOutput) {

@@ -38,7 +38,7 @@ fn salvage(tree: &Tree, options: &[&str]) -> RunOutput {
 
 /// Returns one field of each damaged range.
 fn ranges(ran: &RunOutput, field: &str) -> Value {
-    ran.kind("range").iter().map(|it| it[field].clone()).collect()
+    ran.kind("range").iter().map(|range| range[field].clone()).collect()
 }
 
 fn read(tree: &Tree, base: i64) -> Vec<u8> {
@@ -59,7 +59,7 @@ pub(crate) fn spec(log_dir: &Path, quarantine: &Path, is_standalone: bool) -> Pl
 /// Returns a log of two segments: one has a flipped bit, and the other has zeros and a torn tail.
 pub(crate) fn damaged() -> Tree {
     let tree = Tree::t4_unflushed();
-    for (base, suffix) in [2000, 3000].into_iter().flat_map(|base| ["log", "index", "timeindex"].map(|it| (base, it))) {
+    for (base, suffix) in [2000, 3000].into_iter().flat_map(|base| ["log", "index", "timeindex"].map(|suffix| (base, suffix))) {
         fs::remove_file(tree.t0(base, suffix)).unwrap();
     }
     tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 1990\n");

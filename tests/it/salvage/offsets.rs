@@ -16,8 +16,9 @@ fn remove_segment(tree: &Tree, base: i64) {
 
 #[test]
 fn a_segment_that_ends_early_or_is_deleted_is_a_loss() {
-    let (truncated, deleted) = (Tree::t4(), Tree::t4());
-    truncated.edit(&truncated.t0(1000, "log"), |it| it.truncate(40 * BATCH));
+    let truncated = Tree::t4();
+    let deleted = Tree::t4();
+    truncated.edit(&truncated.t0(1000, "log"), |bytes| bytes.truncate(40 * BATCH));
     remove_segment(&deleted, 1000);
     for (tree, first) in [(truncated, 1400), (deleted, 1000)] {
         let ran = salvage(&tree, &["--no-other-copy"]).exits(3);
@@ -31,7 +32,7 @@ fn a_segment_that_ends_early_or_is_deleted_is_a_loss() {
 fn the_only_copy_does_not_give_out_checkpointed_offsets_again() {
     let tree = Tree::t4();
     tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 4000\n");
-    tree.edit(&tree.t0(3000, "log"), |it| it.truncate(90 * BATCH));
+    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(90 * BATCH));
     let ran = salvage(&tree, &["--no-other-copy"]).exits(3);
     assert_eq!(ranges(&ran, "lost_offsets"), json!([[[3900, 3999]]]));
     assert_eq!(read(&tree, 3000)[90 * BATCH..][..8], 3999_i64.to_be_bytes());

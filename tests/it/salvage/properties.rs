@@ -54,7 +54,7 @@ proptest! {
             for damage in all {
                 match damage {
                     Damage::Bit(bit) => bytes[bit / 8] ^= 1 << (bit % 8),
-                    Damage::Bytes(at, new) => bytes.iter_mut().skip(at).zip(new).for_each(|(old, it)| *old = it),
+                    Damage::Bytes(at, new) => bytes.iter_mut().skip(at).zip(new).for_each(|(old, byte)| *old = byte),
                 }
             }
         });

@@ -39,7 +39,8 @@ fn a_bad_sector_is_dropped_and_the_undo_puts_the_original_file_back() {
     let salvage = plan.plan.log_dirs[0].partitions[0].verdict.salvage().unwrap();
     assert_eq!(salvage.lost_offsets(), [[Offset(1070), Offset(1109)]]);
     assert_eq!(apply(&storage, &tree.path("state"), &plan), JobOutcome::Done);
-    let (old, new) = (segment(1000), read(&tree, 1000));
+    let old = segment(1000);
+    let new = read(&tree, 1000);
     assert!(new[..7 * BATCH] == old[..7 * BATCH] && new[7 * BATCH + 61..] == old[11 * BATCH..]);
 
     let undo = plan_undo(&tree.path("state"), &plan.hash, NOW).unwrap();
@@ -65,10 +66,10 @@ fn the_next_step_for_a_bad_sector_is_a_salvage_that_works() {
     let checked = run(&["--config", config, "--kafka-version", "4.4.0", "preflight"]).summary();
     assert_eq!(checked["next_code"], "unreadable");
     let next = checked["next_command"].as_array().unwrap();
-    let next: Vec<_> = next.iter().map(|it| it.as_str().unwrap()).collect();
+    let next: Vec<_> = next.iter().map(|word| word.as_str().unwrap()).collect();
     let applied = run(&[&next, &["--apply", "--yes-to-all"][..]].concat());
     let partitions = applied.kind("partition");
-    let salvaged = partitions.iter().find(|it| it["verdict"] == "salvage");
+    let salvaged = partitions.iter().find(|partition| partition["verdict"] == "salvage");
     assert_eq!(salvaged.unwrap()["applied"], true);
     let range = &applied.kind("range")[0];
     assert!(range["partition"] == "orders-0" && range["repair"] == "drop");

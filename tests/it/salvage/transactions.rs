@@ -37,7 +37,7 @@ fn batch(offset: i64, letter: char) -> Vec<u8> {
 }
 
 fn log(letters: &str) -> Vec<u8> {
-    (0..).zip(letters.chars()).flat_map(|(offset, it)| batch(offset, it)).collect()
+    (0..).zip(letters.chars()).flat_map(|(offset, letter)| batch(offset, letter)).collect()
 }
 
 /// Returns a cleanly stopped log with junk in the batch at offset `lost`. `aborts` are first and last offsets.
@@ -85,7 +85,7 @@ fn snapshot(tree: &Tree, offset: i64, last_offset: i64, open: Option<i64>) {
 
 fn outcomes(ran: &RunOutput) -> Vec<Value> {
     let markers = ranges(ran, "markers");
-    markers[0].as_array().unwrap().iter().map(|it| it["outcome"].clone()).collect()
+    markers[0].as_array().unwrap().iter().map(|marker| marker["outcome"].clone()).collect()
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn the_operator_decides_an_unknown_outcome_and_no_other() {
         salvage(&tree, &["--transaction", decision]).exits(exit);
         assert_eq!(read(&tree, 0), log(letters));
         let index = fs::read(tree.t0(0, "txnindex")).unwrap_or_default();
-        let listed: Vec<_> = txn_index::decode(&index).map(|it| [it.first_offset.0, it.last_offset.0]).collect();
+        let listed: Vec<_> = txn_index::decode(&index).map(|abort| [abort.first_offset.0, abort.last_offset.0]).collect();
         assert_eq!(listed, vec![[0, 1]; entries]);
     }
 }
@@ -203,7 +203,7 @@ fn an_abort_that_a_donor_refills_is_listed_for_consumers() {
     assert_eq!(read(&tree, 0), log("da"));
     let index = fs::read(tree.t0(0, "txnindex")).unwrap();
     let listed: Vec<_> =
-        txn_index::decode(&index).map(|it| [it.producer_id.0, it.first_offset.0, it.last_offset.0]).collect();
+        txn_index::decode(&index).map(|abort| [abort.producer_id.0, abort.first_offset.0, abort.last_offset.0]).collect();
     assert_eq!(listed, [[7, 0, 1]]);
 }
 

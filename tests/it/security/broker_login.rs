@@ -46,14 +46,15 @@ fn configure(host: &ClientFolder, settings: &str) {
 }
 
 fn secured() -> (ClientFolder, MockBroker) {
-    let (host, mock) = (ClientFolder::new(), MockBroker::start(None));
+    let host = ClientFolder::new();
+    let mock = MockBroker::start(None);
     configure(&host, &(listener(&mock, "SASL_PLAINTEXT") + &inline_login(PASSWORD)));
     (host, mock)
 }
 
 #[track_caller]
 fn assert_error(ran: &RunOutput, exit: i32, words: &[&str]) {
-    assert!(ran.exit == exit && words.iter().all(|it| ran.err.contains(it)), "{ran:?}");
+    assert!(ran.exit == exit && words.iter().all(|word| ran.err.contains(word)), "{ran:?}");
 }
 
 #[test]
@@ -107,7 +108,8 @@ fn the_policy_forbids_the_option_the_setting_and_the_offer() {
 
 #[test]
 fn the_password_goes_to_no_address_outside_the_cluster() {
-    let ((mut host, mock), other) = (secured(), MockBroker::start(None));
+    let (mut host, mock) = secured();
+    let other = MockBroker::start(None);
     let at = |mock: &MockBroker| format!("--bootstrap localhost:{}", mock.port);
     host.run(&format!("{} {WITH_LOGIN}", at(&mock))).exits(0);
     assert_error(&host.run(&format!("{} {WITH_LOGIN}", at(&other))), 4, &["is not sent to localhost"]);
@@ -162,7 +164,8 @@ fn a_provider_reads_files_but_not_the_variables_of_krescue() {
 
 #[test]
 fn the_listeners_stores_override_the_general_ones() {
-    let (host, mock) = (ClientFolder::new(), MockBroker::start(Some(tls_with_key("cn", "server-cn.pem", true))));
+    let host = ClientFolder::new();
+    let mock = MockBroker::start(Some(tls_with_key("cn", "server-cn.pem", true)));
     let absolute = |settings: &str| settings.replace(".location=", ".location=@/");
     let prefixed = |settings: &str| absolute(settings).replace("ssl.key", "listener.name.internal.ssl.key");
     let general = [listener(&mock, "SSL"), absolute(TRUST), "ssl.client.auth=required\n".to_owned()].concat();
@@ -182,7 +185,8 @@ fn the_listeners_stores_override_the_general_ones() {
 
 #[test]
 fn the_advertised_name_is_checked_unless_the_broker_does_not_check_it() {
-    let (host, mock) = (ClientFolder::new(), MockBroker::start(Some(tls("wrong-san"))));
+    let host = ClientFolder::new();
+    let mock = MockBroker::start(Some(tls("wrong-san")));
     let trust = TRUST.replace(".location=", ".location=@/");
     let settings = [listener(&mock, "SASL_SSL"), trust, inline_login(PASSWORD)].concat();
     configure(&host, &settings);
@@ -195,7 +199,8 @@ fn the_advertised_name_is_checked_unless_the_broker_does_not_check_it() {
 
 #[test]
 fn the_brokers_oauth_client_gets_the_token() {
-    let ((host, mock), (url, _)) = (secured(), token_endpoint(None));
+    let (host, mock) = secured();
+    let (url, _) = token_endpoint(None);
     let oauth = format!(
         "sasl.mechanism.inter.broker.protocol=OAUTHBEARER\nsasl.login.read.timeout.ms=120000\n\
          listener.name.internal.sasl.oauthbearer.token.endpoint.url={url}\n\

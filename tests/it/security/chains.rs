@@ -41,15 +41,16 @@ const CAUSES: [(&str, &str); 14] = [
 /// Returns words of the error that the chain of `row` must cause, or `None` if it must be accepted.
 fn refusal(row: &str) -> Option<&'static str> {
     if let Some(name) = row.strip_suffix("\taccepted") {
-        return UNSUPPORTED.iter().find(|it| it.0 == name).map(|it| it.1);
+        return UNSUPPORTED.iter().find(|case| case.0 == name).map(|case| case.1);
     }
-    let cause = CAUSES.iter().find(|it| row.contains(it.0));
+    let cause = CAUSES.iter().find(|cause| row.contains(cause.0));
     Some(cause.unwrap_or_else(|| panic!("an unknown reason: {row}")).1)
 }
 
 #[test]
 fn each_chain_gets_the_answer_of_java() {
-    let (host, files) = (ClientFolder::new(), unpack(include_bytes!("../../golden/tls/chains.tar.zst")));
+    let host = ClientFolder::new();
+    let files = unpack(include_bytes!("../../golden/tls/chains.tar.zst"));
     assert_eq!(files.len(), 2 * JAVA.lines().count() + 1);
     for (name, _) in UNSUPPORTED {
         assert!(JAVA.lines().any(|row| row == format!("{name}\taccepted")));

@@ -16,7 +16,7 @@ fn host_with_jaas_file(text: &str) -> ClientFolder {
 
 #[test]
 fn the_jaas_file_of_kafka_opts_is_used_unless_the_properties_have_a_login() {
-    let [server, client] = ["server-secret", PASSWORD].map(|it| login_module("PLAIN", it));
+    let [server, client] = ["server-secret", PASSWORD].map(|password| login_module("PLAIN", password));
     let host = host_with_jaas_file(&format!("KafkaServer {{ {server} }};\nKafkaClient {{\n{client}\n}};\n"));
     for (properties, password) in [(PLAIN.to_owned(), PASSWORD), (login("PLAIN", "own-secret"), "own-secret")] {
         let broker = MockBroker::start(None);
@@ -37,7 +37,8 @@ fn a_missing_or_broken_jaas_file_is_named() {
 
 #[test]
 fn one_token_from_the_endpoint_serves_all_connections() {
-    let (broker, (url, forms)) = (MockBroker::start(None), token_endpoint(None));
+    let broker = MockBroker::start(None);
+    let (url, forms) = token_endpoint(None);
     let options = "scope=\"read write\" extension_pool=\"p1\"";
     ClientFolder::new().ask(&broker, &oauth(&url, CLIENT_SECRET, options)).exits(0);
     assert_eq!(*forms.lock().unwrap(), ["grant_type=client_credentials&scope=read+write"]);
@@ -48,7 +49,8 @@ fn one_token_from_the_endpoint_serves_all_connections() {
 
 #[test]
 fn the_settings_of_kafka_4_1_and_of_strimzi_get_a_token() {
-    let (host, (url, _)) = (ClientFolder::new(), token_endpoint(None));
+    let host = ClientFolder::new();
+    let (url, _) = token_endpoint(None);
     host.write("token", format!("{TOKEN}\n"));
     let start = format!(
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.login.read.timeout.ms=120000\n\
@@ -73,7 +75,8 @@ fn the_settings_of_kafka_4_1_and_of_strimzi_get_a_token() {
 
 #[test]
 fn the_endpoint_gets_the_secret_only_if_its_certificate_is_trusted() {
-    let (host, broker) = (ClientFolder::new(), MockBroker::start(None));
+    let host = ClientFolder::new();
+    let broker = MockBroker::start(None);
     let trust = "ssl.truststore.location=\"trust.jks\" ssl.truststore.password=\"store-secret\"";
     let (url, forms) = token_endpoint(Some(tls("untrusted")));
     host.is_refused(
@@ -89,7 +92,8 @@ fn the_endpoint_gets_the_secret_only_if_its_certificate_is_trusted() {
 
 #[test]
 fn a_wrong_client_secret_is_reported_and_not_repeated() {
-    let (broker, (url, _)) = (MockBroker::start(None), token_endpoint(None));
+    let broker = MockBroker::start(None);
+    let (url, _) = token_endpoint(None);
     let words = ["login_failed", &url, "401", "invalid_client"];
     ClientFolder::new().is_refused(&broker, &oauth(&url, "wrong-secret", ""), 1, &words);
 }
@@ -102,7 +106,8 @@ fn a_java_login_handler_is_named() {
 
 #[test]
 fn incomplete_kerberos_settings_are_named() {
-    let (host, broker) = (ClientFolder::new(), MockBroker::start(None));
+    let host = ClientFolder::new();
+    let broker = MockBroker::start(None);
     for (options, cause) in [
         ("useTicketCache=true", "sasl.kerberos.service.name"),
         ("serviceName=kafka", "useKeyTab=true"),
@@ -119,7 +124,8 @@ fn incomplete_kerberos_settings_are_named() {
 /// An empty file of the library's name hides the real one from the dynamic loader.
 #[test]
 fn only_a_kerberos_login_needs_the_kerberos_library() {
-    let (mut host, broker) = (ClientFolder::new(), MockBroker::start(None));
+    let mut host = ClientFolder::new();
+    let broker = MockBroker::start(None);
     host.write("lib/libgssapi_krb5.so.2", "");
     host.write("krb5.conf", "[libdefaults]\ndns_lookup_kdc = false\n");
     let path = |name: &str| host.folder.path().join(name).display().to_string();

@@ -71,7 +71,8 @@ fn listen(tls: Option<Arc<ServerConfig>>, serve: impl Fn(&mut dyn Duplex, &TcpSt
     let port = listener.local_addr().unwrap().port();
     thread::spawn(move || {
         for socket in listener.incoming().map_while(Result::ok) {
-            let (tls, serve) = (tls.clone(), serve.clone());
+            let tls = tls.clone();
+            let serve = serve.clone();
             thread::spawn(move || {
                 match tls.map(|tls| ServerConnection::new(tls).unwrap()) {
                     Some(session) => serve(&mut StreamOwned::new(session, &socket), &socket),
@@ -175,7 +176,7 @@ fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result
         let body = match key {
             API_VERSIONS => {
                 let apis = [(METADATA, 4), (SASL_HANDSHAKE, 1), (ACLS, 1), (MOVE, 1), (SASL_AUTHENTICATE, 1)];
-                let apis = apis.map(|(key, it)| [[key, it, it].map(i16::to_be_bytes).concat(), vec![0]].concat());
+                let apis = apis.map(|(key, version)| [[key, version, version].map(i16::to_be_bytes).concat(), vec![0]].concat());
                 [vec![0, 0, 6], apis.concat(), vec![0; 5]].concat()
             }
             SASL_HANDSHAKE => vec![0; 6],
@@ -186,7 +187,7 @@ fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result
             }
             _ => {
                 state.requests.push(key);
-                if state.hang_up_on.take_if(|it| *it == key).is_some() {
+                if state.hang_up_on.take_if(|api| *api == key).is_some() {
                     return Ok(());
                 } else if state.is_silent {
                     continue;

@@ -31,7 +31,8 @@ fn the_value_of_a_provider_is_the_password() {
 
 #[test]
 fn a_placeholder_is_never_sent() {
-    let (host, broker) = (host(), MockBroker::start(None));
+    let host = host();
+    let broker = MockBroker::start(None);
     let plugin = "config.providers=vault\nconfig.providers.vault.class=com.example.Vault";
     for (written, more, cause) in [
         ("${vault:kafka:password}", "", "vault"),
@@ -52,7 +53,8 @@ fn a_placeholder_is_never_sent() {
 
 #[test]
 fn mirror_makers_file_has_providers_too() {
-    let (host, broker) = (host(), MockBroker::start(None));
+    let host = host();
+    let broker = MockBroker::start(None);
     let settings = login("PLAIN", "${file:values:password}");
     host.write("mm2.properties", format!("clusters=a,b\n{PROVIDERS}{settings}"));
     let port = broker.port;
@@ -62,7 +64,8 @@ fn mirror_makers_file_has_providers_too() {
 
 #[test]
 fn a_brokers_settings_may_come_from_providers() {
-    let (mut host, broker) = (host(), MockBroker::start(None));
+    let mut host = host();
+    let broker = MockBroker::start(None);
     host.variables.push(("PORT", broker.port.to_string()));
     let settings = "log.dirs=${file:values:dirs}\nlog.segment.bytes=${file:values:size}\n\
         listeners=PLAINTEXT://localhost:${env:PORT}\nssl.key.password=${vault:kafka:password}\n";

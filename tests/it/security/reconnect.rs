@@ -74,7 +74,8 @@ fn a_session_that_expires_is_renewed() {
     let broker = MockBroker::start(None);
     broker.state().session_ms = 50;
     with_client(&broker, async |client| {
-        let (begin, before) = (Instant::now(), broker.state().logins.len());
+        let begin = Instant::now();
+        let before = broker.state().logins.len();
         let build = |_| kafka_protocol::messages::MetadataRequest::default();
         while broker.state().logins.len() < before + 2 {
             client.ask(Recipient::Broker(1), build).await.unwrap();

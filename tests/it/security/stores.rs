@@ -15,7 +15,8 @@ fn settings(more: &str) -> String {
 
 #[test]
 fn a_trust_store_is_read_by_its_content() {
-    let (host, broker) = (ClientFolder::new(), MockBroker::start(Some(tls("san"))));
+    let host = ClientFolder::new();
+    let broker = MockBroker::start(Some(tls("san")));
     for file in ["trust.jks", "trust.p12", "trust-openssl.p12", "trust.pem", "client.jks"] {
         let named = settings(&format!("ssl.truststore.location={file}\nssl.truststore.type=JKS"));
         // A key store vouches for its own certificate, and not for that certificate's issuers.
@@ -26,7 +27,8 @@ fn a_trust_store_is_read_by_its_content() {
 
 #[test]
 fn the_trust_store_of_the_jvm_is_the_default() {
-    let (mut host, broker) = (ClientFolder::new(), MockBroker::start(Some(tls("san"))));
+    let mut host = ClientFolder::new();
+    let broker = MockBroker::start(Some(tls("san")));
     let options = "-Djavax.net.ssl.trustStore=trust.p12 -Djavax.net.ssl.trustStorePassword=store-secret";
     host.variables.push(("KAFKA_OPTS", options.to_owned()));
     host.ask(&broker, "security.protocol=SSL").exits(0);
@@ -35,7 +37,8 @@ fn the_trust_store_of_the_jvm_is_the_default() {
 #[test]
 #[ignore = "slow"]
 fn each_key_store_gives_a_client_certificate() {
-    let (host, broker) = (ClientFolder::new(), mutual());
+    let host = ClientFolder::new();
+    let broker = mutual();
     for file in [
         "client.jks",
         "client.p12",
@@ -54,7 +57,8 @@ fn each_key_store_gives_a_client_certificate() {
 
 #[test]
 fn pem_text_may_be_on_continuation_lines() {
-    let (host, broker) = (ClientFolder::new(), mutual());
+    let host = ClientFolder::new();
+    let broker = mutual();
     for text in [inline_pem(), inline_pem().replace(" \\\n", "\\\n")] {
         host.ask(&broker, &format!("security.protocol=SSL\n{text}")).exits(0);
     }
@@ -62,7 +66,8 @@ fn pem_text_may_be_on_continuation_lines() {
 
 #[test]
 fn a_missing_client_certificate_is_named() {
-    let (host, broker) = (ClientFolder::new(), mutual());
+    let host = ClientFolder::new();
+    let broker = mutual();
     for more in [String::new(), key_store("client-stranger.p12")] {
         host.is_refused(&broker, &settings(&more), 1, &["tls_failed", "requires a client certificate"]);
     }
@@ -70,7 +75,8 @@ fn a_missing_client_certificate_is_named() {
 
 #[test]
 fn a_wrong_password_names_its_setting_and_the_file() {
-    let (host, broker) = (ClientFolder::new(), mutual());
+    let host = ClientFolder::new();
+    let broker = mutual();
     for (file, key) in [
         ("client.jks", "ssl.keystore.password"),
         ("client.jks", "ssl.key.password"),
@@ -90,7 +96,8 @@ fn a_wrong_password_names_its_setting_and_the_file() {
 
 #[test]
 fn an_unusable_store_is_named_with_the_cause() {
-    let (host, broker) = (ClientFolder::new(), mutual());
+    let host = ClientFolder::new();
+    let broker = mutual();
     host.write("short.jks", &stores()["client.jks"][..900]);
     host.write("short.p12", &stores()["client.p12"][..900]);
     host.write("empty.jks", "");
@@ -114,7 +121,8 @@ fn an_unusable_store_is_named_with_the_cause() {
 
 #[test]
 fn a_stray_backslash_does_not_show_the_next_line() {
-    let (host, broker) = (ClientFolder::new(), mutual());
+    let host = ClientFolder::new();
+    let broker = mutual();
     for key in ["security.protocol", "ssl.keystore.location", "request.timeout.ms"] {
         let joined = settings(&format!("{key}=x\\\nssl.key.password=key-secret"));
         host.is_refused(&broker, &joined, 2, &[key]);

@@ -33,7 +33,8 @@ fn kafkas_defaults_retry() {
 
 #[test]
 fn a_permanent_failure_is_not_retried() {
-    let (host, broker) = (ClientFolder::new(), MockBroker::start(None));
+    let host = ClientFolder::new();
+    let broker = MockBroker::start(None);
     let statuses = [400, 401, 403, 404, 407, 409, 415, 501, 505];
     let failures = statuses.map(|status| (response(status, ""), format!("HTTP status {status}")));
     let no_token = (response(200, "{}"), "no access_token".to_owned());
@@ -46,7 +47,8 @@ fn a_permanent_failure_is_not_retried() {
 
 #[test]
 fn the_attempts_end_with_the_longest_backoff() {
-    let (host, broker) = (ClientFolder::new(), MockBroker::start(None));
+    let host = ClientFolder::new();
+    let broker = MockBroker::start(None);
     // Attempts start at 0, 100, 300 and 700 ms, or later on a busy machine.
     for (window, counts) in [(0, 1..=1), (700, 1..=4)] {
         let (url, forms) = scripted_endpoint(vec![response(503, ""); 20]);

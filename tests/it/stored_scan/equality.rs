@@ -11,7 +11,9 @@ use super::{APPLY, MIB, TracedSegment, edit, len_of};
 
 /// Returns a segment with producers, transactions, leader epochs, gaps and unordered timestamps.
 fn random_segment(random: &mut Random) -> Vec<u8> {
-    let (mut log, mut next, mut epoch) = (Vec::new(), 3000, 0_i32);
+    let mut log = Vec::new();
+    let mut next = 3000;
+    let mut epoch = 0_i32;
     while (log.len() as u64) < 10 * MIB {
         epoch += i32::from(random.below(100) == 0);
         next += i64::from(random.below(200) == 0);
@@ -59,9 +61,9 @@ fn the_hash_the_findings_and_the_files_are_those_of_a_full_scan() {
             assert!(round < 3 || bytes < MIB, "seed {seed}: {bytes}");
             partial_scans += usize::from((MIB..all).contains(&bytes));
         }
-        let [stored, fresh] = [&host, &twin].map(|it| {
-            it.run(&format!("{APPLY} --like-kafka")).1.exits(0);
-            contents(&it.tree.path("d1"))
+        let [stored, fresh] = [&host, &twin].map(|host| {
+            host.run(&format!("{APPLY} --like-kafka")).1.exits(0);
+            contents(&host.tree.path("d1"))
         });
         assert!(stored == fresh, "seed {seed}");
     }

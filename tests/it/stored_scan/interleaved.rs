@@ -63,7 +63,7 @@ fn play_histories(parent: &Path, salt: u64) {
                 work(node, random);
             }
             crash(node, random);
-            hidden_damages += node.partitions.iter().filter(|it| it.hides_damage()).count();
+            hidden_damages += node.partitions.iter().filter(|partition| partition.hides_damage()).count();
             if crash_number == CRASHES - 2 && random.below(2) == 0 {
                 node.set_index_interval(random.below(8000));
                 node.service = None;
@@ -123,7 +123,7 @@ fn crash(node: &mut Node, random: &mut Random) {
             let at = random.below(bytes.len().max(1));
             match random.below(12) {
                 0 => bytes.truncate(at),
-                1 => bytes[at..].iter_mut().take(1).for_each(|it| *it ^= 1),
+                1 => bytes[at..].iter_mut().take(1).for_each(|byte| *byte ^= 1),
                 2 => bytes[at..].fill(0),
                 _ => {}
             }
@@ -144,13 +144,13 @@ fn recover_both_ways(node: &Node, random: &mut Random) -> u64 {
         (ran, contents(&home.join("d1")))
     });
     let names = found.keys().chain(expected.keys());
-    let different: Vec<_> = names.filter(|it| found.get(*it) != expected.get(*it)).collect();
+    let different: Vec<_> = names.filter(|name| found.get(*name) != expected.get(*name)).collect();
     assert!(different.is_empty(), "{command}: {different:#?}");
     assert_eq!((saved.exit, saved.codes()), (full.exit, full.codes()));
     let summary = saved.summary();
     let mut unused = summary["unused_scans"].as_array().into_iter().flatten();
     // The comparison of repair options reads a damaged partition after the scan.
-    let read_later = unused.find(|it| it["reason"] == "batches_needed").and_then(|it| it["bytes"].as_u64());
+    let read_later = unused.find(|scan| scan["reason"] == "batches_needed").and_then(|scan| scan["bytes"].as_u64());
     let skipped = summary["skipped_bytes"].as_u64().unwrap_or(0) + read_later.unwrap_or(0);
     eprintln!("{command}: skipped {skipped} bytes");
     skipped

@@ -45,7 +45,8 @@ impl TracedSegment {
         fs::write(&segment, batches.concat()).unwrap();
         fs::write(tree.t0(3000, "snapshot"), producer_snapshot::encode(&[])).unwrap();
         // Each batch exceeds the index interval, so all but the first have an entry.
-        let (mut offsets, mut times) = (Vec::new(), Vec::new());
+        let mut offsets = Vec::new();
+        let mut times = Vec::new();
         let size = i32::try_from(batches[0].len()).unwrap();
         for number in 1..1000_i32 {
             let last = (number * 10 + 9).to_be_bytes();
@@ -69,9 +70,9 @@ impl TracedSegment {
 
     fn bytes_read(&self) -> u64 {
         let files = fs::read_dir(self.tree.path("calls")).unwrap();
-        let calls: String = files.map(|it| fs::read_to_string(it.unwrap().path()).unwrap()).collect();
+        let calls: String = files.map(|entry| fs::read_to_string(entry.unwrap().path()).unwrap()).collect();
         fs::remove_dir_all(self.tree.path("calls")).unwrap();
-        calls.lines().filter_map(|it| it.rsplit_once(" = ")?.1.parse::<u64>().ok()).sum()
+        calls.lines().filter_map(|call| call.rsplit_once(" = ")?.1.parse::<u64>().ok()).sum()
     }
 
     /// Runs a command with more options for `strace`. Returns the bytes that it read of the segment.
@@ -108,9 +109,9 @@ impl TracedSegment {
 
     fn records(&self) -> Vec<PathBuf> {
         let entries = fs::read_dir(self.folder()).into_iter().flatten();
-        let files = entries.map(|it| it.unwrap().path());
+        let files = entries.map(|entry| entry.unwrap().path());
         // An ordinary user also leaves notes for root here.
-        files.filter(|it| !it.to_str().unwrap().ends_with(".doubt.scan")).collect()
+        files.filter(|path| !path.to_str().unwrap().ends_with(".doubt.scan")).collect()
     }
 }
 
@@ -131,7 +132,7 @@ fn a_check_a_plan_its_job_and_the_next_check_read_a_torn_segment_once() {
         edit(&host.segment).set_len(len - 5000).unwrap();
         let apply = format!("{APPLY} --hand-over {hand_over}");
         let steps = ["preflight", "recover", &apply, "preflight"];
-        assert_eq!(steps.map(|it| host.passes(it)), [1, 0, 0, 0], "{hand_over}");
+        assert_eq!(steps.map(|step| host.passes(step)), [1, 0, 0, 0], "{hand_over}");
         assert_eq!(len_of(&host.segment), len / 1000 * 999);
     }
 }
@@ -142,7 +143,7 @@ fn scan_verify_and_a_read_only_session_always_read() {
     assert_eq!(host.passes("preflight --read-only"), 1);
     assert!(!host.folder().exists());
     let always = ["verify", "verify", "scan", "preflight --read-only"];
-    assert_eq!(always.map(|it| host.passes(it)), [1; 4]);
+    assert_eq!(always.map(|command| host.passes(command)), [1; 4]);
     assert_eq!(host.run("preflight").0, 0);
 }
 
@@ -190,7 +191,7 @@ fn the_repair_options_after_a_job_share_two_passes() {
 #[test]
 fn a_repair_that_loses_no_offset_does_not_go_back_to_an_open_transaction() {
     let Some(host) = TracedSegment::new() else { return };
-    let mut batches = [13_000, 13_010, 13_020].map(|it| BatchSpec::new(it).encode());
+    let mut batches = [13_000, 13_010, 13_020].map(|offset| BatchSpec::new(offset).encode());
     batches[1][500] ^= 1;
     fs::write(host.tree.t0(13_000, "log"), batches.concat()).unwrap();
     fs::write(host.tree.t0(13_000, "snapshot"), open_transaction(12_990)).unwrap();
@@ -210,6 +211,6 @@ fn the_segment_before_a_torn_snapshot_is_read_once() {
         }
         host.tree.write("d1/recovery-point-offset-checkpoint", format!("0\n1\nt 0 {flushed}\n"));
         let steps = ["preflight", "preflight", "recover", APPLY];
-        assert_eq!(steps.map(|it| host.passes(it)), [1, 0, 0, 0], "{flushed}");
+        assert_eq!(steps.map(|step| host.passes(step)), [1, 0, 0, 0], "{flushed}");
     }
 }

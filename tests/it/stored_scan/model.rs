@@ -53,7 +53,7 @@ pub(super) fn next_offset(batch: &[u8]) -> i64 {
 }
 
 fn total_len(batches: &[Vec<u8>]) -> u64 {
-    batches.iter().map(|it| it.len() as u64).sum()
+    batches.iter().map(|batch| batch.len() as u64).sum()
 }
 
 /// What a follower fetches after a truncation.
@@ -101,7 +101,8 @@ impl Partition {
 
     pub(super) fn change(&mut self, change: Change) {
         let base = self.active();
-        let (log, len) = (edit(&self.path(base, "log")), total_len(&self.batches(base)));
+        let log = edit(&self.path(base, "log"));
+        let len = total_len(&self.batches(base));
         match change {
             Change::Append => self.append(),
             Change::BeginAppend => {
@@ -132,14 +133,15 @@ impl Partition {
 
     pub(super) fn sync(&mut self) {
         let bases = self.offsets("log").into_iter();
-        self.scanned = bases.map(|it| (it, self.batches(it))).collect();
-        self.synced = self.scanned.iter().map(|(base, it)| (*base, total_len(it))).collect();
+        self.scanned = bases.map(|base| (base, self.batches(base))).collect();
+        self.synced = self.scanned.iter().map(|(base, batches)| (*base, total_len(batches))).collect();
     }
 
     /// Checks whether a segment is damaged before its last scanned batch, which is still in its place.
     pub(super) fn hides_damage(&self) -> bool {
         self.scanned.iter().any(|(base, batches)| {
-            let (log, len) = (fs::read(self.path(*base, "log")).unwrap_or_default(), total_len(batches));
+            let log = fs::read(self.path(*base, "log")).unwrap_or_default();
+            let len = total_len(batches);
             let now = log.get(..usize::try_from(len).unwrap());
             now.zip(batches.last()).is_some_and(|(now, last)| now.ends_with(last))
                 && total_len(&self.batches(*base)) < len
@@ -149,7 +151,8 @@ impl Partition {
     /// Loses some of the bytes that were not synced. Later bytes may survive.
     pub(super) fn cut_power(&mut self) {
         for base in self.offsets("log") {
-            let (path, synced) = (self.path(base, "log"), self.synced[&base]);
+            let path = self.path(base, "log");
+            let synced = self.synced[&base];
             let unsynced = usize::try_from(len_of(&path) - synced).unwrap();
             if unsynced == 0 {
                 continue;
@@ -182,7 +185,8 @@ impl Partition {
 
     fn append(&mut self) {
         self.epoch += i32::from(self.random.below(4) == 0);
-        let (mut next, mut batches) = (self.end(), Vec::new());
+        let mut next = self.end();
+        let mut batches = Vec::new();
         for _ in 0..=self.random.below(30) {
             let batch = random_batch(&mut self.random, next, self.epoch, 400);
             next = next_offset(&batch);
@@ -225,7 +229,7 @@ impl Partition {
         edit(&self.path(base, "log")).set_len(len).unwrap();
         self.clear_indexes(base);
         self.remove_after(self.end(), "snapshot");
-        self.synced.entry(base).and_modify(|it| *it = len.min(*it));
+        self.synced.entry(base).and_modify(|synced| *synced = len.min(*synced));
     }
 
     /// Replaces a closed segment with a synced copy that lacks some batches, and has the same modification time.
@@ -238,7 +242,7 @@ impl Partition {
         };
         batches.retain(|_| self.random.below(5) > 0);
         batches.push(last);
-        let [log, cleaned] = ["log", "log.cleaned"].map(|it| self.path(base, it));
+        let [log, cleaned] = ["log", "log.cleaned"].map(|suffix| self.path(base, suffix));
         fs::write(&cleaned, batches.concat()).unwrap();
         edit(&cleaned).set_modified(log.metadata().unwrap().modified().unwrap()).unwrap();
         fs::rename(cleaned, log).unwrap();
@@ -282,16 +286,16 @@ impl Partition {
     }
 
     fn write_epochs(&self) {
-        let batches = self.offsets("log").into_iter().flat_map(|it| self.batches(it));
-        let mut starts: Vec<_> = batches.map(|it| (int_at(&it, 12), base_offset(&it))).collect();
-        starts.dedup_by_key(|it| it.0);
+        let batches = self.offsets("log").into_iter().flat_map(|base| self.batches(base));
+        let mut starts: Vec<_> = batches.map(|batch| (int_at(&batch, 12), base_offset(&batch))).collect();
+        starts.dedup_by_key(|start| start.0);
         let lines: Vec<_> = starts.iter().map(|(epoch, start)| format!("{epoch} {start}\n")).collect();
         let text = format!("0\n{}\n{}", lines.len(), lines.concat());
         fs::write(self.dir.join("leader-epoch-checkpoint"), text).unwrap();
     }
 
     fn remove_after(&self, offset: i64, suffix: &str) {
-        for later in self.offsets(suffix).into_iter().filter(|it| *it > offset) {
+        for later in self.offsets(suffix).into_iter().filter(|base| *base > offset) {
             fs::remove_file(self.path(later, suffix)).unwrap();
         }
     }
@@ -302,7 +306,7 @@ impl Partition {
         let mut rest = log.as_slice();
         let next = || {
             let len = usize::try_from(int_at(rest.get(..12)?, 8)).ok()? + 12;
-            let batch = rest.split_off(..len).filter(|it| it.len() >= 61)?;
+            let batch = rest.split_off(..len).filter(|batch| batch.len() >= 61)?;
             (crc32c::crc32c(&batch[21..]).cast_signed() == int_at(batch, 17)).then(|| batch.to_vec())
         };
         std::iter::from_fn(next).collect()
@@ -314,14 +318,14 @@ impl Partition {
 
     fn end(&self) -> i64 {
         let base = self.active();
-        self.batches(base).last().map_or(base, |it| next_offset(it))
+        self.batches(base).last().map_or(base, |batch| next_offset(batch))
     }
 
     /// Returns the sorted offsets in the names of the files with a suffix.
     fn offsets(&self, suffix: &str) -> Vec<i64> {
-        let paths = fs::read_dir(&self.dir).unwrap().map(|it| it.unwrap().path());
-        let paths = paths.filter(|it| it.extension().is_some_and(|it| it == suffix));
-        let mut offsets: Vec<i64> = paths.filter_map(|it| it.file_stem()?.to_str()?.parse().ok()).collect();
+        let paths = fs::read_dir(&self.dir).unwrap().map(|entry| entry.unwrap().path());
+        let paths = paths.filter(|path| path.extension().is_some_and(|extension| extension == suffix));
+        let mut offsets: Vec<i64> = paths.filter_map(|path| path.file_stem()?.to_str()?.parse().ok()).collect();
         offsets.sort_unstable();
         offsets
     }

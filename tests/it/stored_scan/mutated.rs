@@ -27,7 +27,8 @@ fn payloads(record: &[u8]) -> Vec<Vec<u8>> {
 
 /// Returns a record of these payloads, with the right lengths and checksums.
 fn sealed(magic: &[u8], payloads: &[Vec<u8>]) -> Vec<u8> {
-    let (mut record, mut crc) = (magic.to_vec(), 0);
+    let mut record = magic.to_vec();
+    let mut crc = 0;
     for payload in payloads {
         crc = crc32c::crc32c_append(crc, payload);
         record.extend(u32::try_from(payload.len()).unwrap().to_be_bytes());
@@ -44,7 +45,7 @@ fn mutated(record: &[u8], random: &mut Random) -> Vec<u8> {
     let frame = random.below(2 * frames.len()).min(frames.len() - 1);
     let at = random.below(frames[frame].len());
     // A varint that replaces another leaves the rest of the frame readable.
-    let varint = at..=at + frames[frame][at..].iter().position(|it| *it < 0x80).unwrap_or(0);
+    let varint = at..=at + frames[frame][at..].iter().position(|byte| *byte < 0x80).unwrap_or(0);
     let sign = [0xfe, 0xff][random.below(2)];
     match random.below(12) {
         0 => drop(frames.remove(frame)),
@@ -78,9 +79,10 @@ fn no_record_changes_a_verdict_or_makes_the_service_fail() {
         }
     }
     node.service = None;
-    let records: Vec<_> = node.records().into_iter().map(|it| (fs::read(&it).unwrap(), it)).collect();
-    let commands = ["preflight", "recover"].map(|it| (it, verdict(&run_in(&node.tree.path("."), it))));
-    let (runs, mut runs_that_skipped) = (sweep::setting("KRESCUE_RUNS").unwrap_or(sweep::share(12, 3) as u64), 0);
+    let records: Vec<_> = node.records().into_iter().map(|path| (fs::read(&path).unwrap(), path)).collect();
+    let commands = ["preflight", "recover"].map(|command| (command, verdict(&run_in(&node.tree.path("."), command))));
+    let runs = sweep::setting("KRESCUE_RUNS").unwrap_or(sweep::share(12, 3) as u64);
+    let mut runs_that_skipped = 0;
     for run in 0..runs {
         // A command prefers the scans that the one before it has stored.
         let _ = fs::remove_dir_all(node.tree.path(&format!("state/scans-{}", nix::unistd::geteuid())));

@@ -67,8 +67,8 @@ impl Service {
         let mut passes = (&mut self.output)
             .lines()
             .map(Result::unwrap)
-            .inspect(|it| eprintln!("{it}"))
-            .filter(|it| it.contains(r#""kind":"pass""#));
+            .inspect(|line| eprintln!("{line}"))
+            .filter(|line| line.contains(r#""kind":"pass""#));
         let pass = passes.nth(1).unwrap();
         assert!(pass.contains(r#""problems":[]"#), "{pass}");
         kill(self.pid(), Signal::SIGSTOP).unwrap();
@@ -94,14 +94,14 @@ impl Node {
     pub(super) fn new(parent: &Path, random: &mut Random) -> Self {
         let tree = Tree::empty_in(tempfile::tempdir_in(parent).unwrap());
         tree.add_log_dir("d1", 1);
-        let partitions = (0..PARTITIONS).map(|it| Partition::new(tree.path(&format!("d1/t{it}-0")), random.next()));
+        let partitions = (0..PARTITIONS).map(|number| Partition::new(tree.path(&format!("d1/t{number}-0")), random.next()));
         let node = Self { service: None, partitions: partitions.collect(), tree };
         node.set_index_interval(4096);
         node
     }
 
     pub(super) fn set_index_interval(&self, bytes: usize) {
-        let line = |it| format!("t{it} cleanup.policy=compact,index.interval.bytes={bytes}\n");
+        let line = |number| format!("t{number} cleanup.policy=compact,index.interval.bytes={bytes}\n");
         self.tree.write("topics", (0..PARTITIONS).map(line).collect::<Vec<_>>().concat());
     }
 
@@ -114,9 +114,9 @@ impl Node {
     /// Returns the files of the saved scan, the smallest first. Their names differ from run to run.
     pub(super) fn records(&self) -> Vec<PathBuf> {
         let folder = self.tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
-        let paths = fs::read_dir(folder).unwrap().map(|it| it.unwrap().path());
-        let mut records: Vec<_> = paths.filter(|it| it.extension().is_some_and(|it| it == "scan")).collect();
-        records.sort_by_cached_key(|it| super::len_of(it));
+        let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+        let mut records: Vec<_> = paths.filter(|path| path.extension().is_some_and(|extension| extension == "scan")).collect();
+        records.sort_by_cached_key(|path| super::len_of(path));
         records
     }
 }

@@ -113,7 +113,7 @@ fn each_byte_is_scanned_once_across_passes_and_a_kill() {
     assert_eq!(bytes(&service.pass()), json!([0, 0]));
     let batch = BatchSpec::new(4000).encode();
     append(&tree, &batch[..100]);
-    let torn = service.pass_with(|it| it["unscanned_bytes"] == 100);
+    let torn = service.pass_with(|pass| pass["unscanned_bytes"] == 100);
     assert_eq!((bytes(&torn), reason(&torn)), (json!([0, 100]), None));
     drop(service);
     append(&tree, &batch[100..]);
@@ -143,10 +143,10 @@ fn a_pass_reads_then_syncs_each_volume_once_then_saves() {
     assert_eq!(bytes(&service.pass()), json!([2 * segment(0).len(), segment(0).len()]));
     service.stop();
     let calls = fs::read_to_string(tree.path("calls")).unwrap();
-    let before: Vec<_> = calls.lines().take_while(|it| !(it.contains("write") && it.contains("/state/"))).collect();
-    assert_eq!(before.iter().filter(|it| it.starts_with("syncfs(")).count(), 1, "{calls}");
-    let reads = before.iter().take_while(|it| !it.starts_with("syncfs(")).filter(|it| it.contains(".log>"));
-    let read: usize = reads.map(|it| it.rsplit_once("= ").unwrap().1.parse::<usize>().unwrap()).sum();
+    let before: Vec<_> = calls.lines().take_while(|call| !(call.contains("write") && call.contains("/state/"))).collect();
+    assert_eq!(before.iter().filter(|call| call.starts_with("syncfs(")).count(), 1, "{calls}");
+    let reads = before.iter().take_while(|call| !call.starts_with("syncfs(")).filter(|call| call.contains(".log>"));
+    let read: usize = reads.map(|call| call.rsplit_once("= ").unwrap().1.parse::<usize>().unwrap()).sum();
     assert!(read >= 2 * segment(0).len(), "{calls}");
     assert!(!calls.contains("sync("), "{calls}");
 }
@@ -186,7 +186,7 @@ fn a_missing_log_dir_holds_up_no_other_and_is_scanned_when_it_appears() {
     tree.add_log_dir("new", 2);
     tree.add_partition("new", "u-0", 1);
     fs::rename(tree.path("new"), tree.path("d2")).unwrap();
-    let pass = service.pass_with(|it| reason(it).is_none());
+    let pass = service.pass_with(|pass| reason(pass).is_none());
     assert_eq!(bytes(&pass), json!([segment(0).len(), 0]));
 }
 
@@ -225,14 +225,14 @@ fn a_broker_that_restarts_with_another_log_dir_is_followed() {
     let tree = Tree::t4();
     tree.add_log_dir("d2", 2);
     tree.add_partition("d2", "u-0", 1);
-    let [first, second] = ["d1", "d2"].map(|it| tree.path(it).display().to_string());
+    let [first, second] = ["d1", "d2"].map(|dir| tree.path(dir).display().to_string());
     tree.write("server.properties", format!("log.dirs={first}\n"));
     let mut service = Service::start(&tree, "--config server.properties --interval 20ms");
     assert_eq!(service.pass()["partitions"], 1);
     tree.write("server.properties", format!("log.dirs={first},{second}\n"));
     let _broker =
         krescue::testing::disk::LogDirLock::acquire(&krescue::testing::disk::RealStorage, &tree.path("d1")).unwrap();
-    let pass = service.pass_with(|it| it["partitions"] == 2);
+    let pass = service.pass_with(|pass| pass["partitions"] == 2);
     assert_eq!(bytes(&pass), json!([segment(0).len(), 0]));
 }
 
@@ -267,10 +267,10 @@ fn a_full_or_deleted_state_dir_is_survived() {
     let pass = service.pass();
     assert_eq!((bytes(&pass), reason(&pass)), (json!([0, segment(3000).len()]), Some("state_full")));
     remount_tmpfs(&tree.path("state"), "size=200m");
-    service.pass_with(|it| it["unscanned_bytes"] == 0);
+    service.pass_with(|pass| pass["unscanned_bytes"] == 0);
     let folder = tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
     fs::rename(folder, tree.path("state/old")).unwrap();
-    service.pass_with(|it| bytes(it) == json!([segment(3000).len(), 0]));
+    service.pass_with(|pass| bytes(pass) == json!([segment(3000).len(), 0]));
     assert!(skipped_bytes(&tree) > 0);
 }
 
@@ -330,7 +330,7 @@ fn a_corrupt_batch_is_reported_once_with_its_partition() {
         let tree = Tree::t4();
         tree.edit(&tree.t0(3000, "log"), change);
         let mut service = Service::start(&tree, OFTEN);
-        service.pass_with(|it| reason(it).is_some());
+        service.pass_with(|pass| reason(pass).is_some());
         append(&tree, &BatchSpec::new(4000).encode());
         for _ in 0..4 {
             assert_eq!(reason(&service.pass()), Some("corrupt_batch"));
@@ -356,7 +356,7 @@ fn a_missing_transaction_index_is_found_while_the_broker_runs() {
     assert_eq!(reason(&pass), Some("transaction_index"), "{pass}");
     service.stop();
     let findings = command(&tree, "preflight --log-dirs d1").kind("finding");
-    assert!(findings.iter().any(|it| it["file"] == "00000000000000002000.txnindex"), "{findings:?}");
+    assert!(findings.iter().any(|finding| finding["file"] == "00000000000000002000.txnindex"), "{findings:?}");
 }
 
 #[test]
@@ -385,11 +385,11 @@ fn a_folder_that_others_can_write_to_is_reported_until_it_is_private_again() {
         assert!(Command::new("chmod").args(words).arg(&folder).status().unwrap().success());
     };
     chmod(&["777"]);
-    let pass = service.pass_with(|it| reason(it).is_some());
+    let pass = service.pass_with(|pass| reason(pass).is_some());
     assert_eq!((bytes(&pass), reason(&pass)), (json!([0, null]), Some("state_untrusted")));
     chmod(&["-R", "777"]);
     chmod(&["700"]);
-    service.pass_with(|it| reason(it).is_none());
+    service.pass_with(|pass| reason(pass).is_none());
     assert!(skipped_bytes(&tree) > 0);
 }
 

@@ -42,7 +42,7 @@ impl TracedSegment {
         let mut command = program_as(user, &self.tree.path("."));
         let ran = run_output(command.args([words, "--json"]).args(GLOBAL.split(' ')).output().unwrap());
         assert!(matches!(ran.exit, 0 | 3), "{ran:?}");
-        ran.codes().iter().any(|it| it == "crc_mismatch")
+        ran.codes().iter().any(|code| code == "crc_mismatch")
     }
 
     pub(super) fn skipped_by(&self, words: &str) -> Option<u64> {
@@ -283,12 +283,12 @@ fn the_dashboard_skips_the_saved_bytes_and_scans_them_on_request() {
     host.grow(13_000);
     let words: Vec<&str> = GLOBAL.split(' ').collect();
     let mut terminal = test_support::program::open_terminal(&words, &host.tree.path("."), (200, 50));
-    terminal.wait_for("the verdict", |it| it.contains("or start the broker"));
+    terminal.wait_for("the verdict", |screen| screen.contains("or start the broker"));
     terminal.type_keys("d");
-    terminal.wait_for("the skipped bytes", |it| it.contains("Skipped"));
+    terminal.wait_for("the skipped bytes", |screen| screen.contains("Skipped"));
     terminal.type_keys("q");
     terminal.type_keys(":scan\r");
-    terminal.wait_for("the damage", |it| it.contains("DO NOT START"));
+    terminal.wait_for("the damage", |screen| screen.contains("DO NOT START"));
 }
 
 #[test]

@@ -13,13 +13,14 @@ use super::{APPLY, GLOBAL, MIB, TracedSegment, edit, len_of};
 impl TracedSegment {
     fn saved_record(&self) -> PathBuf {
         let folder = self.tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
-        let mut paths = fs::read_dir(folder).unwrap().map(|it| it.unwrap().path());
-        paths.find(|it| it.extension().is_some_and(|it| it == "scan")).unwrap()
+        let mut paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+        paths.find(|path| path.extension().is_some_and(|extension| extension == "scan")).unwrap()
     }
 
     /// Saves the scan, and appends a damaged batch that was acknowledged. Returns the saved bytes.
     fn cut_power(&self, damage: fn(&mut Vec<u8>)) -> u64 {
-        let (saved, mut batch) = (self.save_scan(), BatchSpec::new(13_000).encode());
+        let saved = self.save_scan();
+        let mut batch = BatchSpec::new(13_000).encode();
         damage(&mut batch);
         edit(&self.segment).write_all_at(&batch, saved).unwrap();
         self.tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 13050\n");
@@ -28,20 +29,20 @@ impl TracedSegment {
 }
 
 fn reasons(summary: &Value) -> Vec<&str> {
-    summary["unused_scans"].as_array().into_iter().flatten().map(|it| it["reason"].as_str().unwrap()).collect()
+    summary["unused_scans"].as_array().into_iter().flatten().map(|scan| scan["reason"].as_str().unwrap()).collect()
 }
 
 #[test]
 fn a_tail_that_every_repair_loses_is_cut_and_reported_without_a_decision() {
     // The first six bytes of a batch are zeros.
     let damages: [fn(&mut Vec<u8>); 5] =
-        [|it| it.truncate(500), |it| it.truncate(30), |it| it.truncate(8), |it| it.truncate(6), |it| it[500..].fill(0)];
+        [|bytes| bytes.truncate(500), |bytes| bytes.truncate(30), |bytes| bytes.truncate(8), |bytes| bytes.truncate(6), |bytes| bytes[500..].fill(0)];
     for damage in damages {
         let Some(host) = TracedSegment::new() else { return };
         let saved = host.cut_power(damage);
         // The index can reach further than the segment. Retention asks for the age of a first segment.
         host.shell("rm d1/t-0/*[012]000.*");
-        host.tree.edit(&host.tree.t0(3000, "index"), |it| it.extend([0, 0, 0x27, 0x30, 1, 0, 0, 0]));
+        host.tree.edit(&host.tree.t0(3000, "index"), |bytes| bytes.extend([0, 0, 0x27, 0x30, 1, 0, 0, 0]));
         let (bytes, ran) = host.run(&format!("{APPLY} --hand-over clean"));
         let summary = ran.summary();
         assert!(ran.exit == 0 && bytes < saved / 100, "{bytes}: {ran:?}");
@@ -58,7 +59,7 @@ fn a_tail_that_every_repair_loses_is_cut_and_reported_without_a_decision() {
 fn a_decision_for_such_a_tail_is_still_taken() {
     for choice in ["like-kafka", "cut-here"] {
         let Some(host) = TracedSegment::new() else { return };
-        let saved = host.cut_power(|it| it.truncate(500));
+        let saved = host.cut_power(|bytes| bytes.truncate(500));
         let ran = host.run(&format!("{APPLY} --decide t-0={choice}")).1;
         assert_eq!((ran.exit, len_of(&host.segment)), (0, saved), "{ran:?}");
     }
@@ -68,13 +69,13 @@ fn a_decision_for_such_a_tail_is_still_taken() {
 fn a_batch_that_can_be_corrected_keeps_its_decision_and_its_reads_are_not_called_skipped() {
     // A wrong length looks like a torn batch. In the third case, only a second batch can be corrected.
     let damages: [fn(&mut Vec<u8>); 3] = [
-        |it| it[9] ^= 1,
-        |it| it[500] ^= 1,
-        |it| {
+        |bytes| bytes[9] ^= 1,
+        |bytes| bytes[500] ^= 1,
+        |bytes| {
             let mut next = BatchSpec::new(13_010).encode();
             next[500] ^= 1;
-            it[500..].fill(0);
-            it.extend(next);
+            bytes[500..].fill(0);
+            bytes.extend(next);
         },
     ];
     for damage in damages {
@@ -98,7 +99,8 @@ fn many_transactions_are_read_once_and_take_little_state() {
     commit[69] = 1;
     let crc = crc32c::crc32c(&commit[21..]);
     commit[17..21].copy_from_slice(&crc.to_be_bytes());
-    let (mut log, mut index) = (Vec::new(), Vec::new());
+    let mut log = Vec::new();
+    let mut index = Vec::new();
     for first in (3000_i64..).step_by(2).take(210_000) {
         let marker = if first % 20 == 0 { abort } else { &commit };
         log.extend([&first.to_be_bytes(), &data[8..], &(first + 1).to_be_bytes(), &marker[8..]].concat());
@@ -126,7 +128,8 @@ fn the_scan_of_another_release_is_used() {
     host.tree.edit(&host.saved_record(), |bytes| {
         assert!(bytes[12..].starts_with(env!("CARGO_PKG_VERSION").as_bytes()));
         bytes[12] = b'9';
-        let (mut at, mut crc) = (8, 0);
+        let mut at = 8;
+        let mut crc = 0;
         while at < bytes.len() {
             let end = at + 4 + u32::from_be_bytes(bytes[at..at + 4].try_into().unwrap()) as usize;
             crc = crc32c::crc32c_append(crc, &bytes[at + 4..end]);
@@ -146,8 +149,8 @@ fn each_unused_scan_has_its_reason_in_text_and_json() {
         ("read_only", "preflight --read-only", |_| ()),
         ("untrusted", "recover", |host| host.shell("chmod 777 state/prescan-*")),
         ("not_saved", "preflight", |host| host.shell("rm state/prescan-*/*.scan")),
-        ("other_format", "recover", |host| host.tree.edit(&host.saved_record(), |it| it[7] = 99)),
-        ("corrupt", "recover", |host| host.tree.edit(&host.saved_record(), |it| it[1000] ^= 1)),
+        ("other_format", "recover", |host| host.tree.edit(&host.saved_record(), |bytes| bytes[7] = 99)),
+        ("corrupt", "recover", |host| host.tree.edit(&host.saved_record(), |bytes| bytes[1000] ^= 1)),
         ("segment_changed", "recover", |host| edit(&host.segment).set_len(MIB).unwrap()),
         ("settings_changed", "recover --topic-config topics", |host| {
             host.shell("echo t index.interval.bytes=1 > topics");

@@ -34,7 +34,7 @@ impl TracedSegment {
     }
 
     pub(super) fn finds_damage(&self, words: &str) -> bool {
-        self.run(words).1.codes().iter().any(|it| it == "crc_mismatch")
+        self.run(words).1.codes().iter().any(|code| code == "crc_mismatch")
     }
 
     /// Returns a host whose log dir is on an ext4 with whole-second timestamps, in a mount namespace.
@@ -58,7 +58,7 @@ impl TracedSegment {
     pub(super) fn damage_image(&self) {
         let image = self.tree.path("image");
         let batch = &fs::read(self.tree.path("source/t-0/00000000000000003000.log")).unwrap()[..4096];
-        let block = fs::read(&image).unwrap().chunks(4096).position(|it| it == batch).unwrap();
+        let block = fs::read(&image).unwrap().chunks(4096).position(|block| block == batch).unwrap();
         edit(&image).write_all_at(b"x", block as u64 * 4096 + 500).unwrap();
     }
 }

@@ -152,7 +152,8 @@ fn undo_restores_every_byte_mode_and_time() {
 #[test]
 fn a_dir_named_like_a_temporary_file_is_kept() {
     let tree = damaged();
-    let (state, dir) = (tree.path("state"), tree.path("d1/u-0/notes.krescue.tmp"));
+    let state = tree.path("state");
+    let dir = tree.path("d1/u-0/notes.krescue.tmp");
     std::fs::create_dir(&dir).unwrap();
     let plan = stored(&state, spec(&tree.path("."), HandOver::Verify));
     assert_eq!(apply(&RealStorage, &state, &plan), JobOutcome::Done);
@@ -196,7 +197,8 @@ fn a_preallocated_index_is_quarantined_sparsely_on_another_volume_and_fully_rest
     let index = tree.t0(3000, "timeindex");
     RealStorage.set_len(&index, 10_485_756).unwrap();
     mount_tmpfs(&tree.path("quarantine"), "size=1m");
-    let (state, before) = (tree.path("state"), everything(&tree.path("d1")));
+    let state = tree.path("state");
+    let before = everything(&tree.path("d1"));
     let plan = stored(&state, spec(&tree.path("."), HandOver::Verify));
     assert_eq!(apply(&RealStorage, &state, &plan), JobOutcome::Done);
     let undo = undo_of(&state, &plan.hash);
@@ -215,7 +217,8 @@ fn every_golden_case_can_be_undone() {
         for version in VERSIONS {
             let case = case(&files, &name, version);
             let work = fast_tempdir();
-            let (state, log_dir) = (work.path().join("state"), work.path().join("d1"));
+            let state = work.path().join("state");
+            let log_dir = work.path().join("d1");
             golden_on_disk::write(&case.dir, &files, &name, &log_dir);
             let before = everything(&log_dir);
             let mut spec = golden_on_disk::spec(&log_dir, &case.inputs);
@@ -316,7 +319,8 @@ fn an_apply_killed_at_any_change_can_be_undone() {
         let work = fast_tempdir();
         let killed = StoppingStorage::after(stop);
         let plan = applied(&tree, work.path(), HandOver::Clean, &killed);
-        let (state, log_dir) = (work.path().join("state"), work.path().join("d1"));
+        let state = work.path().join("state");
+        let log_dir = work.path().join("d1");
         let before = without_halves(everything(&tree.path("d1")));
         if without_halves(everything(&log_dir)) == before {
             continue;
@@ -344,7 +348,8 @@ fn an_undo_killed_at_any_change_resumes_by_its_hash_or_by_a_new_plan() {
     assert_eq!(apply(&counting, &state, &undo), JobOutcome::Done);
     for stop in sweep::slice(0..counting.changes(), 10) {
         let work = fast_tempdir();
-        let (state, log_dir) = (work.path().join("state"), work.path().join("d1"));
+        let state = work.path().join("state");
+        let log_dir = work.path().join("d1");
         let plan = applied(&tree, work.path(), HandOver::Clean, &StoppingStorage::never());
         let undo = undo_of(&state, &plan.hash);
         let killed = apply(&StoppingStorage::after(stop), &state, &undo);
@@ -381,7 +386,8 @@ fn an_apply_killed_at_any_change_resumes_by_its_hash() {
     };
     for stop in sweep::slice(0..counting.changes(), 10) {
         let work = fast_tempdir();
-        let (state, log_dir) = (work.path().join("state"), work.path().join("d1"));
+        let state = work.path().join("state");
+        let log_dir = work.path().join("d1");
         let plan = applied(&tree, work.path(), HandOver::Clean, &StoppingStorage::after(stop));
         let outcome = apply(&StoppingStorage::never(), &state, &plan);
         assert_eq!(outcome, JobOutcome::Done, "{stop}");

@@ -31,7 +31,7 @@ pub(crate) fn write_uneven_broker(home: &Path, mounts: bool) -> DemoTree {
         copy_tree(dir, &volume.join("data"));
         *dir = volume.join("data");
     }
-    let dirs: Vec<_> = broker.log_dirs.iter().map(|it| it.to_str().unwrap()).collect();
+    let dirs: Vec<_> = broker.log_dirs.iter().map(|dir| dir.to_str().unwrap()).collect();
     let config = fs::read_to_string(&broker.config).unwrap();
     // No command is to reach a broker that runs on this machine.
     let config = config.replace(":9092", ":0").replace(":9093", ":0");
@@ -45,10 +45,10 @@ fn uneven_host(mounts: bool) -> Host {
 
 /// Returns the length of each file of all partitions, whichever log dir it is in, and the bytes of each segment.
 fn partition_files(host: &Host) -> BTreeMap<PathBuf, (u64, Option<Vec<u8>>)> {
-    let entries = |dir: &Path| fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
+    let entries = |dir: &Path| fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     let mut files = BTreeMap::new();
     for dir in &host.log_dirs {
-        for file in entries(dir).filter(|it| it.is_dir()).flat_map(|it| entries(&it)) {
+        for file in entries(dir).filter(|path| path.is_dir()).flat_map(|partition| entries(&partition)) {
             // A copy leaves out the files that Kafka deletes at startup.
             let suffix = file.extension().unwrap_or_default();
             if suffix != "deleted" {
@@ -85,10 +85,11 @@ fn moves(ran: &RunOutput) -> Vec<Value> {
 
 /// Plans a balance, applies it by its hash with `apply_plan`, and checks the result.
 fn balances(host: &Host, apply_plan: impl Fn(&str)) {
-    let (files, entries) = (partition_files(host), checkpoint_entries(host));
+    let files = partition_files(host);
+    let entries = checkpoint_entries(host);
     let plan = host.run("balance --json").exits(3);
     let moved = moves(&plan);
-    let sources: BTreeSet<_> = moved.iter().map(|it| it["dir"].as_str().unwrap()).collect();
+    let sources: BTreeSet<_> = moved.iter().map(|partition| partition["dir"].as_str().unwrap()).collect();
     assert_eq!(sources.len(), 2, "{moved:?}");
     assert!(!host.log_dirs[2].join(moved[0]["dir_name"].as_str().unwrap()).exists());
     let hash = plan.summary()["plan"].as_str().unwrap().to_owned();
@@ -143,8 +144,9 @@ fn copies_between_volumes_are_resumed_after_each_kill() {
 fn move_does_not_apply_the_other_moves_of_a_balance() {
     let host = uneven_host(false);
     let plan = host.run("balance --json").exits(3);
-    let (first, summary) = (moves(&plan).remove(0), plan.summary());
-    let [name, to, hash] = [&first["dir_name"], &first["to_dir"], &summary["plan"]].map(|it| it.as_str().unwrap());
+    let first = moves(&plan).remove(0);
+    let summary = plan.summary();
+    let [name, to, hash] = [&first["dir_name"], &first["to_dir"], &summary["plan"]].map(|field| field.as_str().unwrap());
     host.run(&format!("move {name} --to {to} --apply --yes {hash}")).exits(2);
 }
 
@@ -156,7 +158,7 @@ fn a_partition_that_cannot_be_moved_is_planned_around() {
     fs::write(Path::new(dir).join(name).join("00000000000000000000.log.swap"), "").unwrap();
     let plan = host.run("balance --json").exits(3);
     let moved = moves(&plan);
-    assert!(!moved.is_empty() && moved.iter().all(|it| it["dir_name"] != name));
+    assert!(!moved.is_empty() && moved.iter().all(|partition| partition["dir_name"] != name));
     assert!(plan.finding("volume")["text"].as_str().unwrap().starts_with(name));
 }
 
@@ -165,7 +167,7 @@ fn nothing_is_moved_while_the_isr_is_unknown() {
     let host = uneven_host(false);
     fs::remove_dir_all(host.log_dirs[0].join("__cluster_metadata-0")).unwrap();
     let ran = host.run("balance --json --apply --yes-to-all").exits(3);
-    assert!(ran.kind("balance").iter().all(|it| it["bytes"] == it["bytes_after"]));
+    assert!(ran.kind("balance").iter().all(|volume| volume["bytes"] == volume["bytes_after"]));
     assert!(ran.finding("volume")["text"].to_string().contains("ISR"));
 }
 

@@ -47,7 +47,7 @@ impl RunningBroker {
         let config = format!("broker.id=1\nlog.dirs={}\nlog.segment.bytes={MIB}\n{broker}\n", dirs.join(","));
         host.write("server.properties", config);
         host.write("topics", format!("bulk {bulk}\n"));
-        let [config, topics] = ["server.properties", "topics"].map(|it| host.path(it).display().to_string());
+        let [config, topics] = ["server.properties", "topics"].map(|name| host.path(name).display().to_string());
         let options = ["--config", &config, "--topic-config", &topics, "--now", &NOW.to_string()];
         Self { host: host.with_options(&options), locks }
     }
@@ -76,7 +76,7 @@ impl RunningBroker {
         let status = self.status();
         assert_eq!(status["health"], "disk_filling", "{status}");
         let verdict = status["health_text"].as_str().unwrap();
-        assert!(texts.iter().all(|it| verdict.contains(it)), "{verdict}");
+        assert!(texts.iter().all(|text| verdict.contains(text)), "{verdict}");
         assert_eq!(self.run(&["volumes", "--json"]).kind("volume")[0]["filled_by"], cause);
     }
 
@@ -195,7 +195,8 @@ fn a_load_that_the_file_times_do_not_show_is_measured() {
         let arguments = ["--config", &config, "volumes", "--json"];
         let line = std::thread::scope(|scope| {
             let command = scope.spawn(|| run(host.home(), &arguments));
-            let (begun, mut written) = (std::time::Instant::now(), 0);
+            let begun = std::time::Instant::now();
+            let mut written = 0;
             while !command.is_finished() {
                 // 500 bytes for each ms, however late this thread wakes up.
                 let due = usize::try_from(begun.elapsed().as_millis()).unwrap() * 500;
@@ -220,7 +221,7 @@ fn a_move_that_fits_is_offered_although_its_destination_grows() {
     host.log("b/d/bulk-0", 20, 16, 0);
     let dir = host.path("a/d").display().to_string();
     let ways = host.run(&["cleanup", "--free", "5MiB", "--on", &dir, "--json"]).kind("live_way");
-    let best = ways.iter().find(|it| it["best"] == true).unwrap();
+    let best = ways.iter().find(|way| way["best"] == true).unwrap();
     assert_eq!([&best["what"], &best["topic"]], ["move", "orders"]);
 }
 
@@ -259,7 +260,7 @@ fn an_idle_volume_that_is_almost_full_needs_care() {
     for (mib, warns) in [(95, false), (98, true)] {
         fs::write(host.path("b/filler"), vec![1; mib * MIB]).unwrap();
         let ran = host.run(&["preflight", "--json"]);
-        let is_warning = |it: &Value| it["code"] == "space_still_missing" && it["severity"] == "warning";
+        let is_warning = |finding: &Value| finding["code"] == "space_still_missing" && finding["severity"] == "warning";
         assert_eq!(ran.lines().iter().any(is_warning), warns, "{ran:?}");
     }
 }
@@ -394,7 +395,7 @@ fn growing() -> RunningBroker {
     for (topic, count) in topics {
         host.log(&format!("b/d/{topic}-0"), count, 6_000 / count, 0);
     }
-    fs::write(host.path("topics"), topics.map(|it| format!("{} retention.ms=10800000\n", it.0)).concat()).unwrap();
+    fs::write(host.path("topics"), topics.map(|topic| format!("{} retention.ms=10800000\n", topic.0)).concat()).unwrap();
     host
 }
 
@@ -411,8 +412,8 @@ fn ordinary_growth_gets_one_plan_for_the_topics_that_are_not_left_out() {
     // 80 MiB hold 133 minutes of all topics, less the 6 minutes of Kafka's delay and a segment of each.
     for (more, kept) in [(&[][..], [Some(7_200); 3]), (&["--except-topic", "audit"], [Some(6_600), Some(6_600), None])]
     {
-        let best = cleanup(more).kind("live_way").into_iter().find(|it| it["best"] == true).unwrap();
-        let limits: Vec<_> = best["topics"].as_array().unwrap().iter().map(|it| it["new_seconds"].as_u64()).collect();
+        let best = cleanup(more).kind("live_way").into_iter().find(|way| way["best"] == true).unwrap();
+        let limits: Vec<_> = best["topics"].as_array().unwrap().iter().map(|topic| topic["new_seconds"].as_u64()).collect();
         assert_eq!((best["what"].as_str(), limits), (Some("fit"), kept.to_vec()), "{best}");
         assert!((139..145).contains(&(best["needed_size"].as_u64().unwrap() >> 20)), "{best}");
     }
@@ -436,7 +437,7 @@ fn the_text_the_json_and_the_metrics_give_the_same_level() {
     let metrics = fs::read_to_string(file).unwrap();
     let sample = format!("b/d\"}} {}", projection["level_bytes"]);
     assert!(
-        metrics.lines().any(|it| it.starts_with("krescue_volume_level_bytes") && it.ends_with(&sample)),
+        metrics.lines().any(|line| line.starts_with("krescue_volume_level_bytes") && line.ends_with(&sample)),
         "{metrics}"
     );
 }
@@ -465,7 +466,9 @@ fn a_change_of_the_rate_inside_the_active_segment_is_read_from_its_indexes() {
     let host = RunningBroker::plain();
     host.log("b/d/bulk-0", 1, 0, 0);
     // Each second had one batch: of 64 KiB for 10 minutes, and then of 8 KiB for 2 minutes.
-    let (mut offsets, mut times, mut size) = (Vec::new(), Vec::new(), 0_u32);
+    let mut offsets = Vec::new();
+    let mut times = Vec::new();
+    let mut size = 0_u32;
     for second in 1..=720_u32 {
         offsets.extend([second, size].map(u32::to_be_bytes).concat());
         times.extend([&((NOW - 720 + u64::from(second)) * 1000).to_be_bytes()[..], &second.to_be_bytes()].concat());
@@ -490,7 +493,8 @@ fn a_mount_point_gives_the_same_plan_as_its_log_dir() {
     mount_tmpfs(&host.path("c"), "size=1m");
     fs::create_dir(host.path("a/other")).unwrap();
     let free = |first: &str, second: &str| {
-        let (on, more) = (host.path(first), format!("1MiB:{}", host.path(second).display()));
+        let on = host.path(first);
+        let more = format!("1MiB:{}", host.path(second).display());
         let on = on.to_str().unwrap();
         host.run(&["cleanup", "--free", "10%", "--on", on, "--and-free", &more, "--quarantine", "none", "--json"])
     };
@@ -529,7 +533,8 @@ fn new_writes_count_before_the_broker_opens_its_port() {
             SystemTime::try_from(jiff::Timestamp::now()).unwrap() - Duration::from_hours(10 - number),
         );
     }
-    let (config, log) = (host.path("server.properties"), File::create(host.path("server.log")).unwrap());
+    let config = host.path("server.properties");
+    let log = File::create(host.path("server.log")).unwrap();
     let _broker = FakeBroker::writing(&config, log.try_clone().unwrap());
     say(&log, BEGUN[0]);
     say(&log, STARTED);
@@ -539,7 +544,8 @@ fn new_writes_count_before_the_broker_opens_its_port() {
     terminal.see("4 Volumes");
     terminal.type_keys("4");
     // At 1 MiB/s, the volume lasts 98 s. By the times of the files alone, it would last for hours.
-    let (active, begun) = (File::options().append(true).open(segment(2)).unwrap(), std::time::Instant::now());
+    let active = File::options().append(true).open(segment(2)).unwrap();
+    let begun = std::time::Instant::now();
     let soon = regex::Regex::new("full in ((under )?[1-5]0 s|[12] min)").unwrap();
     terminal.wait_for("forecast", |screen| {
         while active.metadata().unwrap().len() >> 20 <= begun.elapsed().as_secs() {

@@ -219,7 +219,8 @@ fn a_copy_is_as_sparse_as_its_source_and_has_its_mode_and_time() {
         });
         look.collect()
     };
-    let (before, mode) = (looks(&source), std::fs::metadata(&source).unwrap().mode());
+    let before = looks(&source);
+    let mode = std::fs::metadata(&source).unwrap().mode();
     let plan = host.plan();
     assert_eq!(host.apply(&plan), JobOutcome::Done);
     let target = host.path("d2/t-0");

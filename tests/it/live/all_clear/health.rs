@@ -67,13 +67,14 @@ fn commit(host: &TestHost, offset: i64) {
 fn health(host: &TestHost) -> (bool, Vec<String>) {
     let status = host.run("status --json").kind("status").remove(0);
     let diagnoses = status["diagnoses"].as_array().into_iter().flatten();
-    (status["healthy"] == true, diagnoses.map(|it| it["code"].as_str().unwrap().to_owned()).collect())
+    (status["healthy"] == true, diagnoses.map(|diagnosis| diagnosis["code"].as_str().unwrap().to_owned()).collect())
 }
 
 #[test]
 fn only_the_strays_of_a_forgotten_topic_are_not_healthy() {
     let creation = fields![[1, 2, 0], text("old"), OTHER_TOPIC];
-    let (deletion, migration) = (fields![[1, 9, 0], OTHER_TOPIC], fields![[1, 21, 0], [3]]);
+    let deletion = fields![[1, 9, 0], OTHER_TOPIC];
+    let migration = fields![[1, 21, 0], [3]];
     let no_migration = fields![[1, 21, 0], [0]];
     for (records, is_healthy) in [
         (vec![], false),
@@ -358,7 +359,7 @@ fn the_metrics_tell_an_unknown_broker_from_a_healthy_one() {
         host.run("status --prometheus krescue.prom");
         let metrics = fs::read_to_string(host.path("krescue.prom")).unwrap();
         assert!(
-            metrics.lines().any(|it| it.starts_with("krescue_broker_healthy{") && it.ends_with(value)),
+            metrics.lines().any(|line| line.starts_with("krescue_broker_healthy{") && line.ends_with(value)),
             "{metrics}"
         );
     }

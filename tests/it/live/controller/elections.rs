@@ -45,7 +45,7 @@ impl Cluster {
         let state = Arc::new(Mutex::new(State {
             partitions: vec![(-1, ASSIGNMENT.to_vec()); partitions],
             running: vec![2, 3, 4],
-            ports: listeners.each_ref().map(|it| it.local_addr().unwrap().port()),
+            ports: listeners.each_ref().map(|listener| listener.local_addr().unwrap().port()),
             fails,
         }));
         for (id, listener) in (1..).zip(listeners) {
@@ -87,7 +87,8 @@ fn serve(mut stream: TcpStream, id: i32, state: &Mutex<State>) -> io::Result<()>
         stream.read_exact(&mut length)?;
         let mut request = vec![0; u32::from_be_bytes(length) as usize];
         stream.read_exact(&mut request)?;
-        let (key, correlation) = (i16::from_be_bytes([request[0], request[1]]), &request[4..8]);
+        let key = i16::from_be_bytes([request[0], request[1]]);
+        let correlation = &request[4..8];
         let mut state = state.lock().unwrap();
         if (state.fails)(&mut state, id, key) {
             return Ok(());
@@ -111,7 +112,7 @@ impl State {
             METADATA => return self.metadata(!body.starts_with(&list([]))),
             REASSIGNMENTS => return [short(0), vec![0], list([])].concat(),
             LIST_OFFSETS => {
-                let answer = |it: &[u8]| fields![it[..4], short(0), long(-1), long((100 * id).into()), int(1)];
+                let answer = |entry: &[u8]| fields![entry[..4], short(0), long(-1), long((100 * id).into()), int(1)];
                 return of_t(entries(&body[8..], 17).into_iter().map(answer).collect());
             }
             REASSIGN => (entries(&body[7..], 22), vec![0]),
@@ -152,7 +153,7 @@ impl State {
 /// Encodes a list whose length takes two bytes.
 fn long_list(items: &[Vec<u8>]) -> Vec<u8> {
     let length = [(items.len() + 1) % 128 + 128, (items.len() + 1) / 128];
-    [length.map(|it| u8::try_from(it).unwrap()).to_vec(), items.concat()].concat()
+    [length.map(|byte| u8::try_from(byte).unwrap()).to_vec(), items.concat()].concat()
 }
 
 /// Decodes a list of items of `size` bytes, whose length takes one or two bytes.
@@ -220,7 +221,7 @@ fn no_election_is_sent_once_a_replica_has_returned_or_the_best_one_has_died() {
             false
         },
         |state, id, key| {
-            state.running.retain(|it| (*it, key) != (4, ELECT));
+            state.running.retain(|broker| (*broker, key) != (4, ELECT));
             !state.running.contains(&id)
         },
     ];

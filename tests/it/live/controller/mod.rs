@@ -62,21 +62,22 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
     let controller = script.controller.as_ref().unwrap();
     match key {
         FETCH if let Some(batch) = &controller.batch => {
-            let records = list(batch.iter().map(|it| vec![*it]));
+            let records = list(batch.iter().map(|byte| vec![*byte]));
             [short(0), int(0), of_t(fields![int(0), short(0), [0; 25], int(-1), records])].concat()
         }
         FETCH => {
             let index = usize::from(id == 3);
-            let (epochs, asked) = (&controller.epochs[index], number(tail(21)));
-            let floor = epochs.iter().rfind(|it| it.0 <= asked);
-            let next = epochs.iter().find(|it| it.0 > asked).map(|it| it.1);
-            let end = next.or(floor.filter(|it| it.0 == asked).map(|_| script.ends[index]));
+            let epochs = &controller.epochs[index];
+            let asked = number(tail(21));
+            let floor = epochs.iter().rfind(|start| start.0 <= asked);
+            let next = epochs.iter().find(|start| start.0 > asked).map(|start| start.1);
+            let end = next.or(floor.filter(|start| start.0 == asked).map(|_| script.ends[index]));
             let code = match controller.fetch_error {
                 0 if end.is_none() => OFFSET_OUT_OF_RANGE,
                 code => code,
             };
             let diverging = end.filter(|_| code == 0).map_or(vec![0], |end| {
-                let epoch = floor.map_or(asked, |it| it.0);
+                let epoch = floor.map_or(asked, |start| start.0);
                 fields![[1, 0, 13], int(epoch), long(end)]
             });
             let offsets = [long(0), long(0), long(0)].concat();
@@ -90,7 +91,8 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
             [short(0), vec![0], running.unwrap_or_else(|| list([]))].concat()
         }
         REASSIGN => {
-            let (target, code) = (&body(request)[12..], script.change(id));
+            let target = &body(request)[12..];
+            let code = script.change(id);
             let adding = &mut script.controller.as_mut().unwrap().adding;
             match target[0].checked_sub(1) {
                 _ if code != 0 => {}
@@ -116,7 +118,7 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
         FIND_COORDINATOR => [short(0), vec![0], int(2), text(""), int(0)].concat(),
         OFFSET_COMMIT => {
             let mut commits = script.commits.iter_mut();
-            let commit = commits.find(|it| body(request).starts_with(&text(it.0)));
+            let commit = commits.find(|commit| body(request).starts_with(&text(commit.0)));
             commit.unwrap().1 = i64::from_be_bytes(*tail(16).first_chunk().unwrap());
             script.commit_epoch = number(tail(8));
             of_t(fields![int(0), short(script.change(id))])
@@ -145,7 +147,7 @@ fn answer_coordinator(controller: &Controller, key: i16, request: &[u8]) -> Vec<
         }
         LIST_TRANSACTIONS => [short(0), list([]), list([])].concat(),
         DESCRIBE_TRANSACTIONS => {
-            let is_named = |name: &str| request.windows(name.len()).any(|it| it == name.as_bytes());
+            let is_named = |name: &str| request.windows(name.len()).any(|window| window == name.as_bytes());
             let is_denied = (controller.acl).is_some_and(|(name, hides)| hides && is_named(name));
             let unknown = controller.coordinator_error.unwrap_or(ID_NOT_FOUND);
             let code = short(if is_denied { ID_DENIED } else { unknown });

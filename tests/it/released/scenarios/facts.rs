@@ -100,8 +100,8 @@ fn the_gaps_of_an_evacuated_copy_are_still_reported() {
         for archive in archives_since("753c681c", "bad-sectors") {
             archive.restore("copied");
             let codes = |lines: Vec<Value>| -> Vec<Value> {
-                let own = lines.iter().filter(|it| it["kind"] == "finding" && it["partition"] == "invoices-0");
-                own.map(|it| it["code"].clone()).collect()
+                let own = lines.iter().filter(|line| line["kind"] == "finding" && line["partition"] == "invoices-0");
+                own.map(|finding| finding["code"].clone()).collect()
             };
             let today = || codes(on_host("copied", "preflight").lines());
             let released = codes(archive.expected_lines("preflight"));

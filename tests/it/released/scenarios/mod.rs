@@ -32,7 +32,7 @@ fn archives(name: &str) -> impl Iterator<Item = Archive> {
 
 /// Opens the archive `name` of the release `first` and of each later one.
 fn archives_since(first: &str, name: &str) -> impl Iterator<Item = Archive> {
-    let at = RELEASES.iter().position(|it| *it == first).unwrap();
+    let at = RELEASES.iter().position(|release| *release == first).unwrap();
     RELEASES[at..].iter().map(move |commit| Archive::open(&format!("{commit}/{name}")))
 }
 
@@ -86,7 +86,8 @@ fn assert_log_dirs(archive: &Archive, host: &str, expected: &str) {
 fn assert_history(archive: &Archive, host: &str) {
     archive.assert_same_lines(&on_host(host, "jobs"), "job", &format!("{host}-jobs"));
     archive.assert_same_lines(&on_host(host, "audit"), "audit", &format!("{host}-audit"));
-    let (backups, expected) = (on_host(host, "quarantine ls"), format!("{host}-quarantine"));
+    let backups = on_host(host, "quarantine ls");
+    let expected = format!("{host}-quarantine");
     if archive.expected_lines(&expected).is_empty() {
         assert!(backups.exits(0).kind("kept").is_empty());
     } else {

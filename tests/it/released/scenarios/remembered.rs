@@ -39,12 +39,12 @@ fn the_reason_against_a_start_is_reported_during_the_startup() {
         for archive in archives_since("fc862af5", "remembered") {
             archive.restore("banned");
             let host = folder("banned");
-            let files = host.join("data1/payments-1").read_dir().unwrap().map(|it| it.unwrap().path());
+            let files = host.join("data1/payments-1").read_dir().unwrap().map(|entry| entry.unwrap().path());
             let times: Vec<_> = files
-                .filter(|it| it.extension().is_some_and(|it| it == "log"))
+                .filter(|path| path.extension().is_some_and(|extension| extension == "log"))
                 .chain([host.join("data1/replication-offset-checkpoint")])
-                .map(|it| it.metadata().unwrap())
-                .map(|it| format!("{} {} {}.{}", it.ino(), it.len(), it.ctime(), it.ctime_nsec()))
+                .map(|path| path.metadata().unwrap())
+                .map(|file| format!("{} {} {}.{}", file.ino(), file.len(), file.ctime(), file.ctime_nsec()))
                 .collect();
             let file = host.join("state/do-not-start-b82b9f18.json");
             let stored = replace_value(&file, "/partitions/0/stamp", stamp(&times.join("\n")).into());

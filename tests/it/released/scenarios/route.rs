@@ -31,7 +31,7 @@ fn saved_limits_end_the_route_until_they_are_dropped() {
 /// Returns the rows of the steps that a screen shows as taken.
 fn taken_steps(screen: &str) -> Vec<String> {
     let rows = screen.lines().filter_map(|line| line.split_once("│ ✓ ")?.1.split('│').next());
-    let steps = rows.filter(|row| row.starts_with(|it: char| it.is_ascii_digit()));
+    let steps = rows.filter(|row| row.starts_with(|character: char| character.is_ascii_digit()));
     steps.map(|row| row.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
 }
 

@@ -57,7 +57,7 @@ fn preflight_names_the_save_of_a_removed_segment() {
     with_each_release(|archive| {
         let copy = format!("{}/removed-0", saved_dir(archive, "removed"));
         for lines in [archive.expected_lines("preflight"), on_host(HOST, "preflight").lines()] {
-            let advice = lines.iter().find(|it| it["rule"] == "copy_back").unwrap();
+            let advice = lines.iter().find(|line| line["rule"] == "copy_back").unwrap();
             assert!(advice["next"].as_str().unwrap().contains(&copy), "{advice}");
         }
     });

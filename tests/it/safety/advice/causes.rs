@@ -43,7 +43,7 @@ fn real(version: &str, fault: &str) -> String {
 }
 
 fn only_lines(log: &str, mut keep: impl FnMut(&str) -> bool) -> String {
-    log.split_inclusive('\n').filter(|it| keep(it)).collect()
+    log.split_inclusive('\n').filter(|line| keep(line)).collect()
 }
 
 #[test]
@@ -88,14 +88,14 @@ fn the_refusals_after_a_kill_do_not_explain_a_later_timeout() {
 fn an_error_of_every_retry_is_shown_once() {
     let ran = watch_with(real("4.4.0", "cluster-id"), &["--json"]);
     let mut errors = ran.kind("finding");
-    errors.retain(|it| it["code"] == "error" && it.to_string().contains("INCONSISTENT"));
+    errors.retain(|finding| finding["code"] == "error" && finding.to_string().contains("INCONSISTENT"));
     assert_eq!(errors.len(), 1);
 }
 
 #[test]
 fn a_refused_shutdown_is_the_result_of_a_signal() {
     let log = real("3.9.1", "signal");
-    for log in [only_lines(&log, |it| !it.contains(" INFO ")), log] {
+    for log in [only_lines(&log, |line| !line.contains(" INFO ")), log] {
         let (_, next) = outcome(log, 1);
         assert!(next.contains("probe"), "{next}");
     }
@@ -105,8 +105,8 @@ fn a_refused_shutdown_is_the_result_of_a_signal() {
 fn tls_on_a_plaintext_port_is_named() {
     for version in VERSIONS {
         let log = real(version, "tls-on-plaintext");
-        let warning = only_lines(&log, |it| !it.contains(" INFO "));
-        let exception = only_lines(&log, |it| it.contains("InvalidReceive"));
+        let warning = only_lines(&log, |line| !line.contains(" INFO "));
+        let exception = only_lines(&log, |line| line.contains("InvalidReceive"));
         for log in [exception, warning, log] {
             let summary = watch_with(log, &["--json"]).summary();
             assert!(summary["next"].to_string().contains("TLS"), "{summary}");
@@ -118,7 +118,7 @@ fn tls_on_a_plaintext_port_is_named() {
 fn an_unknown_error_takes_no_cause_from_the_errors_around_it() {
     for version in VERSIONS {
         let log = real(version, "unknown");
-        let fatal = log.lines().find(|it| it.contains(" ERROR ")).unwrap();
+        let fatal = log.lines().find(|line| line.contains(" ERROR ")).unwrap();
         let (time, _) = fatal.split_once(" ERROR ").unwrap();
         let earlier =
             format!("{time} ERROR No report was sent (a.Plugin)\njava.io.IOException: Permission denied\n{fatal}");
@@ -136,16 +136,16 @@ fn a_lost_quorum_is_named_until_the_node_has_a_leader_again() {
     for version in VERSIONS {
         let log = real(version, "quorum-lost");
         assert!(is_named(&log), "{version}");
-        assert!(is_named(&only_lines(&log, |it| it.contains("majority"))), "{version}");
-        assert!(is_named(&only_lines(&log, |it| !it.contains("majority"))), "{version}");
-        assert!(!is_named(&only_lines(&log, |it| !it.contains("[RaftManager"))), "{version}");
-        let elected = only_lines(&log, |it| it.contains("Completed transition to Leader"));
+        assert!(is_named(&only_lines(&log, |line| line.contains("majority"))), "{version}");
+        assert!(is_named(&only_lines(&log, |line| !line.contains("majority"))), "{version}");
+        assert!(!is_named(&only_lines(&log, |line| !line.contains("[RaftManager"))), "{version}");
+        let elected = only_lines(&log, |line| line.contains("Completed transition to Leader"));
         assert!(!is_named(&(log + &elected)), "{version}");
     }
 }
 
 #[test]
 fn the_stderr_of_a_jvm_without_memory_is_enough() {
-    let stderr = only_lines(&real("4.4.0", "memory-commit"), |it| !it.starts_with('#'));
+    let stderr = only_lines(&real("4.4.0", "memory-commit"), |line| !line.starts_with('#'));
     assert!(outcome(stderr, 1).1.contains("could not get memory"));
 }

@@ -71,7 +71,7 @@ fn remove(object: &mut Value, key: &str) {
 }
 
 fn has(codes: &[String], code: &str) -> bool {
-    codes.iter().any(|it| it == code)
+    codes.iter().any(|reported| reported == code)
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn lint_does_not_assume_replication_factors_without_a_configuration() {
     clusters.remove_topic("west", "mirrormaker2-cluster-configs");
     let ran = clusters.run(&["lint"]);
     assert!(!has(&ran.codes(), "E-RF"));
-    assert!(ran.kind("silent").iter().any(|it| it["code"] == "E-RF"));
+    assert!(ran.kind("silent").iter().any(|check| check["code"] == "E-RF"));
 }
 
 #[test]

@@ -25,7 +25,8 @@ fn damaged(name: &str) -> String {
 /// Returns a log that starts a process. Lines that begin with a level get a time, `step` seconds apart.
 fn log_with_step(step: usize, lines: &[&str]) -> String {
     let line = |(number, line): (usize, &&str)| {
-        let (minutes, seconds) = (number * step / 60, number * step % 60);
+        let minutes = number * step / 60;
+        let seconds = number * step % 60;
         if ["INFO ", "ERROR ", "FATAL "].iter().any(|level| line.starts_with(level)) {
             format!("[2026-12-20 09:{minutes:02}:{seconds:02},000] {line}\n")
         } else {

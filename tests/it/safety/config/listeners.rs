@@ -31,7 +31,7 @@ impl Node {
     }
 
     fn controller_port(&self) -> &str {
-        self.config.lines().find_map(|it| it.strip_prefix("controller.quorum.voters=1@127.0.0.1:")).unwrap()
+        self.config.lines().find_map(|line| line.strip_prefix("controller.quorum.voters=1@127.0.0.1:")).unwrap()
     }
 
     fn set(&self, settings: &str) -> &Self {
@@ -58,7 +58,7 @@ impl Node {
     /// Returns the codes of the findings before a stop that have `text`.
     fn before_stop(&self, text: &str) -> Vec<Value> {
         let findings = self.host.run("preflight --stop --json --verbose").kind("finding").into_iter();
-        findings.filter(|it| it["text"].as_str().unwrap().contains(text)).map(|it| it["code"].clone()).collect()
+        findings.filter(|finding| finding["text"].as_str().unwrap().contains(text)).map(|finding| finding["code"].clone()).collect()
     }
 }
 
@@ -76,9 +76,9 @@ fn the_verdict_agrees_with_a_real_broker() {
             _ => "do_not_start",
         };
         let ran = node.set(&case.settings).preflight();
-        let findings: Vec<_> = ran.kind("finding").into_iter().filter(|it| it["partition"].is_null()).collect();
+        let findings: Vec<_> = ran.kind("finding").into_iter().filter(|finding| finding["partition"].is_null()).collect();
         assert_eq!(ran.summary()["verdict"], expected, "{}\n{findings:#?}", case.settings);
-        assert!(!["XYZZY", "-secret"].iter().any(|it| ran.out.contains(it)), "{}", ran.out);
+        assert!(!["XYZZY", "-secret"].iter().any(|secret| ran.out.contains(secret)), "{}", ran.out);
     }
 }
 
@@ -99,7 +99,7 @@ fn what_only_the_broker_can_read_is_named_and_is_no_alarm() {
         "{p12}|ssl.keystore.password=XYZZY|ssl.provider=BCJSSE",
     ] {
         let ran = node.listener("SSL", settings).preflight().exits(0);
-        assert!(ran.kind("finding").iter().any(|it| it["rule"] == "listener_out_of_reach"), "{}", ran.out);
+        assert!(ran.kind("finding").iter().any(|finding| finding["rule"] == "listener_out_of_reach"), "{}", ran.out);
         assert!(node.host.run("preflight").out.contains("listeners"), "{settings}");
     }
 }
@@ -134,10 +134,11 @@ fn a_jaas_file_needs_a_section_for_the_listener() {
 fn a_dynamic_setting_may_replace_a_wrong_one() {
     let node = Node::new();
     let dir = node.host.path("data1/__cluster_metadata-0");
-    let files = fs::read_dir(&dir).unwrap().map(|it| it.unwrap().path());
-    let segment = files.filter(|it| it.extension().is_some_and(|it| it == "log")).max().unwrap();
+    let files = fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().path());
+    let segment = files.filter(|path| path.extension().is_some_and(|extension| extension == "log")).max().unwrap();
     let last = node.host.run(&["dump", segment.to_str().unwrap(), "--json"]).kind("batch").pop().unwrap();
-    let (offset, epoch) = (last["last_offset"].as_i64().unwrap(), last["leader_epoch"].as_i64().unwrap());
+    let offset = last["last_offset"].as_i64().unwrap();
+    let epoch = last["leader_epoch"].as_i64().unwrap();
     let record =
         [vec![1, 4, 0, 4], compact("1"), compact("listener.name.out.ssl.keystore.password"), compact("a"), vec![0]];
     node.host.edit(&segment, |bytes| bytes.extend(batch(offset + 1, epoch.try_into().unwrap(), &record.concat())));

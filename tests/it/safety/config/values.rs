@@ -79,7 +79,7 @@ fn an_override_replaces_the_value_of_the_file() {
     let overrides = [("num.partitions", "3"), ("num.io.threads", "many")];
     let overrides = overrides.map(|(key, value)| (key.to_owned(), value.to_owned()));
     let issues = ConfigCheck::new(&file, overrides.into()).issues(KafkaVersion::new(4, 4, 0));
-    let found: Vec<_> = issues.iter().map(|it| (it.key.as_str(), it.origin)).collect();
+    let found: Vec<_> = issues.iter().map(|issue| (issue.key.as_str(), issue.origin)).collect();
     assert_eq!(found, [("num.io.threads", ConfigOrigin::Override)]);
 }
 
@@ -187,7 +187,7 @@ fn without_a_known_release_only_what_all_releases_reject_is_fatal() {
     fs::remove_dir_all(node.path("data1/__cluster_metadata-0")).unwrap();
     let ran = node.run("--config server.properties preflight --structure --json");
     let findings = config_findings(&ran);
-    let severities: Vec<_> = findings.iter().map(|it| (&it["line"], &it["severity"])).collect();
+    let severities: Vec<_> = findings.iter().map(|finding| (&finding["line"], &finding["severity"])).collect();
     assert_eq!(severities, [(&8.into(), &"fatal".into()), (&7.into(), &"warning".into())]);
     assert!(text_of(&findings[1]).contains("--kafka-version"));
 }

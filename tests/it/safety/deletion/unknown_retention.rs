@@ -153,7 +153,7 @@ fn a_file_that_changed_under_a_silent_broker_is_not_evidence() {
         assert!(!is_known(), "{line}");
         let text = host.run(CONFIG, "segments orders-0 --verbose").exits(3).out;
         for key in ["retention.ms", "retention.bytes", "cleanup.policy"] {
-            let values: Vec<_> = text.lines().filter_map(|it| it.trim().strip_prefix(key)).map(str::trim).collect();
+            let values: Vec<_> = text.lines().filter_map(|line| line.trim().strip_prefix(key)).map(str::trim).collect();
             assert_eq!(values, ["unknown"], "{text}");
         }
         assert!(!text.contains("Topic size limit"), "{text}");

@@ -79,7 +79,8 @@ fn log_dirs_without_a_configuration_are_compared() {
 
 #[test]
 fn an_overridden_listener_is_used_instead_of_the_one_in_the_file() {
-    let (ours, other) = (Scripted::start(), other_cluster());
+    let ours = Scripted::start();
+    let other = other_cluster();
     set_listener(&ours, &other.address());
     let setting = format!("listeners=PLAINTEXT://{}", ours.address());
     let _broker = FakeBroker::with_override(&ours.tree.path("server.properties"), &setting);

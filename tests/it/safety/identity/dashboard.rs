@@ -9,7 +9,8 @@ use crate::live::scripted::Scripted;
 /// Opens the replicas pane on the host of `cluster` and records the session.
 fn replicas_pane(cluster: &Scripted) -> Terminal {
     let path = |name| cluster.tree.path(name).display().to_string();
-    let (config, recording) = (path("server.properties"), path("recording"));
+    let config = path("server.properties");
+    let recording = path("recording");
     let address = cluster.address();
     let words = ["--config", &config, "--bootstrap", &address, "--record", &recording];
     let mut terminal = open_terminal(&words, &cluster.tree.path("."), (200, 40));

@@ -141,10 +141,11 @@ fn only_one_module_opens_sockets() {
         "socket::socket",
     ];
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let (mut pending, mut found) = (vec![source.clone()], Vec::new());
+    let mut pending = vec![source.clone()];
+    let mut found = Vec::new();
     while let Some(path) = pending.pop() {
         if path.is_dir() {
-            pending.extend(fs::read_dir(path).unwrap().map(|it| it.unwrap().path()));
+            pending.extend(fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
         } else if path.ends_with("client/log_tests.rs") {
             // A test module in a file of its own. It listens as a mock broker.
             let parent = fs::read_to_string(source.join("client/mod.rs")).unwrap();

@@ -134,7 +134,7 @@ fn the_merged_table_shows_unknown_counts() {
     host.tree.write("lines", host.status().to_string());
     let ran = run(&host.tree.path("."), &["status", "--merge", "lines"]);
     let out = ran.exits(3).out;
-    let row: Vec<_> = out.lines().last().unwrap().split("  ").map(str::trim).filter(|it| !it.is_empty()).collect();
+    let row: Vec<_> = out.lines().last().unwrap().split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect();
     // FATAL, LOSS and TO SCAN.
     assert_eq!([row[4], row[5], row[7]], ["unknown"; 3], "{out}");
 }

@@ -41,7 +41,8 @@ fn flip(tree: &Tree, segment: i64, batch: usize, bit: usize) {
 
 /// Returns the findings of `verify`, without the harmless notes.
 fn verify(tree: &Tree) -> Vec<Finding> {
-    let (version, now) = (KafkaVersion::new(4, 4, 0), Timestamp(1_700_000_400_000));
+    let version = KafkaVersion::new(4, 4, 0);
+    let now = Timestamp(1_700_000_400_000);
     let mut spec = PlanSpec::new(vec![tree.path("d1")], version, now);
     (spec.reading, spec.verify) = (Reading::Everything, true);
     let plan = start_plan(spec).unwrap().join().unwrap().plan;
@@ -61,9 +62,9 @@ fn each_flip_is_found(segment: i64, recovery_point: i64) {
             let all = verify(&tree);
             let found: Vec<_> = all
                 .iter()
-                .filter(|it| it.code == FindingCode::BaseOffsetCorrupt)
-                .map(|it| (it.position, it.damage.unwrap()))
-                .map(|(at, it)| (at, it.first_offset, it.last_offset))
+                .filter(|finding| finding.code == FindingCode::BaseOffsetCorrupt)
+                .map(|finding| (finding.position, finding.damage.unwrap()))
+                .map(|(at, damage)| (at, damage.first_offset, damage.last_offset))
                 .collect();
             let at = Some(Position((batch * BATCH) as u64));
             let expected = (at, Offset(first), Some(Offset(first + 9)));
@@ -127,7 +128,7 @@ fn the_index_is_not_blamed_for_a_wrong_base_offset() {
     let tree = Tree::t4();
     // The fifth batch has the first index entry.
     flip(&tree, 1000, 4, 0);
-    let codes: Vec<FindingCode> = verify(&tree).iter().map(|it| it.code).collect();
+    let codes: Vec<FindingCode> = verify(&tree).iter().map(|finding| finding.code).collect();
     assert_eq!(codes, [FindingCode::BaseOffsetCorrupt]);
 }
 
@@ -211,6 +212,6 @@ fn a_crash_before_the_log_start_offset_was_checkpointed_is_no_epoch_problem() {
 fn a_wrong_leader_epoch_after_the_log_start_offset_is_still_found() {
     let tree = with_log_start();
     tree.edit(&tree.t0(0, "log"), |bytes| bytes[70 * BATCH + 15] ^= 64);
-    let found: Vec<_> = verify(&tree).iter().map(|it| (it.code, it.offset)).collect();
+    let found: Vec<_> = verify(&tree).iter().map(|finding| (finding.code, finding.offset)).collect();
     assert_eq!(found, [(FindingCode::LeaderEpochsChanged, Some(Offset(700)))]);
 }

@@ -14,7 +14,8 @@ const PARTITIONS: [&str; 2] = ["payments-1 ", "notifications-0 "];
 fn open(broker: &Host) -> Terminal {
     let home = broker.home();
     let path = |name: &str| home.join(name).display().to_string();
-    let (config, state) = (path("server.properties"), path("state/krescue"));
+    let config = path("server.properties");
+    let state = path("state/krescue");
     let client = unreachable_cluster(home);
     let arguments = [
         ["--config", &config],
@@ -42,7 +43,7 @@ fn preview(terminal: &mut Terminal, command: &str) {
 fn recovery_pane(terminal: &mut Terminal) -> String {
     // The overview comes first, so that what follows is a new frame. Its footer is drawn last.
     terminal.type_keys("1");
-    let is_overview = |screen: &str| screen.lines().last().is_some_and(|it| it.contains("Next pane"));
+    let is_overview = |screen: &str| screen.lines().last().is_some_and(|line| line.contains("Next pane"));
     terminal.wait_for("overview", is_overview);
     terminal.type_keys("2");
     terminal.wait_for("recovery pane", |screen| !is_overview(screen) && screen.contains("q Quit"))

@@ -23,33 +23,33 @@ fn exits(verdict: &str, run: impl Fn(&[&str]) -> RunOutput) -> [i32; 3] {
 #[ignore = "slow"]
 fn data_loss_fails_at_every_level() {
     let broker = crashed_broker();
-    assert_eq!(exits("do_not_start", |it| broker.run(it)), [3, 3, 3]);
+    assert_eq!(exits("do_not_start", |words| broker.run(words)), [3, 3, 3]);
 }
 
 #[test]
 fn a_startup_failure_fails_at_every_level() {
     let tree = Tree::t4();
     tree.write("d1/t-0/leader-epoch-checkpoint", "0\n1\nx 0\n");
-    assert_eq!(exits("do_not_start", |it| run_on(&tree, it)), [3, 3, 3]);
+    assert_eq!(exits("do_not_start", |words| run_on(&tree, words)), [3, 3, 3]);
 }
 
 #[test]
 fn a_warning_passes_at_the_level_loss() {
     let tree = Tree::t4();
     tree.edit(&tree.t0(3000, "log"), |log| log.resize(SEGMENT + 4096, 0));
-    assert_eq!(exits("start_with_care", |it| run_on(&tree, it)), [3, 0, 3]);
+    assert_eq!(exits("start_with_care", |words| run_on(&tree, words)), [3, 0, 3]);
 }
 
 #[test]
 fn damage_that_startup_leaves_alone_passes_at_the_level_loss() {
     let tree = left("verify");
-    assert_eq!(exits("start_with_care", |it| run_on(&tree, it)), [3, 0, 3]);
+    assert_eq!(exits("start_with_care", |words| run_on(&tree, words)), [3, 0, 3]);
 }
 
 #[test]
 fn a_host_without_problems_passes_at_every_level() {
     let broker = recovered_broker();
-    assert_eq!(exits("safe_to_start", |it| broker.run(it)), [0, 0, 0]);
+    assert_eq!(exits("safe_to_start", |words| broker.run(words)), [0, 0, 0]);
 }
 
 #[test]

@@ -22,8 +22,8 @@ fn alarms(tree: &Tree) -> Vec<String> {
         let words: Vec<_> = command.split(' ').chain(["--json"]).collect();
         run_on(tree, &words).kind("finding")
     });
-    let serious = findings.filter(|it| it["severity"] != "routine" && !it["partition"].is_null());
-    let mut codes: Vec<_> = serious.map(|it| it["code"].as_str().unwrap().to_owned()).collect();
+    let serious = findings.filter(|finding| finding["severity"] != "routine" && !finding["partition"].is_null());
+    let mut codes: Vec<_> = serious.map(|finding| finding["code"].as_str().unwrap().to_owned()).collect();
     codes.sort();
     codes.dedup();
     codes
@@ -58,13 +58,14 @@ fn a_half_deleted_segment_is_not_missing() {
 #[test]
 #[ignore = "slow"]
 fn each_step_of_a_swap_is_harmless() {
-    let (tree, kinds) = (Tree::t4_unflushed(), ["log", "index", "timeindex"]);
+    let tree = Tree::t4_unflushed();
+    let kinds = ["log", "index", "timeindex"];
     let swap = |kind: &str| tree.t0(0, &format!("{kind}.swap"));
     for kind in kinds {
         fs::copy(tree.t0(0, kind), swap(kind)).unwrap();
     }
-    tree.edit(&swap("log"), |it| {
-        it.extend(fs::read(tree.t0(1000, "log")).unwrap());
+    tree.edit(&swap("log"), |bytes| {
+        bytes.extend(fs::read(tree.t0(1000, "log")).unwrap());
     });
     for base in [0, 1000] {
         for kinds in kinds.chunks(2) {
@@ -115,7 +116,7 @@ fn a_recreated_topic_does_not_inherit_the_high_watermark() {
     // Second 0 is 22:13:20 UTC.
     let formatted_at = |time: &str| {
         let text = fs::read_to_string(tree.path("d1/meta.properties")).unwrap();
-        let keys: String = text.split_inclusive('\n').filter(|it| !it.starts_with('#')).collect();
+        let keys: String = text.split_inclusive('\n').filter(|line| !line.starts_with('#')).collect();
         tree.write("d1/meta.properties", format!("#\n#{time} 2023\n{keys}"));
         written_at("d1/meta.properties", 0);
     };
@@ -182,14 +183,14 @@ fn files_that_change_under_a_live_scan_neither_fake_nor_hide_damage() {
     (spec.reading, spec.verify, spec.threads) = (Reading::Everything, true, 1.try_into().ok());
     spec.beside = BrokerActivity::LiveBroker { bytes_per_second: Some(150_000) };
     let scan = start_plan(spec).unwrap();
-    assert!(scan.events().iter().any(|it| matches!(it, JobEvent::Segment { .. })));
+    assert!(scan.events().iter().any(|event| matches!(event, JobEvent::Segment { .. })));
     for base in [0, 1000] {
         rename(&tree, base, &["log", "index", "timeindex"], "deleted");
     }
     fs::rename(tree.path("d1/u-0"), tree.path(&format!("d1/u-0.{:032x}-delete", 7))).unwrap();
     let plan = scan.join().unwrap().plan;
-    let serious = plan.partitions().flat_map(|it| &it.findings).filter(|it| it.severity > Severity::Routine);
-    let found: Vec<_> = serious.map(|it| (it.code, it.offset)).collect();
+    let serious = plan.partitions().flat_map(|partition| &partition.findings).filter(|finding| finding.severity > Severity::Routine);
+    let found: Vec<_> = serious.map(|finding| (finding.code, finding.offset)).collect();
     assert_eq!(found, [(FindingCode::CrcMismatch, Some(Offset(2500)))]);
 }
 

@@ -174,8 +174,8 @@ fn the_account_of_a_cleanup_has_the_cut_that_a_check_found() {
     let cuts = || {
         let summary = broker.run(&["cleanup", "--on", "data1", "--stale-files", "--json"]).summary();
         let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
-        let cuts = entries.filter(|it| it["cause"] == "startup_recovery" && it["partition"] == "payments-1");
-        cuts.map(|it| it["first_offset"].clone()).collect::<Vec<_>>()
+        let cuts = entries.filter(|loss| loss["cause"] == "startup_recovery" && loss["partition"] == "payments-1");
+        cuts.map(|cut| cut["first_offset"].clone()).collect::<Vec<_>>()
     };
     broker.run(&["preflight"]).exits(3);
     assert_eq!(cuts(), [333]);

@@ -73,5 +73,5 @@ fn corrupt(tree: &Tree, offset: i64) {
 fn damage(ran: &RunOutput) -> Vec<Value> {
     let findings = ran.kind("finding");
     let all = findings.iter().filter_map(|line| line.get("damage"));
-    all.map(|it| json!([it["first_offset"], it["last_offset"], it["resume_offset"]])).collect()
+    all.map(|damage| json!([damage["first_offset"], damage["last_offset"], damage["resume_offset"]])).collect()
 }
