@@ -23,9 +23,9 @@ const MEMORY_TARGET_MIB: u64 = 128;
 const SAMPLE_TARGET_KB: usize = 1_000;
 
 fn main() {
-    let names: Vec<String> = std::env::args().skip(1).filter(|it| !it.starts_with('-')).collect();
+    let names: Vec<String> = std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
     for (name, topics_here) in [("few", 5), ("many", 500)] {
-        if names.is_empty() || names.iter().any(|it| it == name) {
+        if names.is_empty() || names.iter().any(|wanted| wanted == name) {
             println!("500 partitions of {topics_here} topics here, idle for {IDLE:?} on the overview");
             measure(Layout { brokers: 60, peers: 59, topics: 500, topics_here, partitions_here: 500 / topics_here });
         }
@@ -53,12 +53,15 @@ fn measure(layout: Layout) {
     println!("  peak memory: {peak} MiB (target {MEMORY_TARGET_MIB} MiB)");
     let mut sizes: Vec<_> = cluster.sample_sizes().iter().map(|bytes| bytes / 1000).collect();
     sizes.sort_unstable();
-    let (samples, total) = (sizes.len(), sizes.iter().sum::<usize>());
-    let (median, mean, largest) = (sizes[samples / 2], total / samples, sizes[samples - 1]);
+    let samples = sizes.len();
+    let total = sizes.iter().sum::<usize>();
+    let median = sizes[samples / 2];
+    let mean = total / samples;
+    let largest = sizes[samples - 1];
     println!(
         "  {samples} samples: median {median} kB (target {SAMPLE_TARGET_KB} kB), mean {mean} kB, largest {largest} kB"
     );
-    let whole = cluster.script().exchanges.iter().filter(|it| it.api == METADATA && it.is_for_all).count();
+    let whole = cluster.script().exchanges.iter().filter(|exchange| exchange.api == METADATA && exchange.is_for_all).count();
     println!("  requests for the metadata of all topics: {whole}");
     terminal.type_keys("q");
     terminal.end();

@@ -83,7 +83,8 @@ fn startup(version: &str, threads: u32, shape: Shape) {
     watch.wait(STARTUP_TIMEOUT);
     broker.kill();
 
-    let (begin, end) = (samples[0].begin, samples.last().unwrap().end);
+    let begin = samples[0].begin;
+    let end = samples.last().unwrap().end;
     let time = |line: &Value, name: &str| {
         let time: jiff::Timestamp = line[name].as_str()?.parse().ok()?;
         Some(time.as_millisecond())
@@ -140,7 +141,8 @@ fn catch_up(version: &str) {
     let rate = MISSING_RECORDS * 1010 / CATCH_UP_S;
     trio.admin.run(&format!("{throttle} {rate}"));
 
-    let (begin, mut seen) = (Instant::now(), Vec::new());
+    let begin = Instant::now();
+    let mut seen = Vec::new();
     while end_of_files(trio.broker(3).folder()) <= MISSING_RECORDS {
         assert!(begin.elapsed() < STARTUP_TIMEOUT, "the follower does not catch up");
         let new = progress_lines(&wait).split_off(seen.len());

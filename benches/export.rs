@@ -73,7 +73,8 @@ fn seconds(command: &mut Command, expected: &str) -> f64 {
 
 /// Writes about `len` bytes of records with a key, a header and `value`. Returns their number.
 fn write_segment(path: &Path, len: u64, value: &[u8]) -> i64 {
-    let (mut payload, mut count) = (Vec::new(), 0);
+    let mut payload = Vec::new();
+    let mut count = 0;
     while payload.len() < BATCH_BYTES {
         let record = NewRecord {
             offset_delta: count,
@@ -86,7 +87,8 @@ fn write_segment(path: &Path, len: u64, value: &[u8]) -> i64 {
         count += 1;
     }
     let mut file = BufWriter::new(File::create(path).unwrap());
-    let (mut written, mut offset) = (0, 0);
+    let mut written = 0;
+    let mut offset = 0;
     while written < len {
         let time = Timestamp(1_700_000_000_000 + offset);
         let header = plain_header(offset, time, count);

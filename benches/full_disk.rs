@@ -25,7 +25,7 @@ const MARK: &str = "MEASURED_CLEANUP";
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
 
 fn main() {
-    let words: Vec<String> = env::args().skip(1).filter(|it| it != "--bench").collect();
+    let words: Vec<String> = env::args().skip(1).filter(|arg| arg != "--bench").collect();
     let is_wanted = |part: &str| words.is_empty() || words.iter().any(|word| word == part);
     let binary = env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let binary = std::path::absolute(binary).unwrap();

@@ -32,7 +32,7 @@ const MAX_PLAN_SECONDS: f64 = 3.0;
 type Cost = (f64, f64);
 
 fn main() {
-    let words: Vec<String> = env::args().skip(1).filter(|it| it != "--bench").collect();
+    let words: Vec<String> = env::args().skip(1).filter(|arg| arg != "--bench").collect();
     if let [flag, folder, words] = words.as_slice()
         && flag == "--run"
     {
@@ -93,7 +93,8 @@ fn row(folders: &[TempDir; 2], words: &str, note: &str, rounds: i32) {
         }
     }
     let [small, large] = costs;
-    let (time, memory) = (large.0 / small.0, large.1 / small.1);
+    let time = large.0 / small.0;
+    let memory = large.1 / small.1;
     let is_plan = PLANS.contains(&words) || words == "preflight";
     let is_missed = time.max(memory) > MAX_GROWTH || is_plan && large.0 > MAX_PLAN_SECONDS;
     println!(

@@ -39,7 +39,7 @@ const INSPECTIONS: [(&str, f64); 3] =
     [("status", 1.5), ("preflight", 2.5), ("cleanup --free 900G --on primary/data1 --quarantine none", 2.5)];
 
 fn main() {
-    let names: Vec<String> = env::args().skip(1).filter(|it| it != "--bench").collect();
+    let names: Vec<String> = env::args().skip(1).filter(|arg| arg != "--bench").collect();
     let runs = |part: &str| names.is_empty() || names.iter().any(|name| name == part);
     if runs("warm") || runs("cold") {
         let folder = new_folder();
@@ -121,7 +121,8 @@ fn recover(folder: &Path, dirs: &[PathBuf], cache: &str, goal: f64) {
     let mut command = Command::new(binary());
     command.args("--log-dirs data1 --state-dir state --kafka-version 4.4.0".split(' '));
     command.args(logs::RECOVER.split(' ')).current_dir(folder);
-    let (what, reference) = (format!("recover, {cache}"), format!("{threads} readers"));
+    let what = format!("recover, {cache}");
+    let reference = format!("{threads} readers");
     row(&what, &reference, goal, || {
         let plain = read(threads);
         reset();
@@ -156,7 +157,8 @@ fn inspect() {
         folder
     });
     nix::unistd::sync();
-    let (small, large) = (small.path(), large.path());
+    let small = small.path();
+    let large = large.path();
     let mut find = Command::new("find");
     find.args(["primary", "-printf", "%p %s %T@\n"]);
     find.current_dir(large).stdout(Stdio::null());
@@ -214,7 +216,7 @@ fn verdict(folder: &Path) -> f64 {
     let mut terminal = Terminal::open(command, (200, 50));
     terminal.wait_for("verdict", |screen| {
         let verdicts = ["SAFE TO START", "START WITH CARE", "DO NOT START"];
-        verdicts.iter().any(|it| screen.contains(it)) && !screen.contains("Still checking")
+        verdicts.iter().any(|verdict| screen.contains(verdict)) && !screen.contains("Still checking")
     });
     let seconds = started.elapsed().as_secs_f64();
     terminal.type_keys("q");

@@ -21,7 +21,7 @@ use test_support::terminal::Terminal;
 const MIB: u64 = 1 << 20;
 
 fn main() {
-    let partitions = env::args().find_map(|it| it.parse().ok()).unwrap_or(2_000);
+    let partitions = env::args().find_map(|arg| arg.parse().ok()).unwrap_or(2_000);
     let binary = env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let binary = std::path::absolute(binary).unwrap();
     let parent = env::var_os("KRESCUE_BENCH_DIR").map_or_else(env::temp_dir, PathBuf::from);

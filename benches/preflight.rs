@@ -48,7 +48,8 @@ fn main() {
             (0..ROUNDS).map(|_| (timed(|| read_all(&log)), timed(|| preflight(folder.path())))).unzip();
         plain.sort();
         checked.sort();
-        let (plain, checked) = (plain[ROUNDS / 2], checked[ROUNDS / 2]);
+        let plain = plain[ROUNDS / 2];
+        let checked = checked[ROUNDS / 2];
         let ratio = checked.as_secs_f64() / plain.as_secs_f64();
         println!("{name}: plain reads {plain:.1?}; preflight {checked:.1?}; x {ratio:.1}");
     }
@@ -73,7 +74,10 @@ fn write_node(folder: &Path) -> PathBuf {
 fn write_log(dir: &Path, bytes: usize, workload: Workload) {
     let version = [&[1, 12, 0][..], &compact("metadata.version"), &[0, 21, 0]].concat();
     let setup = std::iter::once(vec![version]).chain((0..TOPICS).map(new_topic));
-    let (mut segment, mut base_offset, mut offset, mut written) = (Vec::new(), 0, 0, 0);
+    let mut segment = Vec::new();
+    let mut base_offset = 0;
+    let mut offset = 0;
+    let mut written = 0;
     for values in setup.chain((0..).map(workload)) {
         segment.extend(batch(offset, &values));
         offset += i64::try_from(values.len()).unwrap();

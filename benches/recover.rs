@@ -98,9 +98,11 @@ const SHAPES: [Shape; 5] = [
 ];
 
 fn main() {
-    let (mut shapes, mut rounds, mut mib) = (Vec::new(), ROUNDS, None);
-    for word in std::env::args().skip(1).filter(|it| it != "--bench") {
-        if let Some(shape) = SHAPES.iter().find(|it| it.name == word) {
+    let mut shapes = Vec::new();
+    let mut rounds = ROUNDS;
+    let mut mib = None;
+    for word in std::env::args().skip(1).filter(|arg| arg != "--bench") {
+        if let Some(shape) = SHAPES.iter().find(|shape| shape.name == word) {
             shapes.push(*shape);
         } else if let Some(Ok(size)) = word.strip_suffix("MiB").map(str::parse::<usize>) {
             mib = Some(size);
@@ -109,7 +111,7 @@ fn main() {
         } else {
             panic!(
                 "{word} is no number of rounds, no size such as 1024MiB, and none of {:?}",
-                SHAPES.map(|it| it.name)
+                SHAPES.map(|shape| shape.name)
             );
         }
     }
@@ -157,8 +159,8 @@ impl<'a> CrashedBroker<'a> {
         let ratio = median(rounds.iter().map(|(ours, theirs)| theirs / ours));
         println!(
             "{name}: with krescue {:.2} s, Kafka alone {:.2} s: {ratio:.2} x as fast, {:.2} x the time (goal: {:.2} x the time)",
-            median(rounds.iter().map(|it| it.0)),
-            median(rounds.iter().map(|it| it.1)),
+            median(rounds.iter().map(|round| round.0)),
+            median(rounds.iter().map(|round| round.1)),
             1.0 / ratio,
             1.0 / goal
         );
@@ -177,9 +179,11 @@ impl<'a> CrashedBroker<'a> {
         }
         forget(self.node.folder, &dirs, false);
         let read = || self.node.disk.map(SlowDisk::bytes_read);
-        let (before, took, after) = (read(), way(self), read());
+        let before = read();
+        let took = way(self);
+        let after = read();
         let passes = after.zip(before).map(|(after, before)| (after - before) as f64 / self.shape.bytes() as f64);
-        let passes = passes.map(|it| format!(", {it:.3} passes"));
+        let passes = passes.map(|passes| format!(", {passes:.3} passes"));
         println!("  {label}: {took:.2?}{}", passes.unwrap_or_default());
         took.as_secs_f64()
     }

@@ -110,9 +110,12 @@ fn host() -> HostRetention {
 
 /// Returns batches of a snapshot: topics with 100 partitions each, in batches of about 1 MiB.
 fn snapshot() -> Vec<Vec<u8>> {
-    let (mut batches, mut bytes, mut topic) = (Vec::new(), 0, 0_u128);
+    let mut batches = Vec::new();
+    let mut bytes = 0;
+    let mut topic = 0_u128;
     while bytes < SNAPSHOT {
-        let (mut records, mut count) = (Vec::new(), 0);
+        let mut records = Vec::new();
+        let mut count = 0;
         while records.len() < 1 << 20 {
             topic += 1;
             let id = topic.to_be_bytes();

@@ -105,7 +105,7 @@ fn write_partition(dir: &Path, bytes: u64) -> i64 {
     for number in 0..batches {
         let position = number * (i64::try_from(records.len()).unwrap() + 61);
         if number > 0 {
-            index.extend([number * 16 + 15, position].map(|it| i32::try_from(it).unwrap().to_be_bytes()));
+            index.extend([number * 16 + 15, position].map(|field| i32::try_from(field).unwrap().to_be_bytes()));
         }
         let time = Timestamp(1_700_000_000_000 + number);
         let header = plain_header(number * 16, time, 16);

@@ -136,7 +136,9 @@ fn read_plain(files: &[PathBuf]) {
 fn scan(path: &Path) {
     let file = RealStorage.open(path).unwrap();
     let len = file.file_len().unwrap();
-    let (pace, counter, mut buffer) = (ReadRateLimiter::unlimited(), AtomicU64::new(0), WindowBuffer::default());
+    let pace = ReadRateLimiter::unlimited();
+    let counter = AtomicU64::new(0);
+    let mut buffer = WindowBuffer::default();
     let manner = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
     let mut bytes = SegmentBytes::new(file, path, len, &mut buffer, manner);
     let limits = SegmentLimits { index_interval_bytes: 4096, segment_index_bytes: 10 << 20 };

@@ -25,7 +25,8 @@ fn main() {
 
 /// Parses the log repeatedly until 1 GiB is read, and returns MB per second.
 fn round(log: &str) -> usize {
-    let (mut boots, mut reader) = (Boots::default(), LogReader::new());
+    let mut boots = Boots::default();
+    let mut reader = LogReader::new();
     let began = Instant::now();
     let mut read = 0;
     while read < SIZE {

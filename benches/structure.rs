@@ -45,7 +45,8 @@ fn main() {
         times.sort();
         times[ROUNDS / 2]
     };
-    let (plain, look) = (median(|round| round.0), median(|round| round.1));
+    let plain = median(|round| round.0);
+    let look = median(|round| round.1);
     println!(
         "plain walk {plain:.1?}; structure {look:.1?}; x {:.2}; largest resident size {} MiB",
         look.as_secs_f64() / plain.as_secs_f64(),

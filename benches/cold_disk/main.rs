@@ -35,9 +35,10 @@ fn main() {
     let Some(folder) = env::var_os(INSIDE).map(PathBuf::from) else {
         return run_in_namespaces();
     };
-    let (mut file_systems, mut rounds) = (Vec::new(), 3);
-    for word in env::args().skip(1).filter(|it| it != "--bench") {
-        if let Some(name) = FILE_SYSTEMS.iter().find(|it| **it == word) {
+    let mut file_systems = Vec::new();
+    let mut rounds = 3;
+    for word in env::args().skip(1).filter(|arg| arg != "--bench") {
+        if let Some(name) = FILE_SYSTEMS.iter().find(|name| **name == word) {
             file_systems.push(*name);
         } else if let Ok(number @ 1..) = word.parse::<usize>() {
             rounds = number;
@@ -65,7 +66,7 @@ fn run_in_namespaces() {
 
 fn compare(folder: &Path, file_system: &str, rounds: usize) {
     let volume = folder.join(file_system);
-    let [image, slow_image, log] = ["img", "fuse", "log"].map(|it| volume.with_extension(it));
+    let [image, slow_image, log] = ["img", "fuse", "log"].map(|extension| volume.with_extension(extension));
     fs::create_dir(&volume).unwrap();
     File::create(&image).unwrap().set_len(1 << 30).unwrap();
     run(Command::new(format!("mkfs.{file_system}")).arg(&image));
@@ -81,10 +82,13 @@ fn compare(folder: &Path, file_system: &str, rounds: usize) {
 
     let measure = |label: &str, work: fn(&Path)| {
         let mount = Mount::new(&slow_image, file_system, &volume);
-        let (before, started) = (mount.reads(), Instant::now());
+        let before = mount.reads();
+        let started = Instant::now();
         work(&volume.join("primary"));
-        let (seconds, after) = (started.elapsed().as_secs_f64(), mount.reads());
-        let (reads, waited_ms) = (after.0 - before.0, after.1 - before.1);
+        let seconds = started.elapsed().as_secs_f64();
+        let after = mount.reads();
+        let reads = after.0 - before.0;
+        let waited_ms = after.1 - before.1;
         println!(
             "  {label}: {seconds:.2} s, {reads} reads of {:.1} ms each, {:.1} under way",
             waited_ms / reads,
@@ -114,13 +118,13 @@ fn preflight(node: &Path) {
 
 fn read_all(node: &Path) {
     let list = |dir: &Path| fs::read_dir(dir).unwrap().map(Result::unwrap);
-    let entries = ["data1", "data2"].into_iter().flat_map(|it| list(&node.join(it)));
-    let dirs: Vec<_> = entries.filter(|it| it.file_type().unwrap().is_dir()).map(|it| it.path()).collect();
+    let entries = ["data1", "data2"].into_iter().flat_map(|name| list(&node.join(name)));
+    let dirs: Vec<_> = entries.filter(|entry| entry.file_type().unwrap().is_dir()).map(|entry| entry.path()).collect();
     let next = AtomicUsize::new(0);
     let reader = || {
         let mut buffer = vec![0; 256 << 10];
         while let Some(dir) = dirs.get(next.fetch_add(1, Ordering::Relaxed)) {
-            for path in list(dir).map(|it| it.path()) {
+            for path in list(dir).map(|entry| entry.path()) {
                 // The rest of a preallocated index is a hole.
                 let limit = if path.to_string_lossy().ends_with("index") { 4096 } else { u64::MAX };
                 let mut file = File::open(path).unwrap().take(limit);
@@ -154,14 +158,14 @@ impl<'a> Mount<'a> {
     fn reads(&self) -> (f64, f64) {
         let device = self.0.metadata().unwrap().dev();
         let stat = fs::read_to_string(format!("/sys/dev/block/{}:{}/stat", major(device), minor(device))).unwrap();
-        let fields: Vec<f64> = stat.split_whitespace().map(|it| it.parse().unwrap()).collect();
+        let fields: Vec<f64> = stat.split_whitespace().map(|field| field.parse().unwrap()).collect();
         (fields[0], fields[3])
     }
 }
 
 impl Drop for Mount<'_> {
     fn drop(&mut self) {
-        let is_unmounted = Command::new("umount").arg(self.0).status().is_ok_and(|it| it.success());
+        let is_unmounted = Command::new("umount").arg(self.0).status().is_ok_and(|status| status.success());
         assert!(is_unmounted || thread::panicking());
     }
 }

@@ -46,7 +46,7 @@ pub(crate) fn run(folder: &Path) {
     let grow = |segment: i64, offset: i64| {
         append(&probe, segment, BatchSpec { value_len: 2 << 20, ..BatchSpec::new(offset) });
     };
-    (0..CHANGES).for_each(|it| grow(it * RECORDS, it * RECORDS));
+    (0..CHANGES).for_each(|step| grow(step * RECORDS, step * RECORDS));
     let config = folder.join("server.properties");
     let mut broker = Command::new(std::env::current_exe().unwrap());
     broker.arg0("java").args(["-cp", "libs/kafka_2.13-4.4.0.jar", "kafka.Kafka"]).arg(&config);
@@ -62,9 +62,9 @@ pub(crate) fn run(folder: &Path) {
     print_idle_load(&mut terminal);
     println!("verdict: {}", terminal.text().lines().nth(1).unwrap().trim());
     let changes: [(&str, &dyn Fn(i64)); 3] = [
-        ("growth", &|it| grow((CHANGES - 1) * RECORDS, (CHANGES + it) * RECORDS)),
-        ("a roll", &|it| grow((2 * CHANGES + it) * RECORDS, (2 * CHANGES + it) * RECORDS)),
-        ("a deletion", &|it| fs::remove_file(probe.join(file_name(it * RECORDS, "log"))).unwrap()),
+        ("growth", &|step| grow((CHANGES - 1) * RECORDS, (CHANGES + step) * RECORDS)),
+        ("a roll", &|step| grow((2 * CHANGES + step) * RECORDS, (2 * CHANGES + step) * RECORDS)),
+        ("a deletion", &|step| fs::remove_file(probe.join(file_name(step * RECORDS, "log"))).unwrap()),
     ];
     for (name, change) in changes {
         // Each change follows the sample that showed the last one, which is the worst moment.
@@ -83,14 +83,14 @@ pub(crate) fn run(folder: &Path) {
 }
 
 fn time_until_shown(terminal: &mut Terminal, probe: &Path) -> Option<Duration> {
-    let size = bytes(fs::read_dir(probe).unwrap().map(|it| it.unwrap().metadata().unwrap().len()).sum());
+    let size = bytes(fs::read_dir(probe).unwrap().map(|entry| entry.unwrap().metadata().unwrap().len()).sum());
     let begin = Instant::now();
     // Recovery lists the partition, with a warning about its indexes, and Segments lists its topic.
     let rows = ["probe-0( +data1 +Warning)?", "probe"]
-        .map(|it| regex::Regex::new(&format!("(?m)^│[ ·✓]+{it} +{size}")).unwrap());
+        .map(|name| regex::Regex::new(&format!("(?m)^│[ ·✓]+{name} +{size}")).unwrap());
     while begin.elapsed() < CHANGE_TIMEOUT {
         read_for(terminal, Duration::from_millis(50));
-        if rows.iter().all(|it| it.is_match(&terminal.text())) {
+        if rows.iter().all(|row| row.is_match(&terminal.text())) {
             return Some(begin.elapsed());
         }
     }
@@ -107,22 +107,25 @@ fn append(dir: &Path, segment: i64, batch: BatchSpec) -> u64 {
 
 /// Writes to every partition, until stdin is closed.
 pub(crate) fn be_broker(folder: &Path) {
-    let dirs = ["data1", "data2"].map(|it| folder.join(it));
-    let _locks = dirs.each_ref().map(|it| test_support::lock::hold_lock(it));
+    let dirs = ["data1", "data2"].map(|name| folder.join(name));
+    let _locks = dirs.each_ref().map(|dir| test_support::lock::hold_lock(dir));
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (address, [first, second]) = (listener.local_addr().unwrap(), dirs.each_ref().map(|it| it.display()));
+    let address = listener.local_addr().unwrap();
+    let [first, second] = dirs.each_ref().map(|dir| dir.display());
     let config =
         format!("node.id=3\nprocess.roles=broker\nlisteners=PLAINTEXT://{address}\nlog.dirs={first},{second}\n");
     fs::write(folder.join("server.properties"), config).unwrap();
     std::thread::spawn(move || listener.incoming().for_each(drop));
     let stdin = std::thread::spawn(|| std::io::stdin().read_to_end(&mut Vec::new()));
     let mut logs: Vec<Vec<i64>> =
-        (0..PARTITIONS).map(|_| (0..i64::from(SEGMENTS)).map(|it| it * RECORDS).collect()).collect();
+        (0..PARTITIONS).map(|_| (0..i64::from(SEGMENTS)).map(|segment| segment * RECORDS).collect()).collect();
     for round in (0..i64::MAX).take_while(|_| !stdin.is_finished()) {
-        let (begin, offset) = (Instant::now(), (i64::from(SEGMENTS) + round) * RECORDS);
+        let begin = Instant::now();
+        let offset = (i64::from(SEGMENTS) + round) * RECORDS;
         let mut checkpoints = [0; 2].map(|_| format!("0\n{}\n", PARTITIONS / 2));
         for (number, segments) in (0..PARTITIONS).zip(&mut logs) {
-            let (partition, place) = (host::partition(number), usize::from(number % 2 == 1));
+            let partition = host::partition(number);
+            let place = usize::from(number % 2 == 1);
             let dir = dirs[place].join(partition.to_string());
             if round == 0 || (round + i64::from(number)) % ROUNDS_PER_ROLL == 0 {
                 roll(&dir, segments, offset);

@@ -131,7 +131,8 @@ pub(crate) fn run(dirs: &[PathBuf]) {
 fn scan(screen: &mut Screen, pane: &str, events: &[JobEvent], plan: &Arc<RecoveryPlan>) {
     screen.event(Event::CheckStarted);
     screen.event(Event::CheckScanStarted(NOW));
-    let (mut updates, mut frames) = (Vec::new(), Vec::new());
+    let mut updates = Vec::new();
+    let mut frames = Vec::new();
     for burst in events.chunks(events.len().div_ceil(SCAN_FRAMES)) {
         let begin = Instant::now();
         for event in burst {

@@ -26,7 +26,7 @@ fn main() {
     if let Some(folder) = std::env::var_os(busy::BROKER_VARIABLE) {
         return busy::be_broker(folder.as_ref());
     }
-    let names: Vec<String> = std::env::args().skip(1).filter(|it| !it.starts_with('-')).collect();
+    let names: Vec<String> = std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
     let runs = |part: &str| names.is_empty() || names.iter().any(|name| name == part);
     let parent = std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
     if runs("binary") || runs("frames") {

@@ -36,7 +36,8 @@ pub(crate) fn run() {
 
 /// Returns two clusters, with groups that commit on the first one's topics, all of which are copied.
 fn mirrored() -> Facts {
-    let (mut source, mut target) = (ClusterFacts::default(), ClusterFacts::default());
+    let mut source = ClusterFacts::default();
+    let mut target = ClusterFacts::default();
     let log = |content| LogFacts {
         host: "bench".to_owned(),
         dir: String::new(),
@@ -48,7 +49,8 @@ fn mirrored() -> Facts {
     };
     let mut syncs = Content::new(InternalTopic::OffsetSyncs, Thinning::Cursor);
     let mut groups = BTreeMap::new();
-    let (topics, partitions) = (GROUPS / 10, 10);
+    let topics = GROUPS / 10;
+    let partitions = 10;
     for topic in 0..topics {
         for partition in 0..partitions {
             let name = format!("topic-{topic}");
@@ -67,7 +69,7 @@ fn mirrored() -> Facts {
             timestamp: Some(NOW),
             record_offset: Offset(0),
         };
-        let commits = (0..partitions).map(|it| (it, commit(it))).collect();
+        let commits = (0..partitions).map(|partition| (partition, commit(partition))).collect();
         let facts = GroupFacts {
             commits: BTreeMap::from([(format!("topic-{}", group % topics), commits)]),
             ..GroupFacts::default()

@@ -20,10 +20,11 @@ pub(crate) fn run(folder: &Path) {
     let dir = folder.join("data");
     write(&dir);
     let state = folder.join("state");
-    let (dirs, state) = (dir.to_str().unwrap(), state.to_str().unwrap());
+    let dirs = dir.to_str().unwrap();
+    let state = state.to_str().unwrap();
     let arguments = ["--log-dirs", dirs, "--state-dir", state, "--kafka-version", "4.4.0"];
     let mut terminal = Terminal::krescue(&arguments, folder, (160, 45));
-    terminal.wait_for("verdict", |it| it.contains(" START") && !it.contains("Next: wait"));
+    terminal.wait_for("verdict", |screen| screen.contains(" START") && !screen.contains("Next: wait"));
     terminal.type_keys(":records t-0 0\r");
     terminal.see("├ Offset 0 ─");
     let records = BATCHES as u64 * 10;
@@ -60,7 +61,8 @@ fn write(dir: &Path) {
     fs::create_dir_all(&partition).unwrap();
     let file = |suffix| partition.join(file_name(0, suffix));
     let mut log = BufWriter::new(File::create(file("log")).unwrap());
-    let (mut offsets, mut times) = (Vec::new(), Vec::new());
+    let mut offsets = Vec::new();
+    let mut times = Vec::new();
     for number in 0..BATCHES {
         let last = i32::try_from(number * 10 + 9).unwrap();
         let batch = BatchSpec::new(i64::from(last - 9));

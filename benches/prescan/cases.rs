@@ -86,14 +86,16 @@ pub(crate) fn compare(folder: &Path, rounds: u64, record_bytes: u64) {
 
 /// Writes new partitions, of which `scanner` scans 98 %. Returns the size of its state, in percent of the scanned data.
 fn crash(node: &Node<'_>, case: Case, scanner: Command, record_bytes: u64) -> f64 {
-    let (folder, dirs) = (node.folder, partition_dirs(node.folder));
+    let folder = node.folder;
+    let dirs = partition_dirs(node.folder);
     let is_transactional = case == Case::Transactions;
     let (records, size) = if is_transactional {
         (TRANSACTIONS, 1000)
     } else {
         (i32::try_from(PARTITION_BYTES / record_bytes).unwrap(), usize::try_from(record_bytes).unwrap())
     };
-    let (value, covered) = (Random::new(1).bytes(size), records - records / 50);
+    let value = Random::new(1).bytes(size);
+    let covered = records - records / 50;
     for dir in &dirs {
         fill(dir, 0, 0, HEADER_LEN);
     }
@@ -148,7 +150,9 @@ fn append(folder: &Path, sequences: Range<i32>, value: &[u8], is_transactional: 
         NewRecord { key: Some(key), value: Some(value), ..NewRecord::default() }.encode_into(&mut bytes);
         bytes
     };
-    let (data, abort, commit) = (encode(b"key", value), encode(&[0; 4], &[0; 6]), encode(&[0, 0, 0, 1], &[0; 6]));
+    let data = encode(b"key", value);
+    let abort = encode(&[0; 4], &[0; 6]);
+    let commit = encode(&[0, 0, 0, 1], &[0; 6]);
     let mut logs: Vec<_> = partition_dirs(folder).iter().map(|dir| BufWriter::new(open(dir, "log"))).collect();
     let mut header = BatchHeader::decode(&[0; HEADER_LEN]).unwrap();
     (header.magic, header.records_count) = (MAGIC, 1);

@@ -37,12 +37,12 @@ pub(crate) fn compare(folder: &Path, rounds: u64, record_bytes: u64, is_saturate
         let service = is_on.then(|| Service::caught_up(&node, INTERVAL));
         let _writer = is_saturated.then(|| saturate(folder));
         let latencies = producer.send(TURN_BYTES, PRODUCER_RATE);
-        let label = service.map_or("without".to_owned(), |it| format!("with, {} MB scanned", it.stop() / MB));
+        let label = service.map_or("without".to_owned(), |service| format!("with, {} MB scanned", service.stop() / MB));
         println!("    p99 {:.2} ms {label}", permille(&latencies, 990));
         turns[usize::from(is_on)].push(latencies);
     }
     for (label, rank) in [("p50", 500), ("p99", 990), ("p99.9", 999)] {
-        let [without, with] = turns.each_ref().map(|arm| median(arm.iter().map(|it| permille(it, rank))));
+        let [without, with] = turns.each_ref().map(|arm| median(arm.iter().map(|turn| permille(turn, rank))));
         let [all_without, all_with] = turns.each_ref().map(|arm| permille(&arm.concat(), rank));
         println!(
             "  {label} of the median turn: {without:.2} ms without, {with:.2} ms with, {:+.0} %; of all records: {all_without:.2} ms, {all_with:.2} ms",

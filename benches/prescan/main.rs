@@ -49,9 +49,11 @@ const MB: u64 = 1_000_000;
 const RECOVERY_THREADS: u32 = 2;
 
 fn main() {
-    let (mut names, mut rounds, mut record_bytes) = (Vec::new(), None, 16_000);
-    for word in std::env::args().skip(1).filter(|it| it != "--bench") {
-        if let Some(name) = NAMES.iter().find(|it| **it == word) {
+    let mut names = Vec::new();
+    let mut rounds = None;
+    let mut record_bytes = 16_000;
+    for word in std::env::args().skip(1).filter(|arg| arg != "--bench") {
+        if let Some(name) = NAMES.iter().find(|name| **name == word) {
             names.push(*name);
         } else if let Some(Ok(size @ 1..)) = word.strip_suffix('B').map(str::parse::<u64>) {
             record_bytes = size;
@@ -95,7 +97,9 @@ fn crash(folder: &Path, rounds: u64, record_bytes: u64, has_prescan: bool) {
         broker.kill();
     };
     let measure = |way: &dyn Fn() -> Duration| {
-        let (before, took, after) = (disk.bytes_read(), way(), disk.bytes_read());
+        let before = disk.bytes_read();
+        let took = way();
+        let after = disk.bytes_read();
         (took, after - before)
     };
     let recover = node.words("recover --apply --yes-to-all --json");
@@ -133,9 +137,12 @@ fn cost(folder: &Path, rounds: u64, record_bytes: u64, is_pinned: bool) {
             scope.spawn(move || pin_files(folder, &ended));
         }
         for _ in 0..rounds {
-            let (start, before, stored) = (Instant::now(), service.usage(), state_bytes());
+            let start = Instant::now();
+            let before = service.usage();
+            let stored = state_bytes();
             let scanned = service.next_pass()["scanned_bytes"].as_u64().unwrap();
-            let (took, after) = (start.elapsed(), service.usage());
+            let took = start.elapsed();
+            let after = service.usage();
             let cpu = after.cpu_seconds - before.cpu_seconds;
             println!(
                 "  {} MB scanned after {took:.1?}: {cpu:.2} s of CPU, {:.2} % of a core (goal: 5 %); peak {} MiB (goal: 128 MiB)",
@@ -165,11 +172,11 @@ fn cost(folder: &Path, rounds: u64, record_bytes: u64, is_pinned: bool) {
 #[expect(unsafe_code, reason = "only a mapping can be locked")]
 fn pin_files(folder: &Path, ended: &Receiver<()>) {
     let mut paths = files(folder);
-    paths.retain(|it| !it.to_string_lossy().ends_with("index"));
+    paths.retain(|path| !path.to_string_lossy().ends_with("index"));
     paths.push(node::krescue(&[]).get_program().into());
     let mut maps = HashMap::new();
     loop {
-        for (path, file) in paths.iter().filter_map(|it| Some((it, fs::File::open(it).ok()?))) {
+        for (path, file) in paths.iter().filter_map(|path| Some((path, fs::File::open(path).ok()?))) {
             // SAFETY: nothing reads through the mapping.
             let map = unsafe { memmap2::Mmap::map(&file) }.unwrap();
             if !map.is_empty() {
@@ -196,12 +203,12 @@ fn log_bytes(folder: &Path) -> u64 {
 
 /// Adds up the `size` of the files below `path`.
 fn total(path: &Path, size: fn(&Metadata) -> u64) -> u64 {
-    files(path).iter().map(|it| size(&it.metadata().unwrap())).sum()
+    files(path).iter().map(|file| size(&file.metadata().unwrap())).sum()
 }
 
 fn files(path: &Path) -> Vec<PathBuf> {
     match fs::read_dir(path) {
-        Ok(entries) => entries.flat_map(|it| files(&it.unwrap().path())).collect(),
+        Ok(entries) => entries.flat_map(|entry| files(&entry.unwrap().path())).collect(),
         Err(_) => vec![path.to_owned()],
     }
 }

@@ -26,7 +26,7 @@ impl Producer {
     pub(crate) fn send(&mut self, bytes: u64, rate: u64) -> Vec<f64> {
         let answer = self.0.run(&format!("{bytes} {rate}"));
         let micros = answer.split_whitespace();
-        micros.map(|it| it.parse::<f64>().unwrap() / 1000.0).collect()
+        micros.map(|latency| latency.parse::<f64>().unwrap() / 1000.0).collect()
     }
 }
 
@@ -73,16 +73,16 @@ impl Service {
     /// Returns the coming passes, until the service exits.
     pub(crate) fn passes(&mut self) -> impl Iterator<Item = Value> {
         let lines = self.lines.by_ref();
-        let values = lines.map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
-        values.filter(|it| it["kind"] == "pass")
+        let values = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+        values.filter(|line| line["kind"] == "pass")
     }
 
     /// Kills the service, and returns the bytes that it scanned after the last [`Self::next_pass`].
     pub(crate) fn stop(mut self) -> u64 {
         self.child.kill().unwrap();
         let lines = self.lines.by_ref();
-        let values = lines.map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
-        values.filter_map(|it| it["scanned_bytes"].as_u64()).sum()
+        let values = lines.map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+        values.filter_map(|line| line["scanned_bytes"].as_u64()).sum()
     }
 
     pub(crate) fn usage(&self) -> Usage {

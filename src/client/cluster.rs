@@ -287,7 +287,7 @@ impl Client {
             all.swap(0, at);
         }
         drop(known);
-        let has_failed = |key: &Key| self.node(key.clone()).try_lock().is_ok_and(|it| it.has_failed());
+        let has_failed = |key: &Key| self.node(key.clone()).try_lock().is_ok_and(|node| node.has_failed());
         let failed = all.iter().filter(|(key, _)| has_failed(key));
         let failed: Vec<_> = failed.map(|(_, address)| address.clone()).collect();
         let preferred = preferred.map(Key::Broker);
@@ -301,7 +301,8 @@ impl Client {
         preferred: Option<i32>,
         build: &impl Fn(i16) -> A,
     ) -> Result<(A::Response, i16), ClientError> {
-        let (mut tried, effect) = (Vec::new(), Effect::of::<A>());
+        let mut tried = Vec::new();
+        let effect = Effect::of::<A>();
         let mut candidates = VecDeque::from(self.candidates(preferred));
         while let Some((key, address)) = candidates.pop_front() {
             // A broker that fails before the request is sent cannot have applied it.

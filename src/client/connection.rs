@@ -91,7 +91,8 @@ impl Connection {
 
     async fn establish(address: &Address, config: &ClientConfig, security: &Security) -> Result<Self, ClientError> {
         let started = Instant::now();
-        let (limit, tls) = (config.connect_timeout, security.tls.as_ref());
+        let limit = config.connect_timeout;
+        let tls = security.tls.as_ref();
         tracing::debug!(tls = tls.is_some(), timeout = ?limit, "connecting");
         let peer = timeout(limit, Peer::open(address, tls)).await.map_err(|_| ClientError::TimedOut {
             address: address.to_string(),
@@ -259,14 +260,17 @@ impl Connection {
         version: i16,
         bytes: &[u8],
     ) -> Result<Vec<u8>, ClientError> {
-        let (started, limit) = (Instant::now(), self.timeout);
+        let started = Instant::now();
+        let limit = self.timeout;
         let result = timeout(limit, self.round_trip(bytes)).await;
         let result = result
             .unwrap_or_else(|_| Err(ClientError::TimedOut { address: self.address.to_string(), what: api, limit }));
-        let (broker, elapsed) = (&self.address, started.elapsed());
+        let broker = &self.address;
+        let elapsed = started.elapsed();
         match &result {
             Ok(frame) => {
-                let (sent_bytes, received_bytes) = (bytes.len(), frame.len());
+                let sent_bytes = bytes.len();
+                let received_bytes = frame.len();
                 tracing::debug!(%broker, api, version, sent_bytes, received_bytes, ?elapsed, "request completed");
             }
             Err(error) => {

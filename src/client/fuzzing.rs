@@ -9,7 +9,7 @@ use super::keystore::certificate::Certificate;
 pub fn key_store(bytes: &[u8], password: Option<&str>) -> bool {
     Store::read(bytes, password).is_ok_and(|store| {
         let has_keys = store.keys.iter().all(|entry| entry.private_key(password).is_ok());
-        store.into_trusted().iter().all(|it| certificate(it)) && has_keys
+        store.into_trusted().iter().all(|bytes| certificate(bytes)) && has_keys
     })
 }
 
@@ -22,7 +22,7 @@ pub fn certificate(bytes: &[u8]) -> bool {
 pub fn jaas(text: &str) -> bool {
     let mut modules = LoginModule::parse_file(text, &["KafkaClient"]).unwrap_or_default();
     modules.extend(LoginModule::parse(text));
-    !modules.is_empty() && modules.iter_mut().all(|it| it.expand(|_| Some("x")).is_ok())
+    !modules.is_empty() && modules.iter_mut().all(|module| module.expand(|_| Some("x")).is_ok())
 }
 
 /// Parses the response of a token endpoint.

@@ -163,8 +163,8 @@ impl Response {
             }
         };
         let header = |name: &str| {
-            let found = head.headers.iter().find(|it| it.name.eq_ignore_ascii_case(name));
-            found.map(|it| String::from_utf8_lossy(it.value).trim().to_ascii_lowercase())
+            let found = head.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
+            found.map(|header| String::from_utf8_lossy(header.value).trim().to_ascii_lowercase())
         };
         let body = if matches!(status, 101 | 204 | 304) {
             Some(Vec::new())
@@ -189,7 +189,7 @@ fn join_chunks(mut bytes: &[u8]) -> Result<Option<Vec<u8>>, httparse::InvalidChu
             return Ok(Some(chunks.concat()));
         }
         let len = usize::try_from(len).unwrap_or(usize::MAX);
-        let Some((chunk, rest)) = bytes.get(start..).and_then(|it| it.split_at_checked(len)) else {
+        let Some((chunk, rest)) = bytes.get(start..).and_then(|tail| tail.split_at_checked(len)) else {
             break;
         };
         chunks.push(chunk);

@@ -156,7 +156,8 @@ impl LoginModule {
     /// Replaces `${NAME}` in the options with a system property, as Java does in a JAAS file.
     pub(super) fn expand<'a>(&mut self, property: impl Fn(&str) -> Option<&'a str>) -> Result<(), String> {
         for option in &mut self.options.entries {
-            let (mut expanded, mut rest) = (String::new(), option.value.as_str());
+            let mut expanded = String::new();
+            let mut rest = option.value.as_str();
             while let Some((before, opened)) = rest.split_once("${")
                 && let Some((name, after)) = opened.split_once('}')
             {

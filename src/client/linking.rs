@@ -18,7 +18,7 @@ pub(crate) fn use_built_in_lookups() {
         unsafe extern "C" {
             fn __nss_configure_lookup(database: *const libc::c_char, services: *const libc::c_char) -> libc::c_int;
         }
-        let in_files = [c"passwd", c"group", c"initgroups", c"services"].map(|it| (it, c"files"));
+        let in_files = [c"passwd", c"group", c"initgroups", c"services"].map(|database| (database, c"files"));
         for (database, services) in in_files.into_iter().chain([(c"hosts", c"files dns")]) {
             // SAFETY: the signature is that of `nss.h`, and both strings end with a NUL.
             unsafe { __nss_configure_lookup(database.as_ptr(), services.as_ptr()) };

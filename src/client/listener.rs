@@ -123,9 +123,9 @@ impl Listener<'_> {
         };
         // A second `=` tells Java to use only this file, and the path may be a URL.
         let file = file.trim_start_matches('=').trim_start_matches("file:");
-        let bytes = self.read(&key, file).map_err(|it| match it.effect {
-            Exits => ListenerFault { effect: Unconfirmed, ..it },
-            _ => it,
+        let bytes = self.read(&key, file).map_err(|fault| match fault.effect {
+            Exits => ListenerFault { effect: Unconfirmed, ..fault },
+            _ => fault,
         })?;
         let sections = [&format!("{name}.KafkaServer"), "KafkaServer"];
         match LoginModule::parse_file(&String::from_utf8_lossy(&bytes), &sections) {
@@ -149,7 +149,7 @@ impl Listener<'_> {
             TlsUse::Server => RefusesClients,
             TlsUse::InterBroker => Exits,
         };
-        let trusted = trusted.filter(|_| usage == TlsUse::InterBroker);
+        let trusted = if usage == TlsUse::InterBroker { trusted } else { None };
         let mut result = fault(effect, KEY_STORE.location, "it has no key store with a private key");
         // Java may choose any of several keys.
         for (entry, key) in &keys {
@@ -174,7 +174,8 @@ impl Listener<'_> {
 
     /// Returns each entry of the key store with its private key.
     fn open_keys(&self) -> Result<Vec<(KeyEntry, Vec<u8>)>, ListenerFault> {
-        let (inline, location) = (KEY_STORE.inline, KEY_STORE.location);
+        let inline = KEY_STORE.inline;
+        let location = KEY_STORE.location;
         if self.get(inline).is_some() != self.get(CHAIN).is_some() {
             return fault(Exits, inline, format!("{inline} and {CHAIN} must be set together"));
         }
@@ -207,7 +208,7 @@ impl Listener<'_> {
         let format = self.get(kind).unwrap_or("JKS");
         let is_pem = format == "PEM";
         let is_key_store = location == KEY_STORE.location;
-        if !is_pem && !["JKS", "PKCS12"].iter().any(|it| it.eq_ignore_ascii_case(format)) {
+        if !is_pem && !["JKS", "PKCS12"].iter().any(|known| known.eq_ignore_ascii_case(format)) {
             return fault(OutOfReach, kind, format!("krescue reads no {noun} of the type {}", shown(format)));
         }
         let password = self.password(password_key)?;
@@ -217,7 +218,7 @@ impl Listener<'_> {
             (Some(_), Some(_)) => return fault(Exits, inline, format!("{inline} and {location} are both set")),
             (None, Some(_)) if !is_pem => return fault(Exits, kind, format!("{inline} needs {kind}=PEM")),
             (None, Some(text)) => {
-                let chain = self.get(CHAIN).filter(|_| is_key_store).unwrap_or_default();
+                let chain = if is_key_store { self.get(CHAIN).unwrap_or_default() } else { "" };
                 (inline.to_owned(), [text, chain].concat().into_bytes())
             }
             (Some(path), None) => (format!("the {noun} {}", shown(path)), self.read(location, path)?),
@@ -287,7 +288,7 @@ fn check_certificate(
     now: Timestamp,
 ) -> Result<(), ListenerFault> {
     let location = KEY_STORE.location;
-    let chain: Option<Vec<_>> = entry.chain.iter().map(|it| Certificate::parse(it)).collect();
+    let chain: Option<Vec<_>> = entry.chain.iter().map(|bytes| Certificate::parse(bytes)).collect();
     let Some((own, issuers)) = chain.as_deref().and_then(<[_]>::split_first) else {
         return fault(OutOfReach, location, "krescue cannot read its certificate");
     };
@@ -306,17 +307,17 @@ fn check_certificate(
         }
         return check_dates(own, now).or_else(|cause| fault(effect, location, cause));
     };
-    let Some(trusted) = trusted.iter().map(|it| Certificate::parse(it)).collect::<Option<Vec<_>>>() else {
+    let Some(trusted) = trusted.iter().map(|bytes| Certificate::parse(bytes)).collect::<Option<Vec<_>>>() else {
         return fault(OutOfReach, TRUST_STORE.location, "krescue cannot read a certificate of its trust store");
     };
-    if trusted.iter().any(|it| it.subject == own.subject && it.key_info == own.key_info) {
+    if trusted.iter().any(|root| root.subject == own.subject && root.key_info == own.key_info) {
         return Ok(());
     }
     check_dates(own, now).or_else(|cause| fault(effect, location, cause))?;
     let algorithms = crypto_provider().signature_verification_algorithms.all;
     check_chain(own, issuers, &trusted, algorithms, now).or_else(|cause| {
         // krescue refuses a few chains that Java accepts, but Java too needs an issuer of the right name.
-        let is_trusted = |it: &Certificate<'_>| trusted.iter().any(|root| root.subject == it.issuer);
+        let is_trusted = |certificate: &Certificate<'_>| trusted.iter().any(|root| root.subject == certificate.issuer);
         let has_trusted_name = is_trusted(own) || issuers.iter().any(is_trusted);
         fault(if has_trusted_name { Unconfirmed } else { effect }, TRUST_STORE.location, cause)
     })

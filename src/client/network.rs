@@ -102,8 +102,8 @@ pub(crate) fn disabled() -> Option<&'static str> {
 
 /// Returns why the brokers at `addresses` cannot be asked, or `None` if the network or a recorded cluster reaches them.
 pub(crate) fn refusal(addresses: &[Address]) -> Option<&'static str> {
-    let is_recorded = recorded::has_cluster() && addresses.iter().all(|it| recorded::broker_at(it).is_some());
-    disabled().filter(|_| !is_recorded)
+    let is_recorded = recorded::has_cluster() && addresses.iter().all(|address| recorded::broker_at(address).is_some());
+    if is_recorded { None } else { disabled() }
 }
 
 fn check_enabled() -> io::Result<()> {
@@ -115,7 +115,8 @@ fn check_enabled() -> io::Result<()> {
 
 /// Connects to the first address of `host` that accepts. `timeout` is the limit for each.
 pub(crate) fn connect_blocking(host: &str, port: u16, timeout: Duration) -> io::Result<TcpStream> {
-    let (path, mut result) = (path_to(host, port)?, no_address());
+    let path = path_to(host, port)?;
+    let mut result = no_address();
     for address in &path.addresses {
         result = result.or_else(|_| path.namespace.run(|| TcpStream::connect_timeout(address, timeout)));
     }
@@ -124,7 +125,7 @@ pub(crate) fn connect_blocking(host: &str, port: u16, timeout: Duration) -> io::
 
 /// Returns the socket addresses of a host and a port, or none if the name cannot be resolved.
 pub(crate) fn resolve(host: &str, port: u16) -> Vec<SocketAddr> {
-    path_to(host, port).map_or_default(|it| it.addresses)
+    path_to(host, port).map_or_default(|path| path.addresses)
 }
 
 /// Connects to `host` without blocking the thread.

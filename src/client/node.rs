@@ -46,7 +46,7 @@ impl Node {
     }
 
     pub(super) fn backoff_end(&self) -> Option<Instant> {
-        self.failure.as_ref().map(|it| it.at + it.wait)
+        self.failure.as_ref().map(|failure| failure.at + failure.wait)
     }
 
     /// Checks whether the last attempt to reach the broker has failed.
@@ -86,7 +86,8 @@ mod tests {
 
     #[test]
     fn each_failure_doubles_the_wait_up_to_a_second() {
-        let (address, other) = (Address::parse("a:1").unwrap(), Address::parse("b:1").unwrap());
+        let address = Address::parse("a:1").unwrap();
+        let other = Address::parse("b:1").unwrap();
         let mut node = Node::default();
         let begin = Instant::now();
         assert!(node.backing_off(&address, begin).is_none());

@@ -43,8 +43,8 @@ impl Security {
             Transport::Tls(tls) => Some(rustls_config(tls, options)?),
         }
         .unzip();
-        let user = sasl.as_ref().map(|it| it.user().to_owned()).or(subject.flatten());
-        let broker_login = user.filter(|_| options.owner.is_broker()).map(|it| printable(&it).into_owned());
+        let user = sasl.as_ref().map(|sasl| sasl.user().to_owned()).or(subject.flatten());
+        let broker_login = if options.owner.is_broker() { user.map(|user| printable(&user).into_owned()) } else { None };
         Ok(Self { tls, sasl, broker_login })
     }
 }

@@ -67,8 +67,8 @@ impl Ensemble {
     pub(crate) fn read(&self) -> Result<Znodes, ZooKeeperError> {
         let reachable = self.reachable()?;
         // The client opens its own sockets, so its thread joins the network of the servers.
-        let path = reachable.first().and_then(|it| network::path_to(&it.ip().to_string(), it.port()).ok());
-        let namespace = path.map_or_default(|it| it.namespace);
+        let path = reachable.first().and_then(|server| network::path_to(&server.ip().to_string(), server.port()).ok());
+        let namespace = path.map_or_default(|path| path.namespace);
         let servers = reachable.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
         let read = || {
             let runtime = tokio::runtime::Builder::new_current_thread()
@@ -89,16 +89,17 @@ impl Ensemble {
     /// Returns the servers that accept connections. All are tried at once.
     fn reachable(&self) -> Result<Vec<std::net::SocketAddr>, ZooKeeperError> {
         let try_one = |server: &Address| match network::connect_blocking(&server.host, server.port, CONNECT_TIMEOUT)
-            .and_then(|it| it.peer_addr())
+            .and_then(|stream| stream.peer_addr())
         {
             Ok(address) => Ok(address),
             Err(error) => Err(format!("{server}: {error}")),
         };
-        let (mut up, mut down) = (Vec::new(), Vec::new());
+        let mut up = Vec::new();
+        let mut down = Vec::new();
         thread::scope(|scope| {
             let servers = self.servers.iter();
-            let tries: Vec<_> = servers.map(|it| scope.spawn(move || try_one(it))).collect();
-            for result in tries.into_iter().filter_map(|it| it.join().ok()) {
+            let tries: Vec<_> = servers.map(|server| scope.spawn(move || try_one(server))).collect();
+            for result in tries.into_iter().filter_map(|thread| thread.join().ok()) {
                 match result {
                     Ok(server) => up.push(server),
                     Err(cause) => down.push(cause),
@@ -217,7 +218,7 @@ impl Reader<'_> {
             }
             Err(error) => return Err(error),
         };
-        let paths: Vec<_> = names.iter().map(|it| format!("{parent}/{it}")).collect();
+        let paths: Vec<_> = names.iter().map(|name| format!("{parent}/{name}")).collect();
         let znodes = self.get(&paths).await?;
         Ok(names.into_iter().zip(znodes).collect())
     }
@@ -227,7 +228,7 @@ impl Reader<'_> {
         let client = self.client;
         let mut znodes = Vec::with_capacity(paths.len());
         for some in paths.chunks(PIPELINE) {
-            let some: Vec<_> = some.iter().map(|it| format!("{}{it}", self.chroot)).collect();
+            let some: Vec<_> = some.iter().map(|path| format!("{}{path}", self.chroot)).collect();
             // A request is sent when it is made, not when it is awaited.
             let answers: Vec<_> = some.iter().map(|path| client.get_data(path)).collect();
             for (path, answer) in some.iter().zip(answers) {

@@ -38,7 +38,7 @@ fn empties_like_kafka(version: &str, end: fn(&mut Broker)) {
         return;
     }
     let node = work_folder(&format!("active-segments-{version}")).join("node");
-    let dirs = ["data1", "data2"].map(|it| node.join(it));
+    let dirs = ["data1", "data2"].map(|name| node.join(name));
     for dir in &dirs {
         mount_tmpfs(dir, "size=24m");
     }
@@ -61,7 +61,7 @@ fn empties_like_kafka(version: &str, end: fn(&mut Broker)) {
     shell.run("set topic theirs retention.ms -1");
     end(&mut broker);
 
-    let path = |name: &str| dirs.iter().map(|it| it.join(name)).find(|it| it.exists()).unwrap();
+    let path = |name: &str| dirs.iter().map(|dir| dir.join(name)).find(|path| path.exists()).unwrap();
     let epochs = |name: &str| fs::read_to_string(path(name).join("leader-epoch-checkpoint")).unwrap();
     assert!(path("theirs-0").join(format!("{:020}.snapshot", 50)).exists());
     let full = path("ours-0").parent().unwrap().to_owned();
@@ -93,14 +93,15 @@ fn empties_like_kafka(version: &str, end: fn(&mut Broker)) {
 }
 
 fn apply_prefixes(node: &Path, version: &str, [first, second]: &[PathBuf; 2]) {
-    let (on, other) = (first.to_str().unwrap(), format!("1g:{}", second.display()));
+    let on = first.to_str().unwrap();
+    let other = format!("1g:{}", second.display());
     let words = ["cleanup", "--free", "1g", "--on", on, "--and-free", &other, "--from-topic", "killed", "--json"];
     let answer = krescue(node, version, &words);
     let hash = answer.lines.last().unwrap()["plan"].as_str().unwrap();
     let plan = PlanStore::new(&node.with_extension("state")).find(hash).unwrap().plan;
     for count in 0..STEPS {
         let mut logs = plan.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (&dir.path, log)));
-        let (dir, log) = logs.find(|(_, it)| it.dir_name == format!("killed-{count}")).unwrap();
+        let (dir, log) = logs.find(|(_, log)| log.dir_name == format!("killed-{count}")).unwrap();
         assert_eq!(log.steps.len(), STEPS, "{:?}", log.steps);
         for step in &log.steps[..count] {
             let path = dir.join(&log.dir_name).join(&step.file);

@@ -31,11 +31,11 @@ fn apply(target: Target<'_>, line: &str) -> Answer {
 
 /// Returns the first and the last offset of the newest batch of a partition that has several records.
 fn newest_long_batch(dir: &Path) -> Option<(i64, i64)> {
-    let mut logs: Vec<PathBuf> = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path()).collect();
-    logs.retain(|it| it.extension().is_some_and(|it| it == "log"));
+    let mut logs: Vec<PathBuf> = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
+    logs.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
     logs.sort();
-    let all = logs.iter().flat_map(|it| batches(&fs::read(it).unwrap()));
-    all.map(|it| (it.base_offset, it.last_offset)).rfind(|(first, last)| first < last)
+    let all = logs.iter().flat_map(|path| batches(&fs::read(path).unwrap()));
+    all.map(|batch| (batch.base_offset, batch.last_offset)).rfind(|(first, last)| first < last)
 }
 
 fn plans_in_a_row(version: &str) {
@@ -46,25 +46,25 @@ fn plans_in_a_row(version: &str) {
         source.copy_to(side);
     }
     let target = Target { folder: &ours, version, now: source.now };
-    let dirs = ["data1", "data2"].map(|dir| partition_dirs(&ours.join(dir)).into_iter().map(move |it| (dir, it)));
+    let dirs = ["data1", "data2"].map(|dir| partition_dirs(&ours.join(dir)).into_iter().map(move |name| (dir, name)));
     let mut partitions: Vec<(&str, String)> = dirs.into_iter().flatten().collect();
     // The log cleaner and the coordinators write by themselves.
     partitions.retain(|(_, name)| !name.contains("compacted") && !name.starts_with("__"));
 
-    let (dir, _) = partitions.iter().find(|it| it.1 == RESTORED).unwrap();
+    let (dir, _) = partitions.iter().find(|partition| partition.1 == RESTORED).unwrap();
     fs::remove_file(ours.join(format!("{dir}/{RESTORED}/{:020}.log", 0))).unwrap();
     apply(target, &format!("salvage {RESTORED} --from {}", alone.join(dir).display()));
     apply(target, "recover --like-kafka --hand-over clean");
 
     let mut cuts = Vec::new();
     // Every other partition stays as it is.
-    for (dir, name) in partitions.iter().filter(|it| it.1 != RESTORED).step_by(2).take(12) {
+    for (dir, name) in partitions.iter().filter(|partition| partition.1 != RESTORED).step_by(2).take(12) {
         let Some((first, last)) = newest_long_batch(&ours.join(dir).join(name)) else {
             continue;
         };
         let answer = apply(target, &format!("truncate {name} --delete-from {last}"));
         let entries = answer.lines.last().unwrap()["loss_account"]["entries"].as_array().unwrap();
-        let announced = entries.iter().find(|it| it["partition"] == **name && it["cause"] == "plan").unwrap();
+        let announced = entries.iter().find(|entry| entry["partition"] == **name && entry["cause"] == "plan").unwrap();
         assert_eq!(announced["first_offset"], first, "{name}");
         cuts.push((name, first));
     }
@@ -72,13 +72,13 @@ fn plans_in_a_row(version: &str) {
     let check = target.run(&["preflight", "--json"]);
     let verdict = check.lines.last().unwrap()["verdict"].as_str().unwrap();
     assert!(["safe_to_start", "start_with_care"].contains(&verdict), "{}", check.tail());
-    assert!(check.lines.iter().all(|it| it["code"] != "end_below_high_watermark"), "{}", check.text);
+    assert!(check.lines.iter().all(|line| line["code"] != "end_below_high_watermark"), "{}", check.text);
 
     let mut expected = served_to(&source.kafka, &alone, "true", |_| {});
     for (name, first) in cuts {
         let records = expected.get_mut(name).unwrap();
-        assert!(records.iter().any(|it| it.0 >= first), "{name}");
-        records.retain(|it| it.0 < first);
+        assert!(records.iter().any(|record| record.0 >= first), "{name}");
+        records.retain(|record| record.0 < first);
     }
     let found = served_to(&source.kafka, &ours, "true", |_| {});
     assert!(!found[RESTORED].is_empty());

@@ -66,7 +66,8 @@ fn survive(version: &str, name: &str, format: &[&str]) {
     producer.wait_for("READY", STARTUP_TIMEOUT);
     brokers[1].kill();
     replicas(&kafka, &brokers, "1,3");
-    let (begin, before) = (Instant::now(), lines(&acknowledged).len());
+    let begin = Instant::now();
+    let before = lines(&acknowledged).len();
     while lines(&acknowledged).len() < before + 2000 {
         assert!(begin.elapsed() < STARTUP_TIMEOUT, "the producer stands still");
         std::thread::sleep(Duration::from_millis(20));
@@ -223,7 +224,8 @@ fn ends_on_disk(kafka: &Kafka, broker: &Broker, wanted: &dyn Fn(&str) -> bool) -
     let mut dump = kafka.program(class);
     dump.arg("--files").arg(list.join(","));
     let text = dump.run("dumping the last segments");
-    let (mut ends, mut name) = (BTreeMap::new(), String::new());
+    let mut ends = BTreeMap::new();
+    let mut name = String::new();
     for line in text.lines() {
         if let Some(file) = line.strip_prefix("Dumping ") {
             let dir = Path::new(file.trim()).parent().unwrap();
@@ -240,7 +242,8 @@ fn ends_on_disk(kafka: &Kafka, broker: &Broker, wanted: &dyn Fn(&str) -> bool) -
 /// Waits until two brokers have identical replicas. Otherwise the next leader election would decide whether a record is
 /// served.
 fn become_equal(one: &Broker, other: &Broker) {
-    let (begin, mut equal) = (Instant::now(), 0);
+    let begin = Instant::now();
+    let mut equal = 0;
     while equal < 10 {
         let same = batches(one.folder()) == batches(other.folder());
         equal = if same { equal + 1 } else { 0 };

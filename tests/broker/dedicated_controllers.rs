@@ -182,12 +182,13 @@ fn a_dedicated_controller_judges_its_quorum_4_4_0() {
         let status = controller_status(controller);
         let members = status["members"].as_array().unwrap().iter();
         let shown: Vec<_> =
-            members.filter(|it| it["role"] != "observer").map(|it| it["id"].as_i64().unwrap()).collect();
+            members.filter(|member| member["role"] != "observer").map(|member| member["id"].as_i64().unwrap()).collect();
         assert_eq!((&status["leader_id"], &shown), (&json!(leader), &voters), "{status}");
     }
 
     // Node N is at index N - 1. These two follow the leader.
-    let (watched, other) = (leader % 3, (leader + 1) % 3);
+    let watched = leader % 3;
+    let other = (leader + 1) % 3;
     let mut terminal = dashboard(&nodes[watched]);
     terminal.see("HEALTHY");
     terminal.see(&format!("controller {leader} leads"));

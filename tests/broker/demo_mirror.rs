@@ -92,12 +92,12 @@ fn wait_until_mirrored(primary: &Broker, secondary: &Broker) {
         let ran = RunOutput::of(command.output().unwrap());
         let count = |kind: &str, is_done: &dyn Fn(&serde_json::Value) -> bool| {
             let lines = ran.lines.iter();
-            lines.filter(|it| it["kind"] == kind && is_done(it)).count()
+            lines.filter(|line| line["kind"] == kind && is_done(line)).count()
         };
         let is_data = |topic: &serde_json::Value| *topic != "heartbeats";
-        let copied = count("mirrored_partition", &|it| is_data(&it["topic"]) && it["behind"] == 0);
-        let beats = count("mirrored_partition", &|it| !is_data(&it["topic"]) && it["copied_offset"].is_i64());
-        let synced = count("position", &|it| it["target_commit"].is_i64());
+        let copied = count("mirrored_partition", &|line| is_data(&line["topic"]) && line["behind"] == 0);
+        let beats = count("mirrored_partition", &|line| !is_data(&line["topic"]) && line["copied_offset"].is_i64());
+        let synced = count("position", &|line| line["target_commit"].is_i64());
         if (copied, beats, synced) == (PARTITIONS.len(), 1, COMMITS.len() - 1) {
             return;
         }

@@ -224,9 +224,9 @@ impl FullBroker<'_> {
     /// Reads each partition from its new log start offset to its end.
     fn reads(&mut self, starts: &BTreeMap<usize, i64>, ends: &[i64]) {
         let start = |partition: usize| starts.get(&partition).copied().unwrap_or(0);
-        let planned: Vec<String> = (0..PARTITIONS).map(|it| start(it).to_string()).collect();
+        let planned: Vec<String> = (0..PARTITIONS).map(|partition| start(partition).to_string()).collect();
         assert_eq!(self.shell.run("offsets t earliest"), planned.join(","));
-        let sum: i64 = (0..PARTITIONS).map(|it| ends[it] - start(it)).sum();
+        let sum: i64 = (0..PARTITIONS).map(|partition| ends[partition] - start(partition)).sum();
         self.shell.run(&format!("read-all t {sum}"));
     }
 }

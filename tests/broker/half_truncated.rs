@@ -74,7 +74,8 @@ fn every_prefix(version: &str) {
         let [mut old, mut new, mut between] = [0; 3];
         for log in &halves {
             let read = |path: &String| tree::read(&half.folder.join(path), is_compared);
-            let (first, last) = (read(&log.paths[0]), read(log.paths.last().unwrap()));
+            let first = read(&log.paths[0]);
+            let last = read(log.paths.last().unwrap());
             for (done, path) in log.paths.iter().enumerate() {
                 let (of, what) = &half.expected[path];
                 if outcome[path] != Loaded::Yes {
@@ -123,7 +124,9 @@ fn lacks_unknown_epochs(before: &Tree, expected: &Tree, found: &Tree) -> bool {
         let text = String::from_utf8_lossy(&tree[EPOCHS].bytes).into_owned();
         text.lines().skip(2).map(str::to_owned).collect()
     };
-    let (known, all, left) = (entries(before), entries(expected), entries(found));
+    let known = entries(before);
+    let all = entries(expected);
+    let left = entries(found);
     let dropped = all.strip_prefix(left.as_slice());
     dropped.is_some_and(|dropped| dropped.iter().all(|entry| !known.contains(entry)))
 }

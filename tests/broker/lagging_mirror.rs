@@ -21,7 +21,8 @@ use crate::reference_loader::work_folder;
 fn produce(mut admin: Admin) -> mpsc::Sender<()> {
     let (running, stopped) = mpsc::channel();
     std::thread::spawn(move || {
-        let (mut due, mut count) = (Instant::now(), 1500);
+        let mut due = Instant::now();
+        let mut count = 1500;
         while stopped.recv_timeout(due.saturating_duration_since(Instant::now())) == Err(RecvTimeoutError::Timeout) {
             for partition in 0..4 {
                 admin.run(&format!("produce busy {partition} {count} 1000"));
@@ -34,10 +35,11 @@ fn produce(mut admin: Admin) -> mpsc::Sender<()> {
 
 #[test]
 fn more_tasks_end_the_lag() {
-    let (kafka, folder) = (Kafka::resolve_with_mirror("3.9.1"), work_folder("lagging-mirror"));
+    let kafka = Kafka::resolve_with_mirror("3.9.1");
+    let folder = work_folder("lagging-mirror");
     let settings = ["offsets.topic.num.partitions=1", "quota.window.num=2"];
     let [mut primary, mut secondary] =
-        ["primary", "secondary"].map(|it| Broker::create(Arc::clone(&kafka), &folder.join(it), &settings));
+        ["primary", "secondary"].map(|name| Broker::create(Arc::clone(&kafka), &folder.join(name), &settings));
     primary.launch();
     secondary.start();
     primary.wait_until_up();
@@ -65,23 +67,23 @@ fn more_tasks_end_the_lag() {
     };
     let flow = || {
         let ran = ask(&["flows", "--json"]);
-        let found = lines(&ran, "flow").into_iter().find(|it| it["source"] == "primary");
+        let found = lines(&ran, "flow").into_iter().find(|line| line["source"] == "primary");
         found.cloned().unwrap_or_default()
     };
     let mut mirror = start("");
-    let slow = eventually(flow, |it| {
-        matches!((it["written_per_s"].as_u64(), it["copied_per_s"].as_u64()), (Some(170..230), Some(70..140)))
+    let slow = eventually(flow, |line| {
+        matches!((line["written_per_s"].as_u64(), line["copied_per_s"].as_u64()), (Some(170..230), Some(70..140)))
     });
     assert_eq!(slow["lag_trend"], "growing");
     eprintln!("{}", ask(&["flows"]).out);
-    let advice = || ask(&["lint", "--json"]).lines.into_iter().find(|it| it["code"] == "W-TASKS");
+    let advice = || ask(&["lint", "--json"]).lines.into_iter().find(|line| line["code"] == "W-TASKS");
     let advice = eventually(advice, Option::is_some).unwrap();
     let step = advice["next"].as_str().unwrap().split_once("Set ").unwrap().1;
     mirror.stop(Signal::SIGTERM);
     let mut mirror = start(step.split_once(',').unwrap().0);
-    eventually(flow, |it| it["lag_trend"] == "shrinking");
+    eventually(flow, |line| line["lag_trend"] == "shrinking");
     drop(load);
-    eventually(flow, |it| it["lag_trend"].is_null() && it["behind"] == 0);
+    eventually(flow, |line| line["lag_trend"].is_null() && line["behind"] == 0);
     mirror.stop(Signal::SIGKILL);
     primary.kill();
     secondary.kill();

@@ -31,7 +31,7 @@ fn offset(trio: &mut Trio, topic: &str, which: &str) -> i64 {
 fn stopped_follower(version: &str) -> Trio {
     let mut trio = Trio::start(version, &work_folder(&format!("least-loss-{version}")));
     // The sole copy has the oldest records.
-    for (topic, replicas) in [("audit", "1")].into_iter().chain(REPLICATED.map(|it| (it, "1,2,3"))) {
+    for (topic, replicas) in [("audit", "1")].into_iter().chain(REPLICATED.map(|topic| (topic, "1,2,3"))) {
         trio.admin.run(&format!("create {topic} {replicas} retention.ms=-1"));
         trio.admin.run(&format!("produce {topic} 0 {RECORDS} 1000"));
     }
@@ -61,8 +61,8 @@ fn cleanup(trio: &mut Trio, words: &[&str]) -> Answer {
 /// Returns the row whose name starts with `name` and that is in the group `order` of the list.
 #[track_caller]
 fn row<'a>(answer: &'a Answer, order: u64, name: &str) -> Option<&'a Value> {
-    let mut rows = answer.lines.iter().filter(|it| it["order"] == order);
-    rows.find(|it| it["row"].as_str().unwrap().starts_with(name))
+    let mut rows = answer.lines.iter().filter(|line| line["order"] == order);
+    rows.find(|row| row["row"].as_str().unwrap().starts_with(name))
 }
 
 fn run(version: &str) {
@@ -78,11 +78,11 @@ fn run(version: &str) {
     assert!(row(&listed, 5, "replica:audit-0").is_none(), "{text}");
 
     let all = cleanup(&mut trio, &["--free", "1TiB"]);
-    let given_up = all.lines.iter().filter(|it| it["order"] == 1 || it["order"] == 3);
-    let given_up: u64 = given_up.map(|it| it["allocated"].as_u64().unwrap()).sum();
+    let given_up = all.lines.iter().filter(|row| row["order"] == 1 || row["order"] == 3);
+    let given_up: u64 = given_up.map(|row| row["allocated"].as_u64().unwrap()).sum();
     let lossy = cleanup(&mut trio, &["--free", &(given_up + 1).to_string()]);
-    let chosen = lossy.lines.iter().filter(|it| it["order"] == 6 && it["chosen"] == true);
-    let chosen: Vec<_> = chosen.map(|it| &it["row"]).collect();
+    let chosen = lossy.lines.iter().filter(|row| row["order"] == 6 && row["chosen"] == true);
+    let chosen: Vec<_> = chosen.map(|row| &row["row"]).collect();
     assert_eq!(chosen, ["segments:consumed-0:1"], "{}", lossy.text);
     let better = lossy.lines.last().unwrap()["next_command"].to_string();
     assert!(better.contains("replicas"), "{better}");
@@ -92,9 +92,9 @@ fn run(version: &str) {
     let applied = cleanup(&mut trio, &[&rows[..], &["--apply", "--yes-to-all"]].concat());
     assert_eq!(applied.exit, 0, "{}", applied.text);
     let entries = &applied.lines.last().unwrap()["loss_account"]["entries"];
-    let by_plan = entries.as_array().unwrap().iter().filter(|it| it["cause"] == "plan");
+    let by_plan = entries.as_array().unwrap().iter().filter(|entry| entry["cause"] == "plan");
     let by_plan: Vec<_> = by_plan
-        .map(|it| format!("{} {} {}", it["partition"], it["state"], it["other_copies"]).replace('"', ""))
+        .map(|entry| format!("{} {} {}", entry["partition"], entry["state"], entry["other_copies"]).replace('"', ""))
         .collect();
     assert_eq!(by_plan, ["emptied-0 replica proved", "trimmed-0 expired none"]);
 

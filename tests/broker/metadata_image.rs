@@ -74,7 +74,8 @@ fn image_and_answer(version: &str) {
     }
     let (told, image) = settled(&mut shell, &folder.join("data1/__cluster_metadata-0"));
     let mut configs: BTreeMap<&str, BTreeMap<&str, (&str, &str)>> = BTreeMap::new();
-    let (mut partitions, mut places) = (BTreeSet::new(), BTreeSet::new());
+    let mut partitions = BTreeSet::new();
+    let mut places = BTreeSet::new();
     for line in &told {
         let words: Vec<&str> = line.splitn(5, ' ').collect();
         match words[0] {
@@ -150,7 +151,8 @@ fn compare_settings(
         moment: ConfigPhase::Running,
     };
     assert_eq!(configs.len(), TOPICS);
-    let (mut compared, mut sources) = (0, BTreeSet::new());
+    let mut compared = 0;
+    let mut sources = BTreeSet::new();
     for (topic, told) in configs {
         let config = LogConfig::resolve(topic, &levels).unwrap();
         for (key, value, source) in as_text(&config) {
@@ -176,7 +178,8 @@ fn partitions_of(image: &MetadataImage) -> BTreeSet<String> {
     for (name, topic) in image.topics() {
         for (number, of) in topic.partitions.numbered() {
             let leader = of.leader.unwrap();
-            let (replicas, isr) = (ids(&of.replicas), ids(&of.isr));
+            let replicas = ids(&of.replicas);
+            let isr = ids(&of.isr);
             let id = topic.topic_id;
             ours.insert(format!("partition {name} {id} {number} {leader} {replicas} {isr}"));
         }
@@ -231,13 +234,14 @@ fn settled(shell: &mut Admin, metadata: &Path) -> (BTreeSet<String>, MetadataIma
             told.split(';').map(str::to_owned).collect::<BTreeSet<String>>()
         };
         // A change can reach the broker between two topics of one answer.
-        let (first, told) = (lines(), lines());
+        let first = lines();
+        let told = lines();
         let image = read();
         let words = |image: &MetadataImage| -> Vec<String> {
             let topics = image.topics().map(|(name, topic)| format!("{name} {topic:?}"));
             let brokers = [None, Some(1)]
                 .into_iter()
-                .flat_map(|id| image.broker_configs(id).map(|it| format!("{it:?}")).collect::<Vec<_>>());
+                .flat_map(|id| image.broker_configs(id).map(|config| format!("{config:?}")).collect::<Vec<_>>());
             topics.chain(brokers).collect()
         };
         let places = told.iter().filter(|line| line.starts_with("place "));

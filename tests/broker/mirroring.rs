@@ -71,7 +71,7 @@ pub(crate) fn pack_clusters(work: &Path, brokers: [&Broker; 2], archive: &str) {
         fs::write(folder.join("server.properties"), text + "\n").unwrap();
         for entry in fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
-            if path.extension().is_some_and(|it| it == "log") {
+            if path.extension().is_some_and(|extension| extension == "log") {
                 fs::remove_file(path).unwrap();
             }
         }
@@ -143,7 +143,8 @@ struct Pair {
 
 fn mirrored(version: &str) {
     let mut pair = Pair::start(version, &format!("mirror-{version}"));
-    let (from, to) = (pair.primary.bootstrap(), pair.secondary.bootstrap());
+    let from = pair.primary.bootstrap();
+    let to = pair.secondary.bootstrap();
     let [forth, back] = ["forth.txt", "back.txt"].map(|name| pair.folder.join(name));
     let settle = ["settle", &from, &to];
     let ask_forth = ["answers", &to, "primary", forth.to_str().unwrap()];
@@ -164,7 +165,8 @@ fn mirrored(version: &str) {
     pair.settle();
     mirror.stop(Signal::SIGKILL);
     let (source, target) = pair.dump_after(&[&ask_forth, &ask_back]);
-    let (mut told, back) = (answers_of(&forth), answers_of(&back));
+    let mut told = answers_of(&forth);
+    let back = answers_of(&back);
     assert!(back.len() > 10, "{back:?}");
     told.extend(back);
     // The running brokers must give the same result as their log dirs later.
@@ -242,7 +244,8 @@ impl Pair {
 
     /// Runs `commands`, then returns the records of the source and of the target.
     fn dump_after(&self, commands: &[&[&str]]) -> (Records, Records) {
-        let (from, to) = (self.primary.bootstrap(), self.secondary.bootstrap());
+        let from = self.primary.bootstrap();
+        let to = self.secondary.bootstrap();
         let [source, target] = ["source.txt", "target.txt"].map(|name| self.folder.join(name));
         self.ask_all(&[
             &commands.join(&"then"),
@@ -338,14 +341,14 @@ impl Pair {
             let plan = told.lines.iter().find(|line| line["kind"] == "live_plan").unwrap();
             assert_eq!(plan["class"], "C", "{version}: {plan}");
             let mirrors = plan["mirrors"].as_array().unwrap();
-            let below = mirrors.iter().find(|it| it["partition"]["partition"] == 0).unwrap();
+            let below = mirrors.iter().find(|mirror| mirror["partition"]["partition"] == 0).unwrap();
             assert_eq!(below["mirror"], "secondary", "{below}");
             let copied = below["copied"].as_i64().unwrap();
             let uncopied = below["uncopied"].as_i64().unwrap();
             assert!(uncopied > 0 && copied + uncopied < end, "{below}");
             // Every record that the plan counts as copied is on the target.
             let remote = ("primary.plain".to_owned(), "0".to_owned());
-            let there: BTreeSet<&str> = target[&remote].iter().map(|(_, it)| it.as_str()).collect();
+            let there: BTreeSet<&str> = target[&remote].iter().map(|(_, value)| value.as_str()).collect();
             for (_, value) in source[&first].iter().filter(|(at, _)| *at <= copied) {
                 assert!(there.contains(value.as_str()), "{value}: {below}");
             }
@@ -551,7 +554,7 @@ impl Pair {
                 continue;
             };
             let copies: BTreeSet<&str> = copies.iter().map(|(_, value)| value.as_str()).collect();
-            let arrived = records.iter().filter(|(_, it)| copies.contains(it.as_str()));
+            let arrived = records.iter().filter(|(_, value)| copies.contains(value.as_str()));
             let last = arrived.map(|(offset, _)| *offset).max().unwrap();
             let (end, _) = records.last().unwrap();
             let number: i64 = partition.parse().unwrap();
@@ -592,7 +595,8 @@ impl Pair {
 fn same_facts(live: &Value, disk: &Value) -> usize {
     let mut equal = 0;
     for alias in ["primary", "secondary"] {
-        let (live, disk) = (&live[alias], &disk[alias]);
+        let live = &live[alias];
+        let disk = &disk[alias];
         assert_eq!(live["cluster_id"], disk["cluster_id"]);
         for (topic, partitions) in disk["logs"].as_object().unwrap() {
             for (partition, there) in partitions.as_object().unwrap() {
@@ -618,7 +622,7 @@ fn same_facts(live: &Value, disk: &Value) -> usize {
         let mut groups: BTreeMap<String, Value> = BTreeMap::new();
         for there in disk["logs"]["__consumer_offsets"].as_object().unwrap().values() {
             let here = there["content"]["folded"]["groups"].as_object().unwrap();
-            groups.extend(here.iter().map(|(name, it)| (name.clone(), it["commits"].clone())));
+            groups.extend(here.iter().map(|(name, group)| (name.clone(), group["commits"].clone())));
         }
         for (group, commits) in groups {
             for (topic, partitions) in commits.as_object().unwrap() {
@@ -637,9 +641,9 @@ fn same_facts(live: &Value, disk: &Value) -> usize {
 
 /// Returns what groups have committed on the target, by the lines of `mirror failover`.
 fn target_commits(lines: &[Value]) -> BTreeMap<String, i64> {
-    let commit = |it: &Value| {
-        let place = format!("{} {} {}", it["group"], it["topic"], it["partition"]);
-        Some((place, it["target_commit"].as_i64()?))
+    let commit = |line: &Value| {
+        let place = format!("{} {} {}", line["group"], line["topic"], line["partition"]);
+        Some((place, line["target_commit"].as_i64()?))
     };
     lines.iter().filter_map(commit).collect()
 }

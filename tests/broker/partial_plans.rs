@@ -52,7 +52,8 @@ fn every_prefix(version: &str, seed: u64) {
     let folder = work_folder(&format!("prefixes-{version}-{seed}"));
     let trees = Trees::make(&source, &folder, seed);
     let mut half = HalfDone::make(&source, folder.join("half"));
-    let (mut planned, mut wrong) = (0, Vec::new());
+    let mut planned = 0;
+    let mut wrong = Vec::new();
     let begin = Instant::now();
     for partition in trees.damaged.keys() {
         let mut memory = memory(&trees.before.join(partition));
@@ -63,7 +64,8 @@ fn every_prefix(version: &str, seed: u64) {
             Verdict::Refused { .. } if refused => continue,
             Verdict::Nothing | Verdict::Recover | Verdict::Ask(_) if !refused => planned += 1,
             verdict => {
-                let (kafka, damage) = (&trees.outcome[partition], &trees.damaged[partition]);
+                let kafka = &trees.outcome[partition];
+                let damage = &trees.damaged[partition];
                 wrong.push(format!("{partition}: Kafka {kafka:?}, the plan says {verdict:?}; damage {damage:?}"));
                 continue;
             }

@@ -51,7 +51,8 @@ fn no_inodes_and_a_read_only_volume_are_named_4_4_0() {
         return;
     }
     let mut bench = Bench::named(VERSION, "preflight-inodes");
-    let (metadata_dir, victim) = (bench.path("data1"), bench.victim());
+    let metadata_dir = bench.path("data1");
+    let victim = bench.victim();
     mount(&["--bind", "-o", "ro", metadata_dir.to_str().unwrap()], &metadata_dir);
     bench.dies("read_only", "Read-only file system");
     mount(&["-o", "remount,bind,rw"], &metadata_dir);

@@ -117,7 +117,8 @@ fn spoiled(test: &str, version: &str) {
 }
 
 fn rounds(test: &str, version: &str, kinds: &[Kind]) {
-    let (source, kinds) = (Source::shared(version), &chosen(kinds));
+    let source = Source::shared(version);
+    let kinds = &chosen(kinds);
     each_seed(|seed| {
         let folder = work_folder(&format!("{test}-{seed}"));
         let plan = Plan { seed, copies: COPIES, kinds };
@@ -204,7 +205,8 @@ impl<'a> Round<'a> {
     fn judge(&self) -> Report {
         let order = order(self.version);
         let findings = self.krescue.findings();
-        let (mut refused, mut equal) = (BTreeMap::<&str, usize>::new(), 0);
+        let mut refused = BTreeMap::<&str, usize>::new();
+        let mut equal = 0;
         let mut wrong = Vec::new();
         for (partition, done) in &self.damaged {
             let [before, kafka, krescue] = ["before", "kafka", "krescue"].map(|side| self.read(side, partition));

@@ -249,7 +249,10 @@ impl Log {
         fs::write(dir.join("leader-epoch-checkpoint"), "0\n1\n0 0\n").unwrap();
         let count = random.between(1, 7);
         let mut offset = 0;
-        let (mut bases, mut newest, mut bytes, mut oldest) = (Vec::new(), Vec::new(), 0, 0);
+        let mut bases = Vec::new();
+        let mut newest = Vec::new();
+        let mut bytes = 0;
+        let mut oldest = 0;
         for number in 0..count {
             let is_empty = number + 1 == count && random.one_in(4);
             let batches = if is_empty { 0 } else { random.between(1, 4) };
@@ -304,7 +307,9 @@ struct Segment {
 
 impl Segment {
     fn generate(base: i64, batches: usize, now: i64, random: &mut Random) -> Self {
-        let (mut log, mut end, mut largest) = (Vec::new(), base, -1);
+        let mut log = Vec::new();
+        let mut end = base;
+        let mut largest = -1;
         let hours = i64::try_from(random.between(0, 240)).unwrap();
         let age = [hours * HOUR, DAY, 7 * DAY, 0, -DAY, -1];
         // Stay half an hour away from every limit, so that no verdict changes between two readings of the clock.

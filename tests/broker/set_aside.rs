@@ -134,7 +134,8 @@ fn set_aside(broker: &Broker, bootstrap: &str, version: &str, name: &str) -> u64
 
 /// Waits until the producer has written more records.
 fn more(acknowledged: &Path) {
-    let (begin, before) = (Instant::now(), lines(acknowledged).len());
+    let begin = Instant::now();
+    let before = lines(acknowledged).len();
     while lines(acknowledged).len() < before + 1000 {
         assert!(begin.elapsed() < STARTUP_TIMEOUT, "the producer stands still");
         std::thread::sleep(std::time::Duration::from_millis(20));

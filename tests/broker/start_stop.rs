@@ -35,8 +35,8 @@ fn start_and_stop(host: &Systemd, start: &str, stop: &str) {
     assert!(terminal.end());
 
     let audit = host.krescue("audit").lines;
-    let done = audit.iter().filter(|it| it["outcome"] == "done");
-    assert_eq!(done.map(|it| it["line"].as_str().unwrap()).collect::<Vec<_>>(), [start, stop]);
+    let done = audit.iter().filter(|entry| entry["outcome"] == "done");
+    assert_eq!(done.map(|entry| entry["line"].as_str().unwrap()).collect::<Vec<_>>(), [start, stop]);
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn follow(host: &Systemd, summary: &Value) {
 /// Writes the timeout of the next step where `systemctl edit` does.
 fn raise_timeout(host: &Systemd, summary: &Value) {
     let mut words = summary["next_text"].as_str().unwrap().split(' ');
-    let setting = words.find(|it| it.contains("Sec=")).unwrap();
+    let setting = words.find(|word| word.contains("Sec=")).unwrap();
     install(host, "kafka.service.d/override.conf", &format!("[Service]\n{setting}"));
 }
 
@@ -199,7 +199,7 @@ fn a_reached_start_limit_is_reset_by_the_start_command() {
     host.wait_until("journalctl -u kafka | grep -q 'too quickly'");
     host.run("rm /run/crash");
     assert_start_fails(&host);
-    assert!(host.krescue("preflight").lines.iter().any(|it| it["rule"] == "systemd_start_limit"));
+    assert!(host.krescue("preflight").lines.iter().any(|line| line["rule"] == "systemd_start_limit"));
     follow(&host, &expect(&host, CARE, "reset-failed"));
     host.run("systemctl is-active kafka && systemctl stop kafka && journalctl --sync");
     expect(&host, SAFE, ": systemctl start kafka");

@@ -139,7 +139,8 @@ impl<'a> Round<'a> {
         let mut wrong = Vec::new();
         let [mut cut, mut same, mut refused, mut in_batch] = [0; 4];
         for (path, asked) in &self.asked {
-            let (told, plan) = (self.told[path], &self.plans[path]);
+            let told = self.told[path];
+            let plan = &self.plans[path];
             let mut say = |text: String| wrong.push(format!("{path} to {asked}: {text}; Kafka: {told:?}"));
             let untouched = self.tree("before", path) == self.tree("ours", path);
             match (&plan.verdict, told.offset) {

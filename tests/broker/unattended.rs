@@ -35,7 +35,7 @@ fn install(name: &str) -> Systemd {
 /// Returns the command line of one of Kafka's tools.
 fn tool(class: &str) -> String {
     let java = Kafka::resolve("4.4.0").java("256m", &format!("org.apache.kafka.tools.{class}"));
-    let words: Vec<_> = java.get_args().map(|it| format!("'{}'", it.display())).collect();
+    let words: Vec<_> = java.get_args().map(|arg| format!("'{}'", arg.display())).collect();
     format!(
         "{} -XX:-UseContainerSupport {} --bootstrap-server localhost:9092 --topic orders",
         java.get_program().display(),

@@ -76,7 +76,7 @@ fn only_the_undecided(version: &str) {
 /// Corrupts the second batch of [`UNDECIDED`], and returns its log dir.
 fn corrupt(source: &Source, node: &Path) -> &'static str {
     let mut dirs = ["data1", "data2"].into_iter();
-    let dir = dirs.find(|it| node.join(it).join(UNDECIDED).exists()).unwrap();
+    let dir = dirs.find(|dir| node.join(dir).join(UNDECIDED).exists()).unwrap();
     let log = format!("{dir}/{UNDECIDED}/{:020}.log", 0);
     let mut bytes = fs::read(source.folder.join(&log)).unwrap();
     let position = batches(&bytes)[1].position;
@@ -88,14 +88,14 @@ fn corrupt(source: &Source, node: &Path) -> &'static str {
 /// Lets Kafka load the finished log dir, and each subset of the new files under the old recovery points. Records,
 /// indexes, transactions, producers and epochs must be those of Kafka's own recovery.
 fn check_interruptions(source: &Source, folder: &Path, dir: &str) {
-    let [before, after] = ["alone", "ours"].map(|it| tree::read(&folder.join(it).join(dir), is_compared));
-    let new = after.keys().filter(|it| !before.contains_key(*it));
-    let new: Vec<&str> = new.filter_map(|it| it.strip_suffix("log")).collect();
+    let [before, after] = ["alone", "ours"].map(|name| tree::read(&folder.join(name).join(dir), is_compared));
+    let new = after.keys().filter(|name| !before.contains_key(*name));
+    let new: Vec<&str> = new.filter_map(|name| name.strip_suffix("log")).collect();
     assert!(new.len() > 10, "{new:?}");
     let mut finished = after
         .iter()
         .filter(|(name, _)| name.ends_with("index") && !name.starts_with(UNDECIDED) && !name.starts_with("__cluster"));
-    let padded = finished.find(|(_, it)| it.length > it.bytes.len() as u64 + 12);
+    let padded = finished.find(|(_, file)| file.length > file.bytes.len() as u64 + 12);
     assert_eq!(padded, None);
     let loaded = |side: &str, change: &dyn Fn(&Path)| -> Tree {
         let copy = folder.join("loaded");
@@ -103,12 +103,12 @@ fn check_interruptions(source: &Source, folder: &Path, dir: &str) {
         source.write_properties(&copy);
         change(&copy.join(dir));
         boot(source, &copy);
-        let mut files = tree::read(&copy.join(dir), |it| it.contains('/') && is_compared(it));
+        let mut files = tree::read(&copy.join(dir), |name| name.contains('/') && is_compared(name));
         // Kafka pads the indexes of whichever segment is the active one.
         for (_, index) in files.iter_mut().filter(|(name, _)| name.ends_with("index")) {
             index.length = index.bytes.len() as u64;
         }
-        files.retain(|name, it| !(new.iter().any(|stem| name.starts_with(stem)) && it.whole().is_empty()));
+        files.retain(|name, file| !(new.iter().any(|stem| name.starts_with(stem)) && file.whole().is_empty()));
         fs::remove_dir_all(copy).unwrap();
         files
     };

@@ -30,7 +30,7 @@ fn the_verdict_comes_with_the_scan_and_the_step_after_it() {
 
 #[test]
 fn a_fatal_rule_forbids_the_start_before_the_scan() {
-    let mut session = EventLoop::open(|it| std::fs::create_dir(it.join("data1/lost+found")).unwrap());
+    let mut session = EventLoop::open(|folder| std::fs::create_dir(folder.join("data1/lost+found")).unwrap());
     session.run_to(Stage::Rules);
     assert_eq!(session.labels, ["CHECKING", "DO NOT START"]);
     assert!(session.dashboard.is_check_scanning());
@@ -57,15 +57,15 @@ fn the_check_the_panes_and_a_plan_list_each_partition_once() {
     let watch = inotify::init(CreateFlags::NONBLOCK).unwrap();
     let mut listings = std::collections::BTreeMap::new();
     let mut session = EventLoop::open(|folder| {
-        let entries = std::fs::read_dir(folder.join("data1")).unwrap().map(|it| it.unwrap().path());
-        for dir in entries.filter(|it| it.is_dir() && !it.ends_with("__cluster_metadata-0")) {
+        let entries = std::fs::read_dir(folder.join("data1")).unwrap().map(|entry| entry.unwrap().path());
+        for dir in entries.filter(|path| path.is_dir() && !path.ends_with("__cluster_metadata-0")) {
             let id = inotify::add_watch(&watch, &dir, WatchFlags::OPEN | WatchFlags::ACCESS);
             listings.insert(id.unwrap(), (dir, 0));
         }
     });
     session.run_to(Stage::Complete);
     session
-        .run_until(|world| world.retention.is_some() && world.volumes.as_ref().is_some_and(|it| it.report.is_whole()));
+        .run_until(|world| world.retention.is_some() && world.volumes.as_ref().is_some_and(|volumes| volumes.report.is_whole()));
     session.act(Operation::Recover(crate::dashboard::action::Target::All));
     session.run_until(|world| world.plan.is_some());
     let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
@@ -82,7 +82,7 @@ fn the_check_the_panes_and_a_plan_list_each_partition_once() {
             listings.get_mut(&event.wd()).unwrap().1 += 1;
         }
     }
-    assert!(listings.len() > 5 && listings.values().all(|it| it.1 == 1), "{listings:#?}");
+    assert!(listings.len() > 5 && listings.values().all(|listing| listing.1 == 1), "{listings:#?}");
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
 fn a_running_broker_without_an_alarm_is_checked_again_after_a_long_pause() {
     let mut locks = Vec::new();
     let mut session =
-        EventLoop::open(|it| locks.extend(["data1", "data2"].map(|dir| hold_lock_as_broker(&it.join(dir)))));
+        EventLoop::open(|folder| locks.extend(["data1", "data2"].map(|dir| hold_lock_as_broker(&folder.join(dir)))));
     let opened = std::time::Instant::now();
     session.tick_until(|world| world.logs.advice().is_some());
     let renew_at = session.dashboard.check.renew_at.unwrap();

@@ -107,7 +107,8 @@ impl EventLoop {
     /// Also runs the work that the program starts at each tick of its clock.
     pub(super) fn tick_until(&mut self, is_done: impl Fn(&World) -> bool) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
-        let (began, tick) = (std::time::Instant::now(), std::time::Duration::from_millis(50));
+        let began = std::time::Instant::now();
+        let tick = std::time::Duration::from_millis(50);
         while !is_done(&self.dashboard.state.world) {
             assert!(began.elapsed().as_secs() < 120, "{:?}", self.banner());
             match runtime.block_on(async { tokio::time::timeout(tick, self.messages.recv()).await }) {
@@ -118,11 +119,12 @@ impl EventLoop {
     }
 
     pub(super) fn run_to(&mut self, stage: Stage) {
-        self.run_until(|world| world.logs.report().is_some_and(|it| it.stage == stage));
+        self.run_until(|world| world.logs.report().is_some_and(|report| report.stage == stage));
     }
 
     pub(super) fn act(&mut self, operation: Operation) {
-        let (action, at) = (Action::Do(operation), self.dashboard.state.now);
+        let action = Action::Do(operation);
+        let at = self.dashboard.state.now;
         self.dashboard.update(Event::Action { action, at });
     }
 }

@@ -36,7 +36,7 @@ impl DrivenSession {
             damage(&folder.join("data2"));
         });
         event_loop.run_filtered(
-            |state| state.world.logs.report().is_some_and(|it| it.stage == Stage::Complete),
+            |state| state.world.logs.report().is_some_and(|report| report.stage == Stage::Complete),
             make_repeatable,
         );
         let mut session = Session::new();
@@ -62,17 +62,18 @@ impl DrivenSession {
     pub(super) fn press(&mut self, keys: &str) {
         self.session.type_keys(keys);
         let mut effects = self.session.take();
-        effects.retain(|it| {
-            matches!(it, Effect::Submit(_) | Effect::CancelSubmission | Effect::Plan(_) | Effect::ReadBytes { .. })
+        effects.retain(|effect| {
+            matches!(effect, Effect::Submit(_) | Effect::CancelSubmission | Effect::Plan(_) | Effect::ReadBytes { .. })
         });
         self.run(effects, |State { view, .. }| {
-            let has_bytes = view.detail.as_ref().is_none_or(|it| it.asked.is_none() || it.bytes.is_some());
+            let has_bytes = view.detail.as_ref().is_none_or(|detail| detail.asked.is_none() || detail.bytes.is_some());
             has_bytes && view.dialogs.request.is_none() && view.pending == Pending::Nothing
         });
     }
 
     fn run(&mut self, effects: Vec<Effect>, is_done: impl Fn(&State) -> bool) {
-        let (state, event_loop) = (&mut self.session.state, &mut self.event_loop);
+        let state = &mut self.session.state;
+        let event_loop = &mut self.event_loop;
         std::mem::swap(state, &mut event_loop.dashboard.state);
         for effect in effects {
             event_loop.dashboard.run_effect(effect);
@@ -89,7 +90,7 @@ impl DrivenSession {
     fn planned(&mut self, partition: Option<&str>, on_loss: OnLoss) -> State {
         let before = self.session.state.clone();
         let scope = partition.map_or(Scope::All, |name| {
-            let dir = before.world.logs.dirs.iter().find(|it| it.path.join(name).exists());
+            let dir = before.world.logs.dirs.iter().find(|dir| dir.path.join(name).exists());
             Scope::Logs(vec![(dir.unwrap().path.clone(), name.to_owned())])
         });
         let request = PlanRequest { scope, on_loss, ..PlanRequest::default() };
@@ -187,7 +188,7 @@ pub(super) fn keep_at(name: &str, session: &mut Session, (width, height): (u16, 
     let world = &session.state.world;
     let folder = world.logs.dirs[0].path.parent().unwrap().to_str().unwrap();
     let mut random = vec![(folder, "/var/lib/kafka")];
-    random.extend(world.plan.as_ref().map(|it| (&it.hash[..8], "7f3a91c2")));
+    random.extend(world.plan.as_ref().map(|plan| (&plan.hash[..8], "7f3a91c2")));
     for (real, shown) in random {
         screen = screen.replace(real, shown);
     }

@@ -15,7 +15,7 @@ fn scanned() -> Session {
 #[test]
 fn the_smallest_overview_names_the_worst_partition_and_its_loss() {
     let screen = crashed().screen(80, 24);
-    assert!(screen.lines().take(3).any(|it| it.contains("payments-1")), "{screen}");
+    assert!(screen.lines().take(3).any(|line| line.contains("payments-1")), "{screen}");
     assert!(screen.contains(" 208 records at risk ┐"), "{screen}");
 }
 
@@ -24,7 +24,7 @@ fn healthy_partitions_are_folded_and_stay_reachable() {
     let has_row = |session: &mut Session| {
         let screen = session.screen(200, 50);
         let is_row = |line: &str| line.contains("audit-0") && line.contains(" data");
-        screen.lines().filter(|it| it.starts_with('│')).any(is_row)
+        screen.lines().filter(|line| line.starts_with('│')).any(is_row)
     };
     let mut session = scanned();
     assert!(!has_row(&mut session));

@@ -94,7 +94,7 @@ impl Broker {
 
     fn assert_usage(&self, sample: &LogDirSample) {
         let walked = survey_all(&RealStorage, &[self.tree.path("d1")], LATER).remove(0).unwrap();
-        assert_eq!(sample.partitions.iter().map(|it| it.usage.clone()).collect::<Vec<_>>(), walked.logs);
+        assert_eq!(sample.partitions.iter().map(|partition| partition.usage.clone()).collect::<Vec<_>>(), walked.logs);
     }
 }
 
@@ -124,8 +124,8 @@ fn all_growth_shows_at_once_while_the_tails_take_turns() {
     for (tails, opened) in [(8, 24), (16, 24), (20, 12), (20, 0)] {
         let (sample, cost) = broker.sample(None);
         broker.assert_usage(&sample);
-        assert!(sample.partitions[..20].iter().all(|it| it.bytes() == (SEGMENT + BATCH) as u64));
-        assert_eq!((sample.partitions.iter().filter(|it| it.tail.is_some()).count(), cost.1), (tails, opened));
+        assert!(sample.partitions[..20].iter().all(|partition| partition.bytes() == (SEGMENT + BATCH) as u64));
+        assert_eq!((sample.partitions.iter().filter(|partition| partition.tail.is_some()).count(), cost.1), (tails, opened));
     }
     assert_eq!(broker.sample(Some("t-0")).0.partition("t-0").unwrap().tail.unwrap().log_end.0, 4000);
 }
@@ -135,13 +135,13 @@ fn an_old_read_with_a_new_sample_equals_a_new_read() {
     let mut broker = Broker::new(10);
     let mut shown = broker.full_read();
     let changes: [fn(&Broker); 7] = [
-        |it| it.append("t-0", 3000, 4000),
-        |it| it.append("t-0", 4010, 4010),
-        |it| it.tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0  4020\n"),
-        |it| fs::rename(it.tree.t0(0, "log"), it.tree.t0(0, "log.deleted")).unwrap(),
-        |it| fs::remove_file(it.tree.t0(4010, "log")).unwrap(),
-        |it| it.tree.edit(&it.tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT)),
-        |it| fs::remove_dir_all(it.tree.path("d1/other-3")).unwrap(),
+        |broker| broker.append("t-0", 3000, 4000),
+        |broker| broker.append("t-0", 4010, 4010),
+        |broker| broker.tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0  4020\n"),
+        |broker| fs::rename(broker.tree.t0(0, "log"), broker.tree.t0(0, "log.deleted")).unwrap(),
+        |broker| fs::remove_file(broker.tree.t0(4010, "log")).unwrap(),
+        |broker| broker.tree.edit(&broker.tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT)),
+        |broker| fs::remove_dir_all(broker.tree.path("d1/other-3")).unwrap(),
     ];
     for (change, step) in changes.into_iter().zip(1..) {
         change(&broker);
@@ -179,11 +179,12 @@ fn a_change_inside_a_closed_segment_shows_in_its_turn() {
 
 #[test]
 fn renewing_the_settings_opens_no_closed_segment() {
-    let (broker, disk) = (Broker::new(0), Counting::default());
+    let broker = Broker::new(0);
+    let disk = Counting::default();
     let earlier = broker.full_read();
     assert_eq!(broker.read(&disk, &[&earlier]), earlier);
-    let opened = disk.opened.into_inner().unwrap().into_iter().filter(|it| it.starts_with(broker.tree.path("d1/t-0")));
-    assert_eq!(opened.collect::<Vec<_>>(), ["index", "log", "timeindex"].map(|it| broker.tree.t0(3000, it)));
+    let opened = disk.opened.into_inner().unwrap().into_iter().filter(|path| path.starts_with(broker.tree.path("d1/t-0")));
+    assert_eq!(opened.collect::<Vec<_>>(), ["index", "log", "timeindex"].map(|suffix| broker.tree.t0(3000, suffix)));
 }
 
 #[test]

@@ -124,7 +124,8 @@ fn the_rebuild_of_an_index_cuts_only_to_the_end_of_its_segment() {
     let first = std::cell::Cell::new(0);
     let mut host = with_recovery_point(464, |dir| {
         let segment = dir.join("00000000000000000000.log");
-        let (mut bytes, mut at) = (std::fs::read(&segment).unwrap(), 0);
+        let mut bytes = std::fs::read(&segment).unwrap();
+        let mut at = 0;
         while at < bytes.len() / 2 {
             at += 12 + u32::from_be_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize;
         }
@@ -135,8 +136,8 @@ fn the_rebuild_of_an_index_cuts_only_to_the_end_of_its_segment() {
     });
     assert_eq!(strip(&mut host), ["-!x", "-", "-x"]);
     let loss = host.session.state.world.logs.start_loss().unwrap();
-    let cuts = loss.of_cause(Cause::StartupRecovery).filter(|it| it.partition == "notifications-0");
-    let ranges: Vec<_> = cuts.map(|it| (it.first_offset.unwrap().0, it.last_offset.unwrap().0)).collect();
+    let cuts = loss.of_cause(Cause::StartupRecovery).filter(|entry| entry.partition == "notifications-0");
+    let ranges: Vec<_> = cuts.map(|cut| (cut.first_offset.unwrap().0, cut.last_offset.unwrap().0)).collect();
     assert_eq!(ranges, [(first.get(), 251)]);
 }
 
@@ -153,14 +154,15 @@ fn k_counts_an_intact_partition_and_refuses_a_damaged_one() {
         let key = (log.facts.log_dir.clone(), name.to_owned());
         state.view.pane = PaneId::Segments;
         state.view.segments.open(key.clone());
-        let (action, at) = (Action::Choose('K'), state.now);
+        let action = Action::Choose('K');
+        let at = state.now;
         event_loop.dashboard.update(Event::Action { action, at });
         event_loop.run_filtered(|state| state.view.segments.keys.running.is_none(), |_, _| true);
         (key.0.join(name), event_loop.dashboard.state.view.segments.keys.finished[&key].result.clone())
     };
     let (dir, keys) = count("payments-0");
     let files = dir.read_dir().unwrap().map(|file| file.unwrap().path());
-    let logs = files.filter(|path| path.extension().is_some_and(|it| it == "log"));
+    let logs = files.filter(|path| path.extension().is_some_and(|extension| extension == "log"));
     assert_eq!(keys.unwrap().all(), logs.map(|path| path.metadata().unwrap().len()).sum::<u64>());
     assert!(count("payments-1").1.is_err());
 }

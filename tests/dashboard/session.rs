@@ -72,7 +72,7 @@ impl Session {
 
     pub(super) fn screen(&mut self, width: u16, height: u16) -> String {
         let screen = to_text(&self.buffer(width, height));
-        let header = screen.lines().position(|it| it.starts_with(" 1 Overview"));
+        let header = screen.lines().position(|line| line.starts_with(" 1 Overview"));
         assert!((width, height) != (80, 24) || header <= Some(4), "the header has more than four rows:\n{screen}");
         screen
     }

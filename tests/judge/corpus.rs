@@ -53,7 +53,7 @@ impl Partition {
     pub(crate) fn is_recovered(&self, files: &Files, segment: i64) -> bool {
         let mut later = log::of_kind(files, "log").into_iter();
         let next = later.find(|(base, _)| *base > segment).map(|(base, _)| base);
-        let is_flushed = self.is_clean || next.is_some_and(|it| Some(it) <= self.checkpoints[0]);
+        let is_flushed = self.is_clean || next.is_some_and(|base| Some(base) <= self.checkpoints[0]);
         !is_flushed || !files.contains_key(&log::name(segment, "index"))
     }
 }
@@ -71,18 +71,18 @@ fn partitions(version: &'static str) -> Vec<Partition> {
         files.remove("");
         files
     };
-    let names = all.keys().filter_map(|it| it.strip_prefix("1/")?.strip_suffix('/'));
+    let names = all.keys().filter_map(|path| path.strip_prefix("1/")?.strip_suffix('/'));
     let partition = |name: &str| {
         let (topic, number) = name.rsplit_once('-').unwrap();
         let checkpoints = CHECKPOINTS.map(|file| {
             let text = std::str::from_utf8(&all[&format!("1/{file}-offset-checkpoint")]).unwrap();
             let entry = format!("{topic} {number} ");
-            text.lines().find_map(|it| it.strip_prefix(&entry)?.parse().ok())
+            text.lines().find_map(|line| line.strip_prefix(&entry)?.parse().ok())
         });
         let files = dir(1, name);
         let batches = log::read(&files).unwrap();
         let aborted = log::aborted(&batches);
-        let is_visible = |it: &&Batch| it.has_data() && aborted.get(&it.base).is_none_or(|it| *it == Some(false));
+        let is_visible = |batch: &&Batch| batch.has_data() && aborted.get(&batch.base).is_none_or(|is_aborted| *is_aborted == Some(false));
         let mut committed: Records = batches.iter().filter(is_visible).flat_map(Batch::records).collect();
         Partition {
             version,

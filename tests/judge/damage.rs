@@ -53,23 +53,23 @@ impl Damage {
             bytes.skip(at).take(len).for_each(change);
         };
         match self {
-            Self::Flip(file, at, mask) => overwrite(file, *at, &mut |it| *it ^= mask, 1),
-            Self::Zeros(file, at, len) => overwrite(file, *at, &mut |it| *it = 0, *len),
+            Self::Flip(file, at, mask) => overwrite(file, *at, &mut |byte| *byte ^= mask, 1),
+            Self::Zeros(file, at, len) => overwrite(file, *at, &mut |byte| *byte = 0, *len),
             Self::ForeignSector(file, at, len, from) => {
                 let mut theirs = partition.sibling[from].iter().copied().skip(*at);
-                overwrite(file, *at, &mut |it| *it = theirs.next().unwrap_or(0), *len);
+                overwrite(file, *at, &mut |byte| *byte = theirs.next().unwrap_or(0), *len);
             }
             Self::ForeignFile(file, from) => {
-                files.entry(file.clone()).and_modify(|it| it.clone_from(&partition.sibling[from]));
+                files.entry(file.clone()).and_modify(|bytes| bytes.clone_from(&partition.sibling[from]));
             }
             Self::Cut(file, len) => {
-                files.entry(file.clone()).and_modify(|it| it.truncate(*len));
+                files.entry(file.clone()).and_modify(|bytes| bytes.truncate(*len));
             }
             Self::DeleteSegment(base, suffixes) | Self::DeleteIndexes(Some(base), suffixes) => {
-                files.retain(|name, _| !suffixes.iter().any(|it| *name == log::name(*base, it)));
+                files.retain(|name, _| !suffixes.iter().any(|suffix| *name == log::name(*base, suffix)));
             }
             Self::DeleteIndexes(None, suffixes) => {
-                files.retain(|name, _| !suffixes.iter().any(|it| name.ends_with(&format!(".{it}"))));
+                files.retain(|name, _| !suffixes.iter().any(|suffix| name.ends_with(&format!(".{suffix}"))));
             }
             Self::BadSector(..) => {}
         }
@@ -102,13 +102,14 @@ pub(crate) fn choose(partition: &Partition, random: &mut Random) -> Vec<Damage> 
 
 fn one(partition: &Partition, batch: usize, random: &mut Random) -> Damage {
     let batch = &partition.batches[batch];
-    let (base, file) = (batch.segment, log::name(batch.segment, "log"));
+    let base = batch.segment;
+    let file = log::name(batch.segment, "log");
     let inside = batch.position + random.below(batch.bytes.len());
     let sector = [512, 512, 1024, 4096][random.below(4)];
     let aligned = inside - inside % sector;
     let mut theirs = log::of_kind(&partition.sibling, "log");
     theirs.retain(|(_, bytes)| !bytes.is_empty());
-    let nearest = theirs.iter().min_by_key(|(it, _)| it.abs_diff(base)).unwrap();
+    let nearest = theirs.iter().min_by_key(|(their_base, _)| their_base.abs_diff(base)).unwrap();
     let from = log::name(nearest.0, "log");
     let bit = 1 << random.below(8);
     match random.below(40) {
@@ -137,8 +138,8 @@ fn one(partition: &Partition, batch: usize, random: &mut Random) -> Damage {
             Damage::DeleteIndexes((random.below(2) == 0).then_some(base), suffixes)
         }
         36 => {
-            let mut indexes = INDEXES.map(|it| log::name(base, it)).to_vec();
-            indexes.retain(|it| partition.files.contains_key(it));
+            let mut indexes = INDEXES.map(|suffix| log::name(base, suffix)).to_vec();
+            indexes.retain(|index| partition.files.contains_key(index));
             let index = indexes.swap_remove(random.below(indexes.len()));
             let len = random.below(partition.files[&index].len().max(1));
             Damage::Cut(index, len)

@@ -13,8 +13,8 @@ use crate::product::{Node, run};
 #[test]
 fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finished() {
     let mut all = corpus().iter();
-    let partition = all.rfind(|it| it.name == "transactional-0").unwrap();
-    let bases: Vec<i64> = log::of_kind(&partition.files, "log").iter().map(|it| it.0).collect();
+    let partition = all.rfind(|partition| partition.name == "transactional-0").unwrap();
+    let bases: Vec<i64> = log::of_kind(&partition.files, "log").iter().map(|segment| segment.0).collect();
     // A correction, a drop with markers to restore, and a transaction index to write.
     let damages = [
         Damage::Flip(log::name(bases[0], "log"), 3000, 1),
@@ -48,7 +48,7 @@ fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finishe
         let left = node.files();
         let after = finished.get_or_insert_with(|| left.clone());
         assert!(*after != before && node.verify().is_empty() || number > 0);
-        for name in bases.iter().map(|it| log::name(*it, "log")) {
+        for name in bases.iter().map(|base| log::name(*base, "log")) {
             assert!([&before[&name], &after[&name]].contains(&&left[&name]), "{number}: {name}");
         }
         let again = run(&mut salvage(&apply));

@@ -25,7 +25,7 @@ pub(crate) fn of_kind<'a>(files: &'a Files, suffix: &str) -> Vec<(i64, &'a [u8])
 pub(crate) fn number(bytes: &[u8], at: usize, len: usize) -> i64 {
     let first = i64::from(bytes[at].cast_signed());
     let rest = bytes[at + 1..at + len].iter();
-    rest.fold(first, |sum, it| sum << 8 | i64::from(*it))
+    rest.fold(first, |sum, byte| sum << 8 | i64::from(*byte))
 }
 
 #[derive(Debug, Clone)]
@@ -67,7 +67,7 @@ impl Batch {
     /// Checks whether `files` have this batch unchanged, at its place.
     pub(crate) fn is_in(&self, files: &Files) -> bool {
         let file = files.get(&name(self.segment, "log"));
-        file.and_then(|it| it.get(self.position..)).is_some_and(|it| it.starts_with(&self.bytes))
+        file.and_then(|bytes| bytes.get(self.position..)).is_some_and(|rest| rest.starts_with(&self.bytes))
     }
 
     pub(crate) fn is_marker(&self) -> bool {
@@ -83,11 +83,12 @@ impl Batch {
     }
 
     pub(crate) fn is_abort(&self) -> bool {
-        self.is_marker() && self.records().values().any(|it| it.1.as_ref().unwrap()[3] == 0)
+        self.is_marker() && self.records().values().any(|record| record.1.as_ref().unwrap()[3] == 0)
     }
 
     fn plain(&self) -> Vec<u8> {
-        let (packed, mut plain) = (&self.bytes[61..], Vec::new());
+        let packed = &self.bytes[61..];
+        let mut plain = Vec::new();
         match self.bytes[22] & 7 {
             0 => return packed.to_vec(),
             1 => flate2::read::GzDecoder::new(packed).read_to_end(&mut plain),
@@ -109,10 +110,12 @@ impl Batch {
 
     pub(crate) fn records(&self) -> Records {
         let plain = if self.count > 0 { self.plain() } else { Vec::new() };
-        let (mut rest, mut records) = (plain.as_slice(), Records::new());
+        let mut rest = plain.as_slice();
+        let mut records = Records::new();
         while let Some(record) = field(&mut rest) {
             let fields = &mut &record[1..];
-            let (time, offset) = (varint(fields).unwrap(), varint(fields).unwrap());
+            let time = varint(fields).unwrap();
+            let offset = varint(fields).unwrap();
             let time = number(&self.bytes, 27, 8) + time;
             records.insert(self.base + offset, (time, field(fields), field(fields)));
         }
@@ -121,9 +124,9 @@ impl Batch {
 }
 
 fn varint(bytes: &mut &[u8]) -> Option<i64> {
-    let len = bytes.iter().position(|it| *it < 128)? + 1;
+    let len = bytes.iter().position(|byte| *byte < 128)? + 1;
     let digits = bytes.split_off(..len)?.iter().rev();
-    let zigzag = digits.fold(0, |sum, it| sum << 7 | i64::from(it & 127));
+    let zigzag = digits.fold(0, |sum, digit| sum << 7 | i64::from(digit & 127));
     Some((zigzag >> 1) ^ -(zigzag & 1))
 }
 
@@ -149,7 +152,8 @@ pub(crate) fn read(files: &Files) -> Result<Vec<Batch>, String> {
 
 /// Returns, by base offset, whether the marker after each batch of a transaction aborts it; `None` without a marker.
 pub(crate) fn aborted(batches: &[Batch]) -> BTreeMap<i64, Option<bool>> {
-    let (mut next_marker, mut outcomes) = (BTreeMap::new(), BTreeMap::new());
+    let mut next_marker = BTreeMap::new();
+    let mut outcomes = BTreeMap::new();
     for batch in batches.iter().rev() {
         if batch.is_marker() {
             next_marker.insert(batch.producer, batch.is_abort());
@@ -163,5 +167,5 @@ pub(crate) fn aborted(batches: &[Batch]) -> BTreeMap<i64, Option<bool>> {
 /// Returns the producer, the first and the last offset of each entry of a `.txnindex`.
 pub(crate) fn txn_entries(bytes: &[u8]) -> impl Iterator<Item = [i64; 3]> {
     let entries = bytes.as_chunks::<34>().0.iter();
-    entries.map(|it| [2, 10, 18].map(|at| number(it, at, 8)))
+    entries.map(|entry| [2, 10, 18].map(|at| number(entry, at, 8)))
 }

@@ -42,7 +42,8 @@ fn try_case(partition: &Partition, damages: &[Damage], has_donor: bool) -> (Outc
     let files = damaged(partition, damages);
     let node = Node::new(partition, &files, damages.iter().find_map(Damage::bad_sector));
     let mut wrong = checks::verify(partition, &files, &node);
-    let (intact, exported) = (Intact::new(partition, &files, damages), node.export(&[]));
+    let intact = Intact::new(partition, &files, damages);
+    let exported = node.export(&[]);
     wrong.extend(checks::export(partition, &exported));
     wrong.extend(intact.check_export(&node, &exported));
     let mut choices = Choices { has_donor, ..Choices::default() };
@@ -60,7 +61,7 @@ fn try_case(partition: &Partition, damages: &[Damage], has_donor: bool) -> (Outc
             }
         }
     };
-    let is_index_damaged = damages.iter().any(|it| !it.is_in_segment());
+    let is_index_damaged = damages.iter().any(|damage| !damage.is_in_segment());
     wrong.extend(checks::salvage(partition, &node, &lost, is_index_damaged));
     wrong.extend(intact.check_salvage(&node.files(), choices.drops_ambiguous));
     let outcome = match () {
@@ -83,13 +84,14 @@ fn judge(seed: u64) -> (Outcome, String) {
     let (mut outcome, mut wrong) = try_case(partition, &all, has_donor);
     // Only the damage without a trace is excused. The rest of a pair must come out right by itself.
     let mut visible = all.clone();
-    visible.retain(|it| traces::leaves_trace(partition, it, &all));
+    visible.retain(|damage| traces::leaves_trace(partition, damage, &all));
     if outcome == Outcome::Wrong && visible.len() < all.len() {
         (outcome, wrong) = try_case(partition, &visible, has_donor);
         outcome = outcome.max(Outcome::NoTrace);
     }
     wrong.truncate(3);
-    let (version, name) = (partition.version, &partition.name);
+    let version = partition.version;
+    let name = &partition.name;
     let text = format!("KRESCUE_SEED={seed} {version} {name}, donor {has_donor}, follower {is_follower}, {all:?}");
     (outcome, [vec![text], wrong].concat().join("\n    "))
 }
@@ -147,7 +149,7 @@ fn a_zeroed_base_offset_hides_no_loss_in_a_compacted_log() {
 
 fn assert_right(seeds: &[u64]) {
     let results = seeds.iter().map(|seed| judge(*seed));
-    let wrong: Vec<_> = results.filter(|it| it.0 > Outcome::Refused).collect();
+    let wrong: Vec<_> = results.filter(|result| result.0 > Outcome::Refused).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
@@ -173,8 +175,8 @@ fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
 /// Without a checkpoint, the follower was copied after its topic had stopped being compacted.
 #[test]
 fn gaps_that_a_follower_copied_are_no_damage() {
-    for leader in corpus().iter().filter(|it| it.is_compacted()) {
-        let bases = log::of_kind(&leader.files, "log").into_iter().map(|it| Some(it.0));
+    for leader in corpus().iter().filter(|partition| partition.is_compacted()) {
+        let bases = log::of_kind(&leader.files, "log").into_iter().map(|segment| Some(segment.0));
         for cleaned in sweep::slice(bases.take(4).chain([None]), 5) {
             let follower = leader.as_follower(cleaned);
             let what = format!("{} {} {cleaned:?}", leader.version, leader.name);
@@ -190,9 +192,9 @@ fn gaps_that_a_follower_copied_are_no_damage() {
 #[test]
 fn a_flipped_bit_is_corrected_in_the_only_batch_that_the_indexes_name() {
     let mut tried = 0;
-    for partition in corpus().iter().filter(|it| it.version == "4.4.0") {
+    for partition in corpus().iter().filter(|partition| partition.version == "4.4.0") {
         let indexes = log::of_kind(&partition.files, "index");
-        let Some((base, index)) = indexes.iter().rfind(|it| it.1.len() >= 16) else {
+        let Some((base, index)) = indexes.iter().rfind(|index| index.1.len() >= 16) else {
             continue;
         };
         let position = usize::try_from(log::number(index, 4, 4)).unwrap();
@@ -212,13 +214,14 @@ fn a_flipped_bit_is_corrected_in_the_only_batch_that_the_indexes_name() {
 #[test]
 fn a_replica_with_other_delete_horizons_is_a_donor() {
     let mut tried = 0;
-    for partition in corpus().iter().filter(|it| it.version == "4.4.0") {
+    for partition in corpus().iter().filter(|partition| partition.version == "4.4.0") {
         let theirs = log::read(&partition.replica).unwrap();
         let pairs = partition.batches.iter().zip(&theirs).enumerate();
         let restamped = pairs.filter(|(_, (a, b))| a.bytes != b.bytes && a.records() == b.records());
         for (number, _) in restamped.take(2) {
             for batch in &partition.batches[number.saturating_sub(1)..=number + 1] {
-                let (file, position) = (log::name(batch.segment, "log"), batch.position);
+                let file = log::name(batch.segment, "log");
+                let position = batch.position;
                 for (at, len) in [(position, batch.bytes.len()), (position + 61, 9)] {
                     let zeros = [Damage::Zeros(file.clone(), at, len)];
                     let result = try_case(partition, &zeros, true);

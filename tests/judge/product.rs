@@ -72,14 +72,14 @@ impl Choices {
             let batches = &partition.batches;
             // The cleaner can have dropped the first batch, which a snapshot still names.
             let snapshots = log::of_kind(&partition.files, "snapshot");
-            let mut entries = snapshots.iter().flat_map(|it| it.1[10..].as_chunks::<46>().0);
-            let listed = entries.find(|it| log::number(*it, 38, 8) == *first);
-            let batch = batches.iter().find(|it| it.base == *first);
-            let Some(producer) = (batch.map(|it| it.producer)).or(listed.map(|it| log::number(it, 0, 8))) else {
+            let mut entries = snapshots.iter().flat_map(|snapshot| snapshot.1[10..].as_chunks::<46>().0);
+            let listed = entries.find(|entry| log::number(*entry, 38, 8) == *first);
+            let batch = batches.iter().find(|batch| batch.base == *first);
+            let Some(producer) = (batch.map(|batch| batch.producer)).or(listed.map(|entry| log::number(entry, 0, 8))) else {
                 return false;
             };
-            let mut later = batches.iter().filter(|it| it.base > *first && it.producer == producer);
-            let outcome = match later.find(|it| it.is_marker()) {
+            let mut later = batches.iter().filter(|batch| batch.base > *first && batch.producer == producer);
+            let outcome = match later.find(|batch| batch.is_marker()) {
                 Some(marker) if marker.is_abort() => TransactionOutcome::Abort,
                 _ => TransactionOutcome::Commit,
             };
@@ -120,7 +120,7 @@ impl<'a> Node<'a> {
         write(&data.join(&partition.name), files);
         let (topic, number) = partition.name.rsplit_once('-').unwrap();
         for (file, offset) in CHECKPOINTS.iter().zip(partition.checkpoints) {
-            let entry = offset.map_or("0\n".to_owned(), |it| format!("1\n{topic} {number} {it}\n"));
+            let entry = offset.map_or("0\n".to_owned(), |offset| format!("1\n{topic} {number} {offset}\n"));
             fs::write(data.join(format!("{file}-offset-checkpoint")), format!("0\n{entry}")).unwrap();
         }
         if partition.is_clean {
@@ -128,7 +128,7 @@ impl<'a> Node<'a> {
         }
         let bad_sector = bad_sector.and_then(|(file, position)| {
             let path = data.join(&partition.name).join(file).canonicalize().ok()?;
-            let stat = path.metadata().ok().filter(|it| it.len() > position as u64)?;
+            let stat = path.metadata().ok().filter(|stat| stat.len() > position as u64)?;
             Some((path, stat.ino(), position as u64))
         });
         Self { partition, home, bad_sector }
@@ -143,9 +143,9 @@ impl<'a> Node<'a> {
     }
 
     pub(crate) fn files(&self) -> Files {
-        let paths = fs::read_dir(self.dir()).unwrap().map(|it| it.unwrap().path());
+        let paths = fs::read_dir(self.dir()).unwrap().map(|entry| entry.unwrap().path());
         let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();
-        paths.map(|it| (name(&it), fs::read(&it).unwrap())).collect()
+        paths.map(|path| (name(&path), fs::read(&path).unwrap())).collect()
     }
 
     /// Returns the disk. The bad sector stays with its file, whatever that is called.
@@ -153,7 +153,7 @@ impl<'a> Node<'a> {
         let bad = self.bad_sector.clone();
         FaultyStorage::new(move |call| match &bad {
             Some((_, inode, position))
-                if call.action == DiskAction::Read && call.path.metadata().is_ok_and(|it| it.ino() == *inode) =>
+                if call.action == DiskAction::Read && call.path.metadata().is_ok_and(|stat| stat.ino() == *inode) =>
             {
                 Fault::BadPage(*position)
             }
@@ -180,18 +180,20 @@ impl<'a> Node<'a> {
         let mut spec = self.spec();
         (spec.reading, spec.verify) = (Reading::Everything, true);
         let plan = plan_here(&self.storage(), &spec).unwrap().plan;
-        let findings = plan.partitions().flat_map(|it| &it.findings);
-        let alarms = findings.filter(|it| it.severity > Severity::Routine).map(|it| Alarm {
-            code: serde_json::to_value(it.code).unwrap().as_str().unwrap().to_owned(),
-            file: it.file.clone().unwrap_or_default(),
-            text: it.text.clone(),
+        let findings = plan.partitions().flat_map(|partition| &partition.findings);
+        let alarms = findings.filter(|finding| finding.severity > Severity::Routine).map(|finding| Alarm {
+            code: serde_json::to_value(finding.code).unwrap().as_str().unwrap().to_owned(),
+            file: finding.file.clone().unwrap_or_default(),
+            text: finding.text.clone(),
         });
         alarms.collect()
     }
 
     pub(crate) fn salvage(&self, choices: &Choices) -> Salvaged {
         let _writing = SPAWNING.read().unwrap();
-        let (mut spec, storage, home) = (self.spec(), self.storage(), self.home.path());
+        let mut spec = self.spec();
+        let storage = self.storage();
+        let home = self.home.path();
         spec.decisions.others = OnLoss::Salvage;
         spec.quarantine = Some(home.join("quarantine"));
         spec.salvage.is_standalone = true;
@@ -203,14 +205,14 @@ impl<'a> Node<'a> {
         }
         let made = plan_here(&storage, &spec).unwrap();
         let plan = made.plan.partitions().next().unwrap().clone();
-        let with_code = |code| plan.findings.iter().filter(move |it| it.code == code);
+        let with_code = |code| plan.findings.iter().filter(move |finding| finding.code == code);
         let first = log::of_kind(&self.files(), "log")[0].0;
-        let at_start = with_code(FindingCode::SegmentMissing).map(|it| it.offset.unwrap().0..first);
+        let at_start = with_code(FindingCode::SegmentMissing).map(|finding| finding.offset.unwrap().0..first);
         let mut lost: Vec<_> = at_start.collect();
         match &plan.verdict {
             Verdict::Nothing => Salvaged::Done(lost),
             Verdict::Refused { cause } => {
-                let open = with_code(FindingCode::DecisionRefused).filter_map(|it| Some(it.offset?.0));
+                let open = with_code(FindingCode::DecisionRefused).filter_map(|finding| Some(finding.offset?.0));
                 Salvaged::Refused(open.collect(), cause.clone())
             }
             Verdict::Salvage(salvage) => {
@@ -246,18 +248,18 @@ impl<'a> Node<'a> {
         let output = run(&mut command);
         let lines = |bytes: &[u8]| -> Vec<Value> {
             let lines = std::str::from_utf8(bytes).unwrap().lines();
-            lines.map(|it| serde_json::from_str(it).unwrap_or_else(|_| panic!("{it}"))).collect()
+            lines.map(|line| serde_json::from_str(line).unwrap_or_else(|_| panic!("{line}"))).collect()
         };
-        let bytes = |it: &Value| Some(base64::prelude::BASE64_STANDARD.decode(it.as_str()?).unwrap());
-        let record = |it: &Value| {
-            let fields = (it["ts"].as_i64().unwrap(), bytes(&it["key"]), bytes(&it["payload"]));
-            (it["offset"].as_i64().unwrap(), fields)
+        let bytes = |field: &Value| Some(base64::prelude::BASE64_STANDARD.decode(field.as_str()?).unwrap());
+        let record = |line: &Value| {
+            let fields = (line["ts"].as_i64().unwrap(), bytes(&line["key"]), bytes(&line["payload"]));
+            (line["offset"].as_i64().unwrap(), fields)
         };
         let report = lines(&output.stderr);
         assert_eq!(report.last().unwrap()["kind"], "summary");
-        let skipped = report.iter().filter(|it| it["kind"] == "skipped");
+        let skipped = report.iter().filter(|line| line["kind"] == "skipped");
         let range =
-            |it: &Value| it["first_offset"].as_i64().unwrap_or(0)..it["next_offset"].as_i64().unwrap_or(i64::MAX);
+            |line: &Value| line["first_offset"].as_i64().unwrap_or(0)..line["next_offset"].as_i64().unwrap_or(i64::MAX);
         Exported { records: lines(&output.stdout).iter().map(record).collect(), skipped: skipped.map(range).collect() }
     }
 }

@@ -165,7 +165,7 @@ impl Cluster {
         let mut effects = Vec::new();
         for &(id, position) in cuts {
             require(self.topics[id.topic].limits.keys.is_none(), "the topic is compacted")?;
-            let partition = self.partitions.iter_mut().find(|it| it.id == id).ok_or("the partition does not exist")?;
+            let partition = self.partitions.iter_mut().find(|partition| partition.id == id).ok_or("the partition does not exist")?;
             require(partition.leader.is_some(), "the partition has no leader")?;
             effects.extend(effect_if(position > partition.start, Effect::MovedLogStart(id)));
             partition.start = partition.start.max(position);
@@ -349,7 +349,8 @@ mod tests {
         let replica = cluster.brokers[0].replicas[0].id;
         cluster.apply(0, &Action::Move(vec![ReplicaMove { replica, volume: destination }])).unwrap();
         let bytes = |cluster: &Cluster| cluster.brokers[0].replicas[0].log.bytes;
-        let (begun, free) = (cluster.now, cluster.brokers[0].free(volume));
+        let begun = cluster.now;
+        let free = cluster.brokers[0].free(volume);
         while cluster.brokers[0].replicas[0].volume == volume {
             cluster.run(10.0);
         }

@@ -335,7 +335,7 @@ impl<'a> Driver<'a> {
             let view = View { broker, ..self.view };
             let dir = |volume| {
                 let SpaceFacts { total, free, .. } = view.load(volume).space;
-                let replicas = view.replicas(volume).map(|it| (topic_name(it.id.topic), it.log.bytes as u64));
+                let replicas = view.replicas(volume).map(|replica| (topic_name(replica.id.topic), replica.log.bytes as u64));
                 ReportedDir { total, free, replicas: replicas.collect() }
             };
             BrokerSpace::of(&(0..broker.volumes.len()).map(dir).collect::<Vec<_>>())
@@ -362,7 +362,7 @@ impl<'a> Driver<'a> {
         let can_move = !view.broker.damage.contains(&Damage::BrokenCheckpoint);
         let others = self.budgets.iter().filter(|budget| can_move && !is_short(budget));
         let rooms: Vec<_> =
-            others.map(|it| MoveDestination { dir: it.dirs[0].clone(), bytes: it.move_room() }).collect();
+            others.map(|other| MoveDestination { dir: other.dirs[0].clone(), bytes: other.move_room() }).collect();
         let mut inspection = Inspection { stale: Vec::new(), logs: Vec::new(), volumes: Vec::new() };
         for goal in goals {
             let budget = self.budgets.iter().find(|budget| budget.holds(&goal.dir)).unwrap();
@@ -404,7 +404,8 @@ impl<'a> Driver<'a> {
     }
 
     fn cleanup(&self, volumes: &[VolumeCleanup]) -> Result<Action, Outcome> {
-        let (mut moves, mut segments) = (Vec::new(), Vec::new());
+        let mut moves = Vec::new();
+        let mut segments = Vec::new();
         for VolumeCleanup { dir, selection, choices, .. } in volumes {
             if selection.is_empty() || selection.plan.missing > 0 && !choices.is_lossless {
                 return Err(Outcome::FreesTooLittle(CleanupObstacle::NothingToDelete));

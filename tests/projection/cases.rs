@@ -25,7 +25,8 @@ fn watch(host: &mut SimulatedVolume, observer: &mut Observer, seconds: u32) -> V
 
 #[test]
 fn a_flood_that_fills_in_ten_minutes_is_named_after_30_seconds_and_for_a_sixth_of_its_time_after_its_end() {
-    let (mut host, mut observer) = (host(&[(1.0, WEEK), (5.0, WEEK)], 9.0), Observer::new(100.0 * GIB));
+    let mut host = host(&[(1.0, WEEK), (5.0, WEEK)], 9.0);
+    let mut observer = Observer::new(100.0 * GIB);
     watch(&mut host, &mut observer, 10);
     host.topics[0].extra = (100.0 * GIB - host.used()) / 600.0;
     let seen = watch(&mut host, &mut observer, 30);
@@ -35,25 +36,27 @@ fn a_flood_that_fills_in_ten_minutes_is_named_after_30_seconds_and_for_a_sixth_o
     watch(&mut host, &mut observer, 60);
     host.topics[0].extra = 0.0;
     let alarms: Vec<bool> = watch(&mut host, &mut observer, 120).iter().map(Pressure::is_tight).collect();
-    assert!(alarms[..7].iter().all(|it| *it) && !alarms[8..].contains(&true), "{alarms:?}");
+    assert!(alarms[..7].iter().all(|is_tight| *is_tight) && !alarms[8..].contains(&true), "{alarms:?}");
 }
 
 #[test]
 fn a_long_flood_keeps_its_alarm_through_a_pause_of_30_seconds_and_is_known_to_pause() {
-    let (mut host, mut observer) = (host(&[(1.0, WEEK), (5.0, WEEK)], 9.0), Observer::new(100.0 * GIB));
+    let mut host = host(&[(1.0, WEEK), (5.0, WEEK)], 9.0);
+    let mut observer = Observer::new(100.0 * GIB);
     watch(&mut host, &mut observer, 10);
     host.topics[0].extra = (100.0 * GIB - host.used()) / 900.0;
-    assert!(watch(&mut host, &mut observer, 300).iter().all(|it| !it.projection.is_pausing("t0")));
+    assert!(watch(&mut host, &mut observer, 300).iter().all(|pressure| !pressure.projection.is_pausing("t0")));
     host.topics[0].extra = 0.0;
     let seen = watch(&mut host, &mut observer, 60);
-    assert!(seen[2..14].iter().all(|it| it.is_tight() && it.projection.is_pausing("t0")));
+    assert!(seen[2..14].iter().all(|pressure| pressure.is_tight() && pressure.projection.is_pausing("t0")));
     assert!(!seen[15..].iter().any(Pressure::is_tight));
 }
 
 #[test]
 fn a_large_burst_raises_no_alarm_from_6_seconds_after_its_end() {
     for seconds in [4, 16, 30] {
-        let (mut host, mut observer) = (host(&[(0.1, WEEK), (1.0, WEEK)], 9.0), Observer::new(100.0 * GIB));
+        let mut host = host(&[(0.1, WEEK), (1.0, WEEK)], 9.0);
+        let mut observer = Observer::new(100.0 * GIB);
         watch(&mut host, &mut observer, 10);
         host.topics[0].extra = 30.0 * GIB / f64::from(seconds);
         assert!(watch(&mut host, &mut observer, seconds).last().unwrap().is_soon_full());
@@ -67,7 +70,8 @@ fn the_backlog_of_a_failover_raises_no_alarm_and_a_flood_after_it_does() {
     // All partitions stall, or a third of them.
     for (stalled, seconds) in [(1.0, 12), (1.0 / 3.0, 40)] {
         let mut host = host(&[(4_000.0, Policy::Time(600.0))], 0.1);
-        let (rate, mut observer) = (host.topics[0].rate, Observer::new(host.peak(0.0) * 1.15));
+        let rate = host.topics[0].rate;
+        let mut observer = Observer::new(host.peak(0.0) * 1.15);
         let mut seen = watch(&mut host, &mut observer, 200);
         host.topics[0].extra = -stalled * rate;
         seen.extend(watch(&mut host, &mut observer, seconds));
@@ -77,7 +81,7 @@ fn the_backlog_of_a_failover_raises_no_alarm_and_a_flood_after_it_does() {
         seen.extend(watch(&mut host, &mut observer, 20));
         let highest = seen.iter().map(Pressure::bytes_per_s).max().unwrap();
         assert!((highest as f64) < 1.1 * rate, "{highest} against {rate}");
-        assert_eq!(seen.iter().position(|it| it.time_left().is_some()), None, "{stalled}");
+        assert_eq!(seen.iter().position(|pressure| pressure.time_left().is_some()), None, "{stalled}");
         host.topics[0].extra = 9.0 * rate;
         assert!(watch(&mut host, &mut observer, 8).last().unwrap().is_soon_full());
     }
@@ -108,7 +112,8 @@ fn a_flood_has_its_whole_rate_right_after_an_outage() {
 #[test]
 fn a_burst_of_under_5_percent_of_the_free_space_never_raises_the_alarm() {
     for seconds in [2, 10, 120] {
-        let (mut host, mut observer) = (host(&[(0.1, Policy::ForEver)], 10.0), Observer::new(100.0 * GIB));
+        let mut host = host(&[(0.1, Policy::ForEver)], 10.0);
+        let mut observer = Observer::new(100.0 * GIB);
         let mut seen = watch(&mut host, &mut observer, 10);
         host.topics[0].extra = 4.8 * GIB / 1.05 / f64::from(seconds);
         seen.extend(watch(&mut host, &mut observer, seconds));
@@ -130,14 +135,15 @@ fn a_topic_that_has_stopped_has_no_rate() {
 #[test]
 fn growth_that_no_file_explains_counts_only_if_it_persists() {
     for (seconds, cause) in [(4, None), (60, Some(&Cause::Unexplained))] {
-        let (mut host, mut observer) = (host(&[(1.0, WEEK)], 9.0), Observer::new(100.0 * GIB));
+        let mut host = host(&[(1.0, WEEK)], 9.0);
+        let mut observer = Observer::new(100.0 * GIB);
         observer.finds_files = false;
         watch(&mut host, &mut observer, 10);
         host.file_rate = 20.0 * GIB / f64::from(seconds);
         let mut seen = watch(&mut host, &mut observer, seconds);
         host.file_rate = 0.0;
         seen.extend(watch(&mut host, &mut observer, 100));
-        assert_eq!(seen.iter().find_map(Pressure::fastest).map(|it| &it.cause), cause);
+        assert_eq!(seen.iter().find_map(Pressure::fastest).map(|share| &share.cause), cause);
     }
 }
 
@@ -171,7 +177,7 @@ fn ordinary_growth_shortens_the_large_topics_by_the_same_share_and_the_volume_th
     let pressure = Observer::new(1_050.0 * GIB).inspect(&host);
     assert!(pressure.time_left().is_some() && pressure.flood().is_none());
     let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
-    assert_eq!(fit.shortened().map(|it| it.0.name.as_str()).collect::<Vec<_>>(), ["t0", "t2", "t1"]);
+    assert_eq!(fit.shortened().map(|topic| topic.0.name.as_str()).collect::<Vec<_>>(), ["t0", "t2", "t1"]);
     assert_eq!(fit.topics[3].protection, Some(Protection::KeptForEver));
     let mut unchanged = host.clone();
     unchanged.run(14.0 * DAY);
@@ -191,9 +197,9 @@ fn ordinary_growth_shortens_the_large_topics_by_the_same_share_and_the_volume_th
 fn the_operator_chooses_the_topics_and_small_ones_do_not_pay_for_all() {
     let pressure = Observer::new(1_050.0 * GIB).inspect(&growing());
     let shortened = |choices: &[(&str, bool)]| {
-        let choices = choices.iter().map(|it| (it.0.to_owned(), it.1)).collect();
+        let choices = choices.iter().map(|choice| (choice.0.to_owned(), choice.1)).collect();
         let fit = pressure.projection.fit(&choices, None).unwrap();
-        fit.shortened().map(|it| it.0.name.clone()).collect::<Vec<_>>().join(" ")
+        fit.shortened().map(|topic| topic.0.name.clone()).collect::<Vec<_>>().join(" ")
     };
     assert_eq!(shortened(&[("t2", false), ("t5", true)]), "t0 t1 t5");
     assert_eq!(shortened(&[("t0", false), ("t2", false)]), "");
@@ -205,7 +211,7 @@ fn topics_that_fill_a_volume_with_active_segments_get_smaller_ones_in_the_same_p
     let fit = pressure.projection.fit(&TopicChoices::new(), None).unwrap();
     // Six segments fit in a tenth of the volume. Today's 1.5 GiB expire together, so 92% leave 17 hours for them.
     assert_eq!((fit.segment_bytes, fit.shortened().count()), (Some(64 << 20), 3));
-    assert!(fit.shortened().all(|it| (16.0..=18.0).contains(&(it.1 as f64 / HOUR))), "{fit:?}");
+    assert!(fit.shortened().all(|topic| (16.0..=18.0).contains(&(topic.1 as f64 / HOUR))), "{fit:?}");
 }
 
 const NEW_KEYS: Policy = Policy::Compact(Keys { new_share: 1.0, reused: 0.0 });
@@ -224,7 +230,7 @@ fn the_cleaners_copy_fills_a_volume_that_the_writes_alone_would_not() {
     let pressure = Observer::new(13.0 * GIB).inspect(&host);
     let inspected = host.now;
     host.run(DAY);
-    let truth = host.usage.iter().find(|it| it.1 > 13.0 * GIB).unwrap().0 - inspected;
+    let truth = host.usage.iter().find(|sample| sample.1 > 13.0 * GIB).unwrap().0 - inspected;
     assert!((1.9..2.2).contains(&(truth / HOUR)), "{truth}");
     assert!((pressure.time_left().unwrap() as f64 - truth).abs() < 0.1 * truth, "{:?}", pressure.time_left());
     assert_eq!(pressure.fastest().unwrap().cause, Cause::Topic("t0".to_owned()));

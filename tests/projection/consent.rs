@@ -192,7 +192,8 @@ fn the_start_needs_a_verdict_that_allows_it_and_no_new_loss() {
     let shown = losing(Task::Start, "orders-0", 10..20, Cause::StartupTruncation);
     let run = Run::new(consent(&[step(Task::Recover), shown.clone()]));
     let decide = |report: &HostReport, first: OutlineStep| run.decide(report, &outline(&[first]), Timestamp(0));
-    let (allowed, port) = (stopped(Vec::new()), Problem::new(FindingCode::PortInUse, StartupEffect::Exits, ""));
+    let allowed = stopped(Vec::new());
+    let port = Problem::new(FindingCode::PortInUse, StartupEffect::Exits, "");
     assert_eq!(decide(&allowed, shown.clone()), Decision::Take);
     let larger = losing(Task::Start, "orders-0", 9..20, Cause::StartupTruncation);
     assert_eq!(decide(&allowed, larger), Decision::Ask(Halt::Beyond(Excess::Range("orders-0".to_owned()))));

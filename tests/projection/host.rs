@@ -147,7 +147,7 @@ impl Partition {
                     last.written = last.bytes;
                 }
                 last => {
-                    let number = last.map_or(0, |it| it.number + 1);
+                    let number = last.map_or(0, |segment| segment.number + 1);
                     self.segments.push_back(Segment {
                         number,
                         bytes: 0.0,
@@ -166,7 +166,7 @@ impl Partition {
     fn compact(&mut self, keys: Keys) -> f64 {
         let Some(active) = self.segments.back().copied() else { return 0.0 };
         let count = self.cleaned.map_or(0, |(count, _)| count);
-        let dirty: f64 = self.segments.range(count..self.segments.len() - 1).map(|it| it.bytes).sum();
+        let dirty: f64 = self.segments.range(count..self.segments.len() - 1).map(|segment| segment.bytes).sum();
         if dirty <= (self.bytes - active.bytes) / 2.0 || count + 1 == self.segments.len() {
             return 0.0;
         }
@@ -187,7 +187,8 @@ impl Partition {
             group.bytes = keys.kept_of_last(later + group.written) - keys.kept_of_last(later);
             later += group.written;
         }
-        let (before, kept) = (self.bytes, keys.kept_of_last(later));
+        let before = self.bytes;
+        let kept = keys.kept_of_last(later);
         self.cleaned = Some((groups.len(), keys));
         self.segments = groups.into_iter().chain([active]).collect();
         self.bytes = kept + active.bytes;
@@ -234,7 +235,7 @@ impl SimulatedVolume {
     }
 
     pub(super) fn used(&self) -> f64 {
-        self.usage.last().map_or(0.0, |it| it.1)
+        self.usage.last().map_or(0.0, |sample| sample.1)
     }
 
     pub(super) fn run(&mut self, seconds: f64) {
@@ -245,7 +246,8 @@ impl SimulatedVolume {
     pub(super) fn run_until(&mut self, end: f64, step: f64) {
         while self.now < end {
             let check = self.checked_at + step.max(CHECK_SECONDS);
-            let (from, to) = (self.now, end.min(self.now + step).min(check.max(self.now + 1.0)));
+            let from = self.now;
+            let to = end.min(self.now + step).min(check.max(self.now + 1.0));
             if to > self.checked_at + DELETE_DELAY {
                 self.deleted = 0.0;
             }
@@ -272,6 +274,6 @@ impl SimulatedVolume {
 
     /// Returns the highest usage from the time `from` on.
     pub(super) fn peak(&self, from: f64) -> f64 {
-        self.usage.iter().filter(|it| it.0 >= from).map(|it| it.1).fold(0.0, f64::max)
+        self.usage.iter().filter(|sample| sample.0 >= from).map(|sample| sample.1).fold(0.0, f64::max)
     }
 }

@@ -40,7 +40,9 @@ pub(super) fn least_loss(incident: &Incident, seconds: f64) -> Option<f64> {
     let is_cut: Vec<bool> = cluster.partitions.iter().map(is_on_overfull_volume).collect();
     let largest =
         cluster.brokers.iter().flat_map(|broker| &broker.volumes).map(|volume| volume.capacity).fold(0.0, f64::max);
-    let (mut fitting, mut too_mild, mut best) = (0.0_f64, 1.0, None);
+    let mut fitting = 0.0_f64;
+    let mut too_mild = 1.0;
+    let mut best = None;
     for _ in 0..BISECTIONS {
         let share = fitting.midpoint(too_mild);
         let mut curves = original.clone();
@@ -66,7 +68,7 @@ pub(super) fn least_loss(incident: &Incident, seconds: f64) -> Option<f64> {
     let mut best = best?;
     for topic in 0..cluster.topics.len() {
         let mut sparing = best.clone();
-        for (index, _) in cluster.partitions.iter().enumerate().filter(|(_, it)| it.id.topic == topic) {
+        for (index, _) in cluster.partitions.iter().enumerate().filter(|(_, partition)| partition.id.topic == topic) {
             sparing[index] = original[index];
         }
         if fits(&sparing) {
@@ -90,12 +92,12 @@ impl<'a> Forecast<'a> {
         let step = seconds / (SAMPLES - 1) as f64;
         let time = |sample: usize| cluster.now + sample as f64 * step;
         let topics = cluster.topics.iter();
-        let offered = topics.map(|topic| std::array::from_fn(|it| topic.offered(time(it), time(it + 1)))).collect();
+        let offered = topics.map(|topic| std::array::from_fn(|step| topic.offered(time(step), time(step + 1)))).collect();
         Self { cluster, step, offered }
     }
 
     fn original(&self) -> Vec<Curve> {
-        let limits = self.cluster.partitions.iter().map(|it| &self.cluster.topics[it.id.topic].original_limits);
+        let limits = self.cluster.partitions.iter().map(|partition| &self.cluster.topics[partition.id.topic].original_limits);
         limits.enumerate().map(|(index, limits)| self.curve(index, limits, limits)).collect()
     }
 

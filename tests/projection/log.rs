@@ -153,13 +153,13 @@ impl Log {
 
     /// Returns the bytes of the records that are newer than `time`.
     pub(super) fn bytes_since(&self, time: f64) -> f64 {
-        let newer = self.after(0.0).map(|(_, records)| records).take_while(|it| it.last > time || it.bytes <= 0.0);
+        let newer = self.after(0.0).map(|(_, records)| records).take_while(|records| records.last > time || records.bytes <= 0.0);
         newer
-            .map(|it| {
-                if it.first >= time || it.bytes <= 0.0 {
-                    it.bytes
+            .map(|records| {
+                if records.first >= time || records.bytes <= 0.0 {
+                    records.bytes
                 } else {
-                    it.bytes * (it.last - time) / (it.last - it.first)
+                    records.bytes * (records.last - time) / (records.last - records.first)
                 }
             })
             .sum()

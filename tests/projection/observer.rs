@@ -34,7 +34,8 @@ impl Observer {
 
     /// Takes a sample, and projects the volume.
     pub(super) fn inspect(&mut self, host: &SimulatedVolume) -> Pressure {
-        let (mut replicas, mut logs) = (Vec::new(), HashMap::new());
+        let mut replicas = Vec::new();
+        let mut logs = HashMap::new();
         for (number, topic) in host.topics.iter().enumerate() {
             for (index, partition) in topic.partitions.iter().enumerate() {
                 let path = PathBuf::from(format!("t{number}-{index}"));
@@ -54,7 +55,7 @@ impl Observer {
         self.samples.note(&mut load, (is_found && self.finds_files).then_some(folder).as_slice());
         load.date_by_records(|replica, number| {
             let segments = &logs[&replica.path].segments;
-            let at = segments.binary_search_by_key(&number, |it| it.number).ok()?;
+            let at = segments.binary_search_by_key(&number, |segment| segment.number).ok()?;
             let newest = (at + 1 < segments.len()).then(|| time(segments[at].last_record));
             Some(RecordTimes { oldest: time(segments[at].first_record), newest })
         });
@@ -78,13 +79,13 @@ fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, no
         incoming: partition.missing as u64,
         limits: Some(limits),
         replication: Replication::InSync,
-        begun: partition.segments.front().map(|it| time(it.copied.map_or(it.first_record, |it| it.0))),
+        begun: partition.segments.front().map(|segment| time(segment.copied.map_or(segment.first_record, |copied| copied.0))),
         cleaned: progress(partition).filter(|_| limits.is_compacted),
         ..ReplicaLoad::new(path, cause)
     };
     let mut written = 0.0_f64;
     for segment in &partition.segments {
-        written = written.max(segment.last_record).max(segment.copied.map_or(0.0, |it| it.1)).min(now);
+        written = written.max(segment.last_record).max(segment.copied.map_or(0.0, |copied| copied.1)).min(now);
         if partition.missing > 0.0 {
             written = now - (left - segment.bytes).max(0.0) / partition.copy_rate;
         }
@@ -104,7 +105,7 @@ fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, no
 
 fn progress(partition: &Partition) -> Option<CleanerProgress> {
     let (count, keys) = partition.cleaned?;
-    let written = partition.segments.range(..count).map(|it| it.written).sum();
+    let written = partition.segments.range(..count).map(|segment| segment.written).sum();
     let kept = sampled_share(keys, written, partition.segments[count - 1].written);
     Some(CleanerProgress { first_dirty: Offset(partition.segments[count].number), kept })
 }
@@ -119,6 +120,7 @@ pub(super) fn sampled_share(keys: Keys, written: f64, newest: f64) -> KeptShare 
         CleanedRange { offsets: (length / KIB) as u64, bytes: bytes as u64, sample }
     };
     let half = written / 2.0;
-    let (older, newer) = (range(half, half), range(0.0, half));
+    let older = range(half, half);
+    let newer = range(0.0, half);
     KeptShare::of(&CleanedPart { older, newer, newest: range(0.0, newest), dirty: sample(1.0) })
 }

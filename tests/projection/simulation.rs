@@ -86,10 +86,11 @@ struct Case {
 impl Case {
     /// Returns `None` if the volume is not between 8 GiB and 16 TiB, or was over 85% before the event.
     fn new(event: Event, days: &[f64], random: &mut Random) -> Option<Self> {
-        let (size, is_steady) = (random.scale(3.0, 12_000.0) * GIB, random.between(0.0, 1.0) < 0.5);
+        let size = random.scale(3.0, 12_000.0) * GIB;
+        let is_steady = random.between(0.0, 1.0) < 0.5;
         let weights: Vec<f64> = (0..random.pick(&[2, 3, 4])).map(|_| random.scale(1.0, 4.0)).collect();
         let sum: f64 = weights.iter().sum();
-        let mut topics: Vec<Topic> = weights.iter().map(|it| random.topic(size * it / sum, is_steady, days)).collect();
+        let mut topics: Vec<Topic> = weights.iter().map(|weight| random.topic(size * weight / sum, is_steady, days)).collect();
         let seconds = match event {
             Nothing | FixedKeys | NewKeysThatFit | GrowthThatFits => DAY,
             Burst => random.scale(2.0, 600.0),
@@ -118,7 +119,7 @@ impl Case {
             // At 85%, this is under 5% of the free space.
             Burst => host.topics[0].extra = host.used() * random.between(0.001, 0.008) / seconds,
             ReplacedDisk => {
-                host.topics.iter_mut().for_each(|it| it.copy(now, seconds));
+                host.topics.iter_mut().for_each(|topic| topic.copy(now, seconds));
                 host.usage.clear();
             }
             Move | LargeMove => {
@@ -128,7 +129,7 @@ impl Case {
             }
             Growth | GrowthThatFits => {
                 let factor = random.between(1.3, 2.5);
-                host.topics.iter_mut().for_each(|it| it.rate *= factor);
+                host.topics.iter_mut().for_each(|topic| topic.rate *= factor);
             }
             Flood => host.topics[0].extra = rate,
             OtherFile => host.file_rate = rate,
@@ -138,7 +139,7 @@ impl Case {
         if case.fills() {
             case.run(&mut host, seconds);
             case.capacity = host.peak(now) - (host.peak(now) - case.start.used()) * random.between(0.0, 0.2);
-            case.seconds = host.usage.iter().find(|it| it.1 >= case.capacity)?.0 - now;
+            case.seconds = host.usage.iter().find(|sample| sample.1 >= case.capacity)?.0 - now;
         } else {
             case.run(&mut host, if is_steady || event == GrowthThatFits { 15.0 } else { 3.0 } * DAY);
             case.capacity = host.peak(0.0) / random.between(0.6, 0.85);
@@ -169,12 +170,13 @@ impl Case {
     /// Returns what a dashboard that was opened at the event says, and when.
     fn inspect(&self) -> Vec<(f64, Pressure)> {
         let (span, count) = if self.fills() { (self.deadline(), MOMENTS / 2) } else { (2.0 * DAY, MOMENTS) };
-        let mut times: Vec<f64> = (0..=count).map(|it| 1.0 + (span - 1.0) * f64::from(it) / f64::from(count)).collect();
+        let mut times: Vec<f64> = (0..=count).map(|moment| 1.0 + (span - 1.0) * f64::from(moment) / f64::from(count)).collect();
         if matches!(self.event, Burst | ReplacedDisk | Move) {
-            times.extend([0.3, 0.9, 1.01, 1.2, 2.0].map(|it| 1.0 + self.seconds * it));
+            times.extend([0.3, 0.9, 1.01, 1.2, 2.0].map(|share| 1.0 + self.seconds * share));
             times.sort_unstable_by(f64::total_cmp);
         }
-        let (mut host, mut observer) = (self.start.clone(), Observer::new(self.capacity));
+        let mut host = self.start.clone();
+        let mut observer = Observer::new(self.capacity);
         let inspect = |elapsed: f64| {
             self.run(&mut host, elapsed);
             (elapsed, observer.inspect(&host))
@@ -183,7 +185,7 @@ impl Case {
     }
 
     fn has_right_cause(&self, pressure: &Pressure) -> bool {
-        match (self.event, pressure.fastest().map(|it| &it.cause)) {
+        match (self.event, pressure.fastest().map(|share| &share.cause)) {
             (Flood | NewKeys, Some(Cause::Topic(name))) => name == "t0",
             (OtherFile, Some(Cause::File(path))) => path.as_os_str() == FILE,
             (Growth, Some(Cause::Topic(_)))
@@ -196,18 +198,20 @@ impl Case {
     /// Returns the usage and the slope of a straight line through the 6 hours before `time`, as `predict_linear` does.
     fn trend(&self, time: f64) -> (f64, f64) {
         let usage = &self.end.usage;
-        let at = |age: f64| Some((-age, usage.get(usage.partition_point(|it| it.0 <= time - age).checked_sub(1)?)?.1));
-        let points: Vec<(f64, f64)> = (0..=24).filter_map(|it| at(f64::from(it) * 900.0)).collect();
+        let at = |age: f64| Some((-age, usage.get(usage.partition_point(|sample| sample.0 <= time - age).checked_sub(1)?)?.1));
+        let points: Vec<(f64, f64)> = (0..=24).filter_map(|step| at(f64::from(step) * 900.0)).collect();
         let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / points.len() as f64;
-        let (x, y) = (mean(|it| it.0), mean(|it| it.1));
-        let slope = (mean(|it| it.0 * it.1) - x * y) / (mean(|it| it.0 * it.0) - x * x).max(1.0);
+        let x = mean(|point| point.0);
+        let y = mean(|point| point.1);
+        let slope = (mean(|point| point.0 * point.1) - x * y) / (mean(|point| point.0 * point.0) - x * x).max(1.0);
         (y - slope * x, slope)
     }
 
     /// Checks whether node_exporter's alert fires within `seconds`: over 60%, and full in 24 h, for one hour.
     fn exporter_fires(&self, seconds: f64) -> bool {
-        let (mut since, mut last) = (None, 0.0);
-        for &(time, used) in self.end.usage.iter().filter(|it| (-HOUR..=seconds).contains(&(it.0 - self.start.now))) {
+        let mut since = None;
+        let mut last = 0.0;
+        for &(time, used) in self.end.usage.iter().filter(|sample| (-HOUR..=seconds).contains(&(sample.0 - self.start.now))) {
             if time - last >= 900.0 {
                 let (level, slope) = self.trend(time);
                 since =
@@ -244,27 +248,29 @@ fn simulate(seeds: Range<u64>, events: &[Event], days: &[f64]) -> [(&'static str
         let mut random = Random(seed);
         let case = std::iter::repeat_with(|| Case::new(event, days, &mut random)).flatten().next().unwrap();
         let seen = case.inspect();
-        let describe = |(elapsed, it): &(f64, Pressure)| {
-            let (size, fastest) = (case.capacity / GIB, it.fastest().map(|it| &it.cause));
+        let describe = |(elapsed, pressure): &(f64, Pressure)| {
+            let size = case.capacity / GIB;
+            let fastest = pressure.fastest().map(|share| &share.cause);
             format!(
                 "seed {seed}, {event:?} of {:.0} s on {size:.0} GiB, after {elapsed:.0} s: {:?} by {fastest:?}",
-                case.seconds, it.forecast.outlook
+                case.seconds, pressure.forecast.outlook
             )
         };
         let last = seen.last().unwrap();
         let miss_unless = |is_right: bool| (!is_right).then(|| describe(last));
         let is_close = |shown: f64, truth: f64| (shown - truth).abs() <= 0.2 * truth;
         if case.fills() {
-            filling.add(miss_unless(seen.iter().any(|it| case.has_right_cause(&it.1))), case.exporter_fires(last.0));
+            filling.add(miss_unless(seen.iter().any(|moment| case.has_right_cause(&moment.1))), case.exporter_fires(last.0));
         } else {
-            calm.add(seen.iter().find(|it| it.1.is_tight()).map(describe), !case.exporter_fires(last.0));
+            calm.add(seen.iter().find(|moment| moment.1.is_tight()).map(describe), !case.exporter_fires(last.0));
         }
         if case.is_steady && matches!(event, NewKeys | NewKeysThatFit) {
-            growing.add(seen.iter().find(|it| it.1.forecast.outlook.level().is_some()).map(describe), false);
+            growing.add(seen.iter().find(|moment| moment.1.forecast.outlook.level().is_some()).map(describe), false);
         }
         if case.is_steady && case.fills() {
-            let ((used, slope), truth) = (case.trend(case.start.now + last.0), case.seconds - last.0);
-            let is_right = last.1.full_in().is_some_and(|it| is_close(it as f64, truth));
+            let (used, slope) = case.trend(case.start.now + last.0);
+            let truth = case.seconds - last.0;
+            let is_right = last.1.full_in().is_some_and(|seconds| is_close(seconds as f64, truth));
             time_left.add(miss_unless(is_right), is_close((case.capacity - used) / slope, truth));
         } else if case.is_steady && event != NewKeysThatFit {
             let truth = case.end.peak(case.start.now + 7.0 * DAY);
@@ -292,8 +298,8 @@ fn simulate(seeds: Range<u64>, events: &[Event], days: &[f64]) -> [(&'static str
 #[test]
 fn simulated_hosts_get_no_false_alarm_an_early_one_and_the_right_figures() {
     let [scores @ .., _] = simulate(0..HOSTS, &EVENTS, &[7.0]);
-    assert!(scores.iter().all(|it| it.1.hosts >= 200));
-    assert!(scores.iter().all(|it| it.1.missed.is_empty()), "{scores:#?}");
+    assert!(scores.iter().all(|score| score.1.hosts >= 200));
+    assert!(scores.iter().all(|score| score.1.missed.is_empty()), "{scores:#?}");
 }
 
 /// A topic that keeps a day or less has no yesterday on disk, so its daily peak cannot always be foreseen.
@@ -301,8 +307,8 @@ fn simulated_hosts_get_no_false_alarm_an_early_one_and_the_right_figures() {
 #[ignore = "slow"]
 fn simulated_hosts_with_short_retention_are_rarely_misjudged() {
     let [scores @ .., _] = simulate(0..HOSTS, &EVENTS, &[7.0, 7.0, 7.0, 3.0, 1.0, 0.25]);
-    assert!(scores.iter().all(|it| it.1.hosts >= 200));
-    assert!(scores.iter().all(|it| it.1.missed.len() * 100 <= it.1.hosts * 3), "{scores:#?}");
+    assert!(scores.iter().all(|score| score.1.hosts >= 200));
+    assert!(scores.iter().all(|score| score.1.missed.len() * 100 <= score.1.hosts * 3), "{scores:#?}");
 }
 
 /// A copy that only just fits is taken to fill the volume, so the time left can be too short by one run of the cleaner.

@@ -366,7 +366,7 @@ fn hosts_with_unequal_volumes_propose_one_limit_that_all_can_hold() {
         let mut cluster = scene.surge(mib_per_s, seconds).cluster;
         let proposals = [0, 1, 2].map(|host| Planner::default().advise(&cluster, host));
         assert!(matches!(proposals[0], Action::SetLimits(_)), "{proposals:?}");
-        assert!(proposals.iter().all(|it| *it == proposals[0]), "{mib_per_s} MiB/s: {proposals:?}");
+        assert!(proposals.iter().all(|proposal| *proposal == proposals[0]), "{mib_per_s} MiB/s: {proposals:?}");
         cluster.apply(2, &proposals[2]).unwrap();
         cluster.run(12.0 * HOUR);
         assert!(cluster.brokers.iter().all(|broker| broker.failures == 0), "{mib_per_s} MiB/s");

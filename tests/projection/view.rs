@@ -147,7 +147,7 @@ impl View<'_> {
     /// Dates the copied segments by their time indexes, and projects the volume.
     pub(super) fn pressure(&self, mut load: VolumeLoad) -> Pressure {
         let volume = volume_of(&load.dirs[0]);
-        let logs: BTreeMap<_, _> = self.replicas(volume).map(|it| (replica_path(it), it.log.segments())).collect();
+        let logs: BTreeMap<_, _> = self.replicas(volume).map(|replica| (replica_path(replica), replica.log.segments())).collect();
         load.date_by_records(|replica, base_offset| {
             let segments = logs.get(&replica.path)?;
             let at = segments.binary_search_by_key(&base_offset, |segment| segment.base_offset).ok()?;
@@ -253,7 +253,7 @@ impl View<'_> {
     /// Returns the list of a served volume.
     pub(super) fn remedy_list(&self, pressure: &Pressure) -> RemedyList {
         let volume = volume_of(&pressure.dirs[0]);
-        let (leaving, staying): (Vec<_>, Vec<_>) = self.replicas(volume).partition(|it| it.future.is_some());
+        let (leaving, staying): (Vec<_>, Vec<_>) = self.replicas(volume).partition(|replica| replica.future.is_some());
         let moved: f64 = leaving.iter().map(|replica| replica.log.bytes).sum();
         let expired: f64 = staying.iter().map(|replica| replica.log.bytes - self.retained(replica).bytes).sum();
         let served = (0..self.broker.volumes.len()).filter(|other| self.broker.serves(*other));
@@ -293,7 +293,7 @@ impl View<'_> {
 
     /// Returns the segments of a volume that a cleanup may delete.
     pub(super) fn freeable_logs(&self, volume: usize) -> Vec<FreeableLog> {
-        let deletable = self.replicas(volume).filter(|it| self.cluster.topics[it.id.topic].limits.keys.is_none());
+        let deletable = self.replicas(volume).filter(|replica| self.cluster.topics[replica.id.topic].limits.keys.is_none());
         let log = |replica: &Replica| {
             let kept_from = (self.retained(replica).start() / 1_024.0).round() as i64;
             let segments = replica.log.segments().into_iter().filter(|segment| segment.bytes > 0.0);
@@ -357,8 +357,8 @@ fn add_earlier_samples(replica: &mut ReplicaLoad, log: &Log) {
         return;
     }
     let earlier = replica.earlier_samples(|segment| {
-        let from_here = replica.segments.iter().filter(|it| it.base_offset >= segment.base_offset);
-        let start = log.end() - from_here.map(|it| it.bytes as f64).sum::<f64>();
+        let from_here = replica.segments.iter().filter(|other| other.base_offset >= segment.base_offset);
+        let start = log.end() - from_here.map(|later| later.bytes as f64).sum::<f64>();
         let within = log.index.iter().rev().filter(|(_, end)| *end > start && *end <= start + segment.bytes as f64);
         within.map(|(at, end)| (time(*at), (end - start) as u64)).collect()
     });

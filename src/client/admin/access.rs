@@ -127,9 +127,9 @@ impl Client {
             return Ok(error != KafkaError::SECURITY_DISABLED);
         }
         let build = |_| {
-            let named = acls.resources.iter().map(|it| match it.pattern_type {
-                PREFIXED => format!("{}{PROBE_ID}", it.resource_name),
-                _ => it.resource_name.to_string(),
+            let named = acls.resources.iter().map(|resource| match resource.pattern_type {
+                PREFIXED => format!("{}{PROBE_ID}", resource.resource_name),
+                _ => resource.resource_name.to_string(),
             });
             let ids = named.chain([PROBE_ID.to_owned()]);
             let ids = ids.map(|id| TransactionalId(StrBytes::from_string(id)));
@@ -137,7 +137,7 @@ impl Client {
         };
         let (described, _) = self.ask(Recipient::Any, build).await?;
         let denied = KafkaError::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-        Ok((described.transaction_states.iter()).any(|it| it.error_code == denied.0))
+        Ok((described.transaction_states.iter()).any(|state| state.error_code == denied.0))
     }
 
     /// Returns the error with which `broker` declines to coordinate one of the transactional `ids`, which need not exist.
@@ -153,8 +153,8 @@ impl Client {
             DescribeTransactionsRequest::default().with_transactional_ids(ids.collect())
         };
         let (described, _) = self.ask(Recipient::Broker(broker), build).await?;
-        let mut errors = (described.transaction_states.iter()).filter_map(|it| KafkaError::of(it.error_code));
-        Ok(errors.find(|it| !ABOUT_THE_ID.contains(it)))
+        let mut errors = (described.transaction_states.iter()).filter_map(|state| KafkaError::of(state.error_code));
+        Ok(errors.find(|error| !ABOUT_THE_ID.contains(error)))
     }
 
     /// Returns the active producers of `partitions` from their leader `id`. Partitions with an error are omitted.
@@ -173,14 +173,14 @@ impl Client {
         let response = self.describe_producers(id, partitions).await?;
         let mut found = BTreeMap::new();
         for topic in response.topics {
-            for it in topic.partitions.iter().filter(|it| it.error_code == 0) {
+            for partition in topic.partitions.iter().filter(|partition| partition.error_code == 0) {
                 let producer =
                     |state: &kafka_protocol::messages::describe_producers_response::ProducerState| ActiveProducer {
                         producer_id: ProducerId(state.producer_id.0),
                         last_timestamp: Timestamp(state.last_timestamp),
                     };
-                let key = TopicPartition::new(topic.name.to_string(), it.partition_index);
-                found.insert(key, it.active_producers.iter().map(producer).collect());
+                let key = TopicPartition::new(topic.name.to_string(), partition.partition_index);
+                found.insert(key, partition.active_producers.iter().map(producer).collect());
             }
         }
         Ok(found)

@@ -30,9 +30,9 @@ impl Client {
         }
         let build = |version: i16| {
             let topics = topics.iter().map(|(name, partitions)| {
-                let partitions = partitions.iter().cloned().map(|it| {
+                let partitions = partitions.iter().cloned().map(|commit| {
                     // The leader epoch field exists from version 6.
-                    if version < 6 { it.with_committed_leader_epoch(-1) } else { it }
+                    if version < 6 { commit.with_committed_leader_epoch(-1) } else { commit }
                 });
                 OffsetCommitRequestTopic::default()
                     .with_name(TopicName(text(name)))
@@ -42,9 +42,10 @@ impl Client {
         };
         let check = |response: &OffsetCommitResponse| {
             response.topics.iter().try_for_each(|topic| {
-                topic.partitions.iter().try_for_each(|it| {
-                    check_error_code(it.error_code, None, || {
-                        let (topic, partition) = (topic.name.as_str(), it.partition_index);
+                topic.partitions.iter().try_for_each(|answer| {
+                    check_error_code(answer.error_code, None, || {
+                        let topic = topic.name.as_str();
+                        let partition = answer.partition_index;
                         format!("committing an offset for group {group} on {topic}-{partition}")
                     })
                 })

@@ -87,18 +87,18 @@ impl Client {
         let (response, _) = self.ask(Recipient::Broker(id), build).await?;
         check_error_code(response.error_code, None, || format!("reading the leader epochs of broker {id}"))?;
         let ends = response.responses.iter().flat_map(|topic| {
-            topic.partitions.iter().map(|it| {
-                let diverging = &it.diverging_epoch;
+            topic.partitions.iter().map(|partition| {
+                let diverging = &partition.diverging_epoch;
                 let end = EpochEnd {
-                    epoch: Some(LeaderEpoch(diverging.epoch)).filter(|it| it.0 >= 0),
-                    end: Some(Offset(diverging.end_offset)).filter(|it| it.0 >= 0),
+                    epoch: Some(LeaderEpoch(diverging.epoch)).filter(|epoch| epoch.0 >= 0),
+                    end: Some(Offset(diverging.end_offset)).filter(|offset| offset.0 >= 0),
                 };
-                let answer = match KafkaError::of(it.error_code) {
+                let answer = match KafkaError::of(partition.error_code) {
                     // The epoch is after the replica's latest one.
                     None | Some(KafkaError::OFFSET_OUT_OF_RANGE) => Ok(end),
                     Some(error) => Err(error),
                 };
-                (TopicPartition::new(topic.topic.to_string(), it.partition_index), answer)
+                (TopicPartition::new(topic.topic.to_string(), partition.partition_index), answer)
             })
         });
         Ok(ends.collect())
@@ -145,6 +145,6 @@ fn convert(answer: PartitionData) -> Fetched {
     let aborted = answer.aborted_transactions.unwrap_or_default();
     Fetched {
         records: answer.records.unwrap_or_default(),
-        aborted: aborted.iter().map(|it| (ProducerId(it.producer_id.0), Offset(it.first_offset))).collect(),
+        aborted: aborted.iter().map(|transaction| (ProducerId(transaction.producer_id.0), Offset(transaction.first_offset))).collect(),
     }
 }

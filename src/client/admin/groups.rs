@@ -143,7 +143,7 @@ impl Client {
         let mut all = Subscriptions::new();
         for broker in self.brokers() {
             let mut groups = self.groups(broker).await?;
-            groups.retain(|it| it.has_members() && matches!(it.protocol_type.as_str(), "consumer" | "streams"));
+            groups.retain(|group| group.has_members() && matches!(group.protocol_type.as_str(), "consumer" | "streams"));
             let mut found: Subscriptions = groups.into_iter().map(|group| (group.id, None)).collect();
             if !found.is_empty() {
                 self.describe_subscriptions(broker, &mut found).await;
@@ -161,21 +161,21 @@ impl Client {
         for group in classic.await.map_or_default(|(response, _)| response.groups) {
             // During a rebalance, the members have no metadata.
             let topics: Option<Vec<_>> =
-                group.members.iter().map(|it| subscribed_topics(&it.member_metadata)).collect();
+                group.members.iter().map(|member| subscribed_topics(&member.member_metadata)).collect();
             if group.error_code == 0 && group.group_state.as_str() == "Stable" {
                 groups.insert(group.group_id.to_string(), topics.map(|all| all.into_iter().flatten().collect()));
             }
         }
-        let ids: Vec<_> = groups.iter().filter(|it| it.1.is_none()).map(|it| GroupId(text(it.0))).collect();
+        let ids: Vec<_> = groups.iter().filter(|group| group.1.is_none()).map(|group| GroupId(text(group.0))).collect();
         if ids.is_empty() {
             return;
         }
         let build = |_| ConsumerGroupDescribeRequest::default().with_group_ids(ids.clone());
         let described = self.ask(Recipient::Broker(broker), build).await.map(|(response, _)| response.groups);
-        for group in described.unwrap_or_default().iter().filter(|it| it.error_code == 0) {
+        for group in described.unwrap_or_default().iter().filter(|group| group.error_code == 0) {
             // Only the assignment shows which topics a pattern matches.
             let topics = group.members.iter().flat_map(|member| {
-                let assigned = member.target_assignment.topic_partitions.iter().map(|it| &it.topic_name);
+                let assigned = member.target_assignment.topic_partitions.iter().map(|topic| &topic.topic_name);
                 member.subscribed_topic_names.iter().chain(assigned)
             });
             groups.insert(group.group_id.to_string(), Some(topics.map(|name| name.to_string()).collect()));
@@ -226,12 +226,12 @@ impl Client {
         };
         let what = || format!("finding the coordinator of group {group}");
         let check = |response: &FindCoordinatorResponse| match response.coordinators.first() {
-            Some(it) => check_error_code(it.error_code, it.error_message.as_deref(), what),
+            Some(coordinator) => check_error_code(coordinator.error_code, coordinator.error_message.as_deref(), what),
             None => check_error_code(response.error_code, response.error_message.as_deref(), what),
         };
         let (response, _) = self.ask_with_retries(Recipient::Any, RETRY_LIMIT, build, check).await?;
         let found = response.coordinators.first();
-        Ok(found.map_or(response.node_id.0, |it| it.node_id.0))
+        Ok(found.map_or(response.node_id.0, |coordinator| coordinator.node_id.0))
     }
 
     /// Returns a group's committed offsets for `partitions`, or for all partitions, from its coordinator `id`.
@@ -286,11 +286,11 @@ impl Client {
         if version < BATCHED_FETCH_VERSION {
             check_error_code(response.error_code, None, what)?;
             for topic in &response.topics {
-                for it in &topic.partitions {
-                    check_partition_error(it.error_code, group_id, &topic.name, it.partition_index)?;
-                    let metadata = it.metadata.as_deref().unwrap_or_default();
-                    let epoch = it.committed_leader_epoch;
-                    add(&topic.name, it.partition_index, it.committed_offset, epoch, metadata);
+                for partition in &topic.partitions {
+                    check_partition_error(partition.error_code, group_id, &topic.name, partition.partition_index)?;
+                    let metadata = partition.metadata.as_deref().unwrap_or_default();
+                    let epoch = partition.committed_leader_epoch;
+                    add(&topic.name, partition.partition_index, partition.committed_offset, epoch, metadata);
                 }
             }
             return Ok(found);
@@ -302,11 +302,11 @@ impl Client {
             }
             check_error_code(group.error_code, None, what)?;
             for topic in &group.topics {
-                for it in &topic.partitions {
-                    check_partition_error(it.error_code, group_id, &topic.name, it.partition_index)?;
-                    let metadata = it.metadata.as_deref().unwrap_or_default();
-                    let epoch = it.committed_leader_epoch;
-                    add(&topic.name, it.partition_index, it.committed_offset, epoch, metadata);
+                for partition in &topic.partitions {
+                    check_partition_error(partition.error_code, group_id, &topic.name, partition.partition_index)?;
+                    let metadata = partition.metadata.as_deref().unwrap_or_default();
+                    let epoch = partition.committed_leader_epoch;
+                    add(&topic.name, partition.partition_index, partition.committed_offset, epoch, metadata);
                 }
             }
         }

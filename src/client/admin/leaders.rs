@@ -38,9 +38,9 @@ impl Client {
         let message = response.error_message.as_deref();
         check_error_code(response.error_code, message, || "listing the reassignments".to_owned())?;
         let running = response.topics.iter().flat_map(|topic| {
-            topic.partitions.iter().map(|it| {
-                let partition = TopicPartition::new(topic.name.to_string(), it.partition_index);
-                let brokers = (ids(&it.adding_replicas), ids(&it.removing_replicas));
+            topic.partitions.iter().map(|reassignment| {
+                let partition = TopicPartition::new(topic.name.to_string(), reassignment.partition_index);
+                let brokers = (ids(&reassignment.adding_replicas), ids(&reassignment.removing_replicas));
                 (partition, brokers)
             })
         });
@@ -65,7 +65,7 @@ impl Client {
     ) -> Result<Refusals, ClientError> {
         let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
         for (partition, brokers) in targets {
-            let replicas = (brokers.as_ref()).map(|it| it.iter().copied().map(BrokerId).collect());
+            let replicas = (brokers.as_ref()).map(|ids| ids.iter().copied().map(BrokerId).collect());
             let target =
                 ReassignablePartition::default().with_partition_index(partition.partition).with_replicas(replicas);
             topics.entry(&partition.topic).or_default().push(target);
@@ -81,7 +81,7 @@ impl Client {
         check_error_code(response.error_code, message, || "reassigning partitions".to_owned())?;
         let refusals = response.responses.iter().flat_map(|topic| {
             let answers = topic.partitions.iter();
-            answers.filter_map(|it| refusal(&topic.name, it.partition_index, it.error_code))
+            answers.filter_map(|answer| refusal(&topic.name, answer.partition_index, answer.error_code))
         });
         Ok(refusals.collect())
     }
@@ -106,7 +106,7 @@ impl Client {
         check_error_code(response.error_code, None, || "electing leaders".to_owned())?;
         let refusals = response.replica_election_results.iter().flat_map(|topic| {
             let answers = topic.partition_result.iter();
-            answers.filter_map(|it| refusal(&topic.topic, it.partition_id, it.error_code))
+            answers.filter_map(|answer| refusal(&topic.topic, answer.partition_id, answer.error_code))
         });
         Ok(refusals.collect())
     }

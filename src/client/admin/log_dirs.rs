@@ -58,7 +58,7 @@ impl Client {
             DescribableLogDirTopic::default().with_topic(name).with_partitions(numbers)
         };
         let build = |_| {
-            let topics = partitions.map(|it| by_topic(it).into_iter().map(topic).collect());
+            let topics = partitions.map(|partitions| by_topic(partitions).into_iter().map(topic).collect());
             DescribeLogDirsRequest::default().with_topics(topics)
         };
         let (response, version) = self.ask(Recipient::Broker(id), build).await?;
@@ -77,8 +77,8 @@ impl Client {
             LogDirReport {
                 path: PathBuf::from(dir.log_dir.to_string()),
                 error: KafkaError::of(dir.error_code),
-                total: bytes(dir.total_bytes).filter(|_| version >= 4),
-                usable: bytes(dir.usable_bytes).filter(|_| version >= 4),
+                total: if version >= 4 { bytes(dir.total_bytes) } else { None },
+                usable: if version >= 4 { bytes(dir.usable_bytes) } else { None },
                 replicas: replicas.collect(),
             }
         });

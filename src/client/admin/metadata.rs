@@ -103,8 +103,8 @@ impl Client {
         let Ok(acls) = self.topic_acls().await else {
             return Ok(false);
         };
-        let literal = acls.into_iter().flatten().filter(|it| it.topic != "*");
-        let literal = literal.map(|it| it.topic + if it.prefixed { PROBE_TOPIC } else { "" });
+        let literal = acls.into_iter().flatten().filter(|acl| acl.topic != "*");
+        let literal = literal.map(|acl| acl.topic + if acl.prefixed { PROBE_TOPIC } else { "" });
         let names: BTreeSet<_> = literal.chain([PROBE_TOPIC.to_owned()]).collect();
         Ok(self.denied_topics(&Vec::from_iter(names)).await?.is_empty())
     }

@@ -37,8 +37,11 @@ impl Client {
             cluster_id: StrBytes::from_string(cluster_id.to_owned()),
             epoch: quorum.epoch,
         };
-        let (mut files, mut log) = (Vec::new(), Vec::new());
-        let (mut start, mut offset, mut epoch) = (0, 0, 0);
+        let mut files = Vec::new();
+        let mut log = Vec::new();
+        let mut start = 0;
+        let mut offset = 0;
+        let mut epoch = 0;
         while offset < quorum.high_watermark.0 {
             let before = offset;
             let answer = leader.fetch(offset, epoch).await?;

@@ -124,10 +124,10 @@ impl Client {
         let time = Timestamp(time.0.max(0));
         let answers = self.offsets(id, OffsetSpec::Since(time.0), partitions).await?.into_iter();
         let mut found: BTreeMap<_, _> = answers
-            .filter_map(|(partition, it)| Some((partition, it.ok()?.map_or(FirstSince::Unknown, FirstSince::At))))
+            .filter_map(|(partition, answer)| Some((partition, answer.ok()?.map_or(FirstSince::Unknown, FirstSince::At))))
             .collect();
         let newest = self.newest(id, &unknown(&found)).await.unwrap_or_default();
-        found.extend(newest.iter().filter(|it| *it.1 < time).map(|it| (it.0.clone(), FirstSince::AllOlder)));
+        found.extend(newest.iter().filter(|answer| *answer.1 < time).map(|answer| (answer.0.clone(), FirstSince::AllOlder)));
         let open = unknown(&found);
         let starts = self.offsets(id, OffsetSpec::LogStart, &open).await?;
         let ends = self.offsets(id, OffsetSpec::HighWatermark, &open).await?;
@@ -157,7 +157,7 @@ impl Client {
                 break;
             }
             let partitions: Vec<_> = searches.keys().cloned().collect();
-            let middle = |it: &TopicPartition| OffsetSpec::Since(searches.get(it).map_or(0, Bisection::middle));
+            let middle = |partition: &TopicPartition| OffsetSpec::Since(searches.get(partition).map_or(0, Bisection::middle));
             let answers = convert(self.list_each(id, CONSUMER, READ_UNCOMMITTED, &partitions, middle).await?);
             for (partition, answer) in answers {
                 let Some(search) = searches.get_mut(&partition) else { continue };
@@ -230,10 +230,10 @@ impl Client {
         let response = self.list(id, special, READ_UNCOMMITTED, partitions).await?;
         let mut found = BTreeMap::new();
         for topic in response.topics {
-            for it in topic.partitions {
-                if it.error_code == 0 && it.timestamp >= 0 {
-                    let key = TopicPartition::new(topic.name.to_string(), it.partition_index);
-                    found.insert(key, Timestamp(it.timestamp));
+            for partition in topic.partitions {
+                if partition.error_code == 0 && partition.timestamp >= 0 {
+                    let key = TopicPartition::new(topic.name.to_string(), partition.partition_index);
+                    found.insert(key, Timestamp(partition.timestamp));
                 }
             }
         }
@@ -292,7 +292,7 @@ impl Client {
 }
 
 fn unknown(found: &BTreeMap<TopicPartition, FirstSince>) -> Vec<TopicPartition> {
-    found.iter().filter(|it| *it.1 == FirstSince::Unknown).map(|it| it.0.clone()).collect()
+    found.iter().filter(|answer| *answer.1 == FirstSince::Unknown).map(|answer| answer.0.clone()).collect()
 }
 
 fn convert(response: ListOffsetsResponse) -> BTreeMap<TopicPartition, OffsetResult> {

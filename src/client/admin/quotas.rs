@@ -24,7 +24,7 @@ impl Client {
     /// Fails if no broker responds or the client is not authorized.
     pub(crate) async fn producer_quota(&self, client_id: Option<&str>) -> Result<Option<u64>, ClientError> {
         let entity = client_entity(client_id);
-        Ok(self.producer_quotas().await?.into_iter().find(|it| it.0 == entity).map(|it| it.1))
+        Ok(self.producer_quotas().await?.into_iter().find(|quota| quota.0 == entity).map(|quota| quota.1))
     }
 
     /// Returns the producer quotas of all users and client ids.
@@ -44,7 +44,7 @@ impl Client {
             let entity = entry
                 .entity
                 .iter()
-                .map(|it| (it.entity_type.to_string(), it.entity_name.as_deref().map(str::to_owned)));
+                .map(|part| (part.entity_type.to_string(), part.entity_name.as_deref().map(str::to_owned)));
             Some((entity.collect(), rate))
         });
         Ok(quotas.collect())

@@ -37,7 +37,7 @@ pub(crate) struct Deletions {
 
 impl Deletions {
     fn pending(&self, cuts: &Cuts) -> Vec<TopicPartition> {
-        cuts.keys().filter(|it| !self.done.contains_key(it)).cloned().collect()
+        cuts.keys().filter(|partition| !self.done.contains_key(partition)).cloned().collect()
     }
 
     /// An error that leaves the outcome open replaces a definite one, so that its partitions are tried again.
@@ -147,9 +147,9 @@ impl Client {
             return starts;
         };
         for (leader, mut led) in metadata.by_leader() {
-            led.retain(|it| partitions.contains(it));
+            led.retain(|partition| partitions.contains(partition));
             let answers = self.offsets(leader, OffsetSpec::LogStart, &led).await.unwrap_or_default();
-            starts.extend(answers.into_iter().filter_map(|(partition, it)| Some((partition, it.ok()??))));
+            starts.extend(answers.into_iter().filter_map(|(partition, answer)| Some((partition, answer.ok()??))));
         }
         starts
     }

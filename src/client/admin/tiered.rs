@@ -42,9 +42,9 @@ impl Client {
         let mut found = BTreeMap::new();
         for topic in response.topics {
             let answers = topic.partitions.iter();
-            for it in answers.filter(|it| it.error_code == 0 && it.offset >= 0) {
-                let key = TopicPartition::new(topic.name.to_string(), it.partition_index);
-                found.insert(key, Offset(it.offset));
+            for answer in answers.filter(|answer| answer.error_code == 0 && answer.offset >= 0) {
+                let key = TopicPartition::new(topic.name.to_string(), answer.partition_index);
+                found.insert(key, Offset(answer.offset));
             }
         }
         Ok(found)

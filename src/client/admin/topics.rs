@@ -15,6 +15,6 @@ pub(super) fn by_topic(partitions: &[TopicPartition]) -> BTreeMap<&str, Vec<i32>
 
 /// Returns the topics of `partitions`, sorted and each once.
 pub(crate) fn topic_names<'a>(partitions: impl IntoIterator<Item = &'a TopicPartition>) -> Vec<String> {
-    let names: BTreeSet<_> = partitions.into_iter().map(|it| &it.topic).collect();
+    let names: BTreeSet<_> = partitions.into_iter().map(|partition| &partition.topic).collect();
     names.into_iter().cloned().collect()
 }

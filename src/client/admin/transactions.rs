@@ -94,7 +94,7 @@ impl Client {
     ) -> Result<BTreeMap<ProducerId, CoordinatedProducer>, ClientError> {
         let what = || format!("listing the transactions of broker {id}");
         let list = |_| {
-            let ids = producers.iter().map(|it| messages::ProducerId(it.0));
+            let ids = producers.iter().map(|producer| messages::ProducerId(producer.0));
             ListTransactionsRequest::default().with_producer_id_filters(ids.collect())
         };
         let (listed, _) = self.ask(Recipient::Broker(id), list).await?;
@@ -105,7 +105,7 @@ impl Client {
         }
         let describe = |_| {
             let ids = listed.transaction_states.iter();
-            let ids = ids.map(|it| it.transactional_id.clone());
+            let ids = ids.map(|state| state.transactional_id.clone());
             DescribeTransactionsRequest::default().with_transactional_ids(ids.collect())
         };
         let (described, _) = self.ask(Recipient::Broker(id), describe).await?;

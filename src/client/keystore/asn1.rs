@@ -98,13 +98,13 @@ impl<'a> Element<'a> {
 
     /// Returns an integer that is not negative.
     pub(super) fn integer(self) -> Option<u32> {
-        self.implicit_integer().filter(|_| self.tag == INTEGER)
+        if self.tag == INTEGER { self.implicit_integer() } else { None }
     }
 
     /// Like [`Self::integer`], for a field that has a tag of its own.
     pub(super) fn implicit_integer(self) -> Option<u32> {
         let is_natural = *self.content.first()? < 0x80;
-        number(self.content).filter(|_| is_natural)
+        if is_natural { number(self.content) } else { None }
     }
 
     /// Returns the bytes of an octet string, which BER allows to be written in pieces.
@@ -121,7 +121,7 @@ impl<'a> Element<'a> {
 
     /// Returns the bytes of a bit string, without its count of unused bits.
     pub(super) fn bits(self) -> Option<&'a [u8]> {
-        self.content.get(1..).filter(|_| self.tag == BIT_STRING)
+        if self.tag == BIT_STRING { self.content.get(1..) } else { None }
     }
 }
 

@@ -114,7 +114,7 @@ impl Name {
     }
 
     fn values(&self, id: &'static str) -> impl Iterator<Item = &str> {
-        let found = self.0.iter().flatten().filter(move |it| it.0 == id);
+        let found = self.0.iter().flatten().filter(move |attribute| attribute.0 == id);
         found.map(|(_, value)| value.as_str())
     }
 
@@ -164,7 +164,7 @@ pub(super) fn text(string: &Element<'_>) -> String {
         UNIVERSAL_STRING => {
             let units = string.content.as_chunks().0.iter().copied();
             let characters = units.map(|unit| char::from_u32(u32::from_be_bytes(unit)));
-            characters.map(|it| it.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
+            characters.map(|character| character.unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
         }
         BMP_STRING => {
             let (pairs, _) = string.content.as_chunks();

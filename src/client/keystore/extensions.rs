@@ -70,7 +70,8 @@ pub(in crate::client) enum GeneralName {
 impl Extensions {
     /// Parses the list of extensions. Returns `None` if it is malformed or has one twice.
     pub(super) fn of(list: Element<'_>) -> Option<Self> {
-        let (mut this, mut seen) = (Self::default(), BTreeSet::new());
+        let mut this = Self::default();
+        let mut seen = BTreeSet::new();
         for extension in list.items()? {
             let fields = extension.items()?;
             let id = fields.first()?.oid()?;
@@ -84,8 +85,8 @@ impl Extensions {
                 "2.5.29.17" => this.names = value?.items()?.iter().map(GeneralName::of).collect(),
                 "2.5.29.19" => {
                     let constraints = value?.items()?;
-                    let limit = constraints.iter().find(|it| it.tag == INTEGER);
-                    let limit = limit.map_or(Some(u32::MAX), |it| it.integer())?;
+                    let limit = constraints.iter().find(|field| field.tag == INTEGER);
+                    let limit = limit.map_or(Some(u32::MAX), |field| field.integer())?;
                     this.authority = constraints.iter().any(is_true).then_some(limit);
                 }
                 "2.5.29.30" => this.read_name_constraints(value?)?,

@@ -38,7 +38,7 @@ pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Store, StoreE
 
 fn entries(cursor: &mut Cursor<'_>) -> Option<Store> {
     cursor.bytes(MAGIC.len()).ok()?;
-    let version = cursor.u32().ok().filter(|it| matches!(it, 1 | 2))?;
+    let version = cursor.u32().ok().filter(|version| matches!(version, 1 | 2))?;
     let certificate = |cursor: &mut Cursor<'_>| {
         if version == 2 {
             skip_text(cursor)?;

@@ -48,12 +48,13 @@ pub(super) fn decrypt(algorithm: Element<'_>, data: &[u8], password: &str) -> Re
             _ => return Err(unsupported(&id)),
         };
         let [salt, count] = parameters.fields().ok_or(Damaged)?;
-        let (hash, count) = (&digest::SHA1_FOR_LEGACY_USE_ONLY, iterations(count)?);
+        let hash = &digest::SHA1_FOR_LEGACY_USE_ONLY;
+        let count = iterations(count)?;
         let bytes = |purpose, len| derive(hash, password, salt.content, count, purpose, len);
         cipher(&bytes(Purpose::Key, key_len), &bytes(Purpose::Vector, 8), data)
     };
     // One wrong password in 256 gives valid padding.
-    Ok(plain.filter(|plain| Element::first_in(plain).is_some_and(|it| it.tag == SEQUENCE && it.encoded == plain)))
+    Ok(plain.filter(|plain| Element::first_in(plain).is_some_and(|element| element.tag == SEQUENCE && element.encoded == plain)))
 }
 
 /// Decrypts a PKCS8 `EncryptedPrivateKeyInfo`.
@@ -83,7 +84,7 @@ fn decrypt_pbes2(parameters: Element<'_>, data: &[u8], password: &str) -> Result
         return Err(Damaged);
     };
     let function = optional.iter().find(|field| field.tag == SEQUENCE);
-    let function = function.map(|it| Element::first_in(it.content).and_then(Element::oid));
+    let function = function.map(|field| Element::first_in(field.content).and_then(Element::oid));
     let function = match function.map(|id| id.ok_or(Damaged)).transpose()?.as_deref() {
         None | Some("1.2.840.113549.2.7") => pbkdf2::PBKDF2_HMAC_SHA1,
         Some("1.2.840.113549.2.9") => pbkdf2::PBKDF2_HMAC_SHA256,
@@ -91,7 +92,8 @@ fn decrypt_pbes2(parameters: Element<'_>, data: &[u8], password: &str) -> Result
         Some("1.2.840.113549.2.11") => pbkdf2::PBKDF2_HMAC_SHA512,
         Some(other) => return Err(unsupported(other)),
     };
-    let (count, mut key) = (iterations(*count)?, vec![0; key_len]);
+    let count = iterations(*count)?;
+    let mut key = vec![0; key_len];
     pbkdf2::derive(function, count, salt.content, password.as_bytes(), &mut key);
     Ok(cipher(&key, vector.content, data))
 }

@@ -11,7 +11,8 @@ pub(super) const BEGIN: &str = "-----BEGIN";
 
 /// Reads all certificates, and the first key with these certificates as its chain.
 pub(super) fn read(text: &str) -> Result<Store, StoreError> {
-    let (mut trusted, mut key) = (Vec::new(), None);
+    let mut trusted = Vec::new();
+    let mut key = None;
     for section in text.split(BEGIN).skip(1) {
         let (label, rest) = section.split_once("-----").ok_or(Damaged)?;
         let (body, _) = rest.split_once("-----END").ok_or(Damaged)?;

@@ -104,8 +104,9 @@ impl Bags {
         let [kind, tagged, attributes @ ..] = fields.as_slice() else {
             return None;
         };
-        let (mut key_id, mut is_trusted) = (None, false);
-        for attribute in attributes.first().map_or(Some(Vec::new()), |it| it.items())? {
+        let mut key_id = None;
+        let mut is_trusted = false;
+        for attribute in attributes.first().map_or(Some(Vec::new()), |set| set.items())? {
             let [id, values] = attribute.fields()?;
             match id.oid()?.as_str() {
                 LOCAL_KEY_ID => key_id = Element::first_in(values.content)?.octets(),
@@ -151,9 +152,9 @@ impl Bags {
 /// Returns `first` and the certificates of its issuers. The format does not store their order.
 fn chain_of(first: &[u8], all: &[(Option<Vec<u8>>, Vec<u8>)]) -> Vec<Vec<u8>> {
     let issuer_of = |bytes: &&[u8]| {
-        let child = Certificate::parse(bytes).filter(|it| !it.is_self_issued())?;
+        let child = Certificate::parse(bytes).filter(|certificate| !certificate.is_self_issued())?;
         let mut all = all.iter().map(|(_, bytes)| bytes.as_slice());
-        all.find(|it| Certificate::parse(it).is_some_and(|it| it.subject == child.issuer))
+        all.find(|candidate| Certificate::parse(candidate).is_some_and(|issuer| issuer.subject == child.issuer))
     };
     let chain = std::iter::successors(Some(first), issuer_of);
     chain.take(MAX_CHAIN).map(<[u8]>::to_vec).collect()

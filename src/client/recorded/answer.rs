@@ -72,7 +72,7 @@ impl RecordedBroker<'_> {
     fn partitions(self, request: &DescribeTopicPartitionsRequest) -> Option<DescribeTopicPartitionsResponse> {
         let mut all = self.response::<DescribeTopicPartitionsRequest>("")?;
         if !request.topics.is_empty() {
-            let is_wanted = |name| request.topics.iter().any(|it| it.name == name);
+            let is_wanted = |name| request.topics.iter().any(|topic| topic.name == name);
             (all.topics).retain(|topic| topic.name.clone().is_some_and(is_wanted));
         }
         Some(all)
@@ -90,7 +90,7 @@ impl RecordedBroker<'_> {
             let topic = all.topics.iter().find(|topic| topic.name == wanted.name)?;
             let partitions = wanted.partitions.iter().map(|wanted| {
                 let mut recorded = topic.partitions.iter();
-                let found = recorded.find(|it| it.partition_index == wanted.partition_index);
+                let found = recorded.find(|partition| partition.partition_index == wanted.partition_index);
                 found.cloned()
             });
             let partitions = partitions.collect::<Option<_>>()?;
@@ -106,8 +106,8 @@ impl RecordedBroker<'_> {
             for partition in &wanted.partitions {
                 let query = format!("epoch {}", partition.leader_epoch);
                 let all = self.response::<OffsetForLeaderEpochRequest>(&query)?;
-                let mut topic = all.topics.into_iter().find(|it| it.topic == wanted.topic)?;
-                (topic.partitions).retain(|it| it.partition == partition.partition);
+                let mut topic = all.topics.into_iter().find(|topic| topic.topic == wanted.topic)?;
+                (topic.partitions).retain(|answer| answer.partition == partition.partition);
                 topic.partitions.first()?;
                 response.topics.push(topic);
             }
@@ -122,8 +122,8 @@ impl RecordedBroker<'_> {
             for partition in &wanted.partitions {
                 let query = format!("epoch {}", partition.last_fetched_epoch);
                 let all = self.response::<FetchRequest>(&query)?;
-                let mut topic = all.responses.into_iter().find(|it| it.topic == wanted.topic)?;
-                (topic.partitions).retain(|it| it.partition_index == partition.partition);
+                let mut topic = all.responses.into_iter().find(|topic| topic.topic == wanted.topic)?;
+                (topic.partitions).retain(|answer| answer.partition_index == partition.partition);
                 topic.partitions.first()?;
                 response.responses.push(topic);
             }
@@ -138,7 +138,7 @@ impl RecordedBroker<'_> {
             let found = all
                 .results
                 .iter()
-                .find(|it| it.resource_type == wanted.resource_type && it.resource_name == wanted.resource_name);
+                .find(|result| result.resource_type == wanted.resource_type && result.resource_name == wanted.resource_name);
             let mut result = found?.clone();
             if let Some(keys) = &wanted.configuration_keys {
                 result.configs.retain(|config| keys.contains(&config.name));

@@ -93,7 +93,7 @@ pub(super) fn has_cluster() -> bool {
 
 /// Returns the id of the demo's broker at `address`, running or not.
 pub(super) fn broker_at(address: &Address) -> Option<i32> {
-    let brokers = SIMULATED.get().map(|it| &it.0).or_else(|| Some(&installed()?.brokers))?;
+    let brokers = SIMULATED.get().map(|simulated| &simulated.0).or_else(|| Some(&installed()?.brokers))?;
     brokers.get(&address.to_string()).copied()
 }
 
@@ -101,8 +101,8 @@ pub(super) fn broker_at(address: &Address) -> Option<i32> {
 pub(super) fn answer<A: Api>(id: i32, address: &Address, request: &A) -> Result<A::Response, ClientError> {
     match (SIMULATED.get().map(|(_, responder)| responder(id, request)), installed()) {
         (Some(Reply::Up(response)), _) => {
-            let response = response.and_then(|it| it.downcast().ok());
-            response.map(|it| *it).ok_or(ClientError::NotRecorded { what: A::NAME })
+            let response = response.and_then(|response| response.downcast().ok());
+            response.map(|boxed| *boxed).ok_or(ClientError::NotRecorded { what: A::NAME })
         }
         (None, Some(cluster)) if cluster.frames.iter().any(|frame| frame.broker == id) => {
             RecordedBroker { cluster, id }.answer(request)
@@ -145,10 +145,10 @@ impl RecordedBroker<'_> {
             .cluster
             .frames
             .iter()
-            .filter(|it| it.broker == self.id && it.api == A::NAME && it.query == query && it.changes <= changes);
+            .filter(|frame| frame.broker == self.id && frame.api == A::NAME && frame.query == query && frame.changes <= changes);
         let first = frames.next()?;
         // The answers after a change hold whenever that change is made.
-        let frame = frames.rfind(|it| it.at <= now || it.changes > 0);
+        let frame = frames.rfind(|frame| frame.at <= now || frame.changes > 0);
         frame.unwrap_or(first).decode::<A>()
     }
 
@@ -160,7 +160,7 @@ impl RecordedBroker<'_> {
             request.encode(&mut body, frame.version).is_ok() && from_hex(&frame.query) == Some(body)
         };
         let mut frames = self.cluster.frames.iter();
-        let frame = frames.find(|it| it.changes == changes && it.api == A::NAME && is_request(it))?;
+        let frame = frames.find(|frame| frame.changes == changes && frame.api == A::NAME && is_request(frame))?;
         let journal = File::options().create(true).append(true).open(&self.cluster.journal);
         writeln!(journal.ok()?, "{}", A::NAME).ok()?;
         frame.decode::<A>()

@@ -109,7 +109,8 @@ impl Api {
 
     /// Makes one call with a minor status and an output buffer. Returns both statuses and the buffer's bytes.
     fn raw_call(&self, call: impl FnOnce(&mut u32, &mut Output) -> u32) -> (u32, u32, Vec<u8>) {
-        let (mut minor, mut output) = (0, Output(0, null_mut()));
+        let mut minor = 0;
+        let mut output = Output(0, null_mut());
         let major = call(&mut minor, &mut output);
         let mut bytes = Vec::new();
         if !output.1.is_null() {
@@ -137,7 +138,8 @@ impl Api {
     }
 
     fn import(&self, name: &str, handle: &mut Handle) -> Result<(), String> {
-        let (name, kind) = (Input::of(name.as_bytes()), Oid::of(PRINCIPAL_NAME));
+        let name = Input::of(name.as_bytes());
+        let kind = Oid::of(PRINCIPAL_NAME);
         // SAFETY: the references are valid for the call, and the library copies the name.
         self.call(|minor, _| unsafe { (self.import_name)(minor, &name, &kind, handle) }).map(drop)
     }
@@ -184,7 +186,8 @@ unsafe impl Send for Context {}
 impl Context {
     /// Acquires the credentials of `principal` for the principal `target`. It may wait for the KDC.
     pub(super) fn new(source: &TicketSource, principal: Option<&str>, target: &str) -> Result<Self, String> {
-        let (api, none) = (Api::get()?, null_mut());
+        let api = Api::get()?;
+        let none = null_mut();
         let mut this = Self { api, user: none, target: none, credential: none, session: none, is_established: false };
         api.import(target, &mut this.target)?;
         if let Some(principal) = principal {
@@ -197,10 +200,13 @@ impl Context {
             }
         };
         let text = |text: String| CString::new(text).map_err(|_| "a name contains a NUL character");
-        let (cache, keytab) = (text(cache)?, text(format!("FILE:{keytab}"))?);
+        let cache = text(cache)?;
+        let keytab = text(format!("FILE:{keytab}"))?;
         let pairs = [[c"ccache".as_ptr(), cache.as_ptr()], [c"client_keytab".as_ptr(), keytab.as_ptr()]];
-        let (store, mechanism) = (Set(count, &pairs), Oid::of(KERBEROS));
-        let (store, mechanisms) = ((count > 0).then_some(&store), Set(1, &mechanism));
+        let store = Set(count, &pairs);
+        let mechanism = Oid::of(KERBEROS);
+        let store = (count > 0).then_some(&store);
+        let mechanisms = Set(1, &mechanism);
         // SAFETY: the name is live or null, each set has at least as many items as its count, and the strings outlive the call.
         api.call(|minor, _| unsafe {
             (api.acquire_cred_from)(
@@ -224,7 +230,9 @@ impl Context {
 
     /// Takes the service's token, which is empty at first, and returns the next one to send.
     pub(super) fn step(&mut self, token: &[u8]) -> Result<Vec<u8>, String> {
-        let (api, token, mechanism) = (self.api, Input::of(token), Oid::of(KERBEROS));
+        let api = self.api;
+        let token = Input::of(token);
+        let mechanism = Oid::of(KERBEROS);
         // SAFETY: the handles are live or null, the references are valid for the call, and the null pointers are optional.
         let (major, token) = api.call(|minor, out| unsafe {
             (api.init_sec_context)(
@@ -249,7 +257,8 @@ impl Context {
 
     /// Signs a message for the service.
     pub(super) fn seal(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
-        let (api, message) = (self.api, Input::of(message));
+        let api = self.api;
+        let message = Input::of(message);
         // SAFETY: as in `step`. The library rejects a null or unfinished session.
         let sealed = api.call(|minor, out| unsafe { (api.wrap)(minor, self.session, 0, 0, &message, null_mut(), out) });
         sealed.map(|(_, bytes)| bytes)
@@ -257,7 +266,8 @@ impl Context {
 
     /// Verifies a message of the service, and returns its content.
     pub(super) fn unseal(&mut self, message: &[u8]) -> Result<Vec<u8>, String> {
-        let (api, message) = (self.api, Input::of(message));
+        let api = self.api;
+        let message = Input::of(message);
         // SAFETY: as in `seal`.
         let content =
             api.call(|minor, out| unsafe { (api.unwrap)(minor, self.session, &message, out, null_mut(), null_mut()) });

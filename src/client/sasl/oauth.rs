@@ -236,7 +236,7 @@ impl Endpoint {
 /// Returns the TLS configuration for the endpoint. As in Kafka, it comes from the login module's `ssl.*` options, and the
 /// brokers' trust store does not apply.
 fn endpoint_tls(keys: Keys<'_>, jaas: &Jaas<'_>) -> Result<Arc<rustls::ClientConfig>, ClientError> {
-    let of_jvm = keys.0.entries.iter().filter(|it| it.key.starts_with("-D"));
+    let of_jvm = keys.0.entries.iter().filter(|property| property.key.starts_with("-D"));
     let entries = of_jvm.chain(&jaas.module.options.entries).map(|entry| Property {
         key: entry.key.strip_prefix("oauth.").unwrap_or(&entry.key).to_owned(),
         ..entry.clone()

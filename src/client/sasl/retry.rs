@@ -46,7 +46,9 @@ impl Retry {
     where
         F: Future<Output = Result<T, Failure>>,
     {
-        let (started, mut backoff, mut count) = (Instant::now(), self.backoff, 1);
+        let started = Instant::now();
+        let mut backoff = self.backoff;
+        let mut count = 1;
         loop {
             let cause = match attempt().await {
                 Ok(value) => return Ok(value),

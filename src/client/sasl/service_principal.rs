@@ -25,7 +25,7 @@ pub(super) fn service_principal(service: &str, host: &str) -> Result<String, Str
         host = registered_name(&host).unwrap_or(host);
     } else if config.completes_host_names()? {
         // DNS may only add a domain: `kafka-1` becomes `kafka-1.example.com`.
-        let longer = registered_name(&host).filter(|it| it.starts_with(&format!("{host}.")));
+        let longer = registered_name(&host).filter(|name| name.starts_with(&format!("{host}.")));
         host = longer.unwrap_or_else(|| host.trim_end_matches('.').to_owned());
     }
     Ok(format!("{service}/{host}@{}", config.realm_of(&host)?))
@@ -36,7 +36,8 @@ fn registered_name(host: &str) -> Option<String> {
     // Java prefers IPv4.
     let address = network::resolve(host, 0).into_iter().min_by_key(SocketAddr::is_ipv6)?;
     let text = CString::new(address.ip().to_string()).ok()?;
-    let (mut found, mut name) = (null_mut(), [0_u8; libc::NI_MAXHOST as usize]);
+    let mut found = null_mut();
+    let mut name = [0_u8; libc::NI_MAXHOST as usize];
     // SAFETY: the null pointers are optional, and `name` has the given length. `getaddrinfo` only converts the address to
     // its C form, which is read after success and released once.
     let status = unsafe {
@@ -55,9 +56,12 @@ fn registered_name(host: &str) -> Option<String> {
         libc::freeaddrinfo(found);
         status
     };
-    let name = CStr::from_bytes_until_nul(&name).ok().filter(|_| status == 0)?;
+    if status != 0 {
+        return None;
+    }
+    let name = CStr::from_bytes_until_nul(&name).ok()?;
     let name = name.to_str().ok()?;
-    network::resolve(name, 0).iter().any(|it| it.ip() == address.ip()).then(|| name.to_ascii_lowercase())
+    network::resolve(name, 0).iter().any(|resolved| resolved.ip() == address.ip()).then(|| name.to_ascii_lowercase())
 }
 
 /// Calls a function of `libkrb5`, with the C type of each argument and of the result.
@@ -85,7 +89,8 @@ impl Config {
 
     /// Returns false if `dns_canonicalize_hostname` is turned off.
     fn completes_host_names(&self) -> Result<bool, String> {
-        let (mut profile, mut value) = (null_mut(), 1);
+        let mut profile = null_mut();
+        let mut value = 1;
         // SAFETY: the types are those of `krb5.h` and `profile.h`. The profile is used only if there is one, and released once.
         unsafe {
             if call!(self.0, krb5_get_profile(self.1 => Handle, &mut profile => &mut Handle) -> i32)? == 0 {
@@ -107,7 +112,9 @@ impl Config {
     /// Returns the realm of `host` in `domain_realm`, or else the default realm. With an empty one, the user's KDC decides.
     fn realm_of(&self, host: &str) -> Result<String, String> {
         let host = CString::new(host).map_err(|_| "a name contains a NUL character")?;
-        let (mut list, mut default, mut realm) = (null_mut(), null_mut(), String::new());
+        let mut list = null_mut();
+        let mut default = null_mut();
+        let mut realm = String::new();
         // SAFETY: the types are those of `krb5.h`. A result is read only after success, and released once after the copy. The
         // list ends with a null pointer.
         unsafe {

@@ -51,7 +51,10 @@ struct Search<'a> {
 impl<'a> Search<'a> {
     /// Returns whether `path`, which starts with the server's certificate, is the start of a valid one.
     fn completes(&mut self, path: &[&'a Certificate<'a>]) -> bool {
-        let Some(last) = path.last().filter(|_| path.len() <= MAX_PATH_LEN) else {
+        if path.len() > MAX_PATH_LEN {
+            return false;
+        }
+        let Some(last) = path.last() else {
             return false;
         };
         for root in self.trusted {
@@ -63,7 +66,7 @@ impl<'a> Search<'a> {
             }
         }
         self.sent.iter().any(|issuer| {
-            path.iter().all(|it| it.signed != issuer.signed)
+            path.iter().all(|certificate| certificate.signed != issuer.signed)
                 && self.may_have_signed(issuer, last)
                 && self.completes(&[path, &[issuer]].concat())
         })
@@ -75,19 +78,20 @@ impl<'a> Search<'a> {
             return false;
         }
         self.tries += 1;
-        let (signed, signature) = (certificate.signed, certificate.signature);
+        let signed = certificate.signed;
+        let signature = certificate.signature;
         is_signed_by(issuer, self.algorithms_of(certificate), signed, signature)
             || self.check_algorithm(issuer, certificate).is_err()
     }
 
     fn algorithms_of(&self, certificate: &Certificate<'_>) -> impl Iterator<Item = Algorithm> {
         let all = self.algorithms.iter().copied();
-        all.filter(|it| it.signature_alg_id().as_ref() == certificate.signature_algorithm)
+        all.filter(|algorithm| algorithm.signature_alg_id().as_ref() == certificate.signature_algorithm)
     }
 
     /// Checks that krescue can verify the signature of `issuer` on `certificate`.
     fn check_algorithm(&self, issuer: &Certificate<'_>, certificate: &Certificate<'_>) -> Result<(), String> {
-        let is_known_key = |it: &Algorithm| it.public_key_alg_id().as_ref() == issuer.key_algorithm;
+        let is_known_key = |algorithm: &Algorithm| algorithm.public_key_alg_id().as_ref() == issuer.key_algorithm;
         let is_rsa = issuer.key_algorithm == alg_id::RSA_ENCRYPTION.as_ref();
         let means = if certificate.signature_algorithm == alg_id::ECDSA_SHA512.as_ref() {
             "ECDSA and SHA-512"
@@ -139,8 +143,8 @@ pub(super) fn is_signed_by(
     signature: &[u8],
 ) -> bool {
     algorithms
-        .filter(|it| it.public_key_alg_id().as_ref() == signer.key_algorithm)
-        .any(|it| it.verify_signature(signer.key, message, signature).is_ok())
+        .filter(|algorithm| algorithm.public_key_alg_id().as_ref() == signer.key_algorithm)
+        .any(|algorithm| algorithm.verify_signature(signer.key, message, signature).is_ok())
 }
 
 fn fault(certificate: &Certificate<'_>, problem: &str) -> Result<(), String> {
@@ -198,5 +202,5 @@ fn check_limits(authority: &Certificate<'_>, below: &[&Certificate<'_>]) -> Resu
         let problem = format!("has a path length of {limit}, but the number of authorities below it is {count}");
         return fault(authority, &problem);
     }
-    below.iter().try_for_each(|it| check_names(authority, it))
+    below.iter().try_for_each(|certificate| check_names(authority, certificate))
 }

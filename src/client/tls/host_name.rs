@@ -7,7 +7,8 @@ use crate::client::keystore::extensions::{GeneralName, ip_address};
 ///
 /// An IP address must be among the alternative names. The common name counts only if none of them is a DNS name.
 pub(super) fn check_host(certificate: &Certificate<'_>, host: &str) -> Result<(), String> {
-    let (mut names, mut addresses) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut addresses = Vec::new();
     for name in &certificate.extensions.names {
         match name {
             GeneralName::Dns(name) => names.push(name.clone()),
@@ -37,7 +38,8 @@ pub(super) fn normal(name: &str) -> String {
 
 /// Returns whether `pattern` covers `host`. A `*` stands for any part of the first label.
 pub(super) fn covers(pattern: &str, host: &str) -> bool {
-    let (pattern, host) = (normal(pattern), normal(host));
+    let pattern = normal(pattern);
+    let host = normal(host);
     let (Some((first, domain)), Some((label, host_domain))) = (pattern.split_once('.'), host.split_once('.')) else {
         return pattern == host;
     };

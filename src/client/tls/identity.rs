@@ -44,7 +44,8 @@ impl Identities {
             }
         }
         let password = options.key_password.as_ref().or(source(key).password);
-        let (mut usable, mut first_error) = (Vec::new(), None);
+        let mut usable = Vec::new();
+        let mut first_error = None;
         for entry in entries {
             match Identity::of(entry, source(key), password) {
                 Ok(identity) => usable.push(identity),
@@ -65,7 +66,7 @@ impl Identities {
 
     /// Returns the subject of the certificate. Of several, the broker's list of issuers chooses one.
     pub(super) fn subject(&self) -> Option<String> {
-        let subjects: Vec<&str> = self.0.iter().map(|it| it.subject.as_str()).collect();
+        let subjects: Vec<&str> = self.0.iter().map(|key| key.subject.as_str()).collect();
         (!subjects.is_empty()).then(|| subjects.join(" or "))
     }
 }
@@ -80,7 +81,7 @@ impl Identity {
                  and Ed25519, and the key must belong to the certificate",
             )
         })?;
-        let chain: Option<Vec<_>> = entry.chain.iter().map(|it| Certificate::parse(it)).collect();
+        let chain: Option<Vec<_>> = entry.chain.iter().map(|bytes| Certificate::parse(bytes)).collect();
         let chain = chain.ok_or_else(|| source.invalid("has a certificate that cannot be read"))?;
         let own = chain.first();
         let own = own.ok_or_else(|| source.invalid("has a private key, but no certificate"))?;
@@ -91,7 +92,7 @@ impl Identity {
             )));
         }
         let subject = own.subject.to_string();
-        let issuers = chain.into_iter().map(|it| it.issuer).collect();
+        let issuers = chain.into_iter().map(|certificate| certificate.issuer).collect();
         let chain = entry.chain.into_iter().map(CertificateDer::from).collect();
         Ok(Self { key: Arc::new(CertifiedKey::new(chain, key)), subject, issuers })
     }

@@ -15,7 +15,8 @@ pub(super) fn check_names(authority: &Certificate<'_>, certificate: &Certificate
         };
         let permitted = compare(&authority.extensions.permitted, false);
         let excluded = compare(&authority.extensions.excluded, true);
-        let (subject, owner) = (&certificate.subject, &authority.subject);
+        let subject = &certificate.subject;
+        let owner = &authority.subject;
         let Some((permitted, excluded)) = permitted.zip(excluded) else {
             return Err(format!(
                 "the certificate of {subject} has {name}, which krescue cannot check against the name constraints of \
@@ -34,15 +35,16 @@ pub(super) fn check_names(authority: &Certificate<'_>, certificate: &Certificate
 /// Returns the names that constraints apply to. As in Java, a common name that may be a host counts as one, unless an
 /// alternative name has that form.
 fn names_of(certificate: &Certificate<'_>) -> Vec<GeneralName> {
-    let (subject, mut names) = (&certificate.subject, certificate.extensions.names.clone());
+    let subject = &certificate.subject;
+    let mut names = certificate.extensions.names.clone();
     if names.is_empty() {
-        names.extend(subject.email_addresses().map(|it| GeneralName::Email(it.to_owned())));
+        names.extend(subject.email_addresses().map(|address| GeneralName::Email(address.to_owned())));
     }
     let host = subject.common_name().and_then(|name| match name.parse() {
         Ok(IpAddr::V4(address)) => Some(GeneralName::Address(address.octets().into())),
         Ok(IpAddr::V6(address)) => Some(GeneralName::Address(address.octets().into())),
         Err(_) => {
-            let is_host = name.bytes().all(|it| it.is_ascii_alphanumeric() || b"-._*".contains(&it));
+            let is_host = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._*".contains(&byte));
             is_host.then(|| GeneralName::Dns(name.to_owned()))
         }
     });
@@ -62,14 +64,16 @@ fn is_within(name: &GeneralName, base: &GeneralName, is_exclusion: bool) -> Opti
     Some(match (name, base) {
         (Directory(name), Directory(base)) => name.starts_with(base),
         (Dns(name), Dns(base)) => {
-            let (name, base) = (normal(name), normal(base));
+            let name = normal(name);
+            let base = normal(base);
             let is_below = name
                 .strip_suffix(&base)
                 .is_some_and(|rest| base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('.'));
             is_below || is_exclusion && covers(&name, &base)
         }
         (Email(name), Email(base)) => {
-            let (name, base) = (normal(name), normal(base));
+            let name = normal(name);
+            let base = normal(base);
             name.strip_suffix(&base)
                 .is_some_and(|rest| base.is_empty() || base.starts_with('.') || rest.is_empty() || rest.ends_with('@'))
         }

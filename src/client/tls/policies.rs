@@ -14,7 +14,8 @@ pub(super) fn check_policies(path: &[&Certificate<'_>]) -> Result<(), String> {
     // The certificates that may follow until a policy is required, mappings end, and `anyPolicy` ends.
     let [mut until_required, mut until_no_mapping, mut until_no_any] = [u32::MAX; 3];
     for (depth, certificate) in path.iter().enumerate().rev() {
-        let (policies, subject) = (&certificate.extensions.policies, &certificate.subject);
+        let policies = &certificate.extensions.policies;
+        let subject = &certificate.subject;
         if policies.has_critical_qualifier && !valid.is_empty() {
             return Err(format!(
                 "the certificate of {subject} has a critical policy with a qualifier, which Java refuses too"

@@ -35,7 +35,8 @@ pub(in crate::client) fn read_settings(keys: Keys<'_>) -> Result<(TlsConfig, Tls
         trust = file("-Djavax.net.ssl.trustStore");
         trust_store_password = keys.secret("-Djavax.net.ssl.trustStorePassword");
     }
-    let (chain, key) = ("ssl.keystore.certificate.chain", "ssl.keystore.key");
+    let chain = "ssl.keystore.certificate.chain";
+    let key = "ssl.keystore.key";
     let unpaired = |missing, set| keys.invalid(missing, format!("must be set together with {set}"));
     let identity = match (inline(chain), inline(key)) {
         (Some(chain), Some(key)) => Some((chain, key)),

@@ -43,7 +43,7 @@ impl Verifier {
 }
 
 fn readable<'a>(list: &'a [CertificateDer<'_>]) -> Vec<Certificate<'a>> {
-    list.iter().filter_map(|it| Certificate::parse(it)).collect()
+    list.iter().filter_map(|bytes| Certificate::parse(bytes)).collect()
 }
 
 fn parse<'a>(bytes: &'a CertificateDer<'_>) -> Result<Certificate<'a>, Error> {
@@ -66,7 +66,8 @@ impl ServerCertVerifier for Verifier {
         check_dates(&server, time).map_err(refused)?;
         // As in Java, a certificate that is itself in the trust store needs no chain, and may have any purpose.
         if !self.trusted.contains(end_entity) {
-            let (trusted, sent) = (readable(&self.trusted), readable(intermediates));
+            let trusted = readable(&self.trusted);
+            let sent = readable(intermediates);
             check_chain(&server, &sent, &trusted, self.algorithms.all, time).map_err(refused)?;
         }
         if self.check_name {

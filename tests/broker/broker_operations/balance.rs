@@ -16,7 +16,7 @@ on_each_release!(evens_out);
 /// Returns for each partition whether the broker reports it in `data1`, once no move is running.
 fn in_first_dir(admin: &mut Admin) -> Vec<bool> {
     let is_settled = |answer: &Result<String, String>| {
-        answer.as_ref().is_ok_and(|it| it.matches('=').count() == PARTITIONS && !it.contains("+="))
+        answer.as_ref().is_ok_and(|text| text.matches('=').count() == PARTITIONS && !text.contains("+="))
     };
     let dirs = eventually(|| admin.try_run("dirs 1 orders"), is_settled).unwrap();
     dirs.split(", ").map(|entry| entry.trim_end_matches('}').ends_with("data1")).collect()
@@ -72,7 +72,7 @@ fn evens_out(kafka: &Arc<Kafka>, folder: &Path) {
     let plan = lines(&plan, "live_plan")[0];
     let moves = plan["moves"].as_array().unwrap().iter();
     let mut planned: Vec<usize> =
-        moves.map(|it| usize::try_from(it["partition"]["partition"].as_u64().unwrap()).unwrap()).collect();
+        moves.map(|planned_move| usize::try_from(planned_move["partition"]["partition"].as_u64().unwrap()).unwrap()).collect();
     planned.sort_unstable();
     kafka_tool(kafka, folder, plan["kafka_line"].as_str().unwrap());
     eventually(|| moved(&after_offline, &in_first_dir(&mut admin)), |now| *now == planned);

@@ -24,7 +24,7 @@ const HEAP_BYTES: u64 = 128 << 20;
 #[track_caller]
 pub(super) fn status(kafka: &Kafka, broker: &Broker, code: Option<&str>) -> Value {
     let ask = || krescue(kafka, broker, "status --json").lines.remove(0);
-    let found = eventually(ask, |it| it["next_code"].as_str() == code && it["booting"] != true);
+    let found = eventually(ask, |status| status["next_code"].as_str() == code && status["booting"] != true);
     let text = krescue(kafka, broker, "status").out;
     eprintln!("{text}");
     assert_eq!(text.starts_with("DEGRADED"), code.is_some());
@@ -110,9 +110,9 @@ fn open_files(kafka: &Kafka, broker: &Broker, admin: &mut Admin) {
     shell(&format!("prlimit --pid {pid} --nofile={limit}:"));
     assert_eq!(status(kafka, broker, Some("open_files_limit"))["diagnoses"][0]["harm"], "risk");
     let clients: Vec<_> = (0..40).map(|_| TcpStream::connect(broker.bootstrap()).unwrap()).collect();
-    eventually(|| broker.output().contains("Too many open files"), |it| *it);
+    eventually(|| broker.output().contains("Too many open files"), |is_logged| *is_logged);
     shell(quoted(&status(kafka, broker, Some("open_files_limit"))));
-    eventually(open, |it| *it > limit);
+    eventually(open, |count| *count > limit);
     assert!(admin.run("stored aged").ends_with(",24"));
     status(kafka, broker, None);
     drop(clients);
@@ -124,8 +124,8 @@ fn edit_config(kafka: &Kafka, broker: &Broker) {
     let reasons = |options: &str| -> Vec<Value> {
         let ran = krescue(kafka, broker, &format!("{options} segments aged-0 --json"));
         let all = lines(&ran, "segment");
-        assert!(all.iter().all(|it| it["verdict"] != "delete"), "{}", ran.out);
-        all.iter().map(|it| it["reason"].clone()).collect()
+        assert!(all.iter().all(|segment| segment["verdict"] != "delete"), "{}", ran.out);
+        all.iter().map(|segment| segment["reason"].clone()).collect()
     };
     for (line, key) in [
         ("", "log.retention.hours"),

@@ -18,8 +18,8 @@ on_each_release!(listed);
 
 fn log_bytes(broker: &Broker, topic: &str) -> u64 {
     let files = fs::read_dir(partition_dir(broker, &format!("{topic}-0"))).unwrap().flatten();
-    let logs = files.filter(|it| it.file_name().to_str().unwrap().contains(".log"));
-    logs.map(|it| it.metadata().map_or(0, |it| it.len())).sum()
+    let logs = files.filter(|file| file.file_name().to_str().unwrap().contains(".log"));
+    logs.map(|log| log.metadata().map_or(0, |stat| stat.len())).sum()
 }
 
 /// Applies a row, and returns the bytes that it promised.
@@ -29,7 +29,7 @@ fn take(kafka: &Kafka, broker: &Broker, what: &str, topic: &str) -> u64 {
         let ran = krescue(kafka, broker, &list);
         let mut rows = lines(&ran, "live_way").into_iter();
         let found =
-            rows.find(|it| it["what"] == what && it["topic"] == topic && it["allocated"].as_u64() >= Some(AMOUNT));
+            rows.find(|row| row["what"] == what && row["topic"] == topic && row["allocated"].as_u64() >= Some(AMOUNT));
         found.cloned().ok_or_else(|| format!("{what}: {ran:?}"))
     };
     let row = eventually(row, Result::is_ok).unwrap();
@@ -76,7 +76,7 @@ fn listed(kafka: &Arc<Kafka>, folder: &Path) {
             before.saturating_sub(log_bytes(&broker, topic))
         };
         // The promise includes the indexes.
-        eventually(freed, |it| it.abs_diff(promised) < promised / 20);
+        eventually(freed, |bytes| bytes.abs_diff(promised) < promised / 20);
     }
     assert_eq!(admin.run("offset tiered 0 earliest"), "0");
 }

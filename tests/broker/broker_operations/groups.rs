@@ -32,7 +32,7 @@ fn librdkafka(broker: &Broker) -> String {
 
 fn cuts(ran: &RunOutput) -> Vec<Option<i64>> {
     let commits = lines(ran, "commit").into_iter();
-    commits.map(|it| it["cut_offset"].as_i64()).collect()
+    commits.map(|commit| commit["cut_offset"].as_i64()).collect()
 }
 
 fn reset(kafka: &Arc<Kafka>, folder: &Path) {
@@ -64,7 +64,7 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
     admin.run("produce orders 0 300 100");
     assert_eq!(librdkafka(&broker), "250", "the fault is real");
     let groups = || krescue(kafka, &broker, "groups --json");
-    assert_eq!(cuts(&eventually(groups, |it| cuts(it).len() == 3)), expected);
+    assert_eq!(cuts(&eventually(groups, |ran| cuts(ran).len() == 3)), expected);
     let reset = "groups --group rdkafka --reset";
     plan_on_screen(&mut terminal, "then type :groups --reset", reset);
     apply_on_screen(terminal, "Applied: ");

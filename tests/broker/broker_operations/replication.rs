@@ -41,7 +41,9 @@ impl Pair {
         let controller = format!("127.0.0.1:{}", seats[0].ports().1);
         let [mut leader, mut follower] = [0, 1].map(|index| {
             let seat = seats[index].clone();
-            let (id, port, internal) = (seat.id, seat.ports().0, free_ports(1)[0]);
+            let id = seat.id;
+            let port = seat.ports().0;
+            let internal = free_ports(1)[0];
             let (roles, third) = match id {
                 1 => ("broker,controller", format!(",CONTROLLER://{controller}")),
                 _ => ("broker", String::new()),
@@ -75,7 +77,7 @@ impl Pair {
 
     /// Waits until the step of `status` has `code`, and returns its text.
     fn step(&self, broker: &Broker, code: &str) -> String {
-        let status = self.status_with(broker, |it| it["next_code"] == code);
+        let status = self.status_with(broker, |status| status["next_code"] == code);
         assert_eq!((status["health"].as_str(), status["exit"].as_i64()), (Some("degraded"), Some(3)));
         eprintln!("{}", krescue(&self.kafka, broker, "status").out);
         status["next_text"].as_str().unwrap().to_owned()
@@ -88,7 +90,7 @@ impl Pair {
     fn wait_until_cured(&mut self) {
         self.admin.wait_for("state orders 0", "1 1,2");
         for broker in [&self.leader, &self.follower] {
-            self.status_with(broker, |it| it["health"] == "running" && it["diagnoses"].is_null());
+            self.status_with(broker, |status| status["health"] == "running" && status["diagnoses"].is_null());
         }
     }
 

@@ -45,14 +45,15 @@ fn stuck(kafka: &Arc<Kafka>, folder: &Path) {
     let mut brokers: Vec<Broker> = brokers.collect();
     brokers.iter_mut().for_each(Broker::launch);
     brokers.iter_mut().for_each(Broker::wait_until_up);
-    let (leader, follower) = (&brokers[0], &brokers[1]);
+    let leader = &brokers[0];
+    let follower = &brokers[1];
     let mut admin = Admin::start(kafka, &leader.bootstrap());
     admin.run("create orders 1/1/1/1");
     for partition in 0..=HEALTHY {
         admin.run(&format!("produce orders {partition} 2500 1000"));
     }
     let offsets = [0, 1, 2].map(|partition| damage(leader, partition));
-    let entries = (0..=HEALTHY).map(|it| json!({ "topic": "orders", "partition": it, "replicas": [1, 2] }));
+    let entries = (0..=HEALTHY).map(|number| json!({ "topic": "orders", "partition": number, "replicas": [1, 2] }));
     let file = json!({ "version": 1, "partitions": entries.collect::<Vec<_>>() });
     fs::write(folder.join("follower.json"), file.to_string()).unwrap();
     let reassign = format!(
@@ -63,8 +64,8 @@ fn stuck(kafka: &Arc<Kafka>, folder: &Path) {
     eventually(|| admin.run(&format!("state orders {HEALTHY}")), |state| state == "1 1,2");
 
     let corrupt_offsets = |ran: &RunOutput| -> Vec<Option<i64>> {
-        let rows = lines(ran, "replica").into_iter().filter(|it| it["broker"] == 2);
-        rows.map(|it| it["leader_corrupt_offset"].as_i64()).collect()
+        let rows = lines(ran, "replica").into_iter().filter(|row| row["broker"] == 2);
+        rows.map(|row| row["leader_corrupt_offset"].as_i64()).collect()
     };
     let expected: Vec<_> = offsets.map(Some).into_iter().chain([None]).collect();
     let ran = eventually(|| krescue(kafka, follower, "replicas orders --json"), |ran| corrupt_offsets(ran) == expected);
@@ -87,7 +88,7 @@ fn stuck(kafka: &Arc<Kafka>, folder: &Path) {
     brokers[0].start();
     for partition in 0..HEALTHY {
         let state = || admin.try_run(&format!("state orders {partition}"));
-        eventually(state, |state| state.as_ref().is_ok_and(|it| it.ends_with(" 1,2"))).unwrap();
+        eventually(state, |state| state.as_ref().is_ok_and(|text| text.ends_with(" 1,2"))).unwrap();
     }
     admin.run("read-all orders 10000");
 }

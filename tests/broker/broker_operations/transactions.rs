@@ -87,7 +87,7 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     let bootstrap = broker.bootstrap();
     let ask_broker = format!("--bootstrap {bootstrap} segments --json");
     let live = krescue(kafka, &broker, &ask_broker).exits(0);
-    assert_eq!(lines(&live, "retention").iter().filter(|it| it["open_transaction"] == 6).count(), 2);
+    assert_eq!(lines(&live, "retention").iter().filter(|line| line["open_transaction"] == 6).count(), 2);
     let abort = "transactions --abort ledger-0 --start-offset 6";
     krescue(kafka, &broker, &format!("{abort} --apply --yes-to-all")).exits(4);
 
@@ -169,7 +169,7 @@ mod lost_marker {
         plan_on_screen(&mut terminal, "DEGRADED", abort);
         terminal.type_keys("V");
         // The two records after the transaction are in its range, but stay.
-        terminal.wait_for("five marked records", |it| it.matches("to abort").count() == 5);
+        terminal.wait_for("five marked records", |screen| screen.matches("to abort").count() == 5);
         terminal.press_escape();
         terminal.see("w Enable changes");
         apply_on_screen(terminal, "the transaction has ended");
@@ -190,7 +190,7 @@ mod committed {
         let mut broker = start_with_topics(kafka, folder, &settings);
         client(kafka, &broker, "commit");
         let list = format!("kafka-transactions.sh --bootstrap-server {} list", broker.bootstrap());
-        eventually(|| kafka_tool(kafka, folder, &list), |it| it.matches("CompleteCommit").count() == 2);
+        eventually(|| kafka_tool(kafka, folder, &list), |listing| listing.matches("CompleteCommit").count() == 2);
         broker.kill();
         let segment = partition_dir(&broker, "ledger-0").join(format!("{:020}.log", 0));
         let log = fs::read(&segment).unwrap();
@@ -212,7 +212,7 @@ mod committed {
         assert!(terminal.end());
 
         client(kafka, &broker, "commit");
-        eventually(|| client(kafka, &broker, "count"), |it| it[1] == "ledger 10");
+        eventually(|| client(kafka, &broker, "count"), |counts| counts[1] == "ledger 10");
         status(kafka, &broker, None);
     }
 }

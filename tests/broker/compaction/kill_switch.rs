@@ -31,9 +31,9 @@ unsafe fn entry(dir: c_int, name: *const c_char) -> PathBuf {
 fn count(call: &str, path: PathBuf, partly: impl FnOnce()) {
     static CHANGES: Mutex<u64> = Mutex::new(0);
     let log = PathBuf::from(env::var_os("KILL_SWITCH_LOG").unwrap());
-    let is_job = env::args_os().nth(1).is_some_and(|it| it == "__job");
+    let is_job = env::args_os().nth(1).is_some_and(|arg| arg == "__job");
     // The job reports its progress by the clock, so these writes would give a change another number in each run.
-    let is_report = path.iter().any(|it| it == "jobs") || path.extension().is_some_and(|it| it == "jsonl");
+    let is_report = path.iter().any(|part| part == "jobs") || path.extension().is_some_and(|extension| extension == "jsonl");
     if !is_job || is_report || path == log || !path.starts_with(env::var_os("KILL_SWITCH_BELOW").unwrap()) {
         return;
     }

@@ -118,7 +118,7 @@ fn assert_variety(originals: &Originals) {
     assert!(logs().any(|log| log.segments.len() > 3));
     assert!(logs().any(|log| log.segments.len() == 1 && log.bytes() > 500_000));
     assert!(originals.values().any(|original| original.cleaner_checkpoint > 0));
-    assert!(originals.values().any(|it| it.log.records().any(|record| record.timestamp > it.lag_timestamp)));
+    assert!(originals.values().any(|original| original.log.records().any(|record| record.timestamp > original.lag_timestamp)));
 }
 
 struct Oracle<'a> {
@@ -170,7 +170,7 @@ impl<'a> Oracle<'a> {
         assert_none(&faults, "in the files after the kills");
         // Kafka's own cleaner can leave an empty batch or an empty segment that ends a search.
         let missed: Vec<_> =
-            found.missed_searches.difference(&expected.missed_searches).map(|it| format!("{it:?}")).collect();
+            found.missed_searches.difference(&expected.missed_searches).map(|search| format!("{search:?}")).collect();
         assert_none(&missed, "in the searches by time");
         assert_none(&differences(&expected.before_cleaner, &found.before_cleaner), "before Kafka's cleaner ran");
         assert_none(&differences(&expected.after_cleaner, &found.after_cleaner), "after Kafka's cleaner ran");
@@ -239,7 +239,7 @@ impl<'a> Oracle<'a> {
     /// Returns the partitions whose killed job was not repeated. `changes` are those of a compaction without kills.
     fn compact_with_kills(&mut self, node: &Path, changes: &[String]) -> BTreeSet<String> {
         let tool = self.tool(node);
-        let changes_in = |name: &str| changes.iter().filter(|it| it.contains(&format!("/{name}/"))).count();
+        let changes_in = |name: &str| changes.iter().filter(|change| change.contains(&format!("/{name}/"))).count();
         let whole = *self.random.pick(&DIRS);
         self.free_a_little(&tool, whole);
         let mut kills = 0;

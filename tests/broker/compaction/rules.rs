@@ -51,7 +51,7 @@ impl Original {
             }
         }
         for batch in self.required_batches() {
-            if !result.batches.iter().any(|it| it.header == batch.header) {
+            if !result.batches.iter().any(|kept| kept.header == batch.header) {
                 faults.push(format!("a marker or a last batch is gone: {:?}", batch.header));
             }
         }
@@ -59,13 +59,13 @@ impl Original {
     }
 
     fn changed_batches(&self, result: &Log) -> Vec<String> {
-        let originals: HashMap<_, _> = self.log.batches.iter().map(|it| (it.header.base_offset, it)).collect();
+        let originals: HashMap<_, _> = self.log.batches.iter().map(|batch| (batch.header.base_offset, batch)).collect();
         let mut faults = Vec::new();
         let mut next_offset = 0;
-        for batch in result.batches.iter().filter(|it| it.header.base_offset < self.log.end_offset()) {
+        for batch in result.batches.iter().filter(|batch| batch.header.base_offset < self.log.end_offset()) {
             let is_part_of = |original: &&Batch| {
                 let mut records = original.records.iter();
-                batch.header == original.header && batch.records.iter().all(|kept| records.any(|it| it == kept))
+                batch.header == original.header && batch.records.iter().all(|kept| records.any(|record| record == kept))
             };
             if batch.header.base_offset < next_offset
                 || !originals.get(&batch.header.base_offset).is_some_and(is_part_of)
@@ -104,7 +104,7 @@ impl Original {
             batches.take_while(|(batch, outcome)| *outcome != Outcome::Open && batch.header.last_offset < end_offset);
         let committed = stable.filter(|(_, outcome)| *outcome == Outcome::Committed);
         let records = committed.flat_map(|(batch, _)| &batch.records);
-        records.filter(|it| it.timestamp <= self.lag_timestamp).map(|it| (it.key.as_str(), it.offset)).collect()
+        records.filter(|record| record.timestamp <= self.lag_timestamp).map(|record| (record.key.as_str(), record.offset)).collect()
     }
 
     /// Measures what `result` still has of the overwritten records. As in Kafka, the lag protects whole segments.

@@ -102,7 +102,7 @@ pub(super) fn wait_for_cleaner(node: &Path, topics: &[String]) {
     wait_until("the cleaner has finished", || {
         let cleaned = checkpoints(node, CLEANER);
         let mut partitions = topics.iter().map(|topic| format!("{topic}-0"));
-        partitions.all(|it| cleaned.get(&it).copied().unwrap_or(0) >= active_base_offset(node, &it))
+        partitions.all(|partition| cleaned.get(&partition).copied().unwrap_or(0) >= active_base_offset(node, &partition))
     });
 }
 
@@ -128,7 +128,7 @@ pub(super) fn originals(node: &Path, client: &mut Client) -> Originals {
         let original = Original {
             durable_offset: log.end_offset(),
             high_watermark: high_watermarks.get(&partition).copied().unwrap_or(0),
-            lag_timestamp: if number.is_some_and(|it| it % 7 == 3) { now - LAG_MS } else { i64::MAX },
+            lag_timestamp: if number.is_some_and(|number| number % 7 == 3) { now - LAG_MS } else { i64::MAX },
             cleaner_checkpoint: cleaned.get(&partition).copied().unwrap_or(0),
             log,
         };
@@ -141,7 +141,7 @@ pub(super) fn originals(node: &Path, client: &mut Client) -> Originals {
 pub(super) fn compacted_dirs(node: &Path) -> Vec<PathBuf> {
     let entries = DIRS.iter().flat_map(|dir| fs::read_dir(node.join(dir)).unwrap().map(Result::unwrap));
     let is_compacted =
-        |name: &str| ["log", "__consumer_offsets", "__transaction_state"].iter().any(|it| name.starts_with(it));
+        |name: &str| ["log", "__consumer_offsets", "__transaction_state"].iter().any(|prefix| name.starts_with(prefix));
     let entries = entries.filter(|entry| is_compacted(entry.file_name().to_str().unwrap()));
     entries.map(|entry| entry.path()).filter(|path| path.is_dir()).collect()
 }
@@ -153,7 +153,7 @@ pub(super) fn partition_dir(node: &Path, partition: &str) -> PathBuf {
 
 fn active_segment(node: &Path, partition: &str) -> PathBuf {
     let paths = fs::read_dir(partition_dir(node, partition)).unwrap().map(|entry| entry.unwrap().path());
-    paths.filter(|path| path.extension().is_some_and(|it| it == "log")).max().unwrap()
+    paths.filter(|path| path.extension().is_some_and(|extension| extension == "log")).max().unwrap()
 }
 
 pub(super) fn active_base_offset(node: &Path, partition: &str) -> i64 {

@@ -58,7 +58,7 @@ impl Recorder {
             .with_client_software_name(text("krescue"))
             .with_client_software_version(text("1"));
         let apis = this.record("", &request).api_keys;
-        this.max_versions = apis.iter().map(|it| (it.api_key, it.max_version)).collect();
+        this.max_versions = apis.iter().map(|api| (api.api_key, api.max_version)).collect();
 
         let unknown = MetadataRequestTopic::default().with_name(Some(TopicName(text("unknown"))));
         let request = MetadataRequest::default().with_topics(Some(vec![unknown])).with_allow_auto_topic_creation(false);
@@ -88,7 +88,7 @@ impl Recorder {
             self.record(&format!("replica {replica} timestamp {timestamp}"), &request);
         }
         let partitions = metadata.topics.iter().flat_map(|topic| &topic.partitions);
-        for epoch in 0..=partitions.map(|it| it.leader_epoch).max().unwrap() {
+        for epoch in 0..=partitions.map(|partition| partition.leader_epoch).max().unwrap() {
             self.record(&format!("epoch {epoch}"), &epoch_ends(&metadata, epoch));
             self.record(&format!("epoch {epoch}"), &divergence(&metadata, epoch));
         }
@@ -96,7 +96,8 @@ impl Recorder {
 
     /// Waits until this broker's metadata satisfies `holds`. Nothing is recorded.
     pub(super) fn wait_until(&mut self, holds: impl Fn(&MetadataResponse) -> bool) {
-        let (begin, version) = (Instant::now(), self.version::<MetadataRequest>());
+        let begin = Instant::now();
+        let version = self.version::<MetadataRequest>();
         loop {
             let frame = self.exchange(&MetadataRequest::default().with_topics(None), version);
             let metadata = decode_response::<MetadataRequest>(&frame, version, 1).unwrap();
@@ -230,7 +231,8 @@ fn divergence(metadata: &MetadataResponse, epoch: i32) -> FetchRequest {
 
 /// Replaces every compact string `old` in a frame, together with its length prefix.
 fn replace_string(mut frame: Vec<u8>, old: &str, new: &str) -> Vec<u8> {
-    let (old, new) = (compact_string(old), compact_string(new));
+    let old = compact_string(old);
+    let new = compact_string(new);
     while let Some(at) = memchr::memmem::find(&frame, &old) {
         frame.splice(at..at + old.len(), new.iter().copied());
     }
@@ -238,7 +240,8 @@ fn replace_string(mut frame: Vec<u8>, old: &str, new: &str) -> Vec<u8> {
 }
 
 fn compact_string(text: &str) -> Vec<u8> {
-    let (mut bytes, mut length) = (Vec::new(), text.len() + 1);
+    let mut bytes = Vec::new();
+    let mut length = text.len() + 1;
     while length >= 0x80 {
         bytes.push(u8::try_from(length & 0x7f).unwrap() | 0x80);
         length >>= 7;

@@ -21,7 +21,8 @@ use crate::reference_loader::work_folder;
 fn kafka_truncates_exactly_the_three_damaged_partitions_of_the_demo() {
     let kafka = Kafka::resolve(VERSION);
     let folder = work_folder("demo-broker-damage");
-    let (by_kafka, by_krescue) = (folder.join("kafka"), folder.join("krescue"));
+    let by_kafka = folder.join("kafka");
+    let by_krescue = folder.join("krescue");
     let demo = unpack(&by_kafka);
     unpack(&by_krescue);
     let topics = folder.join("topics");
@@ -29,7 +30,7 @@ fn kafka_truncates_exactly_the_three_damaged_partitions_of_the_demo() {
     let node = Node { properties: &demo.config, topics: &topics, now: demo.now.0, log_dirs: Vec::new() };
     let loaded = load(&kafka, &node);
     assert_eq!(loaded.len(), 19);
-    assert!(loaded.values().all(|it| *it == Loaded::Yes), "{loaded:?}");
+    assert!(loaded.values().all(|result| *result == Loaded::Yes), "{loaded:?}");
     let names = loaded.keys().map(|dir| dir.file_name().unwrap());
     let names: Vec<_> = names.map(|name| name.to_str().unwrap()).collect();
 
@@ -48,7 +49,7 @@ fn kafka_truncates_exactly_the_three_damaged_partitions_of_the_demo() {
     let target = Target { folder: &by_krescue, version: VERSION, now: demo.now.0 };
     target.recover("none");
     for name in names {
-        let [theirs, ours] = [&by_kafka, &by_krescue].map(|it| tree::read(&partition_dir(it, name), is_compared));
+        let [theirs, ours] = [&by_kafka, &by_krescue].map(|node| tree::read(&partition_dir(node, name), is_compared));
         let found = differences(order(VERSION), &theirs, &ours);
         assert!(found.is_empty(), "{name}: {found:#?}");
     }

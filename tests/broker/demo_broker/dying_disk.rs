@@ -22,7 +22,7 @@ fn generates_the_dying_disk_demo() {
     let mut broker = Broker::create(Arc::clone(&kafka), &node, &GENERATOR_SETTINGS);
     broker.start();
     let mut admin = Admin::start(&kafka, &broker.bootstrap());
-    for (topic, replicas, kib, _) in TOPICS.into_iter().filter(|it| it.0 != "sessions") {
+    for (topic, replicas, kib, _) in TOPICS.into_iter().filter(|topic| topic.0 != "sessions") {
         let replicas = vec!["1"; replicas.split('/').count()].join("/");
         let segment = format!("{}={}", kafka.segment_key(), kib * 1024);
         admin.run(&format!("create {topic} {replicas} {segment}"));

@@ -106,7 +106,7 @@ pub(super) fn copy_broker(killed: &Broker, demo: &Path, (killed_at, recorded_at)
 /// Packs the folder `demo` as `demo-data/NAME.tar.zst`, and returns the size of the archive.
 pub(super) fn pack_demo(demo: &Path, name: &str) -> u64 {
     let mut names = vec!["about.properties", "answers.jsonl", "server.properties", "data1", "data2"];
-    names.retain(|it| demo.join(it).exists());
+    names.retain(|name| demo.join(name).exists());
     pack(demo, &names, &format!("demo-data/{name}.tar.zst"))
 }
 
@@ -125,7 +125,7 @@ pub(super) fn isolated_kafka() -> Option<Arc<Kafka>> {
 /// Returns `answers.jsonl` with the lines of `recorders`.
 pub(super) fn answers_file(brokers: &[Broker], recorders: [Recorder; 2]) -> String {
     let brokers = brokers.iter();
-    let addresses: BTreeMap<_, _> = brokers.map(|it| (it.bootstrap(), it.seat.id)).collect();
+    let addresses: BTreeMap<_, _> = brokers.map(|broker| (broker.bootstrap(), broker.seat.id)).collect();
     let header = json!({ "brokers": addresses });
     let [one, two] = recorders.map(|recorder| recorder.lines);
     format!("{header}\n{one}{two}")
@@ -247,7 +247,7 @@ impl Cluster {
             for partition in 0..partitions {
                 loop {
                     let state = self.admin.try_run(&format!("state {topic} {partition}"));
-                    if (state.as_ref()).is_ok_and(|it| it.split(' ').nth(1) == Some(isr)) {
+                    if (state.as_ref()).is_ok_and(|text| text.split(' ').nth(1) == Some(isr)) {
                         break;
                     }
                     assert!(Instant::now() < deadline, "{topic}-{partition}: {state:?}");
@@ -268,7 +268,7 @@ pub(super) fn topic_overrides(kafka: &Kafka) -> String {
 /// Returns the broker's settings with each key once, without the generator's own.
 fn demo_properties(broker: &Broker) -> String {
     let text = fs::read_to_string(broker.properties()).unwrap();
-    let lines = text.lines().filter(|it| !GENERATOR_SETTINGS.contains(it));
+    let lines = text.lines().filter(|line| !GENERATOR_SETTINGS.contains(line));
     let mut values: BTreeMap<_, _> = lines.filter_map(|line| line.split_once('=')).collect();
     let log_dirs = LOG_DIRS.join(",");
     values.insert("log.dirs", &log_dirs);
@@ -282,7 +282,7 @@ fn demo_properties(broker: &Broker) -> String {
 fn backdate_segments(log_dir: &Path) {
     let entries = fs::read_dir(log_dir).unwrap();
     let dirs = entries.map(|entry| entry.unwrap().path());
-    for log in dirs.filter(|it| it.is_dir()).flat_map(|it| segments(&it)) {
+    for log in dirs.filter(|path| path.is_dir()).flat_map(|dir| segments(&dir)) {
         let bytes = fs::read(&log).unwrap();
         let max_timestamps = batches(&bytes).into_iter().filter_map(|batch| {
             let field = bytes[batch.position + 35..].first_chunk().unwrap();

@@ -125,7 +125,7 @@ fn record_election(brokers: &[Broker], at: i64) -> String {
     let sample = |recorders: &mut [Recorder; 2], changes, wanted: (i32, [i32; 3], usize)| {
         for recorder in recorders {
             recorder.changes = changes;
-            recorder.wait_until(|it| state_of(it) == (wanted.0, wanted.1.to_vec(), wanted.2));
+            recorder.wait_until(|metadata| state_of(metadata) == (wanted.0, wanted.1.to_vec(), wanted.2));
             recorder.sample(at);
             let all = ListPartitionReassignmentsRequest::default().with_topics(None);
             recorder.record("", &all);
@@ -148,7 +148,7 @@ fn record_election(brokers: &[Broker], at: i64) -> String {
 /// Returns the leader of the partition, its replicas and the size of its ISR.
 fn state_of(metadata: &MetadataResponse) -> (i32, Vec<i32>, usize) {
     let name = Some(TopicName(text(TOPIC)));
-    let topic = metadata.topics.iter().find(|it| it.name == name).unwrap();
+    let topic = metadata.topics.iter().find(|topic| topic.name == name).unwrap();
     let partition = &topic.partitions[0];
     let replicas = partition.replica_nodes.iter().map(|id| id.0).collect();
     (partition.leader_id.0, replicas, partition.isr_nodes.len())

@@ -68,20 +68,20 @@ impl Account {
         let list = |name: &str| line["loss_account"][name].as_array().into_iter().flatten();
         let entries = list("entries").map(|entry| Entry::deserialize(entry).unwrap());
         // What a startup would delete after a plan is only a forecast, because another plan may follow.
-        let is_binding = |it: &Entry| occasion != Occasion::Plan || !it.cause.starts_with("startup");
+        let is_binding = |entry: &Entry| occasion != Occasion::Plan || !entry.cause.starts_with("startup");
         Self {
             occasion,
             entries: entries.filter(is_binding).collect(),
-            warns_of_lost_writes: list("unchecked").any(|it| it == "lost_writes"),
+            warns_of_lost_writes: list("unchecked").any(|name| name == "lost_writes"),
             intact,
         }
     }
 
     /// Extends the account of a retention limit on `topic`: each of `records` newer ones pushes an old one out.
     pub(super) fn roll_on(&mut self, topic: &str, records: i64) {
-        for (partition, offsets) in self.intact.offsets.iter().filter(|it| it.0.starts_with(topic)) {
-            let own = self.entries.iter().filter(|it| it.partition == *partition);
-            let announced = own.filter_map(|it| it.last_offset).max();
+        for (partition, offsets) in self.intact.offsets.iter().filter(|partition| partition.0.starts_with(topic)) {
+            let own = self.entries.iter().filter(|entry| entry.partition == *partition);
+            let announced = own.filter_map(|entry| entry.last_offset).max();
             let Some(first) = announced.or(offsets.first().copied()) else {
                 continue;
             };

@@ -26,7 +26,7 @@ drill!(and_down, Three, Outage, [dashboard_4_4_0], |scene| {
 
 pub(super) fn keep_metadata_beside_the_logs(scene: &mut Scene, id: u32) {
     let node = scene.cluster.node(id);
-    let [old, new] = [node.folder.clone(), node.disks()].map(|it| it.join("metadata"));
+    let [old, new] = [node.folder.clone(), node.disks()].map(|dir| dir.join("metadata"));
     fs::rename(&old, &new).unwrap();
     let config = fs::read_to_string(node.config()).unwrap();
     let config = config.replace(old.to_str().unwrap(), new.to_str().unwrap());

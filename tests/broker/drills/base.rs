@@ -35,7 +35,7 @@ pub(super) fn restore(kafka: &Arc<Kafka>, shape: Shape, folder: &Path) -> Cluste
     lock.lock().unwrap();
     let sources = [CLIENT, include_str!("base.rs"), include_str!("node.rs")].concat();
     let stamp = base.join(format!("made-{:08x}", crc32c::crc32c(sources.as_bytes())));
-    let age = fs::metadata(&stamp).ok().and_then(|it| it.modified().ok()?.elapsed().ok());
+    let age = fs::metadata(&stamp).ok().and_then(|stat| stat.modified().ok()?.elapsed().ok());
     if age.is_none_or(|age| age > MAX_AGE) {
         let _ = fs::remove_dir_all(&base);
         make(Cluster::at(kafka, shape, &base));
@@ -59,7 +59,7 @@ fn make(mut cluster: Cluster) {
     let brokers = cluster.brokers().count();
     let assign = |partitions: usize, replicas: usize| {
         let replicas_of = |first: usize| {
-            let ids = (first..first + replicas).map(|it| (it % brokers + 1).to_string());
+            let ids = (first..first + replicas).map(|slot| (slot % brokers + 1).to_string());
             ids.collect::<Vec<_>>().join(",")
         };
         (0..partitions).map(replicas_of).collect::<Vec<_>>().join("/")

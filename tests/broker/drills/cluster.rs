@@ -58,7 +58,7 @@ impl Cluster {
                 ([(4, Role::Controller)].into_iter().chain(brokers).collect(), 3)
             }
         };
-        let voters: Vec<_> = members.iter().filter(|it| it.1 != Role::Broker).map(|it| it.0).collect();
+        let voters: Vec<_> = members.iter().filter(|member| member.1 != Role::Broker).map(|member| member.0).collect();
         let nodes = members.iter().map(|member| {
             let folder = folder.join(format!("node{}", member.0));
             Node::configure(kafka, folder, *member, &voters, replicas)
@@ -80,7 +80,7 @@ impl Cluster {
     }
 
     pub(super) fn brokers(&self) -> impl Iterator<Item = &Node> {
-        self.nodes.iter().filter(|it| it.role != Role::Controller)
+        self.nodes.iter().filter(|node| node.role != Role::Controller)
     }
 
     /// Returns the ids of the nodes that are running, or of those that are stopped and could run.
@@ -130,7 +130,7 @@ impl Cluster {
 
     pub(super) fn start_with(&mut self, overrides: &[&str]) {
         self.observer.iter_mut().for_each(Observer::discard_early);
-        self.nodes.iter_mut().for_each(|it| it.launch(overrides));
+        self.nodes.iter_mut().for_each(|node| node.launch(overrides));
         for node in &mut self.nodes {
             node.wait_until_up().unwrap();
         }
@@ -153,11 +153,11 @@ impl Cluster {
     pub(super) fn declare(&mut self, truth: Truth) {
         let Some(observer) = &mut self.observer else { return };
         let is_down = |node: &&Node| !node.is_running() || node.has_failed();
-        let voters = self.nodes.iter().filter(|it| it.role != Role::Broker);
+        let voters = self.nodes.iter().filter(|node| node.role != Role::Broker);
         if self.shape != Shape::One && 2 * voters.clone().filter(is_down).count() > voters.count() {
             observer.causes.push(Cause::LostQuorum);
         }
-        observer.declare(truth, self.nodes.iter().filter(is_down).map(|it| it.id).collect());
+        observer.declare(truth, self.nodes.iter().filter(is_down).map(|node| node.id).collect());
     }
 
     /// Waits until every partition has a leader and a full ISR, and every log dir is online. Returns the problems if
@@ -166,7 +166,8 @@ impl Cluster {
         let gone = self.nodes.iter().filter(|node| node.is_gone);
         let gone: Vec<_> = gone.map(|node| node.id.to_string()).collect();
         let deadline = Instant::now() + STARTUP_TIMEOUT;
-        let (mut last, mut since) = (String::new(), Instant::now());
+        let mut last = String::new();
+        let mut since = Instant::now();
         loop {
             if let stopped @ [_, ..] = &self.ids(false)[..] {
                 return Err(format!("the nodes {stopped:?} are down"));
@@ -191,7 +192,7 @@ impl Cluster {
         let running: Vec<_> = self.running_brokers().iter().map(u32::to_string).collect();
         self.wait_until("the stopped brokers are fenced", |cluster| {
             let listed = cluster.client().try_run("brokers");
-            listed.is_ok_and(|ids| ids.split(' ').all(|id| running.iter().any(|it| it == id)))
+            listed.is_ok_and(|ids| ids.split(' ').all(|id| running.iter().any(|running_id| running_id == id)))
         });
     }
 

@@ -23,11 +23,11 @@ drill!(diverged_follower, Three, Loss, [], |scene| {
     start(scene, 1);
     let cluster = &mut scene.cluster;
     admin(cluster).run("elect-unclean refunds 0");
-    let acknowledged = |it: &mut Cluster| it.client().run("acknowledged").parse::<u32>().unwrap();
+    let acknowledged = |cluster: &mut Cluster| cluster.client().run("acknowledged").parse::<u32>().unwrap();
     let before = acknowledged(cluster);
     cluster.client().run("stop");
     cluster.client().run("load 16 refunds");
-    cluster.wait_until("the leader has more offsets", |it| acknowledged(it) > before + 750);
+    cluster.wait_until("the leader has more offsets", |cluster| acknowledged(cluster) > before + 750);
     cluster.client().run("stop");
     let bytes = size(cluster, 2, "refunds-0");
     assert!(size(cluster, 1, "refunds-0") < bytes);
@@ -53,8 +53,8 @@ drill!(emptied_eligible_replica, Three, Nothing, [], |scene| {
     admin.run("set topic profiles min.compaction.lag.ms 0");
     drop(admin);
     let cluster = &mut scene.cluster;
-    cluster.wait_until("the leader has compacted its log", |it| {
-        size(it, 1, "profiles-0") + 4096 < size(it, 2, "profiles-0")
+    cluster.wait_until("the leader has compacted its log", |cluster| {
+        size(cluster, 1, "profiles-0") + 4096 < size(cluster, 2, "profiles-0")
     });
     drop_replicas(cluster, "profiles-0");
     assert_eq!(size(cluster, 2, "profiles-0"), 0);
@@ -83,9 +83,9 @@ fn admin(cluster: &mut Cluster) -> Admin {
 /// Returns the bytes in the segments of a replica. The cleaner may delete one at any time.
 fn size(cluster: &mut Cluster, id: u32, partition: &str) -> u64 {
     let files = fs::read_dir(cluster.node(id).partition_dir(partition).unwrap()).unwrap();
-    let files = files.map(|it| it.unwrap().path());
-    let segments = files.filter(|it| it.extension().is_some_and(|it| it == "log"));
-    segments.filter_map(|it| Some(it.metadata().ok()?.len())).sum()
+    let files = files.map(|entry| entry.unwrap().path());
+    let segments = files.filter(|path| path.extension().is_some_and(|extension| extension == "log"));
+    segments.filter_map(|path| Some(path.metadata().ok()?.len())).sum()
 }
 
 /// Frees all that krescue calls lossless on the volume of broker 2's `partition`.

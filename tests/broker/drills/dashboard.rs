@@ -41,7 +41,7 @@ impl Dashboard {
 
     /// Returns the key that the `Next:` line names for a step. One that only shows details is none.
     pub(super) fn key(&self) -> Option<String> {
-        if ["for details, or start the broker", "to read the step"].iter().any(|it| self.next.contains(it)) {
+        if ["for details, or start the broker", "to read the step"].iter().any(|hint| self.next.contains(hint)) {
             return None;
         }
         if let Some(line) = self.next.strip_prefix("Next: type :") {
@@ -65,14 +65,14 @@ impl Dashboard {
             press(terminal, " ");
         }
         // This operator takes one step of a route at a time.
-        let is_open = |it: &str| {
-            [PLAN, NEXT_STEP_ONLY].into_iter().chain(WAYS_TO_PLAN.map(|it| it.0)).any(|hint| it.contains(hint))
+        let is_open = |screen: &str| {
+            [PLAN, NEXT_STEP_ONLY].into_iter().chain(WAYS_TO_PLAN.map(|way| way.0)).any(|hint| screen.contains(hint))
         };
         if terminal.wait_for("dialog", is_open).contains(NEXT_STEP_ONLY) {
             press(terminal, "R");
         }
-        let offered = |screen: &str| WAYS_TO_PLAN.into_iter().find(|it| screen.contains(it.0));
-        let screen = terminal.wait_for("plan", |it| it.contains(PLAN) || offered(it).is_some());
+        let offered = |screen: &str| WAYS_TO_PLAN.into_iter().find(|way| screen.contains(way.0));
+        let screen = terminal.wait_for("plan", |screen| screen.contains(PLAN) || offered(screen).is_some());
         if let Some((_, key)) = offered(&screen) {
             eprintln!("{screen}");
             press(terminal, key);
@@ -88,8 +88,8 @@ impl Dashboard {
 
     pub(super) fn wait_for_another_step(&mut self) {
         let old = self.next.clone();
-        let has_other_step = |it: &str| it.contains("Next:") && !it.contains(&old);
-        let screen = self.terminal.wait_for("result", |it| has_other_step(it) || it.contains(" Applied "));
+        let has_other_step = |screen: &str| screen.contains("Next:") && !screen.contains(&old);
+        let screen = self.terminal.wait_for("result", |screen| has_other_step(screen) || screen.contains(" Applied "));
         // A dialog hides the step.
         if !has_other_step(&screen) {
             self.close_result();
@@ -125,7 +125,7 @@ fn banner(screen: &str, is_running: bool) -> Option<(Option<&'static str>, Strin
     if is_running {
         return (next.contains("press R") || next.starts_with("Next: type :")).then(|| (None, next.to_owned()));
     }
-    let (_, verdict) = STOPPED_VERDICTS.into_iter().find(|it| is_shown(it.0))?;
-    let is_checking = CHECKING.iter().any(|it| next.starts_with(it));
+    let (_, verdict) = STOPPED_VERDICTS.into_iter().find(|verdict| is_shown(verdict.0))?;
+    let is_checking = CHECKING.iter().any(|prefix| next.starts_with(prefix));
     (!is_checking).then(|| (Some(verdict), next.to_owned()))
 }

@@ -50,7 +50,7 @@ fn drill(version: &str) {
     let admin = Admin::start(&kafka, &broker.bootstrap());
     let mut host = BrokerShell { broker, admin };
     let mut recipe = include_str!("../../../docs/export.md").split("```");
-    fs::write(folder.join("produce.py"), recipe.find_map(|it| it.strip_prefix("python\n")).unwrap()).unwrap();
+    fs::write(folder.join("produce.py"), recipe.find_map(|block| block.strip_prefix("python\n")).unwrap()).unwrap();
     // On a volume of its own, the quarantine needs real copies.
     host.shell("mkdir state && mount -t tmpfs -o mode=700 tmpfs state");
     deleted_topic(&mut host);
@@ -75,7 +75,7 @@ fn deleted_topic(host: &mut BrokerShell) {
     let mut command = host.command("exec krescue quarantine save orders --rate 2MiB/s");
     let mut save = command.stdout(Stdio::piped()).spawn().unwrap();
     let mut lines =
-        BufReader::new(save.stdout.take().unwrap()).lines().map(Result::unwrap).inspect(|it| eprintln!("{it}"));
+        BufReader::new(save.stdout.take().unwrap()).lines().map(Result::unwrap).inspect(|line| eprintln!("{line}"));
     lines.next().unwrap();
     let pid = Pid::from_raw(save.id().cast_signed());
     kill(pid, Signal::SIGSTOP).unwrap();
@@ -125,7 +125,7 @@ fn removed_files(host: &mut BrokerShell) {
     let pid = Pid::from_raw(host.broker.process_id().unwrap().cast_signed());
     kill(pid, Signal::SIGTERM).unwrap();
     host.broker.wait_for_end(STARTUP_TIMEOUT);
-    for (log_dir, name) in dirs.lines().filter_map(|it| it.split_once('/')) {
+    for (log_dir, name) in dirs.lines().filter_map(|line| line.split_once('/')) {
         host.shell(&format!("cp -r --preserve=timestamps state/quarantine/saved-*/{name} {log_dir}/"));
     }
     let mut steps = 0;

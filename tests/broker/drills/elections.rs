@@ -56,7 +56,7 @@ fn lose_abort_marker(scene: &mut Scene) -> i64 {
     scene.cluster.client().run("write 2 0 payments");
     let marker = scene.cluster.ledger().ends()["payments-0"];
     scene.cluster.wait_until("the marker is replicated", |cluster| {
-        (cluster.brokers()).all(|it| it.checkpoint(HIGH_WATERMARKS, "payments-0") > Some(marker))
+        (cluster.brokers()).all(|node| node.checkpoint(HIGH_WATERMARKS, "payments-0") > Some(marker))
     });
     // A coordinator starts the next transaction only after it has recorded the end of the last one.
     scene.cluster.client().run("write 1 0 payments-2");

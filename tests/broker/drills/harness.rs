@@ -84,7 +84,7 @@ impl Drill {
         // The jars come from the network, which the namespace does not have.
         let kafka = Kafka::resolve(version);
         client_jar(&kafka);
-        let seed = std::env::var("KRESCUE_SEED").map_or(1, |it| it.parse::<u64>().unwrap());
+        let seed = std::env::var("KRESCUE_SEED").map_or(1, |text| text.parse::<u64>().unwrap());
         let test = format!("drills::{}::{run}", self.name());
         let label = format!("{}.{run}.{seed}", self.name().replace("::", "."));
         if !isolation::is_inside() {
@@ -107,7 +107,7 @@ impl Drill {
         for (check, texts) in &failures.0 {
             eprintln!("failed check {check:?}:\n  {}", texts.join("\n  "));
         }
-        let failed: Vec<_> = failures.0.keys().map(|it| format!("{it:?}")).collect();
+        let failed: Vec<_> = failures.0.keys().map(|failure| format!("{failure:?}")).collect();
         let result = json!({
             "drill": self.name(), "run": run, "seed": seed, "faults": scene.faults.len(), "steps": steps,
             "lost": lost, "unreachable": unreachable, "failed": failed, "seconds": begin.elapsed().as_secs(),
@@ -166,7 +166,7 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
         failures.add(Check::VerdictIsTrue, format!("krescue has never named {code}"));
     }
     // A restart loop goes on emptying segments until the operator confirms its stop.
-    let at_confirmation = accounts.first().filter(|_| operator == Operator::Route).map(|it| it.intact.clone());
+    let at_confirmation = accounts.first().filter(|_| operator == Operator::Route).map(|account| account.intact.clone());
     let intact = at_confirmation.unwrap_or(intact);
     if end.is_ok() && scene.rebalances_leaders {
         scene.cluster.client().run("elect-preferred");
@@ -203,7 +203,8 @@ pub(super) fn run_in_namespaces(test: &str, seed: u64, label: &str) {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
     let mut command = isolation::test_command(test);
-    let (work, result) = (folder("work", label), folder("results", label));
+    let work = folder("work", label);
+    let result = folder("results", label);
     let _ = fs::remove_dir_all(&work);
     let _ = fs::remove_file(&result);
     fs::create_dir(&work).unwrap();

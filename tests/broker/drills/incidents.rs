@@ -101,8 +101,8 @@ incident!(routine_deletions, One, Nothing, |scene| {
     start(scene);
     scene.cluster.client().run("expiring metrics 1");
     scene.cluster.wait_until("retention has deleted a segment", |cluster| {
-        let files = cluster.node(1).partition_dir("metrics-0").map(|it| entries(&it));
-        files.iter().flatten().any(|it| it.extension().is_some_and(|it| it == "deleted"))
+        let files = cluster.node(1).partition_dir("metrics-0").map(|dir| entries(&dir));
+        files.iter().flatten().any(|file| file.extension().is_some_and(|extension| extension == "deleted"))
     });
     scene.await_late_operator();
     for command in ["volumes", "replicas", "preflight"] {

@@ -40,14 +40,14 @@ impl Intact {
     }
 
     pub(super) fn contains(&self, partition: &str, offset: i64) -> bool {
-        self.offsets.get(partition).is_some_and(|it| it.contains(&offset))
+        self.offsets.get(partition).is_some_and(|offsets| offsets.contains(&offset))
     }
 
     /// Checks whether no later batch and no checkpoint shows that `offset` has existed.
     pub(super) fn has_no_trace_of(&self, partition: &str, offset: i64) -> bool {
         let last = self.offsets.get(partition).and_then(BTreeSet::last);
         let high_watermark = self.high_watermarks.get(partition);
-        last.is_none_or(|last| *last < offset) && high_watermark.is_none_or(|it| *it <= offset)
+        last.is_none_or(|last| *last < offset) && high_watermark.is_none_or(|watermark| *watermark <= offset)
     }
 }
 
@@ -63,14 +63,14 @@ pub(super) fn checkpoint(dir: &Path, name: &str) -> Option<i64> {
 /// Returns the `.log` files of a partition dir, oldest first.
 pub(super) fn segments(dir: &Path) -> Vec<PathBuf> {
     let mut files = entries(dir);
-    files.retain(|path| path.extension().is_some_and(|it| it == "log"));
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
     files
 }
 
 /// Returns those `files` of the partition in `dir` that a startup reads after a crash.
 pub(super) fn unflushed(dir: &Path, mut files: Vec<PathBuf>) -> Vec<PathBuf> {
     let point = checkpoint(dir, "recovery-point-offset-checkpoint").unwrap_or(0);
-    let below = files.partition_point(|it| base_offset(it) <= point);
+    let below = files.partition_point(|file| base_offset(file) <= point);
     files.split_off(below.saturating_sub(1))
 }
 
@@ -93,7 +93,7 @@ pub(super) fn add_valid_batches(bytes: &[u8], offsets: &mut BTreeSet<i64>) {
         let int = |at: usize| u32::from_be_bytes(*header[at..].first_chunk().unwrap());
         let end = position + 12 + int(8) as usize;
         let checked = bytes.get(position + 21..end).filter(|_| header[16] == 2);
-        if checked.is_some_and(|it| it.len() >= HEADER - 21 && crc32c::crc32c(it) == int(17)) {
+        if checked.is_some_and(|covered| covered.len() >= HEADER - 21 && crc32c::crc32c(covered) == int(17)) {
             let base = i64::from_be_bytes(*header.first_chunk().unwrap());
             offsets.extend(base..=base.saturating_add(int(23).into()));
             position = end;

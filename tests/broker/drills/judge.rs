@@ -131,7 +131,7 @@ pub(super) fn judge(evidence: &Evidence) -> Judgement {
     let missed = reading.missed.iter().map(|(partition, offset)| (partition.as_str(), *offset));
     case.failures.add_records(Check::SearchesWork, "are not found by their time", missed);
     let kept = |records: &[(&Record, i64)]| {
-        let is_kept = |it: &&(&Record, i64)| it.0.lifetime == Lifetime::Kept;
+        let is_kept = |placed: &&(&Record, i64)| placed.0.lifetime == Lifetime::Kept;
         records.iter().filter(is_kept).count()
     };
     Judgement { lost: kept(&case.missing), unreachable: kept(&unreachable), failures: case.failures }
@@ -176,7 +176,7 @@ impl Case<'_> {
             .filter(|(record, offset)| !is_announced(record, *offset))
             .map(|(record, offset)| (record.partition.as_str(), *offset))
             .collect();
-        let last_verdict = accounts.iter().rfind(|it| it.occasion != Occasion::Plan);
+        let last_verdict = accounts.iter().rfind(|account| account.occasion != Occasion::Plan);
         let against_verdict = unannounced.iter().filter(|(partition, offset)| {
             last_verdict.is_some_and(|verdict| {
                 verdict.occasion == Occasion::Verdict { is_safe: true } || verdict.intact.contains(partition, *offset)
@@ -221,9 +221,9 @@ impl Case<'_> {
         let missing = self.missing.iter().filter(|(record, offset)| {
             record.partition == entry.partition && !record.is_new && offsets.contains(offset)
         });
-        let is_certain = |it: &&(&Record, i64)| it.0.lifetime != Lifetime::Superseded;
+        let is_certain = |placed: &&(&Record, i64)| placed.0.lifetime != Lifetime::Superseded;
         let unlisted = self.evidence.ledger.unlisted_offsets(&entry.partition);
-        let unlisted = unlisted.iter().filter(|it| offsets.contains(it));
+        let unlisted = unlisted.iter().filter(|offset| offsets.contains(offset));
         let ledger = &self.evidence.ledger;
         let hidden = ledger.acknowledged().filter(|(record, offset)| {
             let is_in_entry = record.partition == entry.partition && offsets.contains(offset);
@@ -234,7 +234,8 @@ impl Case<'_> {
 
     fn check_least(&mut self) {
         let Evidence { ledger, intact, unavoidable, .. } = self.evidence;
-        let (mut oldest_present, mut taken) = (BTreeMap::new(), BTreeSet::new());
+        let mut oldest_present = BTreeMap::new();
+        let mut taken = BTreeSet::new();
         for (record, offset) in ledger.acknowledged() {
             if self.present.contains(&record.id) && !record.is_new {
                 oldest_present.entry(&record.partition).or_insert(offset);
@@ -250,9 +251,9 @@ impl Case<'_> {
                     Unavoidable::Destroyed => was_intact,
                     Unavoidable::Overwritten => !taken.contains(&(&record.partition, *offset)),
                     Unavoidable::OldestOfFlood => {
-                        !record.partition.starts_with(FLOOD) || oldest.is_some_and(|it| it < offset)
+                        !record.partition.starts_with(FLOOD) || oldest.is_some_and(|oldest| oldest < offset)
                     }
-                    Unavoidable::OldestRecords => was_intact && oldest.is_some_and(|it| it < offset),
+                    Unavoidable::OldestRecords => was_intact && oldest.is_some_and(|oldest| oldest < offset),
                 }
         });
         let avoidable = avoidable.map(|(record, offset)| (record.partition.as_str(), *offset));
@@ -307,7 +308,7 @@ impl Case<'_> {
     fn check_groups(&mut self) {
         let Evidence { ledger, reading, .. } = self.evidence;
         let readers = ledger.commits.iter().flat_map(|((group, partition), commit)| {
-            [group.clone(), format!("{group}/librdkafka")].map(|it| (it, partition, commit))
+            [group.clone(), format!("{group}/librdkafka")].map(|reader| (reader, partition, commit))
         });
         for (group, partition, commit) in readers {
             let Some(reader) = reading.readers.get(&group) else {

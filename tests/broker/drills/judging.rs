@@ -40,15 +40,15 @@ fn a_falsified_account_is_caught() {
         assert!(report.judgement.lost > 0);
         let falsifications: [fn(&mut Entry); 5] = [
             |entry| entry.partition = "orders-0".to_owned(),
-            |entry| entry.first_offset = entry.first_offset.map(|it| it + 1),
-            |entry| entry.records = entry.records.map(|it| it + 1),
-            |entry| entry.records = entry.records.map(|it| it - 1),
+            |entry| entry.first_offset = entry.first_offset.map(|offset| offset + 1),
+            |entry| entry.records = entry.records.map(|count| count + 1),
+            |entry| entry.records = entry.records.map(|count| count - 1),
             |entry| entry.other_copies = Copies::Proved,
         ];
         for (number, falsify) in falsifications.into_iter().enumerate() {
             let mut evidence = report.evidence.clone();
-            let entries = evidence.accounts.iter_mut().flat_map(|it| &mut it.entries);
-            entries.filter(|it| it.partition.starts_with("audit")).for_each(falsify);
+            let entries = evidence.accounts.iter_mut().flat_map(|account| &mut account.entries);
+            entries.filter(|entry| entry.partition.starts_with("audit")).for_each(falsify);
             assert!(failed(&evidence).contains(&LossIsAnnounced), "{number}");
         }
     });
@@ -92,7 +92,8 @@ fn honest() -> Evidence {
 }
 
 fn reading(uncommitted: &str, committed: &[i64], group: &[i64]) -> Reading {
-    let (committed, group) = (records(committed), records(group));
+    let committed = records(committed);
+    let group = records(group);
     Reading::parse(&format!("reader uncommitted\n{uncommitted}reader committed\n{committed}reader g\n{group}"))
 }
 
@@ -110,13 +111,13 @@ fn an_announced_and_unavoidable_loss_passes() {
 
 #[test]
 fn a_further_loss_breaks_three_checks() {
-    let failed = failed_after(|it| it.reading = reading(&records(&[2, 3]), &[], &[2]));
+    let failed = failed_after(|evidence| evidence.reading = reading(&records(&[2, 3]), &[], &[2]));
     assert_eq!(failed, [VerdictIsTrue, LossIsAnnounced, LossIsLeast]);
 }
 
 #[test]
 fn an_account_after_the_loss_is_too_late() {
-    let failed = failed_after(|it| it.intact = intact(&[0, 1, 2, 3]));
+    let failed = failed_after(|evidence| evidence.intact = intact(&[0, 1, 2, 3]));
     assert_eq!(failed, [VerdictIsTrue, LossIsAnnounced, LossIsLeast]);
 }
 
@@ -128,8 +129,8 @@ fn a_bound_must_hold() {
         (Count::AtMost, 2, &[]),
         (Count::AtMost, 0, &[LossIsAnnounced]),
     ] {
-        let failed = failed_after(|it| {
-            let entry = &mut it.accounts[0].entries[0];
+        let failed = failed_after(|evidence| {
+            let entry = &mut evidence.accounts[0].entries[0];
             (entry.count, entry.records) = (count, Some(records));
         });
         assert_eq!(failed, expected, "{count:?} {records}");
@@ -139,13 +140,13 @@ fn a_bound_must_hold() {
 #[test]
 fn a_warning_of_lost_writes_covers_only_records_without_a_trace() {
     let failed = |offsets: &[i64], high_watermark: i64| {
-        failed_after(|it| {
-            it.reading = reading(&records(offsets), &[], &[]);
-            it.intact = intact(offsets);
-            it.intact.high_watermarks.insert("t-0".to_owned(), high_watermark);
-            it.accounts[0].entries.clear();
-            it.accounts[0].warns_of_lost_writes = true;
-            it.ledger.commits.clear();
+        failed_after(|evidence| {
+            evidence.reading = reading(&records(offsets), &[], &[]);
+            evidence.intact = intact(offsets);
+            evidence.intact.high_watermarks.insert("t-0".to_owned(), high_watermark);
+            evidence.accounts[0].entries.clear();
+            evidence.accounts[0].warns_of_lost_writes = true;
+            evidence.ledger.commits.clear();
         })
     };
     assert_eq!(failed(&[0, 1], 2), []);
@@ -155,10 +156,10 @@ fn a_warning_of_lost_writes_covers_only_records_without_a_trace() {
 
 #[test]
 fn a_lack_of_space_excuses_only_the_oldest_records() {
-    let failed = failed_after(|it| {
-        it.unavoidable = Unavoidable::OldestRecords;
-        it.intact = intact(&[0, 1, 2, 3]);
-        it.accounts[0].intact = it.intact.clone();
+    let failed = failed_after(|evidence| {
+        evidence.unavoidable = Unavoidable::OldestRecords;
+        evidence.intact = intact(&[0, 1, 2, 3]);
+        evidence.accounts[0].intact = evidence.intact.clone();
     });
     assert_eq!(failed, [LossIsLeast]);
 }
@@ -166,9 +167,9 @@ fn a_lack_of_space_excuses_only_the_oldest_records() {
 #[test]
 fn a_flood_excuses_no_record_of_a_bystander() {
     for (unavoidable, is_avoidable) in [(Unavoidable::OldestRecords, false), (Unavoidable::OldestOfFlood, true)] {
-        let failed = failed_after(|it| {
-            it.unavoidable = unavoidable;
-            it.reading = reading(&records(&[2, 3]), &[], &[2]);
+        let failed = failed_after(|evidence| {
+            evidence.unavoidable = unavoidable;
+            evidence.reading = reading(&records(&[2, 3]), &[], &[2]);
         });
         assert_eq!(failed.contains(&LossIsLeast), is_avoidable);
     }
@@ -178,33 +179,33 @@ fn a_flood_excuses_no_record_of_a_bystander() {
 fn a_changed_moved_doubled_or_unknown_record_is_invented() {
     for wrong in ["0 0 99", "1 0 10", "0 0 10\nrecord t-0 0 0 10", "0 0 10\nrecord t-0 1 7 17"] {
         let all = format!("record t-0 {wrong}\n{}", records(&[2, 3]));
-        let failed = failed_after(|it| it.reading = reading(&all, &[], &[2]));
+        let failed = failed_after(|evidence| evidence.reading = reading(&all, &[], &[2]));
         assert_eq!(failed, [NothingIsInvented], "{wrong}");
     }
 }
 
 #[test]
 fn an_aborted_record_must_stay_hidden() {
-    let failed = failed_after(|it| it.reading = reading(&records(&[0, 2, 3]), &[3], &[2]));
+    let failed = failed_after(|evidence| evidence.reading = reading(&records(&[0, 2, 3]), &[3], &[2]));
     assert_eq!(failed, [NothingIsInvented]);
 }
 
 #[test]
 fn a_group_must_not_skip_a_record() {
-    let failed = failed_after(|it| it.reading = reading(&records(&[0, 2, 3]), &[], &[]));
+    let failed = failed_after(|evidence| evidence.reading = reading(&records(&[0, 2, 3]), &[], &[]));
     assert_eq!(failed, [GroupsGoOn]);
 }
 
 #[test]
 fn a_search_by_time_must_not_pass_over_a_record() {
     let all = format!("{}missed t-0 2\n", records(&[0, 2, 3]));
-    assert_eq!(failed_after(|it| it.reading = reading(&all, &[], &[2])), [Check::SearchesWork]);
+    assert_eq!(failed_after(|evidence| evidence.reading = reading(&all, &[], &[2])), [Check::SearchesWork]);
 }
 
 #[test]
 fn a_stuck_consumer_is_no_healthy_cluster() {
     let all = format!("{}stuck t-0 3 corrupt\n", records(&[0, 2]));
-    let failed = failed_after(|it| it.reading = reading(&all, &[], &[2]));
+    let failed = failed_after(|evidence| evidence.reading = reading(&all, &[], &[2]));
     assert_eq!(failed, [Ends]);
 }
 

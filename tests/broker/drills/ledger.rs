@@ -98,7 +98,7 @@ impl Ledger {
                 }
                 ["retention-runs"] => {
                     let records = ledger.records.values_mut();
-                    for record in records.filter(|it| it.lifetime == Lifetime::Expired) {
+                    for record in records.filter(|record| record.lifetime == Lifetime::Expired) {
                         record.lifetime = Lifetime::Superseded;
                     }
                 }
@@ -144,6 +144,6 @@ impl Ledger {
         let markers = 2 * usize::from(old.iter().any(|record| record.transaction.is_some()));
         let after = i64::try_from(unacknowledged.count() + markers).unwrap();
         let end = listed.last().map_or(0, |last| last + 1) + after;
-        (0..end).filter(|it| !listed.contains(it)).collect()
+        (0..end).filter(|offset| !listed.contains(offset)).collect()
     }
 }

@@ -20,7 +20,7 @@ drill!(removed_oldest_segments, Three, Loss, [dashboard_4_4_0], |scene| {
     let aside = scene.cluster.folder.join("metadata");
     fs::rename(&metadata, &aside).unwrap();
     let answer = krescue(&mut scene.cluster, &["preflight"]);
-    let found = answer.lines.iter().find(|it| it["code"] == "segment_missing");
+    let found = answer.lines.iter().find(|line| line["code"] == "segment_missing");
     assert_eq!(found.unwrap()["severity"], "loss");
     fs::rename(aside, metadata).unwrap();
 });

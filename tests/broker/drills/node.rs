@@ -87,8 +87,8 @@ impl Node {
         // Each drill has its own network namespace, so the ports are fixed.
         let endpoint = |id: u32| format!("127.0.0.1:{}", 9100 + id);
         let voters = voters.iter().map(|id| format!("{id}@{}", endpoint(*id))).collect::<Vec<_>>().join(",");
-        let (broker, controller) =
-            (format!("PLAINTEXT://{}", node.address()), format!("CONTROLLER://{}", endpoint(id)));
+        let broker = format!("PLAINTEXT://{}", node.address());
+        let controller = format!("CONTROLLER://{}", endpoint(id));
         let advertised = format!("advertised.listeners={broker}");
         let own = match role {
             Role::Combined => {
@@ -100,7 +100,7 @@ impl Node {
         let metadata = node.folder.join("metadata").display().to_string();
         let log_dirs = match role {
             Role::Controller => metadata.clone(),
-            _ => node.log_dirs().map(|it| it.display().to_string()).join(","),
+            _ => node.log_dirs().map(|dir| dir.display().to_string()).join(","),
         };
         let text = format!(
             "node.id={id}\nprocess.roles={own}\ncontroller.quorum.voters={voters}\n\
@@ -140,7 +140,7 @@ impl Node {
     /// Sets `key` in its config.
     pub(super) fn set(&self, key: &str, value: &str) {
         let old = fs::read_to_string(self.config()).unwrap();
-        let others: String = old.split_inclusive('\n').filter(|it| it.split('=').next() != Some(key)).collect();
+        let others: String = old.split_inclusive('\n').filter(|line| line.split('=').next() != Some(key)).collect();
         fs::write(self.config(), format!("{others}{key}={value}\n")).unwrap();
     }
 
@@ -151,7 +151,7 @@ impl Node {
             ("log4j", "configuration=file:", format!("log4j.logger.{logger}=WARN\n"))
         };
         let [usual, own] =
-            [&self.kafka.folder, &self.folder.join("config")].map(|it| it.join(format!("{name}.properties")));
+            [&self.kafka.folder, &self.folder.join("config")].map(|dir| dir.join(format!("{name}.properties")));
         fs::write(&own, fs::read_to_string(usual).unwrap() + &lines).unwrap();
         self.quiet_logging = Some(format!("-D{name}.{option}{}", own.display()));
     }
@@ -197,13 +197,13 @@ impl Node {
         let mut command = self.kafka.attached_with(self.heap, "kafka.Kafka", &extras);
         command.current_dir(&self.folder).arg(self.config());
         command.envs(environment);
-        command.args(overrides.iter().flat_map(|it| ["--override", it]));
+        command.args(overrides.iter().flat_map(|setting| ["--override", setting]));
         self.supervisor = Some(Supervisor::start(command, log, self.restart_limit, self.keeps_log));
     }
 
     /// Returns what the newest process has logged.
     fn output(&self) -> String {
-        let output = self.supervisor.as_ref().map(|it| it.service().process.output());
+        let output = self.supervisor.as_ref().map(|supervisor| supervisor.service().process.output());
         output.unwrap_or_default()
     }
 
@@ -264,7 +264,7 @@ impl Node {
     }
 
     pub(super) fn restarts(&self) -> usize {
-        self.supervisor.as_ref().map_or(0, |it| it.service().restarts)
+        self.supervisor.as_ref().map_or(0, |supervisor| supervisor.service().restarts)
     }
 
     pub(super) fn process_id(&self) -> Option<u32> {

@@ -60,13 +60,13 @@ impl Passes {
 
 impl Meter {
     pub(super) fn start(node: &Node, is_damaged: impl Fn(&str) -> bool) -> Self {
-        let crashed = node.log_dirs().into_iter().filter(|it| !it.join(MARKER).exists());
-        let dirs = crashed.flat_map(|it| entries(&it)).filter(|dir| {
+        let crashed = node.log_dirs().into_iter().filter(|dir| !dir.join(MARKER).exists());
+        let dirs = crashed.flat_map(|log_dir| entries(&log_dir)).filter(|dir| {
             let name = dir.file_name().unwrap().to_str().unwrap();
             !name.starts_with("__consumer_offsets") && !is_damaged(name) && is_whole(dir)
         });
         let files = dirs.flat_map(|dir| unflushed(&dir, segments(&dir)));
-        let sizes = files.map(|it| (it.canonicalize().unwrap(), it.metadata().unwrap().len()));
+        let sizes = files.map(|file| (file.canonicalize().unwrap(), file.metadata().unwrap().len()));
         let sizes: BTreeMap<_, _> = sizes.collect();
         let mut last_batches = BTreeMap::new();
         if sizes.values().sum::<u64>() < LARGE {
@@ -137,12 +137,13 @@ impl Meter {
 
 /// Checks that a kill or a power cut has left no partial batch and no emptied segment, and all of the high watermark.
 fn is_whole(dir: &Path) -> bool {
-    let (files, mut end) = (unflushed(dir, segments(dir)), 0);
+    let files = unflushed(dir, segments(dir));
+    let mut end = 0;
     let are_whole = files.iter().all(|file| {
         fs::read(file).is_ok_and(|bytes| {
             let last = batches(&bytes).pop();
-            end = last.map_or(base_offset(file), |it| it.last_offset + 1);
-            last.map_or(bytes.is_empty() && Some(file) == files.last(), |it| it.position + it.length == bytes.len())
+            end = last.map_or(base_offset(file), |batch| batch.last_offset + 1);
+            last.map_or(bytes.is_empty() && Some(file) == files.last(), |batch| batch.position + batch.length == bytes.len())
         })
     });
     are_whole && checkpoint(dir, HIGH_WATERMARKS) <= Some(end)

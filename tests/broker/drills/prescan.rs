@@ -124,7 +124,7 @@ fn compare_with_full_scan(scene: &mut Scene) {
     let saved = options(&mut scene.cluster, scene.victim);
     let empty: Vec<_> = saved
         .iter()
-        .map(|it| it.strip_suffix("/state").map_or_else(|| it.clone(), |node| format!("{node}/empty-state")))
+        .map(|word| word.strip_suffix("/state").map_or_else(|| word.clone(), |node| format!("{node}/empty-state")))
         .collect();
     let now = jiff::Timestamp::now().as_millisecond().to_string();
     let [saved, full] = [(saved, true), (empty, false)].map(|(options, is_saved)| {

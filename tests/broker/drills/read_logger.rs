@@ -22,7 +22,7 @@ fn logged(fd: c_int, bytes: isize) -> isize {
     if bytes > 0
         && thread.starts_with(env::var("READ_LOG_THREADS").unwrap().as_bytes())
         && let Ok(path) = fs::read_link(format!("/proc/self/fd/{fd}"))
-        && path.extension().is_some_and(|it| it == "log")
+        && path.extension().is_some_and(|extension| extension == "log")
     {
         let log = fs::File::options()
             .append(true)

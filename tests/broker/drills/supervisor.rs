@@ -79,7 +79,7 @@ impl Supervisor {
 fn rotate_and_spawn(command: &mut Command, log: &Path) -> Process {
     if log.exists() {
         let rotated = (1..u32::MAX).map(|number| log.with_extension(format!("log.{number}")));
-        fs::rename(log, { rotated }.find(|it| !it.exists()).unwrap()).unwrap();
+        fs::rename(log, { rotated }.find(|path| !path.exists()).unwrap()).unwrap();
     }
     Process::spawn(command, log)
 }

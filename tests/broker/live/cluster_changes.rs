@@ -175,7 +175,8 @@ pub(super) fn in_force(trio: &mut Trio) -> Vec<Value> {
 #[track_caller]
 pub(super) fn becomes(trio: &mut Trio, question: &str, answer: &str) {
     // Kafka's client picks a broker at random, so this many equal answers in a row cover all brokers.
-    let (begin, mut in_a_row) = (Instant::now(), 0);
+    let begin = Instant::now();
+    let mut in_a_row = 0;
     while in_a_row < 20 {
         let is_so = trio.admin.run(question) == answer;
         in_a_row = if is_so { in_a_row + 1 } else { 0 };
@@ -384,7 +385,8 @@ fn a_followed_move_is_cancelled(trio: &mut Trio) {
     let mut follows = Process::spawn(command.arg(to), &folder.join("move"));
     follows.wait_for("moving_left", STARTUP_TIMEOUT);
     apply(trio, "move orders-0 --cancel --broker 3");
-    let (status, ran) = (follows.wait(STARTUP_TIMEOUT), follows.output());
+    let status = follows.wait(STARTUP_TIMEOUT);
+    let ran = follows.output();
     assert_eq!(status.code(), Some(3), "{ran}");
     assert!(ran.contains("was not moved"), "{ran}");
     assert_eq!(trio.admin.run("dirs 3 orders"), before);

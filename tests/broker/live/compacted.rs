@@ -90,14 +90,14 @@ impl SmallBroker {
     fn bytes(&self, topic: &str, part: &str) -> u64 {
         let files = fs::read_dir(self.dir.join(format!("{topic}-0"))).unwrap().flatten();
         let files = files.filter(|file| file.file_name().to_str().unwrap().contains(part));
-        files.map(|file| file.metadata().map_or(0, |it| it.len())).sum()
+        files.map(|file| file.metadata().map_or(0, |stat| stat.len())).sum()
     }
 
     /// Waits until the cleaner has compacted every closed segment, and the old files are gone.
     fn await_cleaner(&self, topic: &str) {
         let is_done = || {
             let files = fs::read_dir(self.dir.join(format!("{topic}-0"))).unwrap().flatten();
-            let bases = files.filter_map(|it| it.file_name().to_str()?.strip_suffix(".log")?.parse::<u64>().ok());
+            let bases = files.filter_map(|file| file.file_name().to_str()?.strip_suffix(".log")?.parse::<u64>().ok());
             let entry = format!("{topic} 0 {}", bases.max().unwrap());
             let checkpoint = fs::read_to_string(self.dir.join("cleaner-offset-checkpoint")).unwrap();
             checkpoint.lines().any(|line| line == entry) && self.bytes(topic, ".log.") == 0
@@ -142,7 +142,8 @@ impl SmallBroker {
         let before = self.bytes("table", ".log");
         self.apply(command);
         self.await_cleaner("table");
-        let (after, promised) = (self.bytes("table", ".log"), promised.as_u64().unwrap());
+        let after = self.bytes("table", ".log");
+        let promised = promised.as_u64().unwrap();
         eprintln!("{}: {before} bytes became {after}, and krescue expected to free {promised}", self.kafka.version);
         (before - after) * 100 / promised
     }

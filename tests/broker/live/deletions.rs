@@ -42,7 +42,7 @@ fn listed_offsets_have_one_account(trio: &mut Trio) {
     let line = "delete-records orders:0=10,1=20 clicks:2=30";
     let summary = run(trio, line, 3).pop().unwrap();
     let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
-    let lost: Vec<_> = entries.map(|it| json!([it["partition"], it["records"], it["groups"][0]["group"]])).collect();
+    let lost: Vec<_> = entries.map(|entry| json!([entry["partition"], entry["records"], entry["groups"][0]["group"]])).collect();
     assert_eq!(json!(lost), json!([["clicks-2", 30, null], ["orders-0", 10, null], ["orders-1", 20, "slow"]]));
     let hash = summary["plan"].as_str().unwrap();
     run(trio, &format!("delete-records orders:0=10,1=20 --apply --yes {hash}"), 2);
@@ -82,7 +82,8 @@ fn a_compacted_topic_refuses_the_whole_plan(trio: &mut Trio) {
 
 #[test]
 fn an_empty_search_by_time_proves_nothing() {
-    let (kafka, folder) = (Kafka::resolve("4.4.0"), work_folder("live-empty-search"));
+    let kafka = Kafka::resolve("4.4.0");
+    let folder = work_folder("live-empty-search");
     // The segments below the log start stay until the retention check.
     let settings = ["log.initial.task.delay.ms=3600000", "log.segment.bytes=1048576"];
     let mut broker = Broker::create(Arc::clone(&kafka), &folder, &settings);

@@ -76,7 +76,7 @@ fn preflight_accounts_for_a_truncation(trio: &mut Trio) {
     let ran = RunOutput::of(trio.command(&words).output().unwrap());
     let account = &ran.lines.last().unwrap()["loss_account"];
     let entries = account["entries"].as_array().unwrap().iter();
-    let entries: Vec<_> = entries.filter(|it| it["cause"] == "startup_truncation").collect();
+    let entries: Vec<_> = entries.filter(|entry| entry["cause"] == "startup_truncation").collect();
     let [entry] = entries[..] else { panic!("{}{}", ran.out, ran.err) };
     let unchecked = account["unchecked"].as_array().unwrap();
     assert!(!unchecked.contains(&"leader".into()), "{account}");

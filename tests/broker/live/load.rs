@@ -22,10 +22,13 @@ fn lag_is_the_difference_of_the_files_ends(trio: &mut Trio) {
     let mut commands = SECURITY_MODES.map(|way| trio.command_by(way, &["replicas", "orders", "--json"]));
     let sampler = thread::spawn(move || {
         let ends = || folders.each_ref().map(|folder| end_of_files(folder));
-        let (begin, mut compared) = (Instant::now(), 0);
+        let begin = Instant::now();
+        let mut compared = 0;
         while compared < SAMPLES {
             let command = &mut commands[compared % 3];
-            let (before, ran, after) = (ends(), RunOutput::of(command.output().unwrap()), ends());
+            let before = ends();
+            let ran = RunOutput::of(command.output().unwrap());
+            let after = ends();
             assert!(begin.elapsed() < STARTUP_TIMEOUT, "{ran:?}");
             compared += usize::from(before != after && compare(&ran, before, after).is_some());
         }

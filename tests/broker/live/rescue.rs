@@ -72,7 +72,7 @@ fn just_rolled(host: &mut SmallBroker) {
     host.leave_free(120 * MIB);
     host.admin.run("overwrite events 1000 1000");
     let dir = host.dir.join("events-0");
-    let is_log = |file: &fs::DirEntry| file.path().extension().is_some_and(|it| it == "log");
+    let is_log = |file: &fs::DirEntry| file.path().extension().is_some_and(|extension| extension == "log");
     eventually(|| fs::read_dir(&dir).unwrap().flatten().filter(is_log).count(), |count| *count > 1);
 
     let status = host.status();

@@ -32,7 +32,8 @@ fn address(port: u16) -> String {
 on_each_release!(tls_scram_plain_and_certificates_let_in);
 
 fn tls_scram_plain_and_certificates_let_in(trio: &mut Trio) {
-    let (secured, folder) = (&trio.secured, &trio.secured.folder);
+    let secured = &trio.secured;
+    let folder = &trio.secured.folder;
     let [sasl, mutual] = [secured.sasl[0], secured.mutual[0]].map(address);
     let ask = |address: &str, config: &str| asked(folder, address, config);
     all_let_in(trio);
@@ -45,7 +46,8 @@ fn tls_scram_plain_and_certificates_let_in(trio: &mut Trio) {
         assert!(!told.err.contains("wrong") && !told.out.contains("wrong"), "{}{}", told.err, told.out);
     }
     mirrors_own_keys(folder, &sasl, &secured.login("PLAIN", SCRAM, "wrong"));
-    let (tls, identity) = (secured.trust(), secured.identity());
+    let tls = secured.trust();
+    let identity = secured.identity();
     ask(&mutual, &identity).exits(0);
     // These fail: no client certificate, the wrong truststore, and the wrong security protocol.
     ask(&mutual, &format!("security.protocol=SSL\n{tls}")).exits(1);

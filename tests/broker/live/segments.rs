@@ -72,7 +72,8 @@ fn segments_are_judged_by_the_brokers(trio: &mut Trio) {
 
 /// Runs `segments` on broker 1's host, with the cluster named.
 fn segments(trio: &mut Trio, more: &[&str]) -> RunOutput {
-    let (config, bootstrap) = (trio.broker(1).properties(), trio.bootstrap());
+    let config = trio.broker(1).properties();
+    let bootstrap = trio.bootstrap();
     let config = config.to_str().unwrap();
     let words = ["--config", config, "--bootstrap", &bootstrap];
     let words = [&words[..], &["segments", "told-0", "--json"], more].concat();

@@ -44,12 +44,12 @@ fn bytes_on_disk(folder: &Path, suffix: &str) -> u64 {
     let dirs = ["data1", "data2"].map(|dir| fs::read_dir(folder.join(dir).join("clicks-0")));
     let files = dirs.into_iter().flatten().flatten().flatten();
     let files = files.filter(|file| file.file_name().to_str().unwrap().ends_with(suffix));
-    files.map(|file| file.metadata().map_or(0, |it| it.len())).sum()
+    files.map(|file| file.metadata().map_or(0, |stat| stat.len())).sum()
 }
 
 fn freed_lines(ran: &RunOutput, broker: i64) -> Vec<&Value> {
     let lines = ran.lines.iter();
-    lines.filter(|it| it["kind"] == "freed" && it["broker"] == broker).collect()
+    lines.filter(|line| line["kind"] == "freed" && line["broker"] == broker).collect()
 }
 
 fn freed_is_what_has_left_the_disk(trio: &mut Trio) {
@@ -102,7 +102,7 @@ fn places(trio: &mut Trio) -> Vec<String> {
 }
 
 fn copies(trio: &mut Trio) -> usize {
-    places(trio).iter().filter(|it| it.contains("+=")).count()
+    places(trio).iter().filter(|place| place.contains("+=")).count()
 }
 
 /// Puts 1 MB into each of the eight partitions in the first log dir of broker 1, so that four must move.
@@ -110,7 +110,7 @@ fn make_uneven(trio: &mut Trio) -> Vec<String> {
     trio.admin.run(&format!("create orders {}", ["1"; 16].join("/")));
     wait_until(|| places(trio).len() == 16);
     let placed = places(trio);
-    let first: Vec<_> = placed.iter().filter(|it| it.ends_with("data1")).collect();
+    let first: Vec<_> = placed.iter().filter(|place| place.ends_with("data1")).collect();
     assert_eq!(first.len(), 8, "{placed:?}");
     for entry in first {
         let partition = entry.split_once('=').unwrap().0;
@@ -120,7 +120,7 @@ fn make_uneven(trio: &mut Trio) -> Vec<String> {
 }
 
 fn moved_since(trio: &mut Trio, before: &[String]) -> usize {
-    places(trio).iter().filter(|it| !before.contains(it)).count()
+    places(trio).iter().filter(|place| !before.contains(place)).count()
 }
 
 fn start_balance(trio: &Trio, options: &str) -> Child {
@@ -137,7 +137,8 @@ fn a_balance_moves_in_turns_and_puts_the_old_throttle_back(trio: &mut Trio) {
     // The broker does not list this setting until it has a value.
     wait_until(|| trio.admin.try_run(&config).is_ok());
     let mut balance = start_balance(trio, "--throttle 150KiB/s");
-    let (mut most, mut was_throttled) = (0, false);
+    let mut most = 0;
+    let mut was_throttled = false;
     wait_until(|| {
         most = most.max(copies(trio));
         was_throttled |= trio.admin.run(&config) == "DYNAMIC_BROKER_CONFIG 153600";
@@ -154,13 +155,13 @@ fn a_balance_moves_in_turns_and_puts_the_old_throttle_back(trio: &mut Trio) {
 fn children(parent: &Child) -> Vec<i32> {
     let id = parent.id();
     let listed = fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
-    listed.split_whitespace().map(|it| it.parse().unwrap()).collect()
+    listed.split_whitespace().map(|pid| pid.parse().unwrap()).collect()
 }
 
 fn the_throttle_of_a_killed_balance_is_removed(trio: &mut Trio) {
     let before = make_uneven(trio);
     let config = format!("config {THROTTLE}");
-    let is_set = |trio: &mut Trio| trio.admin.try_run(&config).is_ok_and(|it| it.starts_with("DYNAMIC"));
+    let is_set = |trio: &mut Trio| trio.admin.try_run(&config).is_ok_and(|answer| answer.starts_with("DYNAMIC"));
     let reminders = |trio: &mut Trio| super::cluster_changes::in_force(trio).len();
     let remove = ["balance", "--broker", "1", "--remove-throttle"];
 

@@ -57,7 +57,7 @@ fn use_one_key(login: PeerLogin, identity: &str) {
     assert!(status.text.starts_with("UNKNOWN") && offered(&status) == " status", "{status:?}");
     change_retention_in_dashboard(broker, identity);
     let audit = broker.krescue("audit --json").lines;
-    assert!(!audit.is_empty() && audit.iter().all(|it| it["broker_login"] == identity), "{audit:?}");
+    assert!(!audit.is_empty() && audit.iter().all(|line| line["broker_login"] == identity), "{audit:?}");
     let settings = cluster.tool("ConfigCommand", "--describe --topic orders");
     assert!(settings.contains("retention.ms=18000000"), "{settings}");
 

@@ -51,7 +51,8 @@ fn ask_krescue(site: &Site, file: &str) -> bool {
 fn the_principal_has_the_host_name_that_kafkas_client_uses_4_4_0() {
     let mut site = Site::prepare("4.4.0", "host-names", &[("login", "SASL_PLAINTEXT")]);
     let kdc = kdc::start(&site.folder);
-    let (folder, port) = (site.folder.clone(), site.ports["login"]);
+    let folder = site.folder.clone();
+    let port = site.ports["login"];
     let krb5 = |name: &str| format!("-Djava.security.krb5.conf={}", folder.join(name).display());
     site.options = vec![krb5("krb5.conf")];
     let mut site = site.start(&["sasl.enabled.mechanisms=GSSAPI\nsasl.kerberos.service.name=kafka"]);

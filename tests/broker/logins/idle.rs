@@ -46,7 +46,7 @@ fn confirm_after_a_pause(version: &str) {
     wait_until("the partition has no leader", &is_led);
     let target = dir(if dir("data1").exists() { "data2" } else { "data1" });
     let config = site.broker.properties();
-    let [config, file, to] = [&*config, &*file, target.parent().unwrap()].map(|it| it.to_str().unwrap());
+    let [config, file, to] = [&*config, &*file, target.parent().unwrap()].map(|path| path.to_str().unwrap());
     let words = ["--config", config, "--command-config", file, "move", "orders-0", "--to", to, "--apply"];
     let mut terminal = Terminal::krescue(&words, &site.folder, (200, 50));
     terminal.see("Apply this plan?");

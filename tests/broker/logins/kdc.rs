@@ -13,7 +13,8 @@ use test_support::real_kafka::process::Process;
 /// It writes `krb5.conf`, the keytabs of `kafka/localhost` and `anna`, `old.keytab` with a former key of `anna`, and
 /// her ticket cache `anna.cache`.
 pub(super) fn start(folder: &Path) -> Process {
-    let (port, place) = (free_ports(1)[0], folder.display());
+    let port = free_ports(1)[0];
+    let place = folder.display();
     let settings = format!(
         "[libdefaults]\ndefault_realm = TEST\nudp_preference_limit = 1\ndns_lookup_kdc = false\ndns_lookup_realm = false\n\
          dns_canonicalize_hostname = false\nrdns = false\nqualify_shortname = \"\"\n\

@@ -37,7 +37,8 @@ struct Site {
 impl Site {
     /// Writes the configuration of a broker with these listeners, each a name and a security protocol.
     fn prepare(version: &str, name: &str, listeners: &[(&'static str, &str)]) -> Self {
-        let (kafka, folder) = (Kafka::resolve(version), work_folder(&format!("logins-{name}-{version}")));
+        let kafka = Kafka::resolve(version);
+        let folder = work_folder(&format!("logins-{name}-{version}"));
         write_stores(&folder);
         let ports: BTreeMap<_, _> = listeners.iter().map(|(name, _)| (*name, free_ports(1)[0])).collect();
         let seat = ClusterMember::of_cluster(1).remove(0);
@@ -66,7 +67,7 @@ impl Site {
         let path = self.broker.properties();
         fs::write(&path, fs::read_to_string(&path).unwrap() + &settings.join("\n")).unwrap();
         let users =
-            ["SCRAM-SHA-256", "SCRAM-SHA-512"].map(|it| format!("--add-scram={it}=[name=anna,password={PASSWORD}]"));
+            ["SCRAM-SHA-256", "SCRAM-SHA-512"].map(|mechanism| format!("--add-scram={mechanism}=[name=anna,password={PASSWORD}]"));
         self.broker.format(&users.each_ref().map(String::as_str));
         self.broker.extras.options.clone_from(&self.options);
         self.broker.start();

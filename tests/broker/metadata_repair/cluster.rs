@@ -102,7 +102,8 @@ impl Cluster {
 
     pub(super) fn fill_as(version: &str, quorum: Quorum, roles: &[&'static str], variant: Variant) -> Self {
         let mut cluster = Self::format(version, quorum, roles, variant);
-        let (all, brokers) = (cluster.ids(""), cluster.ids("broker").len());
+        let all = cluster.ids("");
+        let brokers = cluster.ids("broker").len();
         cluster.start(&all);
         cluster.ask(&format!("fill {brokers}"));
         if variant == Variant::BackedUp {
@@ -237,7 +238,7 @@ impl Cluster {
             ("controller", format!("CONTROLLER://{}", self.controller_address(id))),
         ];
         let mut listeners: Vec<String> =
-            listeners.into_iter().filter(|(role, _)| roles.contains(role)).map(|(_, it)| it).collect();
+            listeners.into_iter().filter(|(role, _)| roles.contains(role)).map(|(_, listener)| listener).collect();
         let variant = match self.variant {
             Variant::Plain => String::new(),
             Variant::Tiered => format!("{TIERING}\nrsm.config.dir={}/remote", self.folder(id).display()),
@@ -250,7 +251,9 @@ impl Cluster {
             Quorum::Static => format!("voters={}", self.controllers(|id, address| format!("{id}@{address}"))),
             Quorum::Dynamic => format!("bootstrap.servers={}", self.controllers(|_, address| address)),
         };
-        let (listeners, folder, brokers) = (listeners.join(","), self.folder(id), self.ids("broker").len());
+        let listeners = listeners.join(",");
+        let folder = self.folder(id);
+        let brokers = self.ids("broker").len();
         let text = format!(
             "process.roles={roles}\nnode.id={id}\nlisteners={listeners}\ncontroller.quorum.{quorum}\n\
              log.dirs={0}/data1,{0}/data2\noffsets.topic.replication.factor={brokers}\n\
@@ -283,7 +286,8 @@ impl Cluster {
 
     fn wait_for_next_segment(&self) {
         let log = self.log(self.nodes.len());
-        let (before, end) = (log.segments().len(), Instant::now() + STARTUP_TIMEOUT);
+        let before = log.segments().len();
+        let end = Instant::now() + STARTUP_TIMEOUT;
         while log.segments().len() == before {
             assert!(Instant::now() < end, "the metadata log does not roll");
             std::thread::sleep(Duration::from_millis(50));

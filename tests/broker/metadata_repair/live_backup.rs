@@ -51,7 +51,8 @@ fn described(version: &str, address: &str, label: &str) -> i64 {
 fn last_base_offset(cluster: &Cluster) -> i64 {
     let log = cluster.log(BROKER);
     let bytes = fs::read(log.0.join(log.segments().pop().unwrap())).unwrap();
-    let (mut position, mut offset) = (0, -1);
+    let mut position = 0;
+    let mut offset = -1;
     while let Some(header) = bytes.get(position..position + 12) {
         offset = i64::from_be_bytes(header[..8].try_into().unwrap());
         position += 12 + u32::from_be_bytes(header[8..].try_into().unwrap()) as usize;

@@ -61,8 +61,8 @@ pub(super) fn only_voter(version: &str) {
                 let refusal = cluster.refuses(1, &["repair"], "metadata_conflict");
                 let empty = "in reborn-0 on node 1 (it has no record)";
                 assert!(refusal.contains(empty), "{refusal}");
-                let dirs = ["data1", "data2"].map(|it| cluster.folder(1).join(it).join("reborn-0"));
-                let dir = dirs.iter().find(|it| it.exists()).unwrap();
+                let dirs = ["data1", "data2"].map(|log_dir| cluster.folder(1).join(log_dir).join("reborn-0"));
+                let dir = dirs.iter().find(|dir| dir.exists()).unwrap();
                 std::fs::rename(dir, cluster.folder(1).join("reborn-0")).unwrap();
             }
             repair_only_voter(cluster, expected)
@@ -85,7 +85,8 @@ fn interrupted(cluster: &mut Cluster) -> String {
     let state = cluster.folder(1).join("state");
     let stored = PlanStore::new(&state).find(&hash).unwrap();
     let spec = JobSpec::of(&stored, Timestamp(0), Who::named("tester"), Confirmed::ByHash);
-    let (log, all) = (cluster.log(1), cluster.log(1).segments().len());
+    let log = cluster.log(1);
+    let all = cluster.log(1).segments().len();
     // The first kill leaves only the guard file, the second a part of the old segments, and the third none.
     for segments_left in [all, all - 1, 0] {
         let mut changes = 0;
@@ -175,7 +176,8 @@ fn controller_cases(cluster: &mut Cluster) {
         Log::of(&backup).end_before("late");
         cluster.log(1).lose();
         cluster.log(2).lose();
-        let (backup, facts) = (backup.join("data1"), cluster.export(2));
+        let backup = backup.join("data1");
+        let facts = cluster.export(2);
         let sources = ["--from", backup.to_str().unwrap(), "--facts", &facts];
         cluster.refuses(1, &[&["repair"], &sources[..]].concat(), "metadata_incomplete");
         cluster.apply(1, &[&["rebuild"], &sources[..]].concat());

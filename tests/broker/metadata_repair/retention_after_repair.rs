@@ -26,7 +26,7 @@ pub(super) fn tiering_and_defaults(version: &str) {
     let repair = |cluster: &mut Cluster, command: &str| {
         cluster.refuses(1, &[command], "metadata_incomplete");
         let topics = cluster.topics.split(',').chain(["extra"]);
-        let lines = topics.map(|it| format!("{it} remote.storage.enable={}\n", it == "clicks"));
+        let lines = topics.map(|topic| format!("{topic} remote.storage.enable={}\n", topic == "clicks"));
         let file = cluster.path("topics");
         fs::write(&file, lines.collect::<String>()).unwrap();
         cluster.apply(1, &[command, "--topic-config", file.to_str().unwrap()]);
@@ -89,12 +89,12 @@ pub(super) fn restored_backup(version: &str) {
 /// What Kafka reports for a topic, as limits that are higher the less it deletes.
 fn limits(cluster: &mut Cluster, topic: &str) -> [i64; 4] {
     let described = cluster.ask(&format!("describe {topic}"));
-    let values: BTreeMap<&str, &str> = described.split(' ').filter_map(|it| it.split_once('=')).collect();
+    let values: BTreeMap<&str, &str> = described.split(' ').filter_map(|pair| pair.split_once('=')).collect();
     let limit = |key: &str, applies: bool| match values[key].parse().unwrap() {
         limit @ 0.. if applies => limit,
         _ => i64::MAX,
     };
-    let [deletes, compacts] = ["delete", "compact"].map(|it| values["cleanup.policy"].contains(it));
+    let [deletes, compacts] = ["delete", "compact"].map(|policy| values["cleanup.policy"].contains(policy));
     let lag = limit("min.compaction.lag.ms", compacts);
     [
         limit("retention.ms", deletes),
@@ -108,14 +108,15 @@ fn limits(cluster: &mut Cluster, topic: &str) -> [i64; 4] {
 fn make_history(cluster: &mut Cluster, random: &mut Random) -> Vec<&'static str> {
     let mut topics = Vec::new();
     for _ in 0..60 {
-        let (name, (topic_key, broker_key, values)) = (*random.pick(&NAMES), *random.pick(&SETTINGS));
+        let name = *random.pick(&NAMES);
+        let (topic_key, broker_key, values) = *random.pick(&SETTINGS);
         let value = if random.one_in(5) { "-" } else { *random.pick(values) };
         if !topics.contains(&name) {
             cluster.ask(&format!("topic {name} 1"));
             topics.push(name);
         } else if random.one_in(8) {
             cluster.ask(&format!("delete {name}"));
-            topics.retain(|it| *it != name);
+            topics.retain(|topic| *topic != name);
         } else if random.one_in(4) {
             let broker = random.pick(&["-", "1"]);
             cluster.ask(&format!("alter broker {broker} {broker_key} {value}"));
@@ -134,15 +135,15 @@ fn make_history(cluster: &mut Cluster, random: &mut Random) -> Vec<&'static str>
 /// Damages a log without snapshots, so that every repair writes one.
 fn damage_at_random(log: &Log, random: &mut Random) {
     const NO_OP_BYTES: usize = 72;
-    for snapshot in log.snapshots().iter().filter(|it| !it.starts_with(&"0".repeat(20))) {
+    for snapshot in log.snapshots().iter().filter(|name| !name.starts_with(&"0".repeat(20))) {
         log.remove(snapshot);
     }
     let mut places = Vec::new();
     for segment in log.segments() {
         let bytes = fs::read(log.0.join(&segment)).unwrap();
-        let mut ends: Vec<usize> = batches(&bytes).iter().map(|it| it.position).collect();
+        let mut ends: Vec<usize> = batches(&bytes).iter().map(|batch| batch.position).collect();
         ends.push(bytes.len());
-        places.extend(ends.windows(2).map(|it| (segment.clone(), it[0], it[1])));
+        places.extend(ends.windows(2).map(|pair| (segment.clone(), pair[0], pair[1])));
     }
     let changes = places.iter().rposition(|(_, start, end)| end - start > NO_OP_BYTES).unwrap();
     places.truncate(changes);
@@ -150,7 +151,8 @@ fn damage_at_random(log: &Log, random: &mut Random) {
     places.retain(|(_, start, end)| (end - start == NO_OP_BYTES) == hits_no_op);
     for _ in 0..random.between(1, 3) {
         let (segment, start, end) = random.pick(&places);
-        let (position, bit) = (random.between(start + 61, end - 1), random.below(8));
+        let position = random.between(start + 61, end - 1);
+        let bit = random.below(8);
         log.edit(segment, |bytes| bytes[position] ^= 1 << bit);
     }
     match random.below(8) {
@@ -161,14 +163,14 @@ fn damage_at_random(log: &Log, random: &mut Random) {
 }
 
 pub(super) fn random_histories(version: &str) {
-    let number = |name: &str| std::env::var(name).map_or(1, |it| it.parse::<u64>().unwrap());
+    let number = |name: &str| std::env::var(name).map_or(1, |text| text.parse::<u64>().unwrap());
     let first = number("KRESCUE_SEED");
     for seed in first..first + number("KRESCUE_ROUNDS") {
         let mut random = Random::new(seed);
         let mut cluster = Cluster::format(version, Quorum::Static, &[COMBINED], Variant::Plain);
         cluster.start(&[1]);
         let topics = make_history(&mut cluster, &mut random);
-        let original: Vec<_> = topics.iter().map(|it| limits(&mut cluster, it)).collect();
+        let original: Vec<_> = topics.iter().map(|topic| limits(&mut cluster, topic)).collect();
         cluster.kill(&[1]);
         cluster.keep_as_filled();
         for round in 1..=6 {

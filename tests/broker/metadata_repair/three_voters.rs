@@ -57,7 +57,7 @@ fn fetch_again(cluster: &mut Cluster) -> String {
     cluster.apply(3, &["repair"]);
     // On a part of the log, Kafka would make strays of the newest topics.
     let shown = cluster.krescue(3, 0, &["metadata", "show"]);
-    assert!(shown.lines.iter().any(|it| it["topic"] == "last"));
+    assert!(shown.lines.iter().any(|line| line["topic"] == "last"));
     cluster.start(&[3]);
     cluster.ask("isr 3");
     cluster.prove(&[3]);

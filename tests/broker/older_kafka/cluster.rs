@@ -17,7 +17,8 @@ const APPLY: &str = "--apply --yes-to-all";
 
 #[test]
 fn a_cluster_in_zookeeper_mode_is_served_live_and_offline_2_8_2() {
-    let (kafka, clients) = (Kafka::resolve(VERSION), Kafka::resolve(CLIENTS));
+    let kafka = Kafka::resolve(VERSION);
+    let clients = Kafka::resolve(CLIENTS);
     let folder = work_folder("older-cluster");
     let zookeeper = ZooKeeper::start(&kafka, &folder.join("zookeeper"));
     let settings = ["log.segment.bytes=131072", "offsets.topic.num.partitions=1"];
@@ -77,8 +78,8 @@ fn running(host: NodeFolder<'_>, admin: &mut Admin, other: &str) {
     assert!(volumes.text.contains("node2/data1"), "{}", volumes.text);
     let stop = host.exits("preflight --stop", 3);
     let found = problems(&stop.lines);
-    assert!(found.iter().any(|it| it.contains("solo: ")), "{found:#?}");
-    assert!(!found.iter().any(|it| it.contains("forever: ")), "{found:#?}");
+    assert!(found.iter().any(|problem| problem.contains("solo: ")), "{found:#?}");
+    assert!(!found.iter().any(|problem| problem.contains("forever: ")), "{found:#?}");
 
     host.exits(&format!("retention solo --set retention.ms=2h {APPLY}"), 0);
     admin.wait_for("config topic solo retention.ms", "DYNAMIC_TOPIC_CONFIG 7200000");
@@ -114,7 +115,7 @@ fn only_zookeeper(host: NodeFolder<'_>) -> (i64, PathBuf) {
     assert!(truncate.ends()["inherits-0"] <= 300, "{}", truncate.tail());
     let found = problems(&truncate.lines);
     let names_the_isr =
-        |it: &String| it.starts_with("other_replicas") && it.contains("ZooKeeper") && it.contains("broker 2");
+        |problem: &String| problem.starts_with("other_replicas") && problem.contains("ZooKeeper") && problem.contains("broker 2");
     assert!(found.iter().any(names_the_isr), "{found:#?}");
 
     let to = other_dir(host.folder, "forever-0");

@@ -53,7 +53,8 @@ fn zookeeper_mode_of_a_named_release() {
 const VICTIM: &str = "one-segment-0";
 
 fn life_cycle(version: &str, uses_zookeeper: bool) {
-    let (kafka, clients) = (Kafka::resolve(version), Kafka::resolve(CLIENTS));
+    let kafka = Kafka::resolve(version);
+    let clients = Kafka::resolve(CLIENTS);
     let folder = work_folder(&format!("older-{version}"));
     let node = folder.join("node");
     let mut settings = SETTINGS.to_vec();

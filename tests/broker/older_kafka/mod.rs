@@ -68,7 +68,7 @@ fn problems(lines: &[Value]) -> Vec<String> {
 
 fn has_problem(answer: &Answer, code: &str) -> bool {
     let start = format!("{code}:");
-    problems(&answer.lines).iter().any(|it| it.starts_with(&start))
+    problems(&answer.lines).iter().any(|problem| problem.starts_with(&start))
 }
 
 /// Launches `broker` under `watch`, which finds the process and its version by itself.

@@ -384,7 +384,8 @@ impl Bench {
 
     /// Runs the steps of the runbook as they are written. The last one watches a real startup.
     fn follow_the_runbook(&mut self) {
-        let (mut hash, mut ran) = (String::new(), 0);
+        let mut hash = String::new();
+        let mut ran = 0;
         for (_, command) in commands_under("broker-will-not-start", "## Steps") {
             let words = command.strip_prefix("krescue ").unwrap();
             let words: Vec<&str> = words.split_whitespace().collect();
@@ -439,7 +440,8 @@ impl Bench {
         }
         let is_log = |name: &&String| Path::new(name).extension().is_some_and(|of| of == "log");
         let mut logs = names.iter().filter(is_log);
-        let (first, second) = (logs.next().unwrap(), logs.next().unwrap());
+        let first = logs.next().unwrap();
+        let second = logs.next().unwrap();
         let len = fs::metadata(victim.join(first)).unwrap().len();
         assert!(len > 0);
         fs::create_dir(victim.join(second.replace(".log", ".snapshot"))).unwrap();

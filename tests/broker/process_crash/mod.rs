@@ -71,7 +71,8 @@ fn count_skips(node: &Node, skips: &mut BTreeMap<String, u64>) {
 /// Kills the only broker at a random moment, at a roll, during a cleaner's swap, or during its own recovery.
 fn random_kills(version: &str, file_system: &str) {
     const TOPICS: [&str; 6] = ["steady", "changing", "rolling", "transactions", "plain", "compacted"];
-    let (seed, rounds) = (number("KRESCUE_SEED", 1), number("KRESCUE_ROUNDS", 5));
+    let seed = number("KRESCUE_SEED", 1);
+    let rounds = number("KRESCUE_ROUNDS", 5);
     let mut random = Random::new(seed);
     let mut node = Node::start("random", version, file_system, 1);
     for topic in &TOPICS[..5] {
@@ -92,7 +93,8 @@ fn random_kills(version: &str, file_system: &str) {
     ] {
         node.ledger.run(&format!("start {topic} {kind} {} {rate}", if kind == "transactional" { 0 } else { BURST }));
     }
-    let (rolling, compacted) = (node.partition_dir("rolling"), node.partition_dir("compacted"));
+    let rolling = node.partition_dir("rolling");
+    let compacted = node.partition_dir("compacted");
     let mut skips = BTreeMap::new();
     for round in 0..rounds {
         let kind = random.pick(&["idempotent", "idempotent", "plain"]);
@@ -100,8 +102,8 @@ fn random_kills(version: &str, file_system: &str) {
         node.await_load();
         node.ledger.run(&format!("stop {guest}"));
         let moment = ["any", "roll", "swap", "recovery", "any"][usize::try_from((seed + round) % 5).unwrap()];
-        let (segments, until) =
-            (count_files(&rolling, ".log"), SystemTime::now() + Duration::from_millis(random.next() % 3000));
+        let segments = count_files(&rolling, ".log");
+        let until = SystemTime::now() + Duration::from_millis(random.next() % 3000);
         wait_until(|| match moment {
             "roll" => count_files(&rolling, ".log") > segments,
             "swap" => count_files(&compacted, ".swap") + count_files(&compacted, ".log.cleaned") > 0,
@@ -148,7 +150,8 @@ fn kills_of_a_replica(version: &str, file_system: &str) {
                 node.await_load();
                 node.brokers[1..].iter().for_each(|broker| broker.signal(Signal::SIGSTOP));
                 // The followers' pending fetches take the first batches.
-                let (len, until) = (led.metadata().unwrap().len(), SystemTime::now() + Duration::from_secs(2));
+                let len = led.metadata().unwrap().len();
+                let until = SystemTime::now() + Duration::from_secs(2);
                 wait_until(|| led.metadata().unwrap().len() > len + 80_000 || SystemTime::now() > until);
             }
             _ => node.brokers[0].wait_for("runcating partition led-0", STARTUP_TIMEOUT),
@@ -208,7 +211,7 @@ fn damage_is_found(version: &str, file_system: &str) {
 
     let summary = preflight(&node, &node.volume, "state");
     assert!(unchecked_bytes(&summary) > BURST, "{summary}");
-    assert_eq!(summary["next_command"].as_array().unwrap().iter().filter(|it| *it == "recover").count(), 1);
+    assert_eq!(summary["next_command"].as_array().unwrap().iter().filter(|word| *word == "recover").count(), 1);
     let mut recovered = node.krescue("recover --apply --yes-to-all");
     let skipped = unchecked_bytes(&recovered.lines.pop().unwrap());
     node.brokers[0].start();

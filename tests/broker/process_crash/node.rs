@@ -54,7 +54,8 @@ impl Node {
     pub(super) fn start(name: &str, version: &str, file_system: &str, brokers: u32) -> Self {
         let kafka = Kafka::resolve(version);
         let folder = work_folder(&format!("process-crash-{name}-{version}-{file_system}"));
-        let (image, volume) = (folder.join("volume.img"), folder.join("volume"));
+        let image = folder.join("volume.img");
+        let volume = folder.join("volume");
         fs::create_dir(&volume).unwrap();
         fs::File::create(&image).unwrap().set_len(8 << 30).unwrap();
         run(Command::new(format!("mkfs.{file_system}")).arg("-q").arg(&image), "making a volume");
@@ -83,7 +84,7 @@ impl Node {
             ["data1", "data2"]
                 .map(|dir| self.volume.join(dir).join(format!("{topic}-0")))
                 .into_iter()
-                .find(|it| it.exists())
+                .find(|dir| dir.exists())
         };
         wait_until(|| find().is_some());
         find().unwrap()
@@ -103,7 +104,7 @@ impl Node {
         for dir in ["data1", "data2"] {
             let checkpoint = self.volume.join(dir).join("replication-offset-checkpoint");
             // In a log dir without partitions, it stays empty.
-            wait_until(|| checkpoint.metadata().is_ok_and(|it| it.len() == 0 || it.modified().unwrap() >= time));
+            wait_until(|| checkpoint.metadata().is_ok_and(|stat| stat.len() == 0 || stat.modified().unwrap() >= time));
         }
     }
 
@@ -155,7 +156,8 @@ impl Node {
         let mut answer = self.krescue("recover --apply --yes-to-all");
         assert_eq!(answer.exit, 0, "{}", answer.tail());
         fs::write(copy.join("topics"), "").unwrap();
-        let (properties, configs) = (copy.join("server.properties"), copy.join("topics"));
+        let properties = copy.join("server.properties");
+        let configs = copy.join("topics");
         let node = loader::Node { properties: &properties, topics: &configs, now: now_ms(), log_dirs: Vec::new() };
         let loaded = loader::load(&self.kafka, &node);
         for topic in topics {

@@ -132,7 +132,7 @@ fn each_state(version: &str) {
         };
         if !harm.is_empty() {
             harmful += 1;
-            let first_lines: Vec<_> = harm.iter().filter_map(|it| it.lines().next()).collect();
+            let first_lines: Vec<_> = harm.iter().filter_map(|text| text.lines().next()).collect();
             eprintln!("{}: {}", state.what, first_lines.join("; "));
             assert!(state.is_forbidden, "preflight allows {}", state.what);
         }
@@ -140,9 +140,9 @@ fn each_state(version: &str) {
     eprintln!(
         "{version}: {} states, {} forbidden; Kafka fails on {} and reaches other files on {}",
         states.len(),
-        states.iter().filter(|it| it.is_forbidden).count(),
-        outcomes.iter().filter(|it| it.is_err()).count(),
-        harmful - outcomes.iter().filter(|it| it.is_err()).count(),
+        states.iter().filter(|state| state.is_forbidden).count(),
+        outcomes.iter().filter(|outcome| outcome.is_err()).count(),
+        harmful - outcomes.iter().filter(|outcome| outcome.is_err()).count(),
     );
     fs::remove_dir_all(&work).unwrap();
 }
@@ -225,7 +225,8 @@ impl StoppedNode {
     /// Kills the recovery of a case after each change, asks `preflight`, and runs the command that it names.
     fn add_states(&self, case: &[Also], states: &mut Vec<State>) {
         let (damaged, recovery_point) = self.damaged(case);
-        let (untouched, mut finished) = (states.len(), Vec::new());
+        let untouched = states.len();
+        let mut finished = Vec::new();
         for changes in 0.. {
             self.reset();
             let dir = self.put(("one", 0), &damaged, recovery_point);
@@ -234,12 +235,12 @@ impl StoppedNode {
             let what = format!("{case:?} after {changes} changes");
             if outcome == JobOutcome::Done {
                 assert!(finished.len() >= 3, "{what}: too few states");
-                assert!(finished.iter().all(|it| *it == files), "{case:?}: a resumed job differs");
+                assert!(finished.iter().all(|resumed| *resumed == files), "{case:?}: a resumed job differs");
                 return;
             }
             assert!(changes == 0 || matches!(outcome, JobOutcome::Failed { .. }), "{what}: {outcome:?}");
             let answer = self.target().run(&["preflight", "--json"]);
-            let is_forbidden = answer.lines.iter().any(|it| it["rule"] == "half_split");
+            let is_forbidden = answer.lines.iter().any(|line| line["rule"] == "half_split");
             if is_forbidden {
                 let summary = summary(&answer.lines);
                 assert_eq!(summary["verdict"], "do_not_start", "{what}");
@@ -259,7 +260,8 @@ impl StoppedNode {
         let hash = summary(&planned.lines)["plan"].as_str();
         let hash = hash.unwrap_or_else(|| panic!("no plan: {}", planned.tail()));
         let stored = PlanStore::new(&self.state_dir()).find(hash).unwrap();
-        let (now, who) = (Timestamp(self.source.now), Who::named("a test"));
+        let now = Timestamp(self.source.now);
+        let who = Who::named("a test");
         let mut spec = JobSpec::of(&stored, now, who, Confirmed::YesToAll);
         spec.threads = Some(1);
         let job = self.state_dir().join("jobs/killed");
@@ -282,7 +284,7 @@ impl StoppedNode {
     /// Starts the broker with each state as a partition. Returns the files that it has made of each, or why it cannot load one.
     fn start_on(&self, broker: &mut Broker, states: &[State]) -> Vec<Result<Tree, String>> {
         let put = |number: usize, state: &State| self.put(("states", number), &state.files, state.recovery_point);
-        let dirs: Vec<_> = states.iter().enumerate().map(|(number, it)| put(number, it)).collect();
+        let dirs: Vec<_> = states.iter().enumerate().map(|(number, state)| put(number, state)).collect();
         // One partition that cannot be loaded would stop the broker, so Kafka's loader finds those on a copy.
         let copy = self.folder.with_extension("copy");
         tree::copy(&self.folder, &copy);
@@ -309,7 +311,8 @@ impl StoppedNode {
             Loaded::Yes => {
                 // A broker expires producers by today's date. The loader's clock is that of the crash.
                 let is_snapshot = |name: &str| name.ends_with(".snapshot");
-                let (mut files, mut snapshots) = (read(dir), read(&copy_of(dir)));
+                let mut files = read(dir);
+                let mut snapshots = read(&copy_of(dir));
                 files.retain(|name, _| !is_snapshot(name));
                 snapshots.retain(|name, _| is_snapshot(name));
                 files.append(&mut snapshots);
@@ -323,7 +326,7 @@ impl StoppedNode {
 
 fn partition_dir(node: &Path, name: &str) -> PathBuf {
     let places = LOG_DIRS.map(|dir| node.join(dir).join(name));
-    places.into_iter().find(|it| it.exists()).unwrap()
+    places.into_iter().find(|dir| dir.exists()).unwrap()
 }
 
 fn read(dir: &Path) -> Tree {
@@ -343,5 +346,5 @@ fn listing(dir: &Path) -> Vec<(String, u64, u64)> {
 }
 
 fn summary(lines: &[Value]) -> &Value {
-    lines.iter().rfind(|it| it["kind"] == "summary").unwrap()
+    lines.iter().rfind(|line| line["kind"] == "summary").unwrap()
 }

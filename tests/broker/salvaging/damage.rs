@@ -11,9 +11,9 @@ use test_support::real_kafka::random::Random;
 pub(super) type Segments = BTreeMap<String, Vec<u8>>;
 
 pub(super) fn segments(dir: &Path) -> Segments {
-    let paths = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
-    let logs = paths.filter(|it| it.extension().is_some_and(|kind| kind == "log"));
-    logs.map(|it| (it.file_name().unwrap().to_str().unwrap().to_owned(), fs::read(&it).unwrap())).collect()
+    let paths = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
+    let logs = paths.filter(|path| path.extension().is_some_and(|kind| kind == "log"));
+    logs.map(|path| (path.file_name().unwrap().to_str().unwrap().to_owned(), fs::read(&path).unwrap())).collect()
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,12 +49,12 @@ pub(super) const KINDS: [Kind; 9] = [
 
 /// Damages `log`. `has_gaps` is set for a compacted one, where a base offset can be wrong without any sign.
 pub(super) fn damage(log: &mut Segments, kind: Kind, has_gaps: bool, random: &mut Random) {
-    let mut files: Vec<_> = log.values_mut().filter(|it| !batches(it).is_empty()).collect();
+    let mut files: Vec<_> = log.values_mut().filter(|bytes| !batches(bytes).is_empty()).collect();
     let at = if kind == Kind::End { files.len() - 1 } else { random.below(files.len()) };
     let bytes = &mut *files[at];
     let mut found = batches(bytes);
-    if kind == Kind::Marker && found.iter().any(|it| it.control) {
-        found.retain(|it| it.control);
+    if kind == Kind::Marker && found.iter().any(|batch| batch.control) {
+        found.retain(|batch| batch.control);
     }
     let Batch { position, length, .. } = *random.pick(&found);
     let inside = position + random.between(17, length - 1);
@@ -91,24 +91,24 @@ pub(super) fn damage(log: &mut Segments, kind: Kind, has_gaps: bool, random: &mu
 fn with_bytes(log: &Segments) -> impl Iterator<Item = (&String, Batch, &[u8])> {
     log.iter().flat_map(|(name, bytes)| {
         let found = batches(bytes).into_iter();
-        found.map(move |it| (name, it, &bytes[it.position..it.position + it.length]))
+        found.map(move |batch| (name, batch, &bytes[batch.position..batch.position + batch.length]))
     })
 }
 
 /// Returns whether the transaction with a batch at `offset` committed.
 pub(super) fn has_committed(log: &Segments, offset: i64) -> bool {
-    let mut later = with_bytes(log).skip_while(|(_, it, _)| it.last_offset < offset);
+    let mut later = with_bytes(log).skip_while(|(_, batch, _)| batch.last_offset < offset);
     let producer = &later.next().unwrap().2[43..51];
-    let (_, _, marker) = later.find(|(_, it, bytes)| it.control && bytes[43..51] == *producer).unwrap();
+    let (_, _, marker) = later.find(|(_, batch, bytes)| batch.control && bytes[43..51] == *producer).unwrap();
     marker[69] == 1
 }
 
 /// Counts the records of `original` whose batch is not intact in `now`.
 pub(super) fn missing_records(original: &Segments, now: &Segments) -> usize {
     let moved: BTreeSet<&[u8]> = with_bytes(now).map(|(_, _, bytes)| bytes).collect();
-    let missing = with_bytes(original).filter(|(name, it, bytes)| {
-        let in_place = now.get(*name).and_then(|file| file.get(it.position..it.position + it.length));
-        !it.control && in_place != Some(*bytes) && !moved.contains(bytes)
+    let missing = with_bytes(original).filter(|(name, batch, bytes)| {
+        let in_place = now.get(*name).and_then(|file| file.get(batch.position..batch.position + batch.length));
+        !batch.control && in_place != Some(*bytes) && !moved.contains(bytes)
     });
     missing.map(|(_, _, bytes)| u32::from_be_bytes(bytes[57..61].try_into().unwrap()) as usize).sum()
 }

@@ -86,8 +86,8 @@ impl Clients {
 /// Returns the partition dirs that the clients write to, by name.
 fn partitions(node: &Path) -> BTreeMap<String, PathBuf> {
     let entries = ["data1", "data2"].map(|dir| fs::read_dir(node.join(dir)).unwrap());
-    let dirs = entries.into_iter().flatten().map(|it| it.unwrap().path()).filter(|it| it.is_dir());
-    let named = dirs.map(|it| (it.file_name().unwrap().to_str().unwrap().to_owned(), it));
+    let dirs = entries.into_iter().flatten().map(|entry| entry.unwrap().path()).filter(|path| path.is_dir());
+    let named = dirs.map(|dir| (dir.file_name().unwrap().to_str().unwrap().to_owned(), dir));
     named.filter(|(name, _)| !name.starts_with("__cluster") && !name.starts_with("__transaction")).collect()
 }
 
@@ -103,7 +103,7 @@ fn checkpointed(node: &Path, file: &str) -> BTreeMap<String, i64> {
 
 fn log_end(log: &Segments) -> i64 {
     let last = log.values().rev().find_map(|bytes| batches(bytes).pop());
-    last.map_or(0, |it| it.last_offset + 1)
+    last.map_or(0, |batch| batch.last_offset + 1)
 }
 
 fn wait_until(what: &str, is_true: impl Fn() -> bool) {
@@ -154,9 +154,9 @@ impl Case {
                 decisions.push(drop);
                 continue;
             }
-            let mut refusals = answer.lines.iter().filter(|it| it["code"] == "decision_refused");
-            let Some(first) = refusals.find_map(|it| it["offset"].as_i64()) else {
-                for range in answer.lines.iter().filter(|it| it["kind"] == "range") {
+            let mut refusals = answer.lines.iter().filter(|line| line["code"] == "decision_refused");
+            let Some(first) = refusals.find_map(|refusal| refusal["offset"].as_i64()) else {
+                for range in answer.lines.iter().filter(|line| line["kind"] == "range") {
                     self.lost.extend(serde_json::from_value::<Vec<[i64; 2]>>(range["lost_offsets"].clone()).unwrap());
                     *counts.entry(format!("ranges: {}", range["repair"])).or_default() += 1;
                     for marker in range["markers"].as_array().unwrap() {
@@ -215,14 +215,15 @@ impl Trial {
             now: now_ms(),
             log_dirs: vec![copy.join("data1"), copy.join("data2")],
         };
-        let refused = load(&self.kafka, &node).into_values().filter(|it| *it != Loaded::Yes).count();
+        let refused = load(&self.kafka, &node).into_values().filter(|result| *result != Loaded::Yes).count();
         let dirs = partitions(&copy);
-        let (mut lost, mut still_corrupt) = (0, 0);
+        let mut lost = 0;
+        let mut still_corrupt = 0;
         for case in &self.cases {
             let log = segments(&dirs[&case.name]);
             lost += missing_records(&case.original, &log);
             let is_prefix =
-                |(name, bytes): (&String, &Vec<u8>)| case.original.get(name).is_none_or(|it| it.starts_with(bytes));
+                |(name, bytes): (&String, &Vec<u8>)| case.original.get(name).is_none_or(|original| original.starts_with(bytes));
             still_corrupt += usize::from(!log.iter().all(is_prefix));
         }
         self.counts.extend([
@@ -244,7 +245,7 @@ impl Trial {
                 let damaged = segments(&case.dir);
                 let answer = case.salvage(target, &["--from", donors[&case.name].to_str().unwrap()], &mut self.counts);
                 // A log of one segment that is all zeros has no batch that identifies the donor.
-                let is_unprovable = damaged.values().all(|it| batches(it).is_empty());
+                let is_unprovable = damaged.values().all(|bytes| batches(bytes).is_empty());
                 if answer.exit == 0 && segments(&case.dir) == case.original {
                     let plan = answer.lines.last().unwrap()["plan"].as_str().unwrap();
                     let undone = target.run(&["undo", plan, "--apply", "--yes-to-all"]);
@@ -279,10 +280,11 @@ impl Trial {
                 let expected = original[&key].iter().filter(|(offset, _)| !case.is_lost(*offset));
                 let end = log_end(&case.original);
                 let found = now.get(&key).into_iter().flatten().filter(|(offset, _)| *offset < end);
-                let (expected, found): (Vec<_>, Vec<_>) = (expected.collect(), found.collect());
+                let expected: Vec<_> = expected.collect();
+                let found: Vec<_> = found.collect();
                 if expected != found {
                     let offsets = |a: &[&(i64, String)], b: &[&(i64, String)]| -> Vec<i64> {
-                        a.iter().filter(|it| !b.contains(it)).map(|it| it.0).collect()
+                        a.iter().filter(|record| !b.contains(record)).map(|record| record.0).collect()
                     };
                     self.wrong.push(format!(
                         "{when}, {level}, {}, {:?}, lost {:?}: missing {:?}, extra {:?}",
@@ -303,11 +305,11 @@ impl Trial {
         let damage = |dir: &Path| {
             let original = segments(dir);
             let mut log = original.clone();
-            log.values_mut().find(|it| it.len() > 900).unwrap()[200..700].fill(0);
+            log.values_mut().find(|bytes| bytes.len() > 900).unwrap()[200..700].fill(0);
             write_segments(dir, &log);
             original
         };
-        for case in self.cases.iter_mut().filter(|it| it.name.ends_with("-3")) {
+        for case in self.cases.iter_mut().filter(|case| case.name.ends_with("-3")) {
             let original = damage(&case.dir);
             let refused = case.salvage(target, &[], &mut self.counts);
             let answer = case.salvage(target, &["--bootstrap", live], &mut self.counts);
@@ -316,7 +318,7 @@ impl Trial {
             }
             *self.counts.entry("partitions repaired from a live donor".to_owned()).or_default() += 1;
         }
-        let case = self.cases.iter().find(|it| it.name.ends_with("-3")).unwrap();
+        let case = self.cases.iter().find(|case| case.name.ends_with("-3")).unwrap();
         let original = damage(&case.dir);
         let config = format!("--config={}/server.properties", self.node.display());
         let state = format!("--state-dir={}/dashboard.state", self.folder.display());
@@ -328,7 +330,7 @@ impl Trial {
         confirm(&mut terminal);
         terminal.see_wrapped("Press U to undo");
         assert!(segments(&case.dir) == original, "{}", terminal.text());
-        terminal.wait_for("the end of the check", |it| !it.contains("Next: wait"));
+        terminal.wait_for("the end of the check", |screen| !screen.contains("Next: wait"));
         terminal.type_keys("\x03");
         assert!(terminal.end());
     }
@@ -364,7 +366,7 @@ fn round(version: &str, seed: u64) {
     clients.run("create");
     clients.run("write 24");
     wait_until("the cleaner has run", || {
-        checkpointed(&node, CLEANER).keys().filter(|it| it.starts_with("compacted")).count() >= 20
+        checkpointed(&node, CLEANER).keys().filter(|name| name.starts_with("compacted")).count() >= 20
     });
     broker.stop();
     let settings = [&SETTINGS[..], &[NO_COMPACTION]].concat();
@@ -391,10 +393,10 @@ fn round(version: &str, seed: u64) {
     eprintln!("Kafka {version}, seed {seed}: {:#?}", trial.counts);
     trial.check();
 
-    let salvaged: Vec<_> = trial.cases.iter().map(|it| segments(&it.dir)).collect();
+    let salvaged: Vec<_> = trial.cases.iter().map(|case| segments(&case.dir)).collect();
     broker.start();
-    let changed = trial.cases.iter().zip(salvaged).filter(|(it, log)| segments(&it.dir) != *log);
-    trial.wrong.extend(changed.map(|(it, _)| format!("{}, {:?}: startup changed the log", it.name, it.kind)));
+    let changed = trial.cases.iter().zip(salvaged).filter(|(case, log)| segments(&case.dir) != *log);
+    trial.wrong.extend(changed.map(|(case, _)| format!("{}, {:?}: startup changed the log", case.name, case.kind)));
     trial.compare("after salvage", &original, &clients.read("salvaged"));
     clients.run("write 3");
     trial.compare("after more writes", &original, &clients.read("continued"));
@@ -404,8 +406,8 @@ fn round(version: &str, seed: u64) {
     trial.compare("from the new follower", &original, &clients.read("replicated"));
     let bytes = |dir: &Path| segments(dir).into_values().flatten().collect::<Vec<u8>>();
     let copies = partitions(second.folder());
-    let differing = trial.cases.iter().filter(|it| bytes(&it.dir) != bytes(&copies[&it.name]));
-    trial.wrong.extend(differing.map(|it| format!("{}: the follower differs", it.name)));
+    let differing = trial.cases.iter().filter(|case| bytes(&case.dir) != bytes(&copies[&case.name]));
+    trial.wrong.extend(differing.map(|case| format!("{}: the follower differs", case.name)));
     wait_for_high_watermarks(second.folder());
     broker.kill();
     trial.salvage_from_cluster(&address);

@@ -67,7 +67,7 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
     session.event(Event::Report(Arc::new(judge(&facts, None)), None));
     session.event(Event::CheckScanned(Arc::clone(&scan)));
 
-    let remedy = facts.by_rules.iter().find(|it| !it.finding.next.is_empty());
+    let remedy = facts.by_rules.iter().find(|problem| !problem.finding.next.is_empty());
     let is_recovery = remedy.is_none() && !damaged(&scan).is_empty();
     let step = NextStep::from(match remedy {
         Some(remedy) => NextStep::fix(remedy).kind,
@@ -89,7 +89,8 @@ pub(super) fn end_check_with_repairs(session: &mut Session, scan: RecoveryPlan, 
 /// Ends a check of a running broker's files that finds nothing.
 pub(super) fn end_running_check(session: &mut Session) {
     let facts = CheckFacts { stage: Stage::Complete, broker: BrokerState::Running, ..CheckFacts::default() };
-    let (step, at) = (NextStep::NOTHING, session.state.now);
+    let step = NextStep::NOTHING;
+    let at = session.state.now;
     let report = judge(&facts, None).with_next(Some(step.clone()));
     let advice =
         Advice { step, planned: Planned::Nothing, can_open: false, repairs: Vec::new(), is_recovery: false, at };

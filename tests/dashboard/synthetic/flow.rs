@@ -116,7 +116,7 @@ fn a_plan_that_changed_during_the_confirmation_is_not_applied() {
         at: NOW,
     });
     session.type_keys("y");
-    let is_apply = |it: &Effect| matches!(it, Effect::Apply { .. });
+    let is_apply = |effect: &Effect| matches!(effect, Effect::Apply { .. });
     assert!(!requests(&mut session).iter().any(is_apply));
 }
 

@@ -85,8 +85,8 @@ impl FormSession {
         match request {
             Submission::Recovery { decisions, hand_over } => {
                 spec.hand_over = *hand_over;
-                for (it, decision) in decisions {
-                    let key = (it.log_dir.clone(), it.name.clone());
+                for (partition, decision) in decisions {
+                    let key = (partition.log_dir.clone(), partition.name.clone());
                     spec.decisions.by_dir.insert(key, *decision);
                 }
                 FormResult::Planned { plan: Arc::new(make(&spec)), hash: "c0".repeat(32), unstored: None }

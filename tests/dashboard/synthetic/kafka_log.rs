@@ -78,7 +78,8 @@ fn a_failed_startup_opens_on_its_unfolded_cause() {
 
 #[test]
 fn each_fatal_log_has_a_cause_and_no_successful_startup_has_one() {
-    let (mut failed, mut causes) = (0, String::new());
+    let mut failed = 0;
+    let mut causes = String::new();
     for (name, bytes) in golden_logs() {
         let log = entries(&bytes);
         let cause = log.all.iter().find(|entry| Some(entry.id) == log.cause);
@@ -158,7 +159,7 @@ fn the_cursor_follows_the_end_until_it_is_moved_or_the_screen_is_frozen() {
 fn the_log_is_read_only_while_its_page_is_open() {
     let follows = |session: &mut Session| -> Vec<bool> {
         let effects = session.take().into_iter();
-        effects.filter_map(|it| if let Effect::FollowKafkaLog(is_open) = it { Some(is_open) } else { None }).collect()
+        effects.filter_map(|effect| if let Effect::FollowKafkaLog(is_open) = effect { Some(is_open) } else { None }).collect()
     };
     for pane in PaneId::ALL.into_iter().filter(|pane| *pane != PaneId::KafkaLog) {
         let mut session = running();
@@ -173,7 +174,8 @@ fn the_log_is_read_only_while_its_page_is_open() {
 
 #[test]
 fn all_eight_tabs_have_a_title_at_80_columns_and_tab_visits_the_last() {
-    let (mut session, mut dirs) = (running(), listing(StopState::Unclean));
+    let mut session = running();
+    let mut dirs = listing(StopState::Unclean);
     "a.checkpoints.internal-0".clone_into(&mut dirs[0].partitions[0].dir_name);
     session.event(Event::Listed(dirs));
     session.type_keys("7");

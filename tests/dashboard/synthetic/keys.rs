@@ -93,7 +93,7 @@ fn the_default_colors_are_legible_on_black_and_on_white() {
             }
             other => panic!("{other:?} depends on the terminal"),
         };
-        let [r, g, b] = rgb.map(|it| ((f64::from(it) / 255.0 + 0.055) / 1.055).powf(2.4));
+        let [r, g, b] = rgb.map(|channel| ((f64::from(channel) / 255.0 + 0.055) / 1.055).powf(2.4));
         let luminance = 0.2126 * r + 0.7152 * g + 0.0722 * b + 0.05;
         assert!(luminance / 0.05 >= 3.0 && 1.05 / luminance >= 3.0, "{style:?}");
     }
@@ -103,8 +103,8 @@ fn the_default_colors_are_legible_on_black_and_on_white() {
 fn the_common_keys_are_the_same_in_every_dialog() {
     use KeyCode::{Char, Down, Esc, Up};
     let forms = ["x", "c", "?", "R", "T", "Torders-2\n", "W", "Wk", "Wjj", "F", "Fk", "U", "B", ":plan\n"];
-    let prompts = [plan_of_indexes(), plan_like_kafka()].map(|it| (it, ":plan\nw"));
-    for (plan, opens) in forms.map(|it| (plan(), it)).into_iter().chain(prompts) {
+    let prompts = [plan_of_indexes(), plan_like_kafka()].map(|plan| (plan, ":plan\nw"));
+    for (plan, opens) in forms.map(|keys| (plan(), keys)).into_iter().chain(prompts) {
         let mut session = with_plan(plan);
         // The name of the host confirms some plans, so its first letter is text.
         "node-07".clone_into(&mut session.state.setup.host);
@@ -136,7 +136,7 @@ fn y_on_a_plan_leads_to_its_confirmation_and_never_skips_it() {
     session.type_keys("yyy");
     session.later(PROMPT_GUARD_MS);
     session.type_keys("jd");
-    assert!(matches!(session.state.view.top(), Some(Overlay::Plan(it)) if it.prompt.is_some()));
+    assert!(matches!(session.state.view.top(), Some(Overlay::Plan(dialog)) if dialog.prompt.is_some()));
     assert!(!session.state.world.plan.as_ref().unwrap().applied);
     session.type_keys("y");
     assert!(session.state.world.plan.as_ref().unwrap().applied);
@@ -146,7 +146,8 @@ fn y_on_a_plan_leads_to_its_confirmation_and_never_skips_it() {
 fn actions_that_cannot_apply_are_hidden() {
     for presence in [Presence::Down, Presence::Running { pid: Some(7) }] {
         let is_stopped = presence == Presence::Down;
-        let (mut session, mut broker) = (listed(), broker());
+        let mut session = listed();
+        let mut broker = broker();
         broker.presence = presence;
         session.event(Event::Opened(Box::new(broker)));
         let mut screens = session.screen(200, 50);
@@ -168,7 +169,8 @@ fn actions_that_cannot_apply_are_hidden() {
 #[test]
 fn the_mirror_tab_needs_a_mirror_but_its_key_always_works() {
     for (partition, next) in [("connect-offsets-0", PaneId::Log), ("a.checkpoints.internal-0", PaneId::Mirror)] {
-        let (mut session, mut dirs) = (listed(), listing(StopState::Unclean));
+        let mut session = listed();
+        let mut dirs = listing(StopState::Unclean);
         partition.clone_into(&mut dirs[0].partitions[0].dir_name);
         session.event(Event::Listed(dirs));
         assert_eq!(session.screen(80, 24).contains("6 Mirror"), next == PaneId::Mirror);

@@ -331,7 +331,7 @@ fn an_internal_partition_with_a_problem_or_an_unusual_size_has_its_own_row() {
     blocked.high_watermark = HighWatermark::Checkpoint(Offset(5));
     host.open();
     let mut listing = host.listing();
-    let damaged = listing[0].partitions.iter_mut().find(|it| it.dir_name == "__consumer_offsets-2").unwrap();
+    let damaged = listing[0].partitions.iter_mut().find(|partition| partition.dir_name == "__consumer_offsets-2").unwrap();
     damaged.findings.push(Finding::new(FindingCode::CrcMismatch, Severity::Loss, "The checksum is wrong."));
     host.session.event(Event::Listed(listing));
     host.answer(|row| {
@@ -412,7 +412,8 @@ fn the_whole_selected_row_is_highlighted_and_its_map_keeps_its_colors() {
     let mut host = Broker::busy();
     host.session.type_keys("3");
     let y = host.session.screen(160, 45).lines().position(|line| line.starts_with("│ ›")).unwrap();
-    let (buffer, y) = (host.session.buffer(160, 45), u16::try_from(y).unwrap());
+    let buffer = host.session.buffer(160, 45);
+    let y = u16::try_from(y).unwrap();
     assert!((4..158).all(|x| buffer[(x, y)].bg != Color::Reset && buffer[(x, y + 1)].bg == Color::Reset));
     let kept = (4..158).rfind(|x| buffer[(*x, y)].symbol() == "▃").unwrap();
     assert_eq!(buffer[(kept, y)].fg, buffer[(kept, y + 1)].fg);

@@ -225,7 +225,7 @@ fn showing(world: MirrorState) -> Session {
 fn row_end(screen: &str, name: &str, count: usize) -> String {
     let line = screen.lines().find(|line| line.contains(&format!("  {name} ")));
     let line = line.unwrap_or_else(|| panic!("no {name} in\n{screen}"));
-    let words: Vec<_> = line.split([' ', '│', '┃']).filter(|it| !it.is_empty()).collect();
+    let words: Vec<_> = line.split([' ', '│', '┃']).filter(|word| !word.is_empty()).collect();
     words[words.len() - count..].join(" ")
 }
 
@@ -279,7 +279,7 @@ fn every_finding_and_its_remedy_are_shown_in_full() {
     assert!(lints.len() > 3);
     let mut session = read();
     session.type_keys("n");
-    let longest = lints.iter().map(|it| it.text.len() + it.next.len()).max();
+    let longest = lints.iter().map(|lint| lint.text.len() + lint.next.len()).max();
     for lint in lints {
         let screen = session.screen(80, 24);
         for text in [&lint.text, &lint.next] {

@@ -155,7 +155,8 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
     let mut session = listed();
     let kind = WorkKind::Scan;
     session.event(Event::WorkStarted { kind, at: NOW });
-    let (log_dir, dir_name) = (dirs()[0].clone(), "payments-1".to_owned());
+    let log_dir = dirs()[0].clone();
+    let dir_name = "payments-1".to_owned();
     session.event(Event::Work(JobEvent::Log {
         log_dir: log_dir.clone(),
         dir_name: dir_name.clone(),
@@ -250,7 +251,7 @@ fn many_findings_do_not_hide_the_partitions_in_progress() {
 fn a_trimmed_corrupt_batch_shows_its_records() {
     let mut plan = plan();
     let mut partitions = plan.log_dirs[0].partitions.iter_mut();
-    let trimmed = partitions.find(|it| it.dir_name == "notifications-0").unwrap();
+    let trimmed = partitions.find(|partition| partition.dir_name == "notifications-0").unwrap();
     let damage = r#"{"first_offset":4010,"last_offset":4014,"resume_offset":null,"survives_startup":false}"#;
     trimmed.findings[0].damage = Some(serde_json::from_str(damage).unwrap());
     let mut session = with_plan(plan);

@@ -31,7 +31,7 @@ fn looks(recording: &Recording) -> Vec<&ClusterFacts> {
 
 /// Returns how many records the host's boot will cut, by a look.
 fn will_cut(look: &ClusterFacts) -> u64 {
-    look.forecasts.values().map(|it| it.forecast.records).sum()
+    look.forecasts.values().map(|replica| replica.forecast.records).sum()
 }
 
 #[test]

@@ -306,7 +306,7 @@ fn records_that_have_expired_on_the_leader_are_no_loss() {
 
 #[test]
 fn the_overview_says_who_is_behind_in_two_lines() {
-    let mut session = sampled(lagging(healthy(4), |it| (it < 2).then_some(512)));
+    let mut session = sampled(lagging(healthy(4), |partition| (partition < 2).then_some(512)));
     session.type_keys("1");
     let lines = ["broker 3  catching up  lag  1.00 MiB", "2 under-replicated  "];
     assert_shows(&mut session, (80, 24), &lines);
@@ -334,7 +334,7 @@ fn the_lag_of_a_broker_that_is_down_comes_from_evidence_or_is_unknown() {
     let mut on_disk = down();
     let mut forecast = facts().forecasts.into_values().next().unwrap();
     (forecast.forecast.log_end, forecast.forecast.cut_to) = (Offset(1_300), Offset(1_250));
-    on_disk.forecasts = [0, 1].map(|it| (TopicPartition::new("orders", it), forecast)).into();
+    on_disk.forecasts = [0, 1].map(|partition| (TopicPartition::new("orders", partition), forecast)).into();
     let mut session = sampled(on_disk);
     session.type_keys("1");
     let line = "broker 3  down  lag  ~500 KiB";
@@ -384,7 +384,7 @@ fn the_reason_why_no_broker_answers_is_shown_in_full() {
 
 #[test]
 fn a_text_longer_than_the_pane_is_read_in_the_details() {
-    let hosts: Vec<_> = (0..60).map(|it| format!("kafka-{it}:9092 refused the connection")).collect();
+    let hosts: Vec<_> = (0..60).map(|id| format!("kafka-{id}:9092 refused the connection")).collect();
     let mut session = told();
     let cause = hosts.join("; ");
     session.event(Event::ClusterLost { cause, at: NOW });
@@ -450,7 +450,7 @@ fn the_cursor_follows_a_replica_that_the_user_selected() {
 
 #[test]
 fn lagging_rows_stay_in_view_under_every_order() {
-    let mut session = sampled(lagging(healthy(200), |it| (it == 117).then_some(9)));
+    let mut session = sampled(lagging(healthy(200), |partition| (partition == 117).then_some(9)));
     session.type_keys("\n");
     for _ in 0..9 {
         for keys in [">g", "og"] {
@@ -462,19 +462,19 @@ fn lagging_rows_stay_in_view_under_every_order() {
 
 #[test]
 fn a_sample_does_not_drag_an_untouched_cursor_down_the_list() {
-    let mut session = sampled(lagging(healthy(200), |it| (it == 150).then_some(9)));
+    let mut session = sampled(lagging(healthy(200), |partition| (partition == 150).then_some(9)));
     session.type_keys("\n");
     assert_eq!(selected(&mut session), (0, "orders-150 on 3".to_owned()));
-    let next = lagging(healthy(200), |it| (it == 7).then_some(9));
+    let next = lagging(healthy(200), |partition| (partition == 7).then_some(9));
     session.event(Event::Cluster(Box::new(next)));
     assert_eq!(selected(&mut session), (0, "orders-7 on 3".to_owned()));
 }
 
 #[test]
 fn a_sample_does_not_change_the_subject_of_a_command_being_typed() {
-    let mut session = sampled(lagging(healthy(9), |it| (it == 5).then_some(9)));
+    let mut session = sampled(lagging(healthy(9), |partition| (partition == 5).then_some(9)));
     session.type_keys("\n:");
-    let next = lagging(healthy(9), |it| (it == 7).then_some(9));
+    let next = lagging(healthy(9), |partition| (partition == 7).then_some(9));
     session.event(Event::Cluster(Box::new(next)));
     assert_eq!(selected(&mut session).1, "orders-5 on 3");
 }
@@ -494,7 +494,7 @@ fn estimate_in(row: &str) -> Option<i64> {
     let words: Vec<_> = row.split(' ').collect();
     words.windows(2).find_map(|pair| {
         let number: i64 = pair[0].strip_prefix('~')?.parse().ok()?;
-        [("s", number), ("min", number * 60)].iter().find(|it| it.0 == pair[1]).map(|it| it.1)
+        [("s", number), ("min", number * 60)].iter().find(|unit| unit.0 == pair[1]).map(|unit| unit.1)
     })
 }
 
@@ -502,12 +502,13 @@ fn estimate_in(row: &str) -> Option<i64> {
 #[test]
 fn the_estimate_of_the_recorded_catch_up_is_steady_and_close() {
     let recording = Recording::read(crate::demo::cluster_recording(), "the demo").unwrap();
-    let samples = recording.facts.iter().filter_map(|it| match &it.fact {
-        Fact::Cluster(facts) => Some((it.at, facts.rows.iter().any(ReplicaRow::catches_up))),
+    let samples = recording.facts.iter().filter_map(|recorded| match &recorded.fact {
+        Fact::Cluster(facts) => Some((recorded.at, facts.rows.iter().any(ReplicaRow::catches_up))),
         _ => None,
     });
-    let catching_up: Vec<_> = samples.filter(|it| it.1).map(|it| it.0).collect();
-    let (begin, end) = (catching_up[0], *catching_up.last().unwrap());
+    let catching_up: Vec<_> = samples.filter(|sample| sample.1).map(|sample| sample.0).collect();
+    let begin = catching_up[0];
+    let end = *catching_up.last().unwrap();
     let setup = Setup { subject: Subject::Recording, now: recording.header.at, ..setup() };
     let mut session = Session::with(setup, look(Charset::Unicode, true));
     session.type_keys("5");
@@ -530,7 +531,8 @@ fn the_estimate_of_the_recorded_catch_up_is_steady_and_close() {
     }
     assert!(estimates.len() > 20, "{estimates:?}");
     for pair in estimates.windows(2) {
-        let ((before, _), (shown, actual)) = (pair[0], pair[1]);
+        let (before, _) = pair[0];
+        let (shown, actual) = pair[1];
         assert!((shown - before).abs() <= 12, "{estimates:?}");
         assert!((shown - actual).abs() <= 35, "{estimates:?}");
     }

@@ -56,7 +56,7 @@ fn checked(plan: RecoveryPlan) -> Session {
 fn scan_with(partition: &str, finding: Finding) -> RecoveryPlan {
     let mut scan = plan_of_nothing();
     let mut partitions = scan.log_dirs[0].partitions.iter_mut();
-    partitions.find(|it| it.dir_name == partition).unwrap().findings.push(finding);
+    partitions.find(|candidate| candidate.dir_name == partition).unwrap().findings.push(finding);
     scan
 }
 

@@ -31,7 +31,7 @@ fn opened(fd: c_int) -> Option<PathBuf> {
 }
 
 fn fails(path: PathBuf, read: Range<i64>) -> bool {
-    if !std::env::split_paths(&var("FAIL_BELOW").unwrap()).any(|it| path.starts_with(it)) {
+    if !std::env::split_paths(&var("FAIL_BELOW").unwrap()).any(|dir| path.starts_with(dir)) {
         return false;
     }
     if let Ok(position) = var("FAIL_POSITION") {

@@ -25,8 +25,8 @@ impl Moment<'_> {
         fs::create_dir_all(output).unwrap();
         std::thread::scope(|scope| {
             let commands = self.commands().into_iter();
-            let runs: Vec<_> = commands.map(|it| scope.spawn(move || self.run(krescue, it, output))).collect();
-            runs.into_iter().flat_map(|it| it.join().unwrap()).collect()
+            let runs: Vec<_> = commands.map(|command| scope.spawn(move || self.run(krescue, command, output))).collect();
+            runs.into_iter().flat_map(|run| run.join().unwrap()).collect()
         })
     }
 
@@ -67,12 +67,12 @@ impl Moment<'_> {
         program.arg("--config").arg(self.node.join("config/server.properties"));
         program.arg("--state-dir").arg(file.with_extension("state"));
         program.args(["--kafka-version", self.version]);
-        program.args(self.down_at.into_iter().flat_map(|it| ["--now", it]));
+        program.args(self.down_at.into_iter().flat_map(|time| ["--now", time]));
         let answer = program.args(command.split(' ')).arg("--json").output().unwrap();
         let text = String::from_utf8([answer.stdout, answer.stderr].concat()).unwrap();
         fs::write(file, &text).unwrap();
-        let lines: Vec<Value> = text.lines().filter_map(|it| serde_json::from_str(it).ok()).collect();
-        let mut claims: Vec<_> = lines.iter().flat_map(|it| self.claims(command, it)).collect();
+        let lines: Vec<Value> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+        let mut claims: Vec<_> = lines.iter().flat_map(|line| self.claims(command, line)).collect();
         let is_explained = match answer.status.code() {
             Some(0) => !lines.is_empty(),
             Some(3) => !claims.is_empty() || self.may_exit_with_3(command, &lines),
@@ -85,7 +85,7 @@ impl Moment<'_> {
     fn may_exit_with_3(&self, command: &str, lines: &[Value]) -> bool {
         match command {
             _ if self.has_duplicate() => true,
-            "status" => lines.iter().any(|it| it["health"] == "catching_up" || it["health"] == "starting"),
+            "status" => lines.iter().any(|line| line["health"] == "catching_up" || line["health"] == "starting"),
             "recover" => self.log_dirs_with(".kafka_cleanshutdown") < 2,
             // Their findings and verdicts are judged one by one.
             "preflight" | "preflight --stop" | "replicas" | "volumes" | "groups" | "transactions" => true,
@@ -113,7 +113,7 @@ impl Moment<'_> {
             if entry["state"] != "expired" && !self.was_never_replicated(entry) {
                 claims.push(format!("loss {} {}", entry["cause"], entry["state"]));
             }
-            if entry["groups"].as_array().unwrap().iter().any(|it| it["effect"] == "beyond_end") {
+            if entry["groups"].as_array().unwrap().iter().any(|group| group["effect"] == "beyond_end") {
                 claims.push("a commit beyond the end".to_owned());
             }
         }
@@ -143,7 +143,7 @@ impl Moment<'_> {
             let log = fs::read_to_string(self.node.with_file_name("node1/logs/server.log")).unwrap();
             let leader = format!("Leader {} ", entry["partition"].as_str().unwrap());
             let offset = format!(" from offset {} ", entry["first_offset"]);
-            log.lines().any(|it| it.contains(&leader) && it.contains(&offset))
+            log.lines().any(|line| line.contains(&leader) && line.contains(&offset))
         }
     }
 }

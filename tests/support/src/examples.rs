@@ -36,7 +36,8 @@ pub struct Example<'a> {
 
 /// Returns the commands of the `sh` and `console` blocks.
 pub fn examples(page: &str) -> Vec<Example<'_>> {
-    let (mut found, mut language) = (Vec::<Example<'_>>::new(), "");
+    let mut found = Vec::<Example<'_>>::new();
+    let mut language = "";
     for (line, text) in page.lines().enumerate() {
         if let Some(name) = text.strip_prefix("```") {
             language = name;
@@ -59,7 +60,7 @@ pub fn commands_under(name: &str, heading: &str) -> Vec<(usize, String)> {
     let page = fs::read_to_string(runbook_path(name)).unwrap();
     let (before, rest) = page.split_once(heading).unwrap();
     let section = examples(rest.split("\n## ").next().unwrap());
-    let commands = section.iter().map(|it| it.command.to_owned());
+    let commands = section.iter().map(|example| example.command.to_owned());
     (examples(before).len()..).zip(commands).collect()
 }
 
@@ -69,14 +70,15 @@ fn comparable(line: &str) -> String {
 }
 
 fn quoted_lines(shown: &[&str]) -> Vec<String> {
-    let quoted = shown.iter().filter(|it| !["", OMITTED].contains(it));
+    let quoted = shown.iter().filter(|line| !["", OMITTED].contains(line));
     quoted.copied().map(comparable).collect()
 }
 
 /// Checks whether `shown` has only lines of `printed`, in their order, and at least one.
 pub fn is_excerpt(shown: &[&str], printed: &str) -> bool {
-    let (quoted, mut rest) = (quoted_lines(shown), printed.lines().map(comparable));
-    !quoted.is_empty() && quoted.iter().all(|line| rest.any(|it| it == *line))
+    let quoted = quoted_lines(shown);
+    let mut rest = printed.lines().map(comparable);
+    !quoted.is_empty() && quoted.iter().all(|line| rest.any(|printed_line| printed_line == *line))
 }
 
 /// Returns the excerpt of `printed` that is most like `shown`.
@@ -95,7 +97,7 @@ fn closest_excerpt<'a>(shown: &[&str], printed: &'a str) -> Vec<&'a str> {
         if chosen.is_empty() || chosen.contains(&at) || line.is_empty() && !follows_gap {
             excerpt.push(line);
         } else if !follows_gap {
-            excerpt.pop_if(|it| it.is_empty());
+            excerpt.pop_if(|line| line.is_empty());
             excerpt.push(OMITTED);
         }
     }

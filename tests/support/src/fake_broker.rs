@@ -62,7 +62,7 @@ impl FakeBroker {
             .unwrap();
         // The kernel reports a successful exec before the new command line can be read.
         let cmdline = format!("/proc/{}/cmdline", child.id());
-        while std::fs::read(&cmdline).is_ok_and(|it| it.is_empty()) {
+        while std::fs::read(&cmdline).is_ok_and(|bytes| bytes.is_empty()) {
             std::thread::yield_now();
         }
         Self(child)

@@ -133,7 +133,8 @@ pub fn segment(base: i64) -> Vec<u8> {
 
 /// Returns the indexes that Kafka makes of `SEG(base)` with `index.interval.bytes` 4096: offset index, time index.
 pub fn indexes(base: i64) -> (Vec<u8>, Vec<u8>) {
-    let (mut offsets, mut times) = (Vec::new(), Vec::new());
+    let mut offsets = Vec::new();
+    let mut times = Vec::new();
     let mut last_entry = 0;
     let mut newest = (0_i64, 0_i32);
     for k in 0..100_i32 {
@@ -191,7 +192,8 @@ pub fn set_produced(log: &Path, time: SystemTime) {
 /// Returns the parts of a file that are no hole, each with its position. A preallocated index has a hole of 10 MiB.
 pub fn data_of(path: &Path) -> std::io::Result<Vec<(usize, Vec<u8>)>> {
     let file = fs::File::open(path)?;
-    let (mut parts, mut end) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut end = 0;
     loop {
         let start = match seek(&file, SeekFrom::Data(end)) {
             Err(rustix::io::Errno::NXIO) => return Ok(parts),

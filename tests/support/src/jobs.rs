@@ -53,7 +53,7 @@ impl StartedJob {
         // The first thread becomes a zombie while the others may still hold the files.
         let threads = || fs::read_dir(format!("/proc/{}/task", self.pid)).map_or(0, Iterator::count);
         let status = || fs::read_to_string(format!("/proc/{}/status", self.pid));
-        while threads() > 1 || status().is_ok_and(|it| !it.contains("(zombie)")) {
+        while threads() > 1 || status().is_ok_and(|text| !text.contains("(zombie)")) {
             assert!(Instant::now() < end, "the job outlives SIGKILL");
             std::thread::sleep(Duration::from_millis(1));
         }

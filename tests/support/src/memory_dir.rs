@@ -46,7 +46,8 @@ impl MemoryDir {
                     recovery.supply_scan(scanner.finish());
                 }
                 Need::Replay(request) => {
-                    let (log, search) = (&request.log, request.search);
+                    let log = &request.log;
+                    let search = request.search;
                     let mut replay = ProducerReplay::new(request.from, request.to, log.len, search);
                     feed(&mut replay, self.part(log));
                     recovery.supply_replay(&request, replay.finish());

@@ -47,13 +47,13 @@ pub const DAMAGE: [Damage; 26] = [
 
 /// Returns the function that makes the damage `name`.
 pub fn damage(name: &str) -> fn(&Log) {
-    DAMAGE.iter().find(|(it, ..)| *it == name).unwrap().1
+    DAMAGE.iter().find(|(known, ..)| *known == name).unwrap().1
 }
 
 /// Returns the names in a directory, sorted.
 pub fn names(dir: &Path) -> Vec<String> {
     let entries = fs::read_dir(dir).into_iter().flatten();
-    let mut names: Vec<String> = entries.map(|it| it.unwrap().file_name().into_string().unwrap()).collect();
+    let mut names: Vec<String> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     names.sort();
     names
 }

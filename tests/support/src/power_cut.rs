@@ -573,8 +573,10 @@ impl Storage for RecordingStorage {
             || RealStorage.copy_into(from, piece, to),
             |recording| {
                 let id = recording.find(to).unwrap();
-                let (at, len) = (usize::try_from(piece.to), usize::try_from(piece.len));
-                let (at, len) = (at.unwrap(), len.unwrap());
+                let at = usize::try_from(piece.to);
+                let len = usize::try_from(piece.len);
+                let at = at.unwrap();
+                let len = len.unwrap();
                 let bytes = std::fs::read(to).unwrap()[at..at + len].to_vec();
                 recording.push(Event::Change(Change::Bytes(id, at, bytes)), "write into", to);
             },
@@ -605,7 +607,8 @@ impl Storage for RecordingStorage {
             || RealStorage.rename(from, to),
             |recording| {
                 let id = recording.find(from);
-                let ((from_dir, from_name), (to_dir, to_name)) = (recording.place(from), recording.place(to));
+                let (from_dir, from_name) = recording.place(from);
+                let (to_dir, to_name) = recording.place(to);
                 let names = Change::Names(vec![(from_dir, from_name, None), (to_dir, to_name, id)]);
                 recording.push(Event::Change(names), "rename to", to);
             },

@@ -86,7 +86,8 @@ pub fn oauth(url: &str, secret: &str, options: &str) -> String {
 /// Reads a token request. Returns its form, and the response: `token` of the form, or a refusal that repeats the secret.
 pub fn token_response(stream: impl Read, token: impl Fn(&str) -> String) -> Option<(String, String)> {
     let mut stream = BufReader::new(stream);
-    let (mut credentials, mut len) = (String::new(), 0);
+    let mut credentials = String::new();
+    let mut len = 0;
     for line in stream.by_ref().lines() {
         match line.ok()?.split_whitespace().collect::<Vec<_>>()[..] {
             [] => break,

@@ -27,7 +27,8 @@ pub fn is_exhaustive() -> bool {
 
 /// Returns one of every `one_in` consecutive cases, so at least one. `cases` may be endless.
 pub fn slice<T>(cases: impl IntoIterator<Item = T>, one_in: usize) -> impl Iterator<Item = T> {
-    let (mut cases, group_len) = (cases.into_iter(), if is_exhaustive() { 1 } else { one_in });
+    let mut cases = cases.into_iter();
+    let group_len = if is_exhaustive() { 1 } else { one_in };
     std::iter::from_fn(move || {
         let mut group: Vec<T> = cases.by_ref().take(group_len).collect();
         (!group.is_empty()).then(|| group.swap_remove(CHOICES.with_borrow_mut(|random| random.below(group.len()))))

@@ -62,7 +62,8 @@ impl Frames {
     pub fn complete(&mut self, bytes: &[u8]) -> Vec<u8> {
         self.pending.extend_from_slice(bytes);
         let after = |mark: &[u8]| memchr::memmem::rfind(&self.pending, mark).map(|at| at + mark.len());
-        let (entered, left) = (after(b"\x1b[?1049h"), after(b"\x1b[?1049l"));
+        let entered = after(b"\x1b[?1049h");
+        let left = after(b"\x1b[?1049l");
         // Every frame ends by hiding or showing the cursor.
         let drawn = after(b"\x1b[?25l").max(after(b"\x1b[?25h"));
         if entered != left {
@@ -86,7 +87,8 @@ impl Terminal {
         let keys = pair.master.take_writer().unwrap();
         let (sender, output) = channel();
         std::thread::spawn(move || {
-            let (mut bytes, mut frames) = ([0; 8192], Frames::default());
+            let mut bytes = [0; 8192];
+            let mut frames = Frames::default();
             while let Ok(len) = reader.read(&mut bytes) {
                 if len == 0 || sender.send(frames.complete(&bytes[..len])).is_err() {
                     break;
@@ -128,7 +130,7 @@ impl Terminal {
         self.see(text);
         let screen = self.screen.screen();
         let rows: Vec<String> = screen.rows(0, u16::MAX).collect();
-        let row = rows.iter().rposition(|it| it.contains(text)).unwrap();
+        let row = rows.iter().rposition(|line| line.contains(text)).unwrap();
         let column = rows[row].split(text).next().unwrap().chars().count();
         let cell = format!("{};{}", column + 1, row + 1);
         self.type_keys(&format!("\x1b[<0;{cell}M\x1b[<0;{cell}m"));
@@ -170,12 +172,12 @@ impl Terminal {
         const OF_STEP: [&str; 5] = ["c Show command", "(best)", "a Best option", "Enter Continue", "No plan was made"];
         self.type_keys("R");
         let screen = self
-            .wait_for("a route or a step", |it| it.contains(OF_ROUTE) || OF_STEP.iter().any(|hint| it.contains(hint)));
+            .wait_for("a route or a step", |screen| screen.contains(OF_ROUTE) || OF_STEP.iter().any(|hint| screen.contains(hint)));
         if !screen.contains(OF_ROUTE) {
             return 1;
         }
         self.type_keys("R");
-        self.wait_for("the step", |it| !it.contains(OF_ROUTE));
+        self.wait_for("the step", |screen| !screen.contains(OF_ROUTE));
         2
     }
 
@@ -202,7 +204,7 @@ impl Terminal {
         self.see("┌ Verdict ");
         self.see_wrapped(text);
         self.press_escape();
-        self.wait_for("closed verdict", |it| !it.contains("┌ Verdict "));
+        self.wait_for("closed verdict", |screen| !screen.contains("┌ Verdict "));
     }
 
     pub fn resize(&mut self, cols: u16, rows: u16) {
@@ -256,7 +258,7 @@ pub fn confirm(terminal: &mut Terminal) {
 pub fn confirmation_phrase(terminal: &mut Terminal) -> Option<String> {
     const ASKS_PHRASE: &str = "To confirm, type:";
     let asks = |screen: &str| screen.contains("? y/N") || screen.contains(ASKS_PHRASE);
-    let screen = terminal.wait_for("confirmation", |it| asks(it) && !it.contains("(wait)"));
+    let screen = terminal.wait_for("confirmation", |screen| asks(screen) && !screen.contains("(wait)"));
     let line = screen.split_once(ASKS_PHRASE)?.1;
     Some(line.split(['│', '┃']).next()?.trim().to_owned())
 }

@@ -34,7 +34,8 @@ pub fn command(program: impl AsRef<OsStr>, home: &Path) -> Command {
 pub fn isolated(mut command: Command) -> Command {
     let ports = fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range").unwrap();
     let project = [REPOSITORY, TARGET_TMPDIR, BINARY].map(PathBuf::from);
-    let (pid, thread) = (std::process::id(), std::thread::current());
+    let pid = std::process::id();
+    let thread = std::thread::current();
     command
         .env_clear()
         // A test with a `/run` of its own can add programs there.

@@ -85,7 +85,7 @@ impl Scene {
             self.cluster.node(*id).freeze();
         }
         let volumes = self.volumes.iter().filter(|(id, _)| ids.contains(id));
-        let copies: Vec<_> = volumes.map(|(id, it)| (*id, it.written_bytes())).collect();
+        let copies: Vec<_> = volumes.map(|(id, volume)| (*id, volume.written_bytes())).collect();
         self.stop_at_once(ids);
         for (id, bytes) in copies {
             self.volumes[&id].replace(&bytes);
@@ -154,7 +154,7 @@ impl Scene {
         self.cluster.client().run("load 30000 bulk-0");
         self.cluster.wait_until("bulk-0 has outgrown the volume", |_| {
             let files = filled_segments(&dir).into_iter();
-            files.map(|it| it.metadata().unwrap().len()).sum::<u64>() > SIZE
+            files.map(|file| file.metadata().unwrap().len()).sum::<u64>() > SIZE
         });
         self.cluster.client().run("stop");
         self.record(self.victim, Cause::FullDisk, "bulk-0 outgrew the volume");
@@ -193,10 +193,10 @@ impl Scene {
     /// Sets the victim's `log.dirs` to the value in krescue's advice.
     pub(in crate::drills) fn edit_log_dirs(&mut self) {
         let mut words = self.advice.split(' ');
-        let setting = words.find(|it| it.starts_with("log.dirs=")).unwrap();
+        let setting = words.find(|word| word.starts_with("log.dirs=")).unwrap();
         let path = self.cluster.node(self.victim).config();
         let old = fs::read_to_string(&path).unwrap();
-        let line = old.lines().find(|it| it.starts_with("log.dirs=")).unwrap();
+        let line = old.lines().find(|line| line.starts_with("log.dirs=")).unwrap();
         fs::write(path, old.replace(line, setting)).unwrap();
     }
 

@@ -43,7 +43,7 @@ impl Scene {
             let node = self.cluster.node(self.victim);
             let files = filled_segments(&node.partition_dir(&partition).unwrap());
             let point = node.checkpoint("recovery-point-offset-checkpoint", &partition);
-            let below = files.partition_point(|it| base_offset(it) <= point.unwrap());
+            let below = files.partition_point(|file| base_offset(file) <= point.unwrap());
             self.damage_one_of(&files[..below - 1], damage, &partition);
         }
     }
@@ -103,7 +103,7 @@ impl Scene {
         let topic = |name: &str| memchr::memmem::find(&bytes, name.as_bytes()).unwrap();
         let position = self.random.between(topic("orders"), topic("bulk"));
         // A batch's first bytes are outside its checksum, and Kafka may not notice a change there.
-        let batch = batches(&bytes).into_iter().rfind(|it| it.position <= position);
+        let batch = batches(&bytes).into_iter().rfind(|batch| batch.position <= position);
         let what = self.flip_bit(&file, position.max(batch.unwrap().position + 21));
         self.record(self.victim, Cause::Metadata, &format!("metadata log: {what}"));
     }
@@ -124,7 +124,7 @@ impl Scene {
         let node = self.cluster.node(self.victim);
         candidates.retain(|name| {
             let topic = name.rsplit_once('-').unwrap().0;
-            topics.split(' ').any(|it| it == topic)
+            topics.split(' ').any(|wanted| wanted == topic)
                 && !self.damaged.contains(&(node.id, name.clone()))
                 && node.partition_dir(name).is_some_and(|dir| fits(&dir))
         });

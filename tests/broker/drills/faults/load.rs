@@ -68,7 +68,7 @@ impl Scene {
         self.mount_aged(self.victim, &disk, SIZE);
         // On the host's volume, the writes of other programs would decide whether a move fits.
         let node = self.cluster.node(self.victim);
-        let other = entries(&node.disks()).into_iter().find(|it| *it != disk);
+        let other = entries(&node.disks()).into_iter().find(|path| *path != disk);
         Volume::format(node.folder.join("roomy.img"), &other.unwrap(), 8 * SIZE).mount();
     }
 
@@ -77,7 +77,7 @@ impl Scene {
         self.use_roomy_volumes();
         let first = self.disk_of("bulk-0");
         let node = self.cluster.node(self.victim);
-        let log_dir = node.log_dirs().into_iter().find(|it| !it.starts_with(&first)).unwrap();
+        let log_dir = node.log_dirs().into_iter().find(|dir| !dir.starts_with(&first)).unwrap();
         fs::rename(node.partition_dir("bulk-1").unwrap(), log_dir.join("bulk-1")).unwrap();
         let image = node.folder.join("second.img");
         self.mount_aged(self.victim, &first, SIZE / 2);
@@ -87,8 +87,8 @@ impl Scene {
     /// The base was written within seconds, which would look like a flood of every topic.
     pub(super) fn mount_aged(&mut self, id: u32, mount_point: &Path, size: u64) {
         let log_dirs = self.cluster.node(id).log_dirs();
-        let dirs = log_dirs.iter().flat_map(|it| entries(it));
-        for file in dirs.flat_map(|it| segments(&it)) {
+        let dirs = log_dirs.iter().flat_map(|log_dir| entries(log_dir));
+        for file in dirs.flat_map(|dir| segments(&dir)) {
             set_age(&file, Duration::from_hours(24));
         }
         self.format_volume(id, mount_point, size).mount();
@@ -112,13 +112,13 @@ impl Scene {
         self.cluster.start_with(&[]);
         self.cluster.client().run("retention-runs");
         let nodes = self.cluster.nodes.iter();
-        self.load.serving = nodes.map(|it| (it.id, it.process_id())).collect();
+        self.load.serving = nodes.map(|node| (node.id, node.process_id())).collect();
         self.unavoidable = Unavoidable::Nothing;
     }
 
     /// Exempts the nodes `ids` from the check that no running node stops.
     pub(in crate::drills) fn allow_stops(&mut self, ids: &[u32]) {
-        self.load.serving.retain(|it| !ids.contains(&it.0));
+        self.load.serving.retain(|broker| !ids.contains(&broker.0));
     }
 
     /// Fills the volumes to `percent` with days of ordinary records of a topic or a partition.
@@ -158,7 +158,7 @@ impl Scene {
     /// Starts the producer whose timeouts fail the drill, unless it runs.
     pub(in crate::drills) fn start_witness(&mut self) {
         if !std::mem::replace(&mut self.load.has_witness, true) {
-            let ids: Vec<_> = self.cluster.brokers().map(|it| it.id.to_string()).collect();
+            let ids: Vec<_> = self.cluster.brokers().map(|node| node.id.to_string()).collect();
             self.cluster.client().run(&format!("expiring metrics {}", ids.join(",")));
         }
     }
@@ -182,7 +182,7 @@ impl Scene {
     /// comes after three failed restarts.
     pub(in crate::drills) fn crash_loop(&mut self, ids: &[u32]) {
         let is_late = self.is_late;
-        let failing = self.load.serving.extract_if(.., |it| ids.contains(&it.0));
+        let failing = self.load.serving.extract_if(.., |broker| ids.contains(&broker.0));
         let mut failing: Vec<_> = failing.collect();
         self.cluster.wait_until("the full brokers are restarted", |cluster| {
             failing.retain(|(id, process)| {
@@ -202,7 +202,7 @@ impl Scene {
         if is_late {
             self.cluster.declare(Truth::FULL_DISK_LOOP);
             self.cluster
-                .wait_until("three restarts have failed", |it| ids.iter().all(|id| it.node(*id).restarts() > 3));
+                .wait_until("three restarts have failed", |cluster| ids.iter().all(|id| cluster.node(*id).restarts() > 3));
         }
     }
 
@@ -234,7 +234,7 @@ impl Scene {
     }
 
     fn victims_entries(&mut self) -> Vec<PathBuf> {
-        self.cluster.node(self.victim).log_dirs().iter().flat_map(|it| entries(it)).collect()
+        self.cluster.node(self.victim).log_dirs().iter().flat_map(|dir| entries(dir)).collect()
     }
 
     /// Returns the most records that a limit pushes out of a filling partition in `time`. Kafka deletes whole segments.
@@ -245,14 +245,14 @@ impl Scene {
 
     /// Stops the flood until the operator has finished. Returns false if it is not running.
     pub(in crate::drills) fn pause_flood(&mut self) -> bool {
-        let flood = self.load.flood.map(|it| it.topic);
-        let Some(topic) = self.load.topics.pop_if(|it| Some(*it) == flood) else { return false };
+        let flood = self.load.flood.map(|flood| flood.topic);
+        let Some(topic) = self.load.topics.pop_if(|topic| Some(*topic) == flood) else { return false };
         self.cluster.client().run(&format!("end-steady {topic}"));
         true
     }
 
     fn flood_rate(&self) -> u64 {
-        self.load.flood.map_or(FLOOD_RATE, |it| it.clients * it.rate)
+        self.load.flood.map_or(FLOOD_RATE, |flood| flood.clients * flood.rate)
     }
 
     fn start_flood(&mut self, flood: Flood) {
@@ -268,7 +268,7 @@ impl Scene {
         }
         let before = self.acknowledged(topic);
         self.cluster
-            .wait_until("the flood continues", |it| it.client().run(&format!("acknowledged {topic}")) != before);
+            .wait_until("the flood continues", |cluster| cluster.client().run(&format!("acknowledged {topic}")) != before);
     }
 
     pub(in crate::drills) fn has_flood(&self) -> bool {
@@ -283,11 +283,11 @@ impl Scene {
     /// has come back, if it has.
     pub(in crate::drills) fn watch_load(&mut self, time: Duration, percent: u64) -> Result<(), String> {
         let mut topics = self.load.topics.clone();
-        topics.retain(|it| BYSTANDERS.contains(it));
-        let before: Vec<_> = topics.iter().map(|it| self.acknowledged(it)).collect();
+        topics.retain(|topic| BYSTANDERS.contains(topic));
+        let before: Vec<_> = topics.iter().map(|topic| self.acknowledged(topic)).collect();
         let begin = Instant::now();
         while begin.elapsed() < time {
-            if let Some(node) = self.cluster.nodes.iter().find(|it| it.has_failed()) {
+            if let Some(node) = self.cluster.nodes.iter().find(|node| node.has_failed()) {
                 return Err(format!("node {} has failed:\n{}", node.id, node.errors()));
             }
             if self.room_below(100) == 0 {
@@ -310,7 +310,8 @@ impl Scene {
     /// Ends the producers, and checks that the nodes which the fault left running are still the same processes.
     pub(in crate::drills) fn end_load(&mut self, failures: &mut Failures) {
         let Load { topics, serving, has_witness, .. } = &mut self.load;
-        let (topics, serving) = (std::mem::take(topics), std::mem::take(serving));
+        let topics = std::mem::take(topics);
+        let serving = std::mem::take(serving);
         if *has_witness {
             let timeouts = self.cluster.client().run("timeouts");
             if timeouts != "0" {
@@ -327,14 +328,14 @@ impl Scene {
             }
         }
         // Consumers cannot read from a broker in a restart loop.
-        for node in self.cluster.nodes.iter_mut().filter(|it| it.has_failed() && it.is_running()) {
+        for node in self.cluster.nodes.iter_mut().filter(|node| node.has_failed() && node.is_running()) {
             node.stop(nix::sys::signal::SIGKILL);
         }
     }
 
     /// Gives each broker 8 MB of a bystander's old records. A real broker's unflushed bytes are far more than its last batches.
     fn fill_an_active_segment(&mut self) {
-        let ids: Vec<_> = self.cluster.brokers().map(|it| it.id.to_string()).collect();
+        let ids: Vec<_> = self.cluster.brokers().map(|node| node.id.to_string()).collect();
         let client = self.cluster.client();
         client.run(&format!("create video {} retention.ms=-1", ids.join(",")));
         client.run("fill 160 10000 video");
@@ -357,8 +358,8 @@ impl Scene {
         self.cluster.client().run(&format!("steady {topic} {rate} {clients}"));
         let rate = rate * clients;
         let dirs = self.victims_entries().into_iter();
-        let own = dirs.filter(|it| it.file_name().unwrap().to_str().unwrap().starts_with(&format!("{topic}-")));
-        let history = own.flat_map(|it| segments(&it)).filter_map(|it| Some(it.metadata().ok()?.len())).sum();
+        let own = dirs.filter(|dir| dir.file_name().unwrap().to_str().unwrap().starts_with(&format!("{topic}-")));
+        let history = own.flat_map(|dir| segments(&dir)).filter_map(|file| Some(file.metadata().ok()?.len())).sum();
         if let Some(observer) = &mut self.cluster.observer {
             observer.declare_producer(topic, rate + rate.div_ceil(RECORD_BYTES) * BATCH_OVERHEAD, history);
         }
@@ -377,8 +378,8 @@ impl Scene {
 
     /// Gives each segment of `partitions` the time of its last record.
     pub(super) fn date_by_records(&self, partitions: &[&str]) {
-        let dirs = |node: &Node| partitions.iter().map(|it| node.partition_dir(it).unwrap()).collect::<Vec<_>>();
-        for file in self.cluster.brokers().flat_map(dirs).flat_map(|it| filled_segments(&it)) {
+        let dirs = |node: &Node| partitions.iter().map(|name| node.partition_dir(name).unwrap()).collect::<Vec<_>>();
+        for file in self.cluster.brokers().flat_map(dirs).flat_map(|dir| filled_segments(&dir)) {
             let bytes = fs::read(&file).unwrap();
             let max_timestamp = &bytes[batches(&bytes).pop().unwrap().position + 35..];
             let ms = u64::from_be_bytes(*max_timestamp.first_chunk().unwrap());

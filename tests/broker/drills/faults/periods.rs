@@ -21,7 +21,7 @@ impl Scene {
 
     /// Opens the late operator's dashboard after a minute of the fault, or at once after the restarts of a loop.
     pub(in crate::drills) fn await_late_operator(&mut self) {
-        let Some(observer) = self.cluster.observer.as_ref().filter(|it| !it.has_late()) else {
+        let Some(observer) = self.cluster.observer.as_ref().filter(|observer| !observer.has_late()) else {
             return;
         };
         let truth = match observer.truth() {
@@ -36,8 +36,8 @@ impl Scene {
 
     /// Returns the truth about node `id` in a drill that states none. Of several faults, the banner may name any.
     fn truth_after_faults(&mut self, id: u32) -> Truth {
-        let own = self.causes.iter().filter(|it| it.0 == id && it.1 != Cause::Kill);
-        let mut own: Vec<_> = own.map(|it| it.1).collect();
+        let own = self.causes.iter().filter(|cause| cause.0 == id && cause.1 != Cause::Kill);
+        let mut own: Vec<_> = own.map(|cause| cause.1).collect();
         own.dedup();
         // Only `verify` reads the damage that consumers have met.
         let cause = own.pop().filter(|_| own.is_empty() && !self.has_consumer_errors);

@@ -195,7 +195,8 @@ impl Scene {
 
     fn compact_offline(&mut self, partition: &str) {
         let dir = self.cluster.node(1).partition_dir(partition).unwrap();
-        let (row, log_dir) = (format!("compact:{partition}"), dir.parent().unwrap().display().to_string());
+        let row = format!("compact:{partition}");
+        let log_dir = dir.parent().unwrap().display().to_string();
         let words = ["cleanup", "--select", &row, "--on", &log_dir, "--apply", "--yes-to-all"];
         assert_eq!(krescue_on(&mut self.cluster, 1, &words).exit, 0);
         self.faults.push(format!("node 1: {partition} is compacted offline"));

@@ -49,7 +49,7 @@ impl Observer {
     /// Begins to sample the volumes of `dirs`.
     pub(in crate::drills) fn new(node: u32, options: Vec<String>, dirs: Vec<PathBuf>, timeline: PathBuf) -> Self {
         let begin = Instant::now();
-        let read = move || dirs.iter().filter_map(|it| Usage::of(it)).collect();
+        let read = move || dirs.iter().filter_map(|dir| Usage::of(dir)).collect();
         Self {
             node,
             causes: Vec::new(),
@@ -124,7 +124,7 @@ impl Observer {
     pub(in crate::drills) fn declare_producer(&mut self, topic: &'static str, rate: u64, history: u64) {
         let from = self.begin.elapsed().as_secs();
         // A producer that resumes after a pause is already known.
-        if self.space.producers.iter().all(|it| it.topic != topic) {
+        if self.space.producers.iter().all(|producer| producer.topic != topic) {
             self.space.producers.push(Producer { topic, rate, history, from, limited_at: None });
         }
     }
@@ -133,7 +133,7 @@ impl Observer {
     pub(in crate::drills) fn declare_bounds(&mut self, limited: &[String]) {
         let now = self.begin.elapsed().as_secs();
         self.space.bounded_from.get_or_insert(now);
-        for producer in self.space.producers.iter_mut().filter(|it| limited.iter().any(|name| name == it.topic)) {
+        for producer in self.space.producers.iter_mut().filter(|producer| limited.iter().any(|name| name == producer.topic)) {
             producer.limited_at = Some(now);
         }
     }
@@ -152,9 +152,9 @@ impl Observer {
     /// Closes the dashboards, judges each moment and writes the timeline.
     pub(in crate::drills) fn finish(&mut self) -> Tally {
         let watches = [("early", self.early.take()), ("late", self.late.take())];
-        let recordings: Vec<_> = watches.into_iter().filter_map(|(name, it)| Some((name, it?.close()))).collect();
+        let recordings: Vec<_> = watches.into_iter().filter_map(|(name, watch)| Some((name, watch?.close()))).collect();
         for (at, volumes) in self.usage.take().unwrap().stop() {
-            self.space.samples.extend(volumes.into_iter().map(|it| (at, it)));
+            self.space.samples.extend(volumes.into_iter().map(|usage| (at, usage)));
         }
         let judge = Judge { periods: &self.periods, causes: &self.causes, space: &self.space };
         let timeline = Timeline::new(&judge, &recordings);
@@ -198,7 +198,7 @@ impl Watch {
         let commands = Sampler::start(begin, COMMAND_INTERVAL, move || {
             // `preflight` refers to `status` if the broker has started in the meantime.
             let checked = is_stopped.load(Ordering::Relaxed).then(|| run_command(&options, "preflight"));
-            let checked = checked.filter(|it| !it.1.contains("The broker is running, and preflight"));
+            let checked = checked.filter(|result| !result.1.contains("The broker is running, and preflight"));
             checked.unwrap_or_else(|| run_command(&options, "status"))
         });
         Self { banners, commands, steps: Vec::new() }
@@ -206,7 +206,7 @@ impl Watch {
 
     fn close(self) -> Recording {
         let [commands, banners] = [self.commands, self.banners]
-            .map(|it| it.stop().into_iter().map(|(at, (said, shown))| Moment { at, said, shown }).collect());
+            .map(|sampler| sampler.stop().into_iter().map(|(at, (said, shown))| Moment { at, said, shown }).collect());
         Recording { commands, banners, steps: self.steps }
     }
 }

@@ -23,11 +23,11 @@ pub(in crate::drills) struct Usage {
 impl Usage {
     /// Returns `None` if `dir` is missing or its disk is dead.
     pub(in crate::drills) fn of(dir: &Path) -> Option<Self> {
-        let it = rustix::fs::statvfs(dir).ok()?;
+        let stat = rustix::fs::statvfs(dir).ok()?;
         Some(Self {
-            used: (it.f_blocks - it.f_bfree) * it.f_frsize,
-            free: it.f_bavail * it.f_frsize,
-            volume: it.f_fsid,
+            used: (stat.f_blocks - stat.f_bfree) * stat.f_frsize,
+            free: stat.f_bavail * stat.f_frsize,
+            volume: stat.f_fsid,
         })
     }
 
@@ -68,22 +68,22 @@ impl Space {
     }
 
     fn between(&self, from: u64, to: u64) -> impl Iterator<Item = (u64, Usage)> {
-        let first = self.samples.partition_point(|it| it.0 < from);
-        self.samples[first..].iter().copied().take_while(move |it| it.0 <= to)
+        let first = self.samples.partition_point(|sample| sample.0 < from);
+        self.samples[first..].iter().copied().take_while(move |sample| sample.0 <= to)
     }
 
     /// Returns the bytes that the producers will add in the time that krescue may look ahead.
     fn known_growth(&self, at: u64) -> u64 {
-        let running = self.producers.iter().filter(|it| it.from <= at && it.limited_at.is_none_or(|end| at <= end));
-        running.map(|it| (LOOK_AHEAD * (it.history + it.rate * (at - it.from))).min(it.rate * DAY)).sum()
+        let running = self.producers.iter().filter(|producer| producer.from <= at && producer.limited_at.is_none_or(|end| at <= end));
+        running.map(|producer| (LOOK_AHEAD * (producer.history + producer.rate * (at - producer.from))).min(producer.rate * DAY)).sum()
     }
 
     /// Returns the same for a burst of the drill, whose end krescue cannot know.
     fn seen_growth(&self, at: u64, now: Usage) -> u64 {
-        if self.bounded_from.is_some_and(|it| it < at) {
+        if self.bounded_from.is_some_and(|from| from < at) {
             return 0;
         }
-        let earlier = self.between(at.saturating_sub(2 * GRACE), at).filter(|it| it.1.volume == now.volume);
-        LOOK_AHEAD * earlier.map(|it| now.used.saturating_sub(it.1.used)).max().unwrap_or(0)
+        let earlier = self.between(at.saturating_sub(2 * GRACE), at).filter(|sample| sample.1.volume == now.volume);
+        LOOK_AHEAD * earlier.map(|sample| now.used.saturating_sub(sample.1.used)).max().unwrap_or(0)
     }
 }

@@ -39,10 +39,10 @@ impl Statement {
         let label = if label == "WRITES FAIL" { "DEGRADED" } else { label };
         let table = panes.split_once("IN SYNC").unwrap_or_default().1;
         let row = regex(r"^[ ›]+(\d)(?: this)? +([a-z][a-z ]*?) +(\d+)/(\d+) ");
-        let brokers = table.split(['│', '┃']).filter_map(|it| row.captures(it)).map(|it| BrokerRow {
-            id: it[1].parse().unwrap(),
-            state: it[2].to_owned(),
-            is_in_sync: it[3] == it[4],
+        let brokers = table.split(['│', '┃']).filter_map(|cell| row.captures(cell)).map(|captures| BrokerRow {
+            id: captures[1].parse().unwrap(),
+            state: captures[2].to_owned(),
+            is_in_sync: captures[3] == captures[4],
         });
         Self {
             label: label.to_owned(),
@@ -56,7 +56,7 @@ impl Statement {
     /// Reads the text of `status` or `preflight`. Its first paragraph is the verdict.
     pub(super) fn of_output(text: &str) -> Self {
         let paragraph = |text: &str| one_line(text.split("\n\n").next().unwrap());
-        let labelled = text.split_once(": ").filter(|it| it.0.chars().all(|it| it == ' ' || it.is_ascii_uppercase()));
+        let labelled = text.split_once(": ").filter(|parts| parts.0.chars().all(|character| character == ' ' || character.is_ascii_uppercase()));
         let (label, reason) = labelled.unwrap_or(("", text));
         let (reason, step) = reason.rsplit_once("\nNext:").unwrap_or((reason, ""));
         Self { label: label.to_owned(), reason: paragraph(reason), step: paragraph(step), ..Self::default() }
@@ -78,7 +78,7 @@ impl Statement {
 
 /// Joins the lines. It also drops the folders of paths, which have the name of the drill and so of its fault.
 fn one_line(text: &str) -> String {
-    let words = text.split_whitespace().map(|it| it.rsplit_once("/cluster/").map_or(it, |it| it.1));
+    let words = text.split_whitespace().map(|word| word.rsplit_once("/cluster/").map_or(word, |parts| parts.1));
     words.collect::<Vec<_>>().join(" ")
 }
 
@@ -86,5 +86,5 @@ fn one_line(text: &str) -> String {
 pub(super) fn regex(pattern: &'static str) -> Rc<Regex> {
     thread_local!(static COMPILED: RefCell<BTreeMap<&'static str, Rc<Regex>>> = RefCell::default());
     let compile = || Rc::new(Regex::new(&format!("(?i){pattern}")).unwrap());
-    COMPILED.with_borrow_mut(|it| Rc::clone(it.entry(pattern).or_insert_with(compile)))
+    COMPILED.with_borrow_mut(|compiled| Rc::clone(compiled.entry(pattern).or_insert_with(compile)))
 }

@@ -17,7 +17,7 @@ const CAUSES: &[Cause] = &[Cause::LostQuorum, Cause::FullDisk];
 /// Returns a screen for each second up to `end`. Each of `changes` is a time and a banner, with any panes after a `|`.
 fn screens(changes: &[(u64, &str)], end: u64) -> Vec<Moment> {
     let moment = |at| {
-        let text = changes.iter().rfind(|it| it.0 <= at).unwrap().1;
+        let text = changes.iter().rfind(|change| change.0 <= at).unwrap().1;
         let (banner, panes) = text.split_once('|').unwrap_or((text, ""));
         let shown = format!(" krescue  broker 2  RUNNING\n  {banner}\n 1 Overview\n{panes}");
         Moment { at, said: Statement::of_screen(&shown), shown }

@@ -36,19 +36,19 @@ impl Timeline {
         }
         let mut tally = Tally::default();
         for (name, Recording { banners, commands, steps }) in recordings {
-            let judged = banners.iter().enumerate().map(|(index, it)| (it, judge.banner(&banners[..=index])));
+            let judged = banners.iter().enumerate().map(|(index, banner)| (banner, judge.banner(&banners[..=index])));
             timeline.add(&format!("{name} banner"), &judged.collect::<Vec<_>>(), &mut tally.banners);
-            let judged = commands.iter().map(|it| (it, judge.command(it, banners)));
-            let judged = judged.chain(steps.iter().map(|it| (it, judge.step(it))));
+            let judged = commands.iter().map(|command| (command, judge.command(command, banners)));
+            let judged = judged.chain(steps.iter().map(|step| (step, judge.step(step))));
             timeline.add(&format!("{name} command"), &judged.collect::<Vec<_>>(), &mut tally.commands);
         }
-        timeline.entries.sort_by_key(|it| it.0);
+        timeline.entries.sort_by_key(|entry| entry.0);
         Self { tally, ..timeline }
     }
 
     /// Adds one entry for each run of moments that differ only in numbers.
     fn add(&mut self, source: &str, judged: &[(&Moment, Mistakes)], count: &mut Count) {
-        let words = |it: &Moment| it.said.text().replace(|it: char| !it.is_alphabetic(), "");
+        let words = |moment: &Moment| moment.said.text().replace(|character: char| !character.is_alphabetic(), "");
         for run in judged.chunk_by(|left, right| left.1 == right.1 && words(left.0) == words(right.0)) {
             let (first, mistakes) = &run[0];
             count.all += run.len();

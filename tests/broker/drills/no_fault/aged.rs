@@ -41,7 +41,7 @@ pub(super) fn configure(kafka: &Arc<Kafka>, folder: &Path) -> Cluster {
     cluster.nodes.push(Node::configure(kafka, folder.join("node2"), (2, Role::Broker), &[1], 2));
     for node in &cluster.nodes {
         let text = fs::read_to_string(node.config()).unwrap() + SETTINGS;
-        let mut lines: BTreeMap<_, _> = text.split_inclusive('\n').map(|it| (it.split('=').next(), it)).collect();
+        let mut lines: BTreeMap<_, _> = text.split_inclusive('\n').map(|line| (line.split('=').next(), line)).collect();
         if node.id == 1 {
             // This node forgets the earlier policies of its topics.
             lines.insert(None, "metadata.max.retention.ms=90000\n");
@@ -67,7 +67,7 @@ pub(super) fn age(cluster: &mut Cluster, seed: u64) -> Admin {
     let mut churn = Admin::spawn(command);
     churn.wait_for("idle", "");
     cluster.wait_until("the cleaner has run", |cluster| {
-        cluster.brokers().all(|it| it.checkpoint("cleaner-offset-checkpoint", "switched-0") > Some(0))
+        cluster.brokers().all(|node| node.checkpoint("cleaner-offset-checkpoint", "switched-0") > Some(0))
     });
     churn.run("switch");
     churn
@@ -95,7 +95,7 @@ pub(super) fn freeze_at(node: &Node, suffix: &str) {
             continue;
         }
         let event = events.next().unwrap();
-        if event.file_name().is_some_and(|it| it.to_bytes().ends_with(suffix.as_bytes())) {
+        if event.file_name().is_some_and(|name| name.to_bytes().ends_with(suffix.as_bytes())) {
             return freeze(node);
         }
     }

@@ -54,7 +54,7 @@ fn run(version: &str) {
     let kafka = Kafka::resolve(version);
     client_jar(&kafka);
     aged::churn_jar(&kafka);
-    let number = |name: &str, default: u64| std::env::var(name).map_or(default, |it| it.parse().unwrap());
+    let number = |name: &str, default: u64| std::env::var(name).map_or(default, |text| text.parse().unwrap());
     let seed = number("KRESCUE_SEED", 1);
     let run = format!("commands_{}", version.replace('.', "_"));
     let label = format!("no_fault.{run}.{seed}");
@@ -73,7 +73,7 @@ fn run(version: &str) {
     drill.live(seed, number("KRESCUE_ROUNDS", ROUNDS));
     drill.inspect_states();
     let moments = drill.moments.len();
-    let alarmed = drill.moments.values().filter(|it| !it.is_empty()).count();
+    let alarmed = drill.moments.values().filter(|alarms| !alarms.is_empty()).count();
     let result = json!({"drill": "no_fault", "run": run, "seed": seed, "moments": moments, "false_alarms": alarmed});
     fs::write(folder("results", &label), result.to_string()).unwrap();
     drill.ask_kafka();
@@ -123,7 +123,7 @@ impl Drill {
         let node = self.cluster.node(2);
         while kills && node.is_running() {
             aged::freeze_at(node, self.random.pick::<&str>(&TRIGGERS));
-            if node.log_dirs().iter().all(|it| it.join("moved-0").exists()) {
+            if node.log_dirs().iter().all(|dir| dir.join("moved-0").exists()) {
                 node.thaw();
             } else {
                 node.stop(Signal::SIGKILL);
@@ -133,10 +133,10 @@ impl Drill {
         let kind = if kills { "killed" } else { "stopped" };
         self.inspect_now(2, kind);
         self.cluster.wait_until_fenced();
-        let cleaned = |it: &mut Cluster| it.node(1).checkpoint("cleaner-offset-checkpoint", "table-0");
+        let cleaned = |cluster: &mut Cluster| cluster.node(1).checkpoint("cleaner-offset-checkpoint", "table-0");
         for _ in 0..3 {
             let before = cleaned(&mut self.cluster);
-            self.cluster.wait_until("the leader compacts", |it| cleaned(it) > before);
+            self.cluster.wait_until("the leader compacts", |cluster| cleaned(cluster) > before);
         }
         self.inspect_now(2, kind);
         let node = self.cluster.node(2);
@@ -144,12 +144,12 @@ impl Drill {
         node.wait_until_up().unwrap();
         self.inspect_now(2, "restarted");
         self.cluster
-            .wait_until("broker 2 is in sync", |it| it.client().try_run("isr table-1").is_ok_and(|isr| isr == "1,2"));
+            .wait_until("broker 2 is in sync", |cluster| cluster.client().try_run("isr table-1").is_ok_and(|isr| isr == "1,2"));
         self.cluster.client().run("elect-preferred");
     }
 
     fn stop(&mut self, signal: Signal) {
-        self.cluster.nodes.iter_mut().rev().for_each(|it| it.stop(signal));
+        self.cluster.nodes.iter_mut().rev().for_each(|node| node.stop(signal));
     }
 
     fn keep(&mut self, kind: &str) {
@@ -204,8 +204,9 @@ impl Drill {
 
     /// Shows that Kafka serves the ledger from a frozen state, and that it refuses one with a duplicate partition.
     fn ask_kafka(&mut self) {
-        let frozen = self.states.iter().filter(|it| it.contains("frozen"));
-        let (mut whole, mut duplicate) = (Vec::new(), None);
+        let frozen = self.states.iter().filter(|state| state.contains("frozen"));
+        let mut whole = Vec::new();
+        let mut duplicate = None;
         for name in frozen.cloned() {
             let has_duplicate = |id: &u32| {
                 let node = &self.work.join(format!("states/{name}/node{id}"));
@@ -218,7 +219,7 @@ impl Drill {
         }
         if let Some((name, id)) = duplicate {
             self.restore(&name);
-            (1..=id).for_each(|it| self.cluster.node(it).launch(&[]));
+            (1..=id).for_each(|node_id| self.cluster.node(node_id).launch(&[]));
             let node = self.cluster.node(id);
             node.wait_until_up().unwrap_err();
             node.wait_for("Duplicate log directories").unwrap();

@@ -26,7 +26,7 @@ impl Shift<'_> {
         }
         for dir in dirs {
             let name = dir.file_name().unwrap().to_str().unwrap();
-            if self.scene.cluster.node(id).partition_dir(name).is_some_and(|it| it != *dir) {
+            if self.scene.cluster.node(id).partition_dir(name).is_some_and(|current| current != *dir) {
                 self.failures.add(Check::PlansFit, format!("{name} was moved onto a volume that was just freed"));
             }
         }
@@ -41,7 +41,7 @@ impl Shift<'_> {
             self.failures.add(Check::PlansFit, format!("the first step has the code {}", summary["next_code"]));
         }
         let output = Command::new(binary()).args(self.options(id)).args(["volumes", "--json"]).output();
-        let volume = Answer::new(&output.unwrap()).lines.into_iter().find(|it| it["kind"] == "volume");
+        let volume = Answer::new(&output.unwrap()).lines.into_iter().find(|line| line["kind"] == "volume");
         let projection = volume.unwrap_or_default()["projection"].clone();
         eprintln!("projection at {}%: {projection}", self.scene.usage().percent());
         self.projection = Some((projection, Instant::now()));
@@ -57,7 +57,7 @@ impl Shift<'_> {
             self.failures.add(Check::LossIsLeast, text);
         }
         let goals = &self.scene.goals;
-        for plan in self.plans.iter().filter(|it| it.iter().any(|word| goals.needless.contains(&word.as_str()))) {
+        for plan in self.plans.iter().filter(|plan| plan.iter().any(|word| goals.needless.contains(&word.as_str()))) {
             self.failures.add(Check::PlansFit, format!("a plan is needless: {}", plan.join(" ")));
         }
         let since = goals.growing_since;
@@ -80,7 +80,7 @@ impl Shift<'_> {
             }
         }
         if let Some(since) = since
-            && let Err(text) = self.check_shares(&mut admin).and_then(|it| self.check_level(&mut admin, since + it))
+            && let Err(text) = self.check_shares(&mut admin).and_then(|longest| self.check_level(&mut admin, since + longest))
         {
             self.failures.add(Check::LevelsOff, text);
         }
@@ -132,7 +132,8 @@ impl Shift<'_> {
                 self.failures.add(Check::PlansFit, format!("{topic} is no longer kept for ever"));
             }
         }
-        let (mut shares, mut longest) = (Vec::new(), 0);
+        let mut shares = Vec::new();
+        let mut longest = 0;
         for (topic, _, before) in GROWING {
             let answer = admin.try_run(&format!("config topic {topic} retention.ms"))?;
             let after: u64 = answer.split_once(' ').unwrap().1.parse().unwrap();
@@ -141,7 +142,8 @@ impl Shift<'_> {
         }
         let text = format!("the growing topics keep {shares:?} percent of their retention.ms");
         eprintln!("{text}");
-        let (least, most) = (*shares.iter().min().unwrap(), *shares.iter().max().unwrap());
+        let least = *shares.iter().min().unwrap();
+        let most = *shares.iter().max().unwrap();
         if most * 5 > least * 6 {
             self.failures.add(Check::PlansFit, text.clone());
         }

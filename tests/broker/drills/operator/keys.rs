@@ -29,7 +29,7 @@ impl Shift<'_> {
         let metering = self.metering(id, &command.as_deref().unwrap_or_default().join(" "));
         let mut dashboard = Dashboard::open(&binary(), &options, metering, is_running);
         let key = dashboard.key();
-        if dashboard.verdict.is_some_and(|it| summary["verdict"] != it) || key.is_some() != command.is_some() {
+        if dashboard.verdict.is_some_and(|verdict| summary["verdict"] != verdict) || key.is_some() != command.is_some() {
             return Err("the dashboard and preflight disagree".to_owned());
         }
         let (Some(key), Some(command)) = (key, command) else {
@@ -48,7 +48,7 @@ impl Shift<'_> {
             // The banner can change for other reasons before the step is done.
             self.scene.cluster.wait_until("the change is kept", |_| temporary_changes(&options) < changes);
             dashboard.wait_for_another_step();
-        } else if command.iter().any(|it| CLUSTER_COMMANDS.contains(&it.as_str())) {
+        } else if command.iter().any(|word| CLUSTER_COMMANDS.contains(&word.as_str())) {
             dashboard.close_result();
         } else {
             self.scene.cluster.wait_until("the job has ended", |_| {

@@ -148,7 +148,7 @@ impl<'a> Shift<'a> {
             let words = line.split_whitespace().skip(1);
             let mut command = self.options(1);
             command.extend(words.map(str::to_owned));
-            match command.pop_if(|it| it == "--apply") {
+            match command.pop_if(|word| word == "--apply") {
                 Some(_) => self.apply(1, &command)?,
                 None => drop(self.run(1, &command, &["--json"])?),
             }
@@ -175,7 +175,7 @@ impl<'a> Shift<'a> {
     fn cold_start(&mut self, id: u32) -> Result<Option<bool>, DeadEnd> {
         let mut lines = Vec::new();
         if self.scene.cluster.running_brokers().is_empty() {
-            let brokers: Vec<u32> = self.scene.cluster.brokers().map(|it| it.id).collect();
+            let brokers: Vec<u32> = self.scene.cluster.brokers().map(|node| node.id).collect();
             let mut statuses = String::new();
             for broker in brokers {
                 statuses = format!("{statuses}{}\n", self.inspect(broker, "status")?);
@@ -186,8 +186,8 @@ impl<'a> Shift<'a> {
             merge.args(["status", "--json", "--merge"]).arg(file);
             lines = Answer::new(&merge.output().unwrap()).lines;
         }
-        let line = |kind: &str| lines.iter().find(|it| it["kind"] == kind);
-        let Some(steps) = line("cold_start").filter(|it| it["method"] != "hold_back") else {
+        let line = |kind: &str| lines.iter().find(|line| line["kind"] == kind);
+        let Some(steps) = line("cold_start").filter(|line| line["method"] != "hold_back") else {
             let deadline = Instant::now() + STARTUP_TIMEOUT;
             while self.inspect(id, "preflight")?["next_code"] == "leader_unknown" {
                 assert!(Instant::now() < deadline, "the brokers are never fenced");
@@ -387,7 +387,7 @@ impl<'a> Shift<'a> {
 
     fn read_plan(&mut self, id: u32, command: &[String]) -> Result<(), DeadEnd> {
         let plan = self.run(id, command, &["--json"])?;
-        let has = |word: &str| command.iter().any(|it| it == word);
+        let has = |word: &str| command.iter().any(|other| other == word);
         self.plans.push(command.to_vec());
         if is_limit(command) {
             self.limits.push((self.accounts.len(), Instant::now()));
@@ -401,7 +401,7 @@ impl<'a> Shift<'a> {
 
     /// Returns the variables that count the reads of a command `line`.
     fn metering(&self, id: u32, line: &str) -> Environment {
-        let is_counted = !line.split(' ').any(|it| READERS.contains(&it));
+        let is_counted = !line.split(' ').any(|word| READERS.contains(&word));
         let meter = self.meters.get(&id).filter(|_| is_counted);
         meter.map_or_default(Meter::for_krescue)
     }
@@ -412,7 +412,7 @@ impl<'a> Shift<'a> {
         if self.steps.contains(&(id, step.clone())) {
             return Err(format!("a step is repeated: {step}"));
         }
-        let counts = |it: &&(u32, String)| it.0 == id || !self.scene.counts_steps_per_node;
+        let counts = |taken: &&(u32, String)| taken.0 == id || !self.scene.counts_steps_per_node;
         if self.steps.iter().filter(counts).count() == MAX_STEPS {
             return Err(format!("more than {MAX_STEPS} steps are needed"));
         }
@@ -451,8 +451,8 @@ impl<'a> Shift<'a> {
 
     fn check_started_nodes(&mut self) -> Result<(), DeadEnd> {
         let nodes = self.scene.cluster.nodes.iter();
-        let failed = nodes.filter(|it| !it.is_gone && (it.has_failed() || !it.is_running()));
-        match failed.map(|it| it.id).find(|id| self.started.contains(id)) {
+        let failed = nodes.filter(|node| !node.is_gone && (node.has_failed() || !node.is_running()));
+        match failed.map(|node| node.id).find(|id| self.started.contains(id)) {
             Some(id) => Err(self.report_failed(id)),
             None => Ok(()),
         }
@@ -495,7 +495,7 @@ impl<'a> Shift<'a> {
 
 /// Checks whether `command` limits the retention of a topic that fills the volume.
 fn is_limit(command: &[String]) -> bool {
-    ["retention", FLOOD, "--set"].iter().all(|word| command.iter().any(|it| it.starts_with(word)))
+    ["retention", FLOOD, "--set"].iter().all(|word| command.iter().any(|arg| arg.starts_with(word)))
 }
 
 fn next_command(summary: &Value) -> Option<Vec<String>> {
@@ -516,7 +516,7 @@ fn command_in_text(summary: &Value) -> Option<Vec<String>> {
 pub(super) fn options(cluster: &mut Cluster, id: u32) -> Vec<String> {
     let version = cluster.kafka.version.clone();
     let node = cluster.node(id);
-    let [config, state] = [node.config(), node.folder.join("state")].map(|it| it.display().to_string());
+    let [config, state] = [node.config(), node.folder.join("state")].map(|path| path.display().to_string());
     let options = ["--config", &config, "--kafka-version", &version, "--state-dir", &state];
     let login = cluster.login.iter().map(|file| format!("--command-config={}", file.display()));
     options.map(str::to_owned).into_iter().chain(login).collect()

@@ -19,8 +19,8 @@ impl Shift<'_> {
     /// A startup is the cure only if no other node is down.
     pub(super) fn declare_start(&mut self, id: u32) {
         let cluster = &mut self.scene.cluster;
-        let is_last = cluster.nodes.iter().all(|it| it.id == id || it.is_running());
-        let is_watched = cluster.observer.as_ref().is_some_and(|it| it.node == id);
+        let is_last = cluster.nodes.iter().all(|node| node.id == id || node.is_running());
+        let is_watched = cluster.observer.as_ref().is_some_and(|observer| observer.node == id);
         cluster.declare(match (is_last, is_watched) {
             (true, true) => Truth::STARTING,
             (true, false) => Truth::PEER_IN_TRANSIT,
@@ -43,10 +43,10 @@ impl Shift<'_> {
     }
 
     pub(super) fn declare_cure(&mut self) {
-        let mut words = self.steps.iter().flat_map(|it| it.1.split(' '));
-        let truth = if self.scene.cluster.nodes.iter().any(|it| it.is_gone) {
+        let mut words = self.steps.iter().flat_map(|step| step.1.split(' '));
+        let truth = if self.scene.cluster.nodes.iter().any(|node| node.is_gone) {
             Truth::PEER_DOWN
-        } else if words.any(|it| matches!(it, "quota" | "retention")) {
+        } else if words.any(|word| matches!(word, "quota" | "retention")) {
             Truth::HEALTHY_WITH_SETTING
         } else if self.has_loss() {
             Truth::HEALTHY_AFTER_LOSS
@@ -67,6 +67,6 @@ impl Shift<'_> {
 
     /// Checks whether the operator has accepted a loss. The judge of the outcome compares that with the ledger.
     fn has_loss(&self) -> bool {
-        self.accounts.iter().flat_map(|it| &it.entries).any(|it| it.other_copies != Copies::Proved)
+        self.accounts.iter().flat_map(|account| &account.entries).any(|entry| entry.other_copies != Copies::Proved)
     }
 }

@@ -51,8 +51,9 @@ impl Shift<'_> {
     /// have finished.
     pub(super) fn run_routes(&mut self) -> Result<(), DeadEnd> {
         let nodes = self.scene.cluster.nodes.iter();
-        let down: Vec<u32> = nodes.filter(|it| it.has_failed() || !it.is_running()).map(|it| it.id).collect();
-        let (mut hosts, mut later) = (Vec::new(), Vec::new());
+        let down: Vec<u32> = nodes.filter(|node| node.has_failed() || !node.is_running()).map(|node| node.id).collect();
+        let mut hosts = Vec::new();
+        let mut later = Vec::new();
         if down.is_empty() {
             self.scene.start_witness();
             let mut terminal = self.open_dashboard(self.scene.victim);
@@ -61,7 +62,7 @@ impl Shift<'_> {
         }
         for id in down {
             let mut terminal = self.open_dashboard(id);
-            if terminal.wait_for("a first step", |it| is_ready(it) || it.contains(VOTERS_FIRST)).contains(VOTERS_FIRST)
+            if terminal.wait_for("a first step", |screen| is_ready(screen) || screen.contains(VOTERS_FIRST)).contains(VOTERS_FIRST)
             {
                 later.push((id, terminal));
             } else {
@@ -86,7 +87,7 @@ impl Shift<'_> {
             }
             if Instant::now() > deadline {
                 let terminals =
-                    hosts.iter_mut().map(|host| &mut host.terminal).chain(later.iter_mut().map(|it| &mut it.1));
+                    hosts.iter_mut().map(|host| &mut host.terminal).chain(later.iter_mut().map(|waiting| &mut waiting.1));
                 let screens: Vec<String> = terminals.map(Terminal::current).collect();
                 return Err(format!("the runs do not end:\n{}", screens.join("\n")));
             }
@@ -115,7 +116,7 @@ impl Shift<'_> {
         }
         terminal.type_keys("R");
         // A route of one step opens as that step's plan.
-        let screen = terminal.wait_for("a route", |it| it.contains("w Run all") || it.contains("w Enable changes"));
+        let screen = terminal.wait_for("a route", |screen| screen.contains("w Run all") || screen.contains("w Enable changes"));
         let is_one_step = !screen.contains("w Run all");
         self.confirm(id, &mut terminal)?;
         if is_one_step {
@@ -168,7 +169,8 @@ impl Shift<'_> {
         let lost = lost.filter(|(record, _)| after.records[&record.id].lifetime == Lifetime::Kept).count();
         let is_limited = |partition: &str| partition.starts_with(FLOOD) && !self.limits.is_empty();
         let since = after.acknowledged().filter(|(record, _)| is_since(&record.id) && is_limited(&record.partition));
-        let (records, since) = (confirmed.records, since.count());
+        let records = confirmed.records;
+        let since = since.count();
         let text =
             format!("{lost} records are lost, {records} were confirmed, and {since} were written under the limit");
         eprintln!("{text}");
@@ -183,7 +185,8 @@ impl Shift<'_> {
             let rows = screen.lines().skip(1).take_while(|line| !line.contains("1 Overview"));
             rows.map(str::trim).collect::<Vec<_>>().join(" ")
         };
-        let (mut seen, restarts) = (BTreeSet::new(), self.scene.cluster.node(id).restarts());
+        let mut seen = BTreeSet::new();
+        let restarts = self.scene.cluster.node(id).restarts();
         terminal.see("to see the way back");
         self.scene.cluster.wait_until("the loop has turned", |cluster| {
             seen.insert(banner(&terminal.current()));
@@ -226,7 +229,7 @@ impl Shift<'_> {
     fn attend(&mut self, host: &mut FollowedRoute) -> Result<(), DeadEnd> {
         let screen = host.terminal.current();
         let text = text_of(&screen);
-        let rows: Vec<String> = screen.lines().filter(|it| it.contains(['✓', '▶'])).map(str::to_owned).collect();
+        let rows: Vec<String> = screen.lines().filter(|line| line.contains(['✓', '▶'])).map(str::to_owned).collect();
         if std::mem::replace(&mut host.rows, rows) != host.rows {
             eprintln!("node {}:\n{screen}", host.id);
         }
@@ -257,7 +260,8 @@ impl Shift<'_> {
 
     /// Compares what the run has deleted from the files of node `id` with the number on the first screen.
     fn check_deleted_before_start(&mut self, id: u32) {
-        let (before, now) = (&self.accounts[0].intact, self.scene.cluster.intact());
+        let before = &self.accounts[0].intact;
+        let now = self.scene.cluster.intact();
         let of_flood = before.offsets.iter().filter(|(partition, _)| partition.starts_with(FLOOD));
         let gone = |(partition, offsets): (&String, &BTreeSet<i64>)| {
             offsets.iter().filter(|offset| !now.contains(partition, **offset)).count()

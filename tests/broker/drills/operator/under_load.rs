@@ -29,7 +29,7 @@ impl Shift<'_> {
                 if self.follows_advice() && self.inspect(id, "status")?["next_code"] == "stop_broker" {
                     self.count_step(id, "stop the restart loop".to_owned())?;
                     self.scene.cluster.node(id).stop(Signal::SIGKILL);
-                    if self.scene.cluster.observer.as_ref().is_some_and(|it| it.node == id) {
+                    if self.scene.cluster.observer.as_ref().is_some_and(|observer| observer.node == id) {
                         self.scene.hold(Truth::FULL_DISK_STOPPED);
                     }
                 } else {

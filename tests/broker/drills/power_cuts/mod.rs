@@ -61,7 +61,7 @@ fn each_recovery_is_fast_and_kafka_serves_the_same_4_4_0() {
 /// Returns the arguments that the packaged unit gives krescue.
 fn unit_arguments() -> String {
     let unit = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/krescue-recover.service")).unwrap();
-    unit.lines().find_map(|it| it.strip_prefix("ExecStart=/usr/bin/env krescue ")).unwrap().to_owned()
+    unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/bin/env krescue ")).unwrap().to_owned()
 }
 
 /// Shows a reboot to the programs in this mount namespace, where the returned file covers the kernel's boot id.
@@ -85,7 +85,8 @@ impl PowerCutBroker {
         let mut bind = Command::new("mount");
         bind.arg("--bind").arg(write_new_boot_id(&folder));
         run(bind.arg("/proc/sys/kernel/random/boot_id"), "setting a boot id");
-        let (mount_point, log_dir) = (folder.join("volume"), folder.join("volume/data"));
+        let mount_point = folder.join("volume");
+        let log_dir = folder.join("volume/data");
         fs::create_dir(&mount_point).unwrap();
         // The service saves no scan on a volume with few free inodes.
         let volume = Volume::format_with_inodes(folder.join("volume.img"), &mount_point, 2 << 30, 32_768);
@@ -110,7 +111,8 @@ impl PowerCutBroker {
         write_new_boot_id(&self.folder);
 
         self.volume.restore(&cut);
-        let (survey, unflushed) = (Survey::of(&self.log_dir), self.unflushed_bytes());
+        let survey = Survey::of(&self.log_dir);
+        let unflushed = self.unflushed_bytes();
         let files = unflushed_segments(&self.log_dir);
         let unscanned = files.map(|(path, size)| size - scanned.get(&path).unwrap_or(&0)).sum();
         let by_kafka_alone = self.start_broker();
@@ -136,7 +138,7 @@ impl PowerCutBroker {
             share(by_krescue),
             share(by_kafka),
             answer.exit,
-            expected.iter().filter(|it| it.contains("open since")).count(),
+            expected.iter().filter(|fact| fact.contains("open since")).count(),
         );
         let files = format!("the files are in {}", self.folder.display());
         // krescue keeps the valid records after the damage of these partitions, and Kafka alone deletes them.
@@ -148,7 +150,7 @@ impl PowerCutBroker {
         assert!(different.is_empty(), "Kafka alone and after krescue: {different:#?}\n{files}");
         let end_of = |facts: &BTreeSet<String>, partition: &str| -> i64 {
             let start = format!("{partition}: read_uncommitted ends at ");
-            let fact = facts.iter().find_map(|it| it.strip_prefix(&start)).unwrap();
+            let fact = facts.iter().find_map(|fact| fact.strip_prefix(&start)).unwrap();
             fact.split(',').next().unwrap().parse().unwrap()
         };
         for partition in &survey.at_stake {
@@ -181,9 +183,10 @@ impl PowerCutBroker {
         self.write(self.unflushed_bytes() * 3 / 100);
         let ends = self.client.run("ends");
         self.client.run("trickle");
-        for (partition, end) in ends.split(' ').map(|it| it.split_once('=').unwrap()) {
-            let (dir, end) = (self.log_dir.join(partition), end.parse().unwrap());
-            eventually(|| checkpoint(&dir, HIGH_WATERMARKS), |it| *it > Some(end));
+        for (partition, end) in ends.split(' ').map(|pair| pair.split_once('=').unwrap()) {
+            let dir = self.log_dir.join(partition);
+            let end = end.parse().unwrap();
+            eventually(|| checkpoint(&dir, HIGH_WATERMARKS), |watermark| *watermark > Some(end));
         }
         self.broker.kill();
         service.stop(Signal::SIGKILL);

@@ -41,18 +41,19 @@ impl Survey {
 
 /// Returns the offset after the valid start of a partition, and all bytes from there on.
 fn split_at_damage(dir: &Path) -> (i64, Vec<u8>) {
-    let (mut end, mut rest) = (0, Vec::new());
+    let mut end = 0;
+    let mut rest = Vec::new();
     for segment in unflushed(dir, segments(dir)) {
         let bytes = fs::read(&segment).unwrap();
         let mut position = 0;
         if rest.is_empty() {
-            let is_valid = |it: &Batch| {
-                let batch = &bytes[it.position..][..it.length];
+            let is_valid = |header: &Batch| {
+                let batch = &bytes[header.position..][..header.length];
                 batch[17..21] == crc32c::crc32c(&batch[21..]).to_be_bytes()
             };
             let last = batches(&bytes).into_iter().take_while(is_valid).last();
             (end, position) =
-                last.map_or((base_offset(&segment), 0), |it| (it.last_offset + 1, it.position + it.length));
+                last.map_or((base_offset(&segment), 0), |batch| (batch.last_offset + 1, batch.position + batch.length));
         }
         rest.extend_from_slice(&bytes[position..]);
     }
@@ -62,9 +63,9 @@ fn split_at_damage(dir: &Path) -> (i64, Vec<u8>) {
 /// Returns the segments that Kafka would recover, with their sizes.
 pub(super) fn unflushed_segments(log_dir: &Path) -> impl Iterator<Item = (PathBuf, u64)> {
     let files = partition_dirs(log_dir).flat_map(|dir| unflushed(&dir, segments(&dir)));
-    files.map(|it| (it.clone(), it.metadata().unwrap().len()))
+    files.map(|file| (file.clone(), file.metadata().unwrap().len()))
 }
 
 fn partition_dirs(log_dir: &Path) -> impl Iterator<Item = PathBuf> {
-    entries(log_dir).into_iter().filter(|it| it.is_dir() && !it.ends_with("__cluster_metadata-0"))
+    entries(log_dir).into_iter().filter(|path| path.is_dir() && !path.ends_with("__cluster_metadata-0"))
 }

@@ -111,7 +111,8 @@ fn restart_with_retention(broker: &mut Broker) {
 
 /// Waits until all brokers give `answer`. The client picks a broker at random, so many answers in a row are required.
 fn wait_for(admin: &mut Admin, question: &str, answer: &str) {
-    let (begin, mut in_a_row) = (Instant::now(), 0);
+    let begin = Instant::now();
+    let mut in_a_row = 0;
     while in_a_row < 20 {
         let found = admin.try_run(question);
         if found.as_deref() == Ok(answer) {

@@ -157,7 +157,7 @@ fn commits_in_a_topic_that_a_deny_rule_hides_are_unknown() {
         let deadline = Instant::now() + STARTUP_TIMEOUT;
         loop {
             let ran = krescue(&folder, "--config server.properties --command-config guest.properties groups --json");
-            let listed = ran.lines.iter().filter(|it| it["kind"] == "commit");
+            let listed = ran.lines.iter().filter(|line| line["kind"] == "commit");
             if (listed.count(), ran.exit) == (commits, exit) {
                 break;
             }

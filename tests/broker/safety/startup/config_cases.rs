@@ -92,18 +92,18 @@ const HARMLESS: [&str; 5] = [
 pub(super) fn rejected() -> Vec<Case> {
     let rejected = REJECTED.map(|text| case(text, Kind::Fatal));
     let doubtful = DOUBTFUL.map(|text| case(text, Kind::Damage));
-    rejected.into_iter().chain(doubtful).chain(listeners(|it| !it.starts)).collect()
+    rejected.into_iter().chain(doubtful).chain(listeners(|listener| !listener.starts)).collect()
 }
 
 pub(super) fn harmless() -> Vec<Case> {
-    HARMLESS.map(|text| case(text, Kind::Harmless)).into_iter().chain(listeners(|it| it.starts)).collect()
+    HARMLESS.map(|text| case(text, Kind::Harmless)).into_iter().chain(listeners(|listener| listener.starts)).collect()
 }
 
 fn listeners(is_wanted: fn(&ListenerCase) -> bool) -> impl Iterator<Item = Case> {
-    listener_cases().into_iter().filter(is_wanted).map(|it| match (it.starts, it.verdict) {
-        (true, _) => case(&it.settings, Kind::Harmless),
-        (false, "refused") => case(&it.settings, Kind::Fatal),
-        (false, _) => case(&it.settings, Kind::Damage),
+    listener_cases().into_iter().filter(is_wanted).map(|listener| match (listener.starts, listener.verdict) {
+        (true, _) => case(&listener.settings, Kind::Harmless),
+        (false, "refused") => case(&listener.settings, Kind::Fatal),
+        (false, _) => case(&listener.settings, Kind::Damage),
     })
 }
 

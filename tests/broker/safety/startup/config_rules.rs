@@ -92,7 +92,7 @@ fn probes(table: &str) -> Vec<String> {
 
 fn compare_with_kafka(version: &str) {
     let table = fs::read_to_string(table_path(version)).unwrap();
-    let mut cases: Vec<(&str, String)> = probes(&table).into_iter().map(|it| (COMBINED, it)).collect();
+    let mut cases: Vec<(&str, String)> = probes(&table).into_iter().map(|probe| (COMBINED, probe)).collect();
     for base in [COMBINED, BROKER, CONTROLLER, ZOOKEEPER] {
         cases.extend(CHANGES.lines().map(|change| (base, change.replace('|', "\n"))));
     }

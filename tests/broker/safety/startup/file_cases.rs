@@ -180,7 +180,7 @@ fn log_dir(node: &Node, random: &mut Random) -> PathBuf {
 fn files(node: &Node, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(node.path(METADATA)).unwrap();
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
-    paths.retain(|path| path.extension().is_some_and(|it| it == extension));
+    paths.retain(|path| path.extension().is_some_and(|actual| actual == extension));
     paths.sort();
     paths
 }

@@ -56,7 +56,8 @@ fn run(version: &str, group: &str, mut cases: Vec<Case>) {
             Kind::Damage => outcome.is_ok() || verdict != Verdict::Safe,
         };
         if !agrees || verdict == Verdict::Missing {
-            let (name, kind) = (&case.name, case.kind);
+            let name = &case.name;
+            let kind = case.kind;
             writeln!(misses, "== {name} ({kind:?})\nbroker: {outcome:?}\n{report}").unwrap();
         }
     }

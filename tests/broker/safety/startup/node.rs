@@ -150,7 +150,8 @@ impl Node {
 fn wait_for_start(process: &mut Process) -> Result<(), String> {
     let fatal = ["Exiting Kafka due to fatal", "Encountered fatal fault", "Fatal error during"];
     let deadline = Instant::now() + STARTUP_TIMEOUT;
-    let (mut logged, mut last_output) = (0, Instant::now());
+    let mut logged = 0;
+    let mut last_output = Instant::now();
     loop {
         let has_ended = process.has_ended();
         let output = process.output();

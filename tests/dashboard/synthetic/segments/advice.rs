@@ -36,7 +36,8 @@ fn without_a_running_broker_the_step_is_a_command() {
 
 #[test]
 fn an_open_partition_explains_why_it_is_not_compacted() {
-    let (mut facts, mut config) = (facts(), LogConfig::default());
+    let mut facts = facts();
+    let mut config = LogConfig::default();
     config.cleanup_policy.value = CleanupPolicy::Compact;
     facts.host.logs = vec![log("users-0", 1, &[(60, 5)], &config)];
     let mut session = with_facts(facts);

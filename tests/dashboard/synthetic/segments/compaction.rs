@@ -22,7 +22,8 @@ const COUNTED: KeyBytes = KeyBytes { live: 60 * MIB, overwritten: 380 * MIB, del
 
 /// Opens users-0 after `change`. Of its 460 MiB, 300 are cleaned, 100 dirty and 60 active.
 fn open(change: impl FnOnce(&mut RetainedLog)) -> Session {
-    let (mut facts, mut config) = (facts(), LogConfig::default());
+    let mut facts = facts();
+    let mut config = LogConfig::default();
     config.cleanup_policy.value = CleanupPolicy::Compact;
     config.retention_ms.value = 86_400_000;
     config.retention_ms.source = ConfigSource::Topic;

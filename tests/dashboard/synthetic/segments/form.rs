@@ -351,7 +351,8 @@ fn up_and_down_never_change_the_scope_and_left_never_widens_it() {
 fn a_change_to_the_running_cluster_reads_the_settings_again() {
     let mut session = with_facts(facts());
     session.take();
-    let (hash, result) = (String::new(), Ok(Vec::new()));
+    let hash = String::new();
+    let result = Ok(Vec::new());
     session.event(Event::ChangeEnded { hash, result });
     assert!(session.take().contains(&Effect::ReadRetention));
 }

@@ -156,7 +156,7 @@ pub(crate) fn line_with(screen: &str, text: &str) -> String {
 pub(super) fn map_of(screen: &str, text: &str) -> String {
     let line = line_with(screen, text);
     let last_glyphs = line.split(' ').filter_map(|word| word.chars().last());
-    last_glyphs.filter(|&it| "▇▅▒·≡▃▶".contains(it)).collect()
+    last_glyphs.filter(|&glyph| "▇▅▒·≡▃▶".contains(glyph)).collect()
 }
 
 #[track_caller]

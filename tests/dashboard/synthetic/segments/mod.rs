@@ -38,7 +38,7 @@ use host::{MIB, assert_shows, facts, line_with, log, map_of, on_pane, set_presen
 /// Returns how many reads were asked for since the last call.
 fn reads(session: &mut Session) -> usize {
     let effects = session.take().into_iter();
-    effects.filter(|it| *it == Effect::ReadRetention).count()
+    effects.filter(|effect| *effect == Effect::ReadRetention).count()
 }
 
 fn answer(session: &mut Session, facts: RetentionFacts) {
@@ -143,7 +143,8 @@ fn the_role_of_a_replica_follows_the_cluster() {
     set_presence(&mut session, Presence::Running { pid: Some(7) });
     let explanation = |session: &mut Session| {
         session.state.refresh();
-        let (state, facts) = (&session.state, session.state.world.retention.as_ref().unwrap());
+        let state = &session.state;
+        let facts = session.state.world.retention.as_ref().unwrap();
         explain_row(state, facts, state.view.segments.outlook(), &HostRow::Log(0))
     };
     assert!(explanation(&mut session).starts_with("On data2."));

@@ -11,7 +11,8 @@ use super::host::{assert_shows, facts, line_with, log, with_facts};
 
 /// Returns the Segments pane of a stopped broker with these partitions.
 fn with_partitions(names: &[impl AsRef<str>]) -> Session {
-    let (mut facts, mut dirs) = (facts(), listing(StopState::Unclean));
+    let mut facts = facts();
+    let mut dirs = listing(StopState::Unclean);
     facts.host.logs.clear();
     for dir in &mut dirs {
         dir.partitions.clear();

@@ -21,7 +21,7 @@ fn growing(days: u64) -> (Session, Pressure) {
     let replica = |(topic, hourly): (&str, u64)| ReplicaLoad {
         bytes: 140 * hourly * GIB,
         segments: (0..140)
-            .map(|it| SegmentTimes { base_offset: it, bytes: hourly * GIB, written_at: hour(it + 1) })
+            .map(|number| SegmentTimes { base_offset: number, bytes: hourly * GIB, written_at: hour(number + 1) })
             .collect(),
         begun: Some(hour(0)),
         limits: Some(SizeLimits { ms: Some(days * 86_400_000), deletes: true, ..SizeLimits::NONE }),

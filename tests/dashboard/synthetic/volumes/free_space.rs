@@ -227,7 +227,8 @@ fn an_amount_that_cannot_be_reached_says_what_is_missing() {
 #[test]
 fn the_form_works_before_the_volumes_are_known_and_during_a_scan() {
     let mut session = listed();
-    let (kind, at) = (WorkKind::Scan, NOW);
+    let kind = WorkKind::Scan;
+    let at = NOW;
     session.event(Event::WorkStarted { kind, at });
     session.take();
     session.type_keys("F500k\n");
@@ -422,10 +423,10 @@ fn marked_segments_are_selected_only_from_the_oldest_on() {
 #[test]
 fn the_form_opens_on_the_volume_of_the_selected_partition() {
     for (name, at) in [("audit-0", 0), ("clicks-0", 1)] {
-        let volumes = [0, 1].map(|it| volume(it, 820_000, orders(1000)));
+        let volumes = [0, 1].map(|index| volume(index, 820_000, orders(1000)));
         let mut session = with_volumes(volumes.into());
         session.type_keys(&format!("2:{name}\nF"));
-        let asked = session.take().into_iter().filter_map(|it| match it {
+        let asked = session.take().into_iter().filter_map(|effect| match effect {
             Effect::OfferFree { dir, .. } => Some(dir),
             _ => None,
         });
@@ -439,7 +440,7 @@ fn retention_opens_on_the_marked_the_selected_or_the_growing_topic() {
         let mut session = on_pane(false);
         session.type_keys(keys);
         let screen = session.screen(120, 32);
-        let scope = screen.lines().find(|it| it.contains("Scope"));
+        let scope = screen.lines().find(|line| line.contains("Scope"));
         assert!(scope.unwrap().contains(&format!(" {topic} ")), "{screen}");
     }
 }
@@ -491,7 +492,7 @@ fn a_plan_without_a_backup_says_that_the_loss_is_final() {
 fn notes_and_rows_that_do_not_bear_on_the_selection_are_folded() {
     let mut all = candidates();
     all.groups = GroupCommits::default();
-    all.logs.extend((0..40).map(|it| log(&format!("t{it}"), 0, 1)));
+    all.logs.extend((0..40).map(|number| log(&format!("t{number}"), 0, 1)));
     let mut offer = offer(180 * GIB);
     offer.notes = vec![all.groups.gaps().unwrap(), "Topic old was deleted.".to_owned()];
     let mut session = on_pane(false);
@@ -500,7 +501,7 @@ fn notes_and_rows_that_do_not_bear_on_the_selection_are_folded() {
     session.event(Event::FreeOffer(Ok(Arc::new(offer))));
     let folded = ["of __consumer_offsets", "krescue move", "at an assumed"];
     let screen = session.screen(200, 50);
-    assert!(!folded.iter().any(|it| screen.contains(it)), "{screen}");
+    assert!(!folded.iter().any(|text| screen.contains(text)), "{screen}");
     assert_eq!(screen.matches("DATA LOSS").count(), 1, "{screen}");
     assert_shows(&mut session, (80, 24), &["Topic old was deleted.", "41 with data loss"]);
     session.type_keys("d");

@@ -173,12 +173,13 @@ fn start_broker(session: &mut Session) {
 /// Measures the first volume with this much free space.
 fn measure(session: &mut Session, free_mib: u64) {
     let space = volume(0, free_mib, vec![]).space.unwrap();
-    let (at, dirs) = (session.state.now, BTreeMap::from([(dirs()[0].clone(), space)]));
+    let at = session.state.now;
+    let dirs = BTreeMap::from([(dirs()[0].clone(), space)]);
     session.event(Event::SpaceMeasured { at, dirs });
 }
 
 fn count(session: &Session, effect: &Effect) -> usize {
-    session.effects.iter().filter(|it| *it == effect).count()
+    session.effects.iter().filter(|other| *other == effect).count()
 }
 
 #[track_caller]

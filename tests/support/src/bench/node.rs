@@ -75,7 +75,7 @@ impl<'a> Node<'a> {
     }
 
     pub fn words(&self, command: &str) -> Vec<String> {
-        let [config, state] = ["server.properties", "state"].map(|it| self.folder.join(it).display().to_string());
+        let [config, state] = ["server.properties", "state"].map(|name| self.folder.join(name).display().to_string());
         let options = ["--config", &config, "--state-dir", &state, "--kafka-version", VERSION];
         options.into_iter().chain(command.split(' ')).map(str::to_owned).collect()
     }
@@ -96,7 +96,7 @@ impl<'a> Node<'a> {
     pub fn load(&self) -> Duration {
         let test = self.kafka.java("1g", "BootAndHalt");
         let mut command = Command::new(test.get_program());
-        command.args(test.get_args().filter(|it| !it.to_string_lossy().starts_with("-XX:")));
+        command.args(test.get_args().filter(|arg| !arg.to_string_lossy().starts_with("-XX:")));
         command.arg(self.folder.join("server.properties"));
         let mut process = Process::spawn(&mut self.prepare(command), &self.folder.join("boot.log"));
         process.wait(Duration::from_hours(1));

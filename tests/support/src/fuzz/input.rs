@@ -27,7 +27,7 @@ pub(crate) fn values(bytes: &[u8]) {
             assert_eq!(parse_size(&size.to_string()), Ok(size));
         }
         assert!(parse_percent(text).ok().is_none_or(|hundredths| hundredths <= 10_000));
-        assert!(parse_partition(text).ok().is_none_or(|it| it.partition >= 0 && !it.topic.contains('/')));
+        assert!(parse_partition(text).ok().is_none_or(|parsed| parsed.partition >= 0 && !parsed.topic.contains('/')));
         let _ = parse_time(text);
         let _ = parse_rate(text);
         let _ = seconds_of(text);
@@ -43,7 +43,7 @@ pub(crate) fn command_line(bytes: &[u8]) {
     let words = bytes.split(|byte| *byte == b'\n').map(OsStr::from_bytes);
     let words = std::iter::once(OsStr::new("krescue")).chain(words).map(OsStr::to_owned);
     if let Ok(words) = normalized(words.collect()) {
-        assert_eq!(words.first().and_then(|it| it.to_str()), Some("krescue"));
+        assert_eq!(words.first().and_then(|word| word.to_str()), Some("krescue"));
     }
 }
 
@@ -55,14 +55,16 @@ pub(crate) fn text_encoding(bytes: &[u8]) {
 /// Reads a log whole and in pieces, with the same events.
 pub(crate) fn log_layouts(bytes: &[u8]) {
     let read = |size: usize| {
-        let (mut reader, mut events) = (LogReader::new(), Vec::new());
+        let mut reader = LogReader::new();
+        let mut events = Vec::new();
         for piece in bytes.chunks(size) {
             reader.feed(piece, |event| events.push(event));
         }
         reader.finish(|event| events.push(event));
         events
     };
-    let (whole, pieces) = (read(usize::MAX), read(7));
+    let whole = read(usize::MAX);
+    let pieces = read(7);
     // How much of corrupt gzip data is unpacked depends on the pieces.
     assert!(bytes.starts_with(b"\x1f\x8b") || whole == pieces);
 }
@@ -92,7 +94,7 @@ pub(crate) fn connect_file(bytes: &[u8]) {
 pub(crate) fn broker_config(bytes: &[u8]) {
     // With these keys the check would open the paths that the input names.
     let names_files = |key: &str| key.contains("providers") || key.contains("location");
-    if !Properties::parse(bytes).is_ok_and(|file| !file.entries.iter().any(|it| names_files(&it.key))) {
+    if !Properties::parse(bytes).is_ok_and(|file| !file.entries.iter().any(|property| names_files(&property.key))) {
         return;
     }
     let check = ConfigCheck::new(bytes, Vec::new());

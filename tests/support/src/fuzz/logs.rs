@@ -23,7 +23,8 @@ fn scan(base: Offset, bytes: &[u8]) -> SegmentScan {
 
 /// Searches any bytes for batches. Those that are found have valid checksums, and neither overlap nor go backward.
 pub(crate) fn batch_search(bytes: &[u8]) {
-    let (mut position, mut next_offset) = (0, i64::MIN);
+    let mut position = 0;
+    let mut next_offset = i64::MIN;
     for range in krescue::testing::log::valid_batches(bytes, Offset(0)) {
         assert!(position <= range.start);
         position = range.end;

@@ -24,7 +24,7 @@ pub(crate) fn internal_topics(bytes: &[u8]) {
 /// Decodes a record of MirrorMaker 2 or Connect. What was decoded survives its encoding.
 pub(crate) fn mirror_records(bytes: &[u8]) {
     let (key, value) = key_and_value(bytes);
-    let value = Some(value).filter(|it| !it.is_empty());
+    let value = Some(value).filter(|bytes| !bytes.is_empty());
     if let Ok((_, _, Some(sync))) = OffsetSync::decode(key, value) {
         let (key, value) = sync.encode();
         assert_eq!(OffsetSync::decode(&key, Some(&value)).unwrap().2, Some(sync));

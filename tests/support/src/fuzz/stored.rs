@@ -50,7 +50,7 @@ pub(crate) fn archive(bytes: &[u8]) {
     }
     for entry in entries(&bytes).flatten() {
         let mut names = Path::new(&*entry.path).components();
-        assert!(names.all(|it| matches!(it, Component::Normal(_) | Component::CurDir)));
+        assert!(names.all(|name| matches!(name, Component::Normal(_) | Component::CurDir)));
         if let Node::File { length, parts } = entry.node {
             assert!(parts.iter().all(|(at, part)| at + part.len() as u64 <= length));
         }

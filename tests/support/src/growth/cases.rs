@@ -64,10 +64,11 @@ pub const DAMAGE: [&str; 4] = ["corrupt snapshots", "no snapshots", "first segme
 
 /// Applies an entry of [`DAMAGE`].
 pub fn damage(folder: &Path, how: &str) {
-    let (log_dir, dir) = (folder.join("primary/data1"), folder.join("primary/data1/t0-0"));
+    let log_dir = folder.join("primary/data1");
+    let dir = folder.join("primary/data1/t0-0");
     let with_suffix = |suffix: &str| -> Vec<_> {
-        let paths = fs::read_dir(&dir).unwrap().map(|it| it.unwrap().path());
-        paths.filter(|path| path.extension().is_some_and(|it| it == suffix)).collect()
+        let paths = fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().path());
+        paths.filter(|path| path.extension().is_some_and(|extension| extension == suffix)).collect()
     };
     let remove_all = |suffix: &str| {
         for path in with_suffix(suffix) {

@@ -96,9 +96,11 @@ impl Shape {
 
     /// Writes the offset syncs, the groups' commits on the source and their checkpoints on the target.
     fn write_mirror_records(&self, folder: &Path) {
-        let (mut syncs, mut checkpoints) = (Vec::new(), Vec::new());
+        let mut syncs = Vec::new();
+        let mut checkpoints = Vec::new();
         let mut commits = vec![Vec::new(); usize::try_from(OFFSETS_PARTITIONS).unwrap()];
-        let (upstream, downstream) = (Offset(0), Offset(0));
+        let upstream = Offset(0);
+        let downstream = Offset(0);
         for (topic, partition) in self.each_partition() {
             let topic = topic.as_str();
             syncs.push(OffsetSync { topic, partition, upstream, downstream }.encode());
@@ -144,10 +146,11 @@ pub fn write_partition(dir: &Path, topic_id: [u8; 16], segments: i32) {
 /// Appends `records` to the last segment of a partition.
 pub fn append(dir: &Path, records: &[Pair]) {
     let files = fs::read_dir(dir).unwrap().map(|file| file.unwrap().path());
-    let logs = files.filter(|path| path.extension().is_some_and(|it| it == "log"));
+    let logs = files.filter(|path| path.extension().is_some_and(|extension| extension == "log"));
     let path = logs.max().unwrap();
     let base = path.file_stem().unwrap().to_str().unwrap().parse().unwrap();
-    let (mut next, mut epoch) = (Offset(base), LeaderEpoch(0));
+    let mut next = Offset(base);
+    let mut epoch = LeaderEpoch(0);
     let bytes = fs::read(&path).unwrap();
     let mut rest = bytes.as_slice();
     while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
@@ -198,6 +201,7 @@ pub fn topic_record(name: &str, id: [u8; 16]) -> Vec<u8> {
 /// Encodes version 0 of a `PartitionRecord` whose only replica is broker 1.
 fn partition_record(id: [u8; 16], partition: i32, leader_epoch: i32) -> Vec<u8> {
     let epochs = [leader_epoch.to_be_bytes(), [0; 4]].concat();
-    let (leader, replicas) = ([0, 0, 0, 1], [2, 0, 0, 0, 1]);
+    let leader = [0, 0, 0, 1];
+    let replicas = [2, 0, 0, 0, 1];
     [&[1, 3, 0][..], &partition.to_be_bytes(), &id, &replicas, &replicas, &[1, 1], &leader, &epochs, &[0]].concat()
 }

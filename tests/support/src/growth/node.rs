@@ -66,15 +66,17 @@ impl Node {
     }
 
     fn active(&self, partition: &str) -> PathBuf {
-        let files = fs::read_dir(self.dir(partition)).unwrap().map(|it| it.unwrap().path());
-        files.filter(|path| path.extension().is_some_and(|it| it == "log")).max().unwrap()
+        let files = fs::read_dir(self.dir(partition)).unwrap().map(|entry| entry.unwrap().path());
+        files.filter(|path| path.extension().is_some_and(|extension| extension == "log")).max().unwrap()
     }
 
     fn add_segments(&self, partition: &str, sizes: &[u64], records: &[(Vec<u8>, Vec<u8>)]) {
-        let (dir, active) = (self.dir(partition), self.active(partition));
+        let dir = self.dir(partition);
+        let active = self.active(partition);
         let mut next: i64 = active.file_stem().unwrap().to_str().unwrap().parse().unwrap();
         let old = fs::read(&active).unwrap();
-        let (mut rest, mut epoch) = (old.as_slice(), LeaderEpoch(0));
+        let mut rest = old.as_slice();
+        let mut epoch = LeaderEpoch(0);
         while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
             let header = batch.header();
             (next, epoch, rest) = (header.next_offset().0, header.partition_leader_epoch, after);
@@ -83,15 +85,17 @@ impl Node {
         fs::write(active.with_extension("index"), []).unwrap();
         fs::write(active.with_extension("timeindex"), []).unwrap();
         let mut bytes = batch(Offset(0), epoch, WRITTEN, records);
-        let (len, mut base) = (bytes.len() as u64, next);
-        let before_zeros = bytes.iter().rposition(|it| *it != 0).unwrap() + 1;
+        let len = bytes.len() as u64;
+        let mut base = next;
+        let before_zeros = bytes.iter().rposition(|byte| *byte != 0).unwrap() + 1;
         for (number, size) in (1..).zip(sizes) {
             base = next;
             let path = |suffix: &str| dir.join(format!("{base:020}.{suffix}"));
-            let (log, mut index) = (File::create(path("log")).unwrap(), Vec::new());
+            let log = File::create(path("log")).unwrap();
+            let mut index = Vec::new();
             let written = if number == sizes.len() { bytes.len() } else { before_zeros };
             log.set_len(size / len * len).unwrap();
-            for position in (0..size / len).map(|it| it * len) {
+            for position in (0..size / len).map(|index| index * len) {
                 bytes[..8].copy_from_slice(&next.to_be_bytes());
                 log.write_all_at(&bytes[..written], position).unwrap();
                 next += i64::try_from(records.len()).unwrap();
@@ -103,7 +107,7 @@ impl Node {
             fs::write(path("snapshot"), producer_snapshot::encode(&[])).unwrap();
         }
         for (checkpoint, offset) in [("recovery-point", base), ("replication", next)] {
-            set_offsets(dir.parent().unwrap(), checkpoint, |it| it == partition, offset);
+            set_offsets(dir.parent().unwrap(), checkpoint, |name| name == partition, offset);
         }
     }
 }

@@ -84,7 +84,7 @@ impl Layout {
         let mut replicas = if topic < self.topics_here && number < self.partitions_here {
             vec![1, 2 + turn % self.peers, 2 + (turn + 1) % self.peers]
         } else {
-            (turn..turn + 3).map(|it| 2 + it % (self.brokers - 1)).collect()
+            (turn..turn + 3).map(|slot| 2 + slot % (self.brokers - 1)).collect()
         };
         replicas.rotate_left(usize::try_from(turn % 3).unwrap());
         Partition { leader: replicas[0], isr: replicas.clone(), replicas }
@@ -96,10 +96,10 @@ impl WideCluster {
     pub fn start(layout: Layout, folder: &Path) -> Self {
         let listeners: Vec<_> =
             (1..=layout.brokers).map(|id| (id, TcpListener::bind("127.0.0.1:0").unwrap())).collect();
-        let topic = |topic| (topic_name(topic), (0..WIDTH).map(|it| layout.partition(topic, it)).collect());
+        let topic = |topic| (topic_name(topic), (0..WIDTH).map(|number| layout.partition(topic, number)).collect());
         let script = Script {
             topics: (0..layout.topics).map(topic).collect(),
-            ports: listeners.iter().map(|(id, it)| (*id, it.local_addr().unwrap().port())).collect(),
+            ports: listeners.iter().map(|(id, listener)| (*id, listener.local_addr().unwrap().port())).collect(),
             frozen: BTreeSet::new(),
             exchanges: Vec::new(),
             log_dir: folder.join("data").display().to_string(),
@@ -124,7 +124,8 @@ impl WideCluster {
 
     /// Returns the bytes of all traffic from each sample to the next. A sample lists the log dirs of broker 1 once.
     pub fn sample_sizes(&self) -> Vec<usize> {
-        let (mut sizes, mut bytes) = (Vec::new(), 0);
+        let mut sizes = Vec::new();
+        let mut bytes = 0;
         for exchange in &self.script().exchanges {
             bytes += exchange.bytes;
             if (exchange.broker, exchange.api) == (1, LOG_DIRS) {
@@ -148,7 +149,10 @@ fn serve(mut stream: TcpStream, broker: i32, script: &Mutex<Script>) -> io::Resu
             continue;
         }
         let mut request = Request(&frame);
-        let (api, _version, correlation, _client) = (request.short(), request.short(), request.int(), request.text());
+        let api = request.short();
+        let _version = request.short();
+        let correlation = request.int();
+        let _client = request.text();
         let is_for_all = matches!(api, METADATA | LOG_DIRS) && request.0.starts_with(&[0xff; 4]);
         let response = wire![correlation, script.answer(broker, api, &mut request)];
         script.exchanges.push(Exchange { broker, api, bytes: 8 + frame.len() + response.len(), is_for_all });
@@ -160,7 +164,7 @@ fn serve(mut stream: TcpStream, broker: i32, script: &Mutex<Script>) -> io::Resu
 impl Script {
     fn answer(&self, broker: i32, api: i16, request: &mut Request<'_>) -> Vec<u8> {
         let body = match api {
-            API_VERSIONS => return wire![0_i16, compact(VERSIONS.map(|(api, it)| wire![api, it, it, 0_u8])), 0, 0_u8],
+            API_VERSIONS => return wire![0_i16, compact(VERSIONS.map(|(api, version)| wire![api, version, version, 0_u8])), 0, 0_u8],
             METADATA => self.metadata(request),
             LIST_OFFSETS => self.offsets(broker, request),
             LOG_DIRS => self.log_dirs(broker, request),
@@ -176,8 +180,8 @@ impl Script {
         let names = request.list(Request::text).unwrap_or_else(|| self.topics.keys().cloned().collect());
         let topics = names.iter().map(|name| {
             let known = self.topics.get(name);
-            let partitions = (0..).zip(known.into_iter().flatten()).map(|(number, it): (i32, _)| {
-                wire![0_i16, number, it.leader, 0, list(it.replicas.clone()), list(it.isr.clone()), 0]
+            let partitions = (0..).zip(known.into_iter().flatten()).map(|(number, partition): (i32, _)| {
+                wire![0_i16, number, partition.leader, 0, list(partition.replicas.clone()), list(partition.isr.clone()), 0]
             });
             wire![known.map_or(UNKNOWN_TOPIC, |_| 0), name, 0_u8, list(partitions), 0]
         });
@@ -187,11 +191,14 @@ impl Script {
 
     /// Every replica has the one record at offset 0.
     fn offsets(&self, broker: i32, request: &mut Request<'_>) -> Vec<u8> {
-        let (is_consumer, _isolation) = (request.int() == -1, request.take::<1>());
+        let is_consumer = request.int() == -1;
+        let _isolation = request.take::<1>();
         let topics = request.list(|request| {
             let name = request.text();
             let partitions = request.list(|request| {
-                let (number, _epoch, time) = (request.int(), request.int(), i64::from_be_bytes(request.take()));
+                let number = request.int();
+                let _epoch = request.int();
+                let time = i64::from_be_bytes(request.take());
                 let leader = self.topics[&name][usize::try_from(number).unwrap()].leader;
                 let error = if is_consumer && leader != broker { NOT_LEADER } else { 0 };
                 wire![number, error, -1_i64, i64::from(time == -1), 0]
@@ -202,12 +209,12 @@ impl Script {
     }
 
     fn log_dirs(&self, broker: i32, request: &mut Request<'_>) -> Vec<u8> {
-        let wanted = request.list(|it| (it.text(), it.list(Request::int).unwrap()));
+        let wanted = request.list(|topic| (topic.text(), topic.list(Request::int).unwrap()));
         let all = || self.topics.keys().map(|name| (name.clone(), (0..WIDTH).collect())).collect();
         let topics = wanted.unwrap_or_else(all).into_iter().filter_map(|(name, mut numbers)| {
             let partitions = &self.topics[&name];
-            numbers.retain(|it| partitions[usize::try_from(*it).unwrap()].replicas.contains(&broker));
-            (!numbers.is_empty()).then(|| wire![name, list(numbers.iter().map(|it| wire![it, 171_i64, 0_i64, 0_u8]))])
+            numbers.retain(|number| partitions[usize::try_from(*number).unwrap()].replicas.contains(&broker));
+            (!numbers.is_empty()).then(|| wire![name, list(numbers.iter().map(|number| wire![number, 171_i64, 0_i64, 0_u8]))])
         });
         list([wire![0_i16, self.log_dir, list(topics)]])
     }
@@ -234,10 +241,10 @@ impl Script {
         let mut checkpoint = String::new();
         for (id, (name, partitions)) in (2_u128..).map(u128::to_be_bytes).zip(&self.topics) {
             records.push(topic_record(name, id));
-            for (number, it) in (0_i32..).zip(partitions) {
-                let replicas = compact(it.replicas.clone());
-                records.push(wire![[1, 3, 0], number, id, replicas, replicas, [1, 1], it.leader, [0; 9]]);
-                if it.replicas.contains(&1) {
+            for (number, partition) in (0_i32..).zip(partitions) {
+                let replicas = compact(partition.replicas.clone());
+                records.push(wire![[1, 3, 0], number, id, replicas, replicas, [1, 1], partition.leader, [0; 9]]);
+                if partition.replicas.contains(&1) {
                     write_partition(&data.join(format!("{name}-{number}")), id, 1);
                     writeln!(checkpoint, "{name} {number} 1").unwrap();
                 }
@@ -247,13 +254,14 @@ impl Script {
             fs::write(data.join(name), format!("0\n{}\n{checkpoint}", checkpoint.lines().count())).unwrap();
         }
         fs::write(metadata.join("00000000000000000000.log"), b"").unwrap();
-        append(&metadata, &records.into_iter().map(|it| (Vec::new(), it)).collect::<Vec<_>>());
+        append(&metadata, &records.into_iter().map(|record| (Vec::new(), record)).collect::<Vec<_>>());
     }
 }
 
 /// Answers for one resource. Only `min.insync.replicas` has a value.
 fn config(request: &mut Request<'_>) -> Vec<u8> {
-    let (kind, name) = (request.take::<1>(), request.text());
+    let kind = request.take::<1>();
+    let name = request.text();
     let entries = request.list(Request::text).unwrap_or_default().into_iter().map(|key| {
         let value = if key == "min.insync.replicas" { "2".wire() } else { NULL.wire() };
         wire![key, value, [0, 1, 0], 0]
@@ -323,12 +331,12 @@ impl Wire for Vec<u8> {
 }
 
 fn list(items: impl IntoIterator<Item = impl Wire>) -> Vec<u8> {
-    let items: Vec<_> = items.into_iter().map(|it| it.wire()).collect();
+    let items: Vec<_> = items.into_iter().map(|item| item.wire()).collect();
     wire![i32::try_from(items.len()).unwrap(), items.concat()]
 }
 
 /// Encodes a short list as flexible versions do.
 fn compact(items: impl IntoIterator<Item = impl Wire>) -> Vec<u8> {
-    let items: Vec<_> = items.into_iter().map(|it| it.wire()).collect();
+    let items: Vec<_> = items.into_iter().map(|item| item.wire()).collect();
     wire![u8::try_from(items.len() + 1).unwrap(), items.concat()]
 }

@@ -103,7 +103,8 @@ fn entries(snapshot: &Content) -> Option<Vec<Vec<u8>>> {
 
 /// Describes the first difference between two files in the terms of their format.
 fn first_difference(name: &str, kafka: &Content, found: &Content) -> String {
-    let (left, right) = (kafka.whole(), found.whole());
+    let left = kafka.whole();
+    let right = found.whole();
     let mut at = left.iter().zip(&right).position(|(a, b)| a != b).unwrap_or(left.len().min(right.len()));
     let mut text = format!("{name}: Kafka has {} bytes, found {}, first difference at {at}", left.len(), right.len());
     let (head, entry) = match name.rsplit('.').next() {
@@ -113,7 +114,8 @@ fn first_difference(name: &str, kafka: &Content, found: &Content) -> String {
         Some("snapshot") => {
             // The checksum always differs, so the first differing entry is more useful.
             let entries = |bytes: &[u8]| bytes.get(10..).unwrap_or_default().to_vec();
-            let (left, right) = (entries(&left), entries(&right));
+            let left = entries(&left);
+            let right = entries(&right);
             let parts = left.iter().zip(&right).position(|(a, b)| a != b);
             at = 10 + parts.unwrap_or(left.len().min(right.len()));
             (10, 46)

@@ -161,7 +161,7 @@ impl Kafka {
 
     /// Returns [`Kafka::jar_from`] for a program of several files, each with its name and its text.
     pub fn jar_from_files(&self, class: &str, files: &[(&str, &str)]) -> PathBuf {
-        let source: String = files.iter().map(|it| it.1).collect();
+        let source: String = files.iter().map(|file| file.1).collect();
         let name = format!("{class}-{:08x}.jar", crc32c::crc32c(source.as_bytes()));
         let jar = self.folder.join(name);
         if !jar.exists() {
@@ -304,7 +304,8 @@ pub fn rows_of(version: &str, source: &str, arguments: &[&Path]) -> Vec<String> 
 /// Returns a jar of Maven Central, `GROUP:ARTIFACT:VERSION[:jar:CLASSIFIER]`, cached below `target/kafka`.
 pub fn jar(artifact: &str) -> PathBuf {
     let mut parts = artifact.split(':').skip(1);
-    let (name, version) = (parts.next().unwrap(), parts.next().unwrap());
+    let name = parts.next().unwrap();
+    let version = parts.next().unwrap();
     let classifier = parts.nth(1).map_or_default(|of| format!("-{of}"));
     let folder = target().join("kafka/agents");
     let path = folder.join(format!("{name}-{version}{classifier}.jar"));

@@ -13,7 +13,7 @@ pub fn library(name: &str, source: &str) -> PathBuf {
     let library = folder.join(format!("{name}-{:08x}.so", crc32c::crc32c(source.as_bytes())));
     if !library.exists() {
         let scratch = tempfile::tempdir_in(folder).unwrap();
-        let [file, built] = ["library.rs", "library.so"].map(|it| scratch.path().join(it));
+        let [file, built] = ["library.rs", "library.so"].map(|file_name| scratch.path().join(file_name));
         fs::write(&file, source).unwrap();
         let mut rustc = Command::new("rustc");
         rustc.args(["--edition=2024", "--crate-type=cdylib", "-O", "-o"]);

@@ -57,12 +57,13 @@ impl ProductionCluster {
         }
         let admin = write_logins(home, login);
         let members = ClusterMember::of_cluster(CONTROLLERS + brokers);
-        let servers: Vec<_> = members[..3].iter().map(|it| format!("localhost:{}", it.ports().1)).collect();
+        let servers: Vec<_> = members[..3].iter().map(|member| format!("localhost:{}", member.ports().1)).collect();
         let voters: Vec<_> =
             (1..).zip(&servers).map(|(id, at)| format!("{id}@{at}:ZGlyZWN0b3J5LWlkLTAw{id}A")).collect();
         let mut nodes = Vec::new();
         for member in members {
-            let (id, folder) = (member.id, home.join(format!("node{}", member.id)));
+            let id = member.id;
+            let folder = home.join(format!("node{}", member.id));
             let (role, listener, port) = match id {
                 ..=CONTROLLERS => ("controller", "CONTROLLER", member.ports().1),
                 _ => ("broker", "INTERNAL", member.ports().0),

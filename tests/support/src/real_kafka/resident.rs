@@ -57,7 +57,8 @@ impl<'a> Program<'a> {
                 return String::from_utf8_lossy(output).into_owned();
             }
         }
-        let (status, output) = (resident.child.wait().unwrap(), String::from_utf8_lossy(&output));
+        let status = resident.child.wait().unwrap();
+        let output = String::from_utf8_lossy(&output);
         assert!(status.success(), "{what} failed with {status}\n{output}");
         output.into_owned()
     }

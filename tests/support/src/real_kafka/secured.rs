@@ -74,7 +74,8 @@ impl Secured {
 
     /// Returns the settings of a client that shows its certificate.
     pub fn identity(&self) -> String {
-        let (tls, place) = (self.trust(), self.folder.display());
+        let tls = self.trust();
+        let place = self.folder.display();
         format!("security.protocol=SSL\n{tls}ssl.keystore.type=PEM\nssl.keystore.location={place}/client.pem\n")
     }
 }

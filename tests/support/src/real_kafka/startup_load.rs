@@ -48,7 +48,8 @@ pub fn sample(broker: &Broker) -> Vec<Sample> {
     // A thread sets its name only once it runs. Reading all names at each sample would take a core from the startup.
     let mut other_names: BTreeMap<PathBuf, u32> = BTreeMap::new();
     loop {
-        let (begin, mut own) = (now_ms(), None);
+        let begin = now_ms();
+        let mut own = None;
         let tasks = fs::read_dir(process.join("task"));
         for entry in tasks.into_iter().flatten().flatten() {
             let seen = other_names.entry(entry.path()).or_default();
@@ -65,7 +66,8 @@ pub fn sample(broker: &Broker) -> Vec<Sample> {
         if own.is_some() || others.is_some() {
             let all = bytes_read(&process).unwrap();
             let others = *others.get_or_insert(all.saturating_sub(own.unwrap_or(0)));
-            let (end, bytes) = (now_ms(), all.saturating_sub(others));
+            let end = now_ms();
+            let bytes = all.saturating_sub(others);
             truth.push(Sample { begin, end, bytes });
         }
         if own.is_none() && !truth.is_empty() {

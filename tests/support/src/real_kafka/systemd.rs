@@ -51,7 +51,7 @@ impl Systemd {
         let mut format = kafka.java("256m", "kafka.tools.StorageTool");
         run(format.args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"]).arg(&config), "formatting");
         let java = kafka.java("1g", "kafka.Kafka");
-        let arguments: Vec<&str> = java.get_args().map(|it| it.to_str().unwrap()).collect();
+        let arguments: Vec<&str> = java.get_args().map(|arg| arg.to_str().unwrap()).collect();
         let unit = format!(
             "[Service]\nExecStart={} -XX:-UseContainerSupport {} {}\n",
             java.get_program().display(),

@@ -201,7 +201,8 @@ pub fn end_of_files(folder: &Path) -> i64 {
     let paths = dirs.into_iter().flatten().flatten().map(|entry| entry.unwrap().path());
     let last = paths.filter(|path| path.extension().is_some_and(|suffix| suffix == "log")).max().unwrap();
     let mut end = last.file_stem().unwrap().to_str().unwrap().parse().unwrap();
-    let (bytes, mut position) = (fs::read(last).unwrap(), 0);
+    let bytes = fs::read(last).unwrap();
+    let mut position = 0;
     while let Some(header) = bytes.get(position..position + 27) {
         let int = |at: usize| u32::from_be_bytes(*header[at..].first_chunk().unwrap());
         end = i64::from_be_bytes(*header.first_chunk().unwrap()) + i64::from(int(23)) + 1;

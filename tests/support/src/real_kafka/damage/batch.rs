@@ -106,7 +106,8 @@ fn base_offset(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let end = victim.log_end();
     let (base, mut bytes, batches) = victim.segment_with_batches(random)?;
     let batch = random.pick(&batches);
-    let (lowest, by) = (number(&base), i64::try_from(random.between(1, 40)).unwrap());
+    let lowest = number(&base);
+    let by = i64::try_from(random.between(1, 40)).unwrap();
     let back = (batch.base_offset - by).max(lowest);
     let value = *random.pick(&[batch.base_offset + by, back, lowest, end, end + 10_000]);
     bytes[batch.position..batch.position + 8].copy_from_slice(&value.to_be_bytes());
