@@ -58,7 +58,7 @@ impl ClusterFacts {
     pub(crate) fn mark_partial(&mut self) {
         self.is_partial = true;
         self.found_by.push_str(Self::PARTIAL);
-        for volume in self.volumes.iter_mut().filter(|it| Some(it.broker) != self.node_id) {
+        for volume in self.volumes.iter_mut().filter(|volume| Some(volume.broker) != self.node_id) {
             volume.kafka = None;
         }
     }
@@ -76,7 +76,7 @@ impl ClusterFacts {
     /// Returns what a replica will truncate, if that is known.
     pub(crate) fn forecast(&self, row: &ReplicaRow) -> Option<&ReplicaForecast> {
         let is_here = Some(row.broker) == self.node_id;
-        self.forecasts.get(&row.partition).filter(|_| is_here)
+        if is_here { self.forecasts.get(&row.partition) } else { None }
     }
 
     /// Returns the ids of the listed or assigned brokers that reported no log dir, in ascending order.

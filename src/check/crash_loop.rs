@@ -43,7 +43,7 @@ impl<'a> ForecastInput<'a> {
             history,
             began: report.began,
             now: report.at,
-            left: report.progress.and_then(|progress| progress.left).filter(|_| report.phase <= BootPhase::Loading),
+            left: if report.phase <= BootPhase::Loading { report.progress.and_then(|progress| progress.left) } else { None },
             offline: offline(report, reads),
         }
     }
@@ -96,7 +96,7 @@ pub(crate) struct Kill {
 /// Returns the forecast for a startup that is in progress or has just ended.
 pub(crate) fn forecast(prospect: &ForecastInput<'_>) -> Forecast {
     let mut foresight = Forecast { killed: kill(prospect), limit: possible_kill(prospect), ..Forecast::default() };
-    foresight.crash_loop = crash_loop(prospect, foresight.killed.as_ref()).map(|it| format!("{LABEL}{it}"));
+    foresight.crash_loop = crash_loop(prospect, foresight.killed.as_ref()).map(|text| format!("{LABEL}{text}"));
     foresight.advice = advice(prospect, foresight.killed.as_ref());
     foresight
 }
@@ -119,7 +119,7 @@ pub(crate) fn forecast_report(report: &BootReport, history: &History, reads: Off
 
 /// Returns the crash loop of a broker that is down, as a sentence; `None` if there is none.
 pub(crate) fn while_down(history: &History) -> Option<String> {
-    failures_in_a_row(history).map(|it| format!("{LABEL}{it}"))
+    failures_in_a_row(history).map(|text| format!("{LABEL}{text}"))
 }
 
 /// Works like [`while_down`], without the label.
@@ -165,7 +165,7 @@ fn kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
 
 /// Checks whether a startup of `age` ms can still end as the last recoveries did. If it outlives them, the limit was raised.
 pub(crate) fn is_kill_ahead(history: &History, age: i64) -> bool {
-    let was_loading = |it: &Attempt| it.was_killed() && it.logs.0 < it.logs.1;
+    let was_loading = |attempt: &Attempt| attempt.was_killed() && attempt.logs.0 < attempt.logs.1;
     let were_recoveries = history.failed.last_chunk::<2>().is_some_and(|last| last.iter().all(was_loading));
     were_recoveries && latest_end(history).is_some_and(|end| age <= end)
 }
@@ -191,7 +191,8 @@ pub(crate) fn recovery_killer(history: &History) -> Option<String> {
 
 /// Returns the next limit of a startup whose end is unknown. One earlier startup is enough, because a pod keeps no more.
 fn possible_kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
-    let began = prospect.began.filter(|_| prospect.left.is_none())?;
+    if prospect.left.is_some() { return None; }
+let began = prospect.began?;
     let limit = limit(prospect.history, 1)?;
     // Only the progress of the last startup shows how long a whole one takes.
     let needs = prospect.history.failed.last().and_then(|last| {
@@ -252,9 +253,10 @@ fn limit(history: &History, at_least: usize) -> Option<Limit<'_>> {
     }
     let ends = history.failed.iter().filter(|attempt| attempt.was_killed());
     let mut ages: Vec<i64> = ends.filter_map(|attempt| attempt.lasted_ms).rev().collect();
-    let (newest, killed) = (*ages.first()?, ages.len());
+    let newest = *ages.first()?;
+    let killed = ages.len();
     // Older startups may have ended for another reason.
-    let differs = |it: &i64| (it - newest).abs() * 100 > newest.max(*it) * TOLERANCE_PERCENT;
+    let differs = |age: &i64| (age - newest).abs() * 100 > newest.max(*age) * TOLERANCE_PERCENT;
     ages.truncate(ages.iter().position(differs).unwrap_or(killed));
     if ages.len() < at_least.max(killed.min(2)) {
         return None;

@@ -44,8 +44,9 @@ impl Denials {
             return Some(&problem.finding.error()?.message);
         }
         let path = problem.dir.as_ref().zip(problem.partition.as_ref()).map(|(dir, name)| dir.join(name));
-        let metadata_log = self.metadata_log.as_ref().filter(|_| problem.finding.code == FindingCode::StrayPartition);
-        path.and_then(|it| self.partitions.get(&it)).or(metadata_log).map(String::as_str)
+        let is_stray = problem.finding.code == FindingCode::StrayPartition;
+let metadata_log = if is_stray { self.metadata_log.as_ref() } else { None };
+        path.and_then(|path| self.partitions.get(&path)).or(metadata_log).map(String::as_str)
     }
 
     /// Replaces the problems that only krescue's own permissions have caused with one warning for each log dir.
@@ -59,12 +60,13 @@ impl Denials {
             false
         });
         for (dir, errors) in errors {
-            let is_reported = problems.iter().any(|it| it.kind == ProblemKind::Permissions && it.dir == dir);
-            let Some(first) = errors.first().filter(|_| !is_reported) else {
+            let is_reported = problems.iter().any(|problem| problem.kind == ProblemKind::Permissions && problem.dir == dir);
+            if is_reported { continue; }
+let Some(first) = errors.first() else {
                 continue;
             };
             let problem = Problem::of_finding(&unknown(first, errors.len() - 1), dir.as_deref());
-            let worse = problems.iter().take_while(|it| it.finding.severity > Severity::Warning).count();
+            let worse = problems.iter().take_while(|other| other.finding.severity > Severity::Warning).count();
             problems.insert(worse, Problem { kind: ProblemKind::Permissions, ..problem });
         }
     }

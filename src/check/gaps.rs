@@ -64,7 +64,7 @@ mod tests {
         let severity = |on_leader, is_compacted| {
             let gap = OffsetGap { after: Offset(0), from: Offset(10), to: Offset(20) };
             let compared = ComparedGap { log_dir: Path::new("/d"), dir_name: "orders-0", gap, on_leader, is_compacted };
-            compared.problem().map(|it| it.finding.severity)
+            compared.problem().map(|problem| problem.finding.severity)
         };
         assert_eq!(severity(OnLeader::Records, false), Some(Severity::Loss));
         assert_eq!(severity(OnLeader::Records, true), Some(Severity::Warning));

@@ -22,7 +22,7 @@ pub(crate) fn judge(facts: &CheckFacts, process: Option<&HealthFacts<'_>>) -> Ho
         stage: facts.stage,
         broker: facts.broker,
         assessment: Assessment::of(problems.iter(), &facts.sources),
-        health: process.map(|it| judge_process(it, Some(&problems))),
+        health: process.map(|process| judge_process(process, Some(&problems))),
         problems,
         skipped: if facts.stage == Stage::Rules { Vec::new() } else { facts.sources.missing(START_SOURCES) },
         diagnoses: facts.diagnoses.clone(),
@@ -46,8 +46,8 @@ pub(crate) fn judge_process(process: &HealthFacts<'_>, problems: Option<&[Proble
 
 /// The part of [`judge`] that needs only the preflight rules.
 pub(crate) fn judge_rules(by_rules: &[Problem], evidence: &Evidence) -> Vec<Problem> {
-    let found = by_rules.iter().filter(|it| !is_covered_elsewhere(it, evidence));
-    let mut problems: Vec<_> = found.map(|it| settle(it.clone(), Origin::Rules, evidence)).collect();
+    let found = by_rules.iter().filter(|problem| !is_covered_elsewhere(problem, evidence));
+    let mut problems: Vec<_> = found.map(|problem| settle(problem.clone(), Origin::Rules, evidence)).collect();
     evidence.denials.summarize(&mut problems);
     problems.extend(failing_disks(&problems, evidence));
     problems
@@ -58,24 +58,24 @@ fn problems(facts: &CheckFacts) -> Vec<Problem> {
     let mut problems = judge_rules(&facts.by_rules, evidence);
     if let Some(scan) = &facts.scan {
         let origin = Origin::Scan { is_stopped: facts.broker == BrokerState::Stopped };
-        let found = scanned_problems(scan, &problems).into_iter().filter(|it| !is_covered_elsewhere(it, evidence));
-        problems.extend(found.chain(facts.on_host.iter().cloned()).map(|it| settle(it, origin, evidence)));
+        let found = scanned_problems(scan, &problems).into_iter().filter(|problem| !is_covered_elsewhere(problem, evidence));
+        problems.extend(found.chain(facts.on_host.iter().cloned()).map(|problem| settle(problem, origin, evidence)));
         evidence.denials.summarize(&mut problems);
         problems.extend(failing_disks(&problems, evidence));
     }
-    let planned = in_other_partitions(&facts.planned, &problems, |it| Impact::of(it) == Impact::DataLoss);
-    problems.extend(planned.into_iter().map(|it| settle(it, Origin::StoredPlan, evidence)));
-    problems.extend(facts.compared.iter().map(|it| settle(it.clone(), Origin::Comparison, evidence)));
+    let planned = in_other_partitions(&facts.planned, &problems, |problem| Impact::of(problem) == Impact::DataLoss);
+    problems.extend(planned.into_iter().map(|problem| settle(problem, Origin::StoredPlan, evidence)));
+    problems.extend(facts.compared.iter().map(|problem| settle(problem.clone(), Origin::Comparison, evidence)));
     let problems = with_cuts_ahead(problems, &facts.cuts_ahead);
-    let is_serious = |it: &Problem| it.finding.severity > Severity::Routine;
+    let is_serious = |problem: &Problem| problem.finding.severity > Severity::Routine;
     let verified = in_other_partitions(&facts.verified, &problems, is_serious).into_iter().filter(is_serious);
-    verified.map(|it| settle(it, Origin::Verification, evidence)).chain(problems).collect()
+    verified.map(|problem| settle(problem, Origin::Verification, evidence)).chain(problems).collect()
 }
 
 /// Returns the problems of `found` in whose partitions none of the `known` ones `counts`.
 fn in_other_partitions(found: &[Problem], known: &[Problem], counts: impl Fn(&Problem) -> bool) -> Vec<Problem> {
-    let known: HashSet<_> = known.iter().filter(|it| counts(it)).map(|it| &it.partition).collect();
-    found.iter().filter(|it| !known.contains(&it.partition)).cloned().collect()
+    let known: HashSet<_> = known.iter().filter(|problem| counts(problem)).map(|problem| &problem.partition).collect();
+    found.iter().filter(|problem| !known.contains(&problem.partition)).cloned().collect()
 }
 
 /// Who has found a problem.
@@ -105,8 +105,9 @@ enum Excuse {
 
 fn excuse(problem: &Problem, origin: Origin, evidence: &Evidence) -> Option<Excuse> {
     let finding = &problem.finding;
-    let is_in = |names: &BTreeSet<String>| problem.partition.as_ref().is_some_and(|it| names.contains(it));
-    let (is_lost_tail, is_loss) = (has_lost_tail(finding), Impact::of(problem) == Impact::DataLoss);
+    let is_in = |names: &BTreeSet<String>| problem.partition.as_ref().is_some_and(|name| names.contains(name));
+    let is_lost_tail = has_lost_tail(finding);
+    let is_loss = Impact::of(problem) == Impact::DataLoss;
     match origin {
         Origin::Verification => (!finding.survives_startup()).then_some(Excuse::NotAtStartup),
         Origin::Comparison => (is_lost_tail && is_in(&evidence.accepted_ends)).then_some(Excuse::Accepted),
@@ -124,7 +125,7 @@ fn excuse(problem: &Problem, origin: Origin, evidence: &Evidence) -> Option<Excu
 /// Returns `problem` with its final severity and advice.
 fn settle(mut problem: Problem, origin: Origin, evidence: &Evidence) -> Problem {
     let excuse = excuse(&problem, origin, evidence);
-    let is_saved = problem.partition.as_ref().is_some_and(|it| evidence.saved.contains(it));
+    let is_saved = problem.partition.as_ref().is_some_and(|name| evidence.saved.contains(name));
     let finding = &mut problem.finding;
     // The next step says what to do about these.
     if origin == (Origin::Scan { is_stopped: true }) && is_covered_by_step(finding)

@@ -33,8 +33,8 @@ pub(crate) fn partition_problems<'a>(
     reported: &[Problem],
 ) -> Vec<Problem> {
     let places = |matches: fn(&Finding) -> bool| -> HashSet<(&Path, Option<&str>)> {
-        let matching = reported.iter().filter(|it| matches(&it.finding));
-        matching.filter_map(|it| Some((it.dir.as_deref()?, it.partition.as_deref()))).collect()
+        let matching = reported.iter().filter(|problem| matches(&problem.finding));
+        matching.filter_map(|problem| Some((problem.dir.as_deref()?, problem.partition.as_deref()))).collect()
     };
     let fatal = places(|finding| finding.severity == Severity::Fatal);
     let stray = places(|finding| finding.code == FindingCode::StrayPartition);
@@ -51,14 +51,14 @@ pub(crate) fn partition_problems<'a>(
         let is_reported = |finding: &&Finding| match finding.code {
             FindingCode::IndexMissing if unindexed.contains(&(partition.log_dir, None)) => true,
             FindingCode::DuplicatePartition => {
-                DirName::parse(partition.dir_name).partition().is_some_and(|it| duplicates.contains(it))
+                DirName::parse(partition.dir_name).partition().is_some_and(|name| duplicates.contains(name))
             }
             FindingCode::PartitionMetadata if stray.contains(&place) => true,
             _ if finding.severity == Severity::Fatal => fatal.contains(&place),
             _ => is_unused,
         };
-        let found = partition.findings.iter().filter(|it| !is_reported(it));
-        problems.extend(found.map(|it| Problem::of_finding(it, Some(partition.log_dir)).partition(partition.dir_name)));
+        let found = partition.findings.iter().filter(|finding| !is_reported(finding));
+        problems.extend(found.map(|finding| Problem::of_finding(finding, Some(partition.log_dir)).partition(partition.dir_name)));
     }
     problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
     problems
@@ -81,11 +81,11 @@ pub(super) fn is_covered_elsewhere(problem: &Problem, evidence: &Evidence) -> bo
 /// Returns a warning for each log dir whose disk has failed a call or has errors in the kernel log, unless one of
 /// `problems` says so.
 pub(super) fn failing_disks(problems: &[Problem], evidence: &Evidence) -> Vec<Problem> {
-    let failures = problems.iter().filter(|it| it.finding.failure().is_some_and(IoFailure::is_disk_failure));
-    let mut dirs: BTreeSet<&Path> = failures.filter_map(|it| it.dir.as_deref()).collect();
+    let failures = problems.iter().filter(|problem| problem.finding.failure().is_some_and(IoFailure::is_disk_failure));
+    let mut dirs: BTreeSet<&Path> = failures.filter_map(|problem| problem.dir.as_deref()).collect();
     dirs.extend(evidence.failing_dirs.iter().map(PathBuf::as_path));
-    let names_disk = |it: &&Problem| {
-        it.finding.code == FindingCode::FailedDisk || it.kind == ProblemKind::Evacuation && it.partition.is_none()
+    let names_disk = |problem: &&Problem| {
+        problem.finding.code == FindingCode::FailedDisk || problem.kind == ProblemKind::Evacuation && problem.partition.is_none()
     };
     for named in problems.iter().filter(names_disk) {
         dirs.retain(|dir| Some(*dir) != named.dir.as_deref());
@@ -106,8 +106,8 @@ pub(super) fn failing_disks(problems: &[Problem], evidence: &Evidence) -> Vec<Pr
 pub(super) fn with_cuts_ahead(mut problems: Vec<Problem>, cuts: &[CutAhead]) -> Vec<Problem> {
     for cut in cuts {
         let (removed, kept): (Vec<_>, Vec<_>) =
-            problems.into_iter().partition(|it| cut.removes(it.partition.as_deref(), &it.finding));
-        let first = removed.into_iter().next().map(|it| Problem { finding: cut.finding.clone(), ..it });
+            problems.into_iter().partition(|problem| cut.removes(problem.partition.as_deref(), &problem.finding));
+        let first = removed.into_iter().next().map(|problem| Problem { finding: cut.finding.clone(), ..problem });
         problems = first.into_iter().chain(kept).collect();
     }
     problems
@@ -134,9 +134,9 @@ pub(crate) enum DiskDamage {
 
 impl DiskDamage {
     pub(crate) fn of(problems: &[Problem]) -> Option<Self> {
-        let mut damaged = problems.iter().filter_map(|it| it.partition.as_deref().zip(it.finding.damage));
+        let mut damaged = problems.iter().filter_map(|problem| problem.partition.as_deref().zip(problem.finding.damage));
         let Some((name, damage)) = damaged.next() else {
-            if let Some(short) = problems.iter().find(|it| it.kind == ProblemKind::RemovedHead) {
+            if let Some(short) = problems.iter().find(|problem| problem.kind == ProblemKind::RemovedHead) {
                 return short.partition.clone().map(Self::RemovedHead);
             }
             let mut losses = problems.iter().filter(|problem| problem.finding.severity == Severity::Loss);

@@ -105,13 +105,13 @@ impl HostReport {
     /// Returns the verdict, or `None` while the scan can still change it.
     pub(crate) fn verdict(&self) -> Option<StartVerdict> {
         // Whether a lost tail forbids the start depends on who leads.
-        let forbids = |it: &Problem| Impact::of(it) <= Impact::DataLoss && !has_lost_tail(&it.finding);
+        let forbids = |problem: &Problem| Impact::of(problem) <= Impact::DataLoss && !has_lost_tail(&problem.finding);
         (self.stage > Stage::Rules || self.problems.iter().any(forbids)).then_some(self.assessment.verdict)
     }
 
     /// Returns the verdict on the broker in its present state.
     pub(crate) fn label(&self) -> Label {
-        self.health.as_ref().map_or(Label::Start(self.assessment.verdict), |it| it.label)
+        self.health.as_ref().map_or(Label::Start(self.assessment.verdict), |health| health.label)
     }
 
     /// Returns what is known about the writes of producers. A stopped broker shows only that they are refused.
@@ -126,19 +126,19 @@ impl HostReport {
 
     /// Returns the health, if it reports a problem.
     pub(crate) fn notable_health(&self) -> Option<&Health> {
-        self.health.as_ref().filter(|it| it.cause.is_problem())
+        self.health.as_ref().filter(|health| health.cause.is_problem())
     }
 
     /// Returns the diagnoses that the verdict and the next step do not show.
     pub(crate) fn other_diagnoses(&self) -> impl Iterator<Item = &Diagnosis> {
         let shown =
-            self.health.as_ref().and_then(|it| it.cause.diagnosis()).filter(|it| it.step.kind == self.next_step().kind);
-        self.diagnoses.iter().filter(move |it| Some(*it) != shown)
+            self.health.as_ref().and_then(|health| health.cause.diagnosis()).filter(|diagnosis| diagnosis.step.kind == self.next_step().kind);
+        self.diagnoses.iter().filter(move |diagnosis| Some(*diagnosis) != shown)
     }
 
     /// Returns a nearly full volume of a stopped broker. The health names that of a running one.
     pub(crate) fn filled_volume(&self) -> Option<&Pressure> {
-        self.pressure.iter().find(|it| self.health.is_none() && it.is_nearly_full())
+        self.pressure.iter().find(|volume| self.health.is_none() && volume.is_nearly_full())
     }
 
     /// Returns the next step, which is to do nothing if none was chosen.
@@ -149,13 +149,13 @@ impl HostReport {
 
     /// Checks whether the running broker has taken the log dir `dir` offline.
     pub(crate) fn is_offline(&self, dir: &Path) -> bool {
-        self.problems.iter().any(|it| it.kind == ProblemKind::Offline && it.dir.as_deref() == Some(dir))
+        self.problems.iter().any(|problem| problem.kind == ProblemKind::Offline && problem.dir.as_deref() == Some(dir))
     }
 
     /// Returns a log dir whose volume lacks space.
     pub(crate) fn full_dir(&self) -> Option<&Path> {
         let is_full =
-            |it: &&Problem| it.finding.code == FindingCode::NoSpace && it.finding.severity > Severity::Routine;
+            |problem: &&Problem| problem.finding.code == FindingCode::NoSpace && problem.finding.severity > Severity::Routine;
         self.problems.iter().find(is_full)?.dir.as_deref()
     }
 

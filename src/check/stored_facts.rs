@@ -13,7 +13,8 @@ impl ClusterFacts {
     /// Returns the state as a sample without offsets, dated by the last metadata record. With a broker in `focus`, it has
     /// only the partitions that concern that broker. `node_id` is the id of this host's broker.
     pub(crate) fn of_image(image: &MetadataImage, focus: Option<i32>, node_id: Option<i32>) -> Self {
-        let (mut rows, mut is_partial) = (Vec::new(), false);
+        let mut rows = Vec::new();
+        let mut is_partial = false;
         for (name, topic) in image.topics() {
             let min_isr = image.topic_config(name, MIN_ISR);
             let min_isr = min_isr.or_else(|| image.broker_config(None, MIN_ISR));

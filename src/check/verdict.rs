@@ -88,7 +88,7 @@ pub(crate) fn is_unreadable(problem: &Problem) -> bool {
 /// Checks whether a problem of a running broker is fatal for its next startup. Kafka deletes and renames files while
 /// they are read, so only a denied access or a disk failure counts as a read error.
 pub(crate) fn fails_next_startup(problem: &Problem) -> bool {
-    let is_lasting = problem.finding.failure().is_some_and(|it| it == IoFailure::DENIED || it.is_disk_failure());
+    let is_lasting = problem.finding.failure().is_some_and(|failure| failure == IoFailure::DENIED || failure.is_disk_failure());
     Impact::of(problem) == Impact::Fatal && (!is_unreadable(problem) || is_lasting)
 }
 
@@ -96,28 +96,28 @@ pub(crate) fn fails_next_startup(problem: &Problem) -> bool {
 ///
 /// A follower fetches only after its log end offset. It never fills a gap, and never lowers its log start offset.
 pub(crate) fn is_refetched(log: &PartitionPlan, loss: &LossAccount) -> bool {
-    let is_at_end = |it: &Finding| match (it.code, it.offset.zip(log.log_end_offset)) {
+    let is_at_end = |finding: &Finding| match (finding.code, finding.offset.zip(log.log_end_offset)) {
         (FindingCode::LogStartBeyondEnd | FindingCode::SwapIncomplete, _) => false,
         (FindingCode::EndBelowHighWatermark, _) => true,
         // Kafka then appends after bytes that it has not removed.
-        (FindingCode::OffsetsGoBack, _) if it.position.is_none() => false,
-        (_, offsets) => it.is_cut() && offsets.is_some_and(|(first, end)| first >= end),
+        (FindingCode::OffsetsGoBack, _) if finding.position.is_none() => false,
+        (_, offsets) => finding.is_cut() && offsets.is_some_and(|(first, end)| first >= end),
     };
     let mut deleted =
-        log.findings.iter().filter(|it| it.severity == Severity::Loss && !it.survives_startup()).peekable();
+        log.findings.iter().filter(|finding| finding.severity == Severity::Loss && !finding.survives_startup()).peekable();
     let mut entries = loss
         .entries
         .iter()
-        .filter(|it| {
-            it.partition == log.dir_name
-                && (it.cause == Cause::StartupRecovery
-                    || it.cause == Cause::AlreadyLost && it.first_offset >= log.log_end_offset)
+        .filter(|entry| {
+            entry.partition == log.dir_name
+                && (entry.cause == Cause::StartupRecovery
+                    || entry.cause == Cause::AlreadyLost && entry.first_offset >= log.log_end_offset)
         })
         .peekable();
     deleted.peek().is_some()
         && deleted.all(is_at_end)
         && entries.peek().is_some()
-        && entries.all(|it| it.other_copies == Copies::Proved)
+        && entries.all(|entry| entry.other_copies == Copies::Proved)
 }
 
 /// The verdict on a start, and its main cause.
@@ -175,28 +175,30 @@ impl Assessment {
             Some(Impact::Note) | None => StartVerdict::SafeToStart,
         };
         let with = |impact| by_impact.get(&impact).map_or(&[][..], Vec::as_slice);
-        let (damage, warnings, unchecked) = (with(Impact::Damage), with(Impact::Warning), with(Impact::Unchecked));
-        let warning = |kind| warnings.iter().copied().find(|it| it.kind == kind);
-        let main = (with(Impact::Fatal).first().map(|it| (StartCause::Failure, *it)))
+        let damage = with(Impact::Damage);
+        let warnings = with(Impact::Warning);
+        let unchecked = with(Impact::Unchecked);
+        let warning = |kind| warnings.iter().copied().find(|problem| problem.kind == kind);
+        let main = (with(Impact::Fatal).first().map(|problem| (StartCause::Failure, *problem)))
             .or_else(|| worst_loss(with(Impact::DataLoss)))
-            .or_else(|| Some((StartCause::Unreadable, unchecked.iter().copied().find(|it| is_unreadable(it))?)))
-            .or_else(|| damage.first().map(|it| (StartCause::Damage { more: damage.len() - 1 }, *it)))
+            .or_else(|| Some((StartCause::Unreadable, unchecked.iter().copied().find(|problem| is_unreadable(problem))?)))
+            .or_else(|| damage.first().map(|problem| (StartCause::Damage { more: damage.len() - 1 }, *problem)))
             .or_else(|| {
-                let failing = warnings.iter().find(|it| it.finding.code == FindingCode::FailedDisk)?;
+                let failing = warnings.iter().find(|problem| problem.finding.code == FindingCode::FailedDisk)?;
                 Some((StartCause::FailingDisk, *failing))
             })
             .or_else(|| Some((StartCause::Refill, warning(ProblemKind::CleanerCopy)?)))
             .or_else(|| Some((StartCause::Refill, warning(ProblemKind::Refills)?)))
             .or_else(|| Some((StartCause::LastStop, warning(ProblemKind::LastStop)?)))
             .or_else(|| {
-                let note = with(Impact::Note).iter().find(|it| it.kind == ProblemKind::NewDisk)?;
+                let note = with(Impact::Note).iter().find(|problem| problem.kind == ProblemKind::NewDisk)?;
                 (verdict == StartVerdict::SafeToStart).then_some((StartCause::NewDisk, *note))
             });
         if let Some((cause, problem)) = main {
             return Self { verdict, cause, problem: Some(problem.clone()), out_of_reach, unread_txn_segments };
         }
         // The segments after a truncation are shown as a part of it.
-        let counted = warnings.iter().filter(|it| it.finding.code != FindingCode::SegmentDropped).count();
+        let counted = warnings.iter().filter(|problem| problem.finding.code != FindingCode::SegmentDropped).count();
         let cause = StartCause::Caution { warnings: counted.max(warnings.len().min(1)), unchecked: unchecked.len() };
         let problem = warnings.first().or(unchecked.first()).copied().cloned();
         Self { verdict, cause, problem, out_of_reach, unread_txn_segments }
@@ -214,7 +216,7 @@ fn worst_loss<'a>(losses: &[&'a Problem]) -> Option<(StartCause, &'a Problem)> {
         *sum = sum.saturating_add(problem.finding.lost_records.unwrap_or(0));
     }
     let (worst, (valid, problem)) = records.iter().rev().max_by_key(|(_, (lost, _))| *lost)?;
-    let places = std::iter::once(worst).chain(records.keys().filter(|it| *it != worst));
+    let places = std::iter::once(worst).chain(records.keys().filter(|place| *place != worst));
     Some((StartCause::Loss { places: places.cloned().collect(), has_valid_records: *valid > 0 }, problem))
 }
 

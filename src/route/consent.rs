@@ -182,21 +182,21 @@ impl Consent {
         if shown().any(|entry| !entry.groups_complete) {
             return None;
         }
-        let known: BTreeSet<&str> = shown().flat_map(|entry| &entry.groups).map(|it| it.group.as_str()).collect();
-        let other = cost.lost().flat_map(|entry| &entry.groups).find(|it| !known.contains(it.group.as_str()))?;
+        let known: BTreeSet<&str> = shown().flat_map(|entry| &entry.groups).map(|known| known.group.as_str()).collect();
+        let other = cost.lost().flat_map(|entry| &entry.groups).find(|other| !known.contains(other.group.as_str()))?;
         Some(Excess::Group(other.group.clone()))
     }
 
     fn other_range(&self, cost: &StepCost) -> Option<Excess> {
         // Kafka never acknowledged a half-written batch.
         let mut lost = cost.lost().filter(|entry| entry.state != RecordState::Incomplete && !entry.accepted);
-        let is_shown = |entry: &LossEntry| self.shown.costs().flat_map(StepCost::lost).any(|it| covers(it, entry));
+        let is_shown = |entry: &LossEntry| self.shown.costs().flat_map(StepCost::lost).any(|shown| covers(shown, entry));
         lost.find(|entry| !is_shown(entry)).map(|entry| Excess::Range(entry.partition.clone()))
     }
 
     fn other_choice(&self, cost: &StepCost) -> Option<Excess> {
         let shown = self.shown.costs();
-        if let Some((name, _)) = cost.decisions.iter().find(|it| !shown.clone().any(|by| by.decisions.contains(it))) {
+        if let Some((name, _)) = cost.decisions.iter().find(|decision| !shown.clone().any(|by| by.decisions.contains(decision))) {
             return Some(Excess::Decision(name.clone()));
         }
         cost.files.iter().find(|file| !shown.clone().any(|by| by.files.contains(*file))).cloned().map(Excess::File)

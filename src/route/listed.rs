@@ -18,7 +18,9 @@ pub(crate) fn best_for_volume(
     if !super::is_at_risk(&list.pressure) {
         return None;
     }
-    let (broker, attempts, choices) = (&Broker::default(), &Attempts::new(), &RouteChoices::default());
+    let broker = &Broker::default();
+    let attempts = &Attempts::new();
+    let choices = &RouteChoices::default();
     let cluster = ClusterState { brokers, ..ClusterState::default() };
     let space = Space { broker, budgets, cleanups: None, lists: None, cluster: Some(&cluster), attempts, choices };
     let steps = Relief::while_served(space, std::slice::from_ref(list), Horizon::Lasting);

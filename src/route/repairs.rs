@@ -69,11 +69,9 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
     if report.fixable().is_some() {
         all.push(Candidate::Plan(Repair::Fix));
     }
-    if let Some(step) = await_voters(facts).filter(|_| report.damaged_metadata().is_some()) {
-        all.push(Candidate::Manual(step));
-    } else if report.damaged_metadata().is_some() {
-        all.push(Candidate::Plan(Repair::Metadata));
-    } else if let Some(wrong) = report.blocking().find(|it| it.finding.code == FindingCode::MetadataIncompatible) {
+    if report.damaged_metadata().is_some() {
+all.push(await_voters(facts).map_or(Candidate::Plan(Repair::Metadata), Candidate::Manual));
+    } else if let Some(wrong) = report.blocking().find(|problem| problem.finding.code == FindingCode::MetadataIncompatible) {
         // The later repairs are planned for a release and a configuration, so those must be right first.
         all.push(Candidate::Manual(NextStep::fix(wrong)));
     }
@@ -106,7 +104,7 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
 ///
 /// Every host must come to the same order without asking another. So the voters with whole logs always start first.
 pub(super) fn await_voters(facts: Facts<'_>) -> Option<NextStep> {
-    facts.report.emptied_metadata().filter(|_| facts.space.broker.lacks_voters)?;
+    if !facts.space.broker.lacks_voters || facts.report.emptied_metadata().is_none() { return None; }
     Some(NextStep::from(ClusterStep::StartVoters).with_code(NextStep::OTHER_REPLICAS))
 }
 

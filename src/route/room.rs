@@ -51,7 +51,8 @@ impl VolumeCleanup {
         let selection = list.select(target, &choices, &list.marks(&choices.rows).unwrap_or_default());
         let emptied = list.emptied(&selection).into_iter();
         let emptied = emptied.filter(|log| log.segments.iter().any(|segment| !segment.past_retention)).count();
-        let (deleted, stale_bytes) = (deleted_segments(list, &selection), stale_bytes(list, &selection));
+        let deleted = deleted_segments(list, &selection);
+        let stale_bytes = stale_bytes(list, &selection);
         let budget = list.others.budget.clone();
         let blocked = list.others.ways.iter().filter(|way| way.lacks() > 0);
         let blocked_compaction = blocked.min_by_key(|way| way.lacks()).cloned();
@@ -78,7 +79,7 @@ impl VolumeCleanup {
 
     pub(super) fn moves_growth(&self) -> bool {
         let mut moved = self.selection.marked().filter(|way| way.is_move()).filter_map(Remedy::topic);
-        moved.any(|topic| self.budget.topic() == Some(topic) || self.budget.growers.iter().any(|it| it == topic))
+        moved.any(|topic| self.budget.topic() == Some(topic) || self.budget.growers.iter().any(|grower| grower == topic))
     }
 }
 
@@ -188,7 +189,7 @@ pub(super) fn add_step_for_cleaner(space: Space<'_>, cleaner: &CleanerNeed, step
 /// Returns the bytes that `steps` free on the volume of `budget`.
 pub(super) fn gain_of(budget: &VolumeBudget, steps: &[Step]) -> u64 {
     let gain = |step: &Step| match step {
-        Step::Cleanup(volumes) => volumes.iter().filter(|it| budget.holds(&it.dir)).map(|it| it.selection.gain).sum(),
+        Step::Cleanup(volumes) => volumes.iter().filter(|volume| budget.holds(&volume.dir)).map(|volume| volume.selection.gain).sum(),
         Step::AskAboutFiles { dir, files, .. } if budget.holds(dir) => files.gain(),
         _ => 0,
     };

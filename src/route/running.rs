@@ -23,7 +23,7 @@ pub(super) fn route(facts: Facts<'_>) -> Route {
     if !health.is_some_and(health::is_busy) {
         let mut advice = None;
         route = Route::build(|steps| add_steps(facts, steps, &mut advice));
-        route.advice = advice.filter(|_| route.steps.is_empty() && route.unread.is_none());
+        route.advice = if route.steps.is_empty() && route.unread.is_none() { advice } else { None };
     }
     if route.steps.is_empty() && route.unread.is_some() {
         return route;

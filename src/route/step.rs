@@ -135,7 +135,7 @@ impl Step {
     pub(crate) fn limits(&self) -> Vec<PendingLimit> {
         match self {
             Self::SendLimits(limits) => limits.clone(),
-            Self::Relieve(change) => change.remedy.request().map_or(Vec::new(), |it| PendingLimit::of(&it, true)),
+            Self::Relieve(change) => change.remedy.request().map_or(Vec::new(), |request| PendingLimit::of(&request, true)),
             _ => Vec::new(),
         }
     }
@@ -161,7 +161,7 @@ impl Step {
             remedy.within_ms.unwrap_or(0) / 1000 + copy + compaction_seconds(remedy)
         };
         match self {
-            Self::Cleanup(volumes) => volumes.iter().flat_map(|it| it.selection.marked()).map(of_remedy).sum(),
+            Self::Cleanup(volumes) => volumes.iter().flat_map(|volume| volume.selection.marked()).map(of_remedy).sum(),
             Self::Relieve(change) => of_remedy(&change.remedy),
             _ => 0,
         }

@@ -52,7 +52,8 @@ pub(super) fn add_steps(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
 /// Returns the consumers that would skip new records, because a log that no other replica continues has lost its end.
 fn consumers_to_reset(report: &HostReport, steps: &[Step]) -> Option<Consumers> {
     let has_step = |wanted| steps.iter().any(|step| matches!(step, Step::Repair(repair) if *repair == wanted));
-    let (mut groups, mut unknown) = (BTreeSet::new(), BTreeSet::new());
+    let mut groups = BTreeSet::new();
+    let mut unknown = BTreeSet::new();
     for entry in &report.loss.entries {
         let is_final = entry.other_copies == Copies::None || entry.accepted || has_step(Repair::AcceptLoss);
         // A recovery may keep what the startup would cut. The check after it shows that.
@@ -152,7 +153,7 @@ fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     if has_failing_disk && try_plan(facts, steps, Repair::Evacuate)? {
         return ControlFlow::Break(End::Open);
     }
-    if let Some(problem) = report.blocking().find(|it| Cure::of(it) == Cure::Host && !is_unreadable_file(it)) {
+    if let Some(problem) = report.blocking().find(|problem| Cure::of(problem) == Cure::Host && !is_unreadable_file(problem)) {
         return end_with(steps, NextStep::fix(problem));
     }
     // Until the segment is back, its file looks damaged, and a repair would give up its records.
@@ -329,7 +330,7 @@ fn risk_of_start(facts: Facts<'_>, steps: &[Step]) -> Option<NextStep> {
 fn cleaner_warning(facts: Facts<'_>, need: &CleanerNeed, steps: &[Step]) -> Option<Problem> {
     let gained = facts.space.budget_of(&need.dir).map_or(0, |budget| room::gain_of(budget, steps));
     if gained == 0 {
-        let is_about_it = |it: &&Problem| it.kind == ProblemKind::CleanerCopy && it.dir.as_ref() == Some(&need.dir);
+        let is_about_it = |problem: &&Problem| problem.kind == ProblemKind::CleanerCopy && problem.dir.as_ref() == Some(&need.dir);
         return facts.report.problems.iter().find(is_about_it).cloned();
     }
     let text = "After the cleanup, Kafka's log cleaner still lacks the room for its copy.";

@@ -29,13 +29,13 @@ pub(crate) struct StartupProgress {
 impl StartupProgress {
     pub(super) fn of(report: &BootReport) -> Self {
         let (done, partitions) = report.logs();
-        let bytes = report.progress.filter(|it| it.bytes_total > 0);
+        let bytes = report.progress.filter(|progress| progress.bytes_total > 0);
         Self {
             phase: report.phase,
             is_recovery: report.dirs.iter().any(|dir| dir.unclean == Some(true)),
             partitions,
-            percent: bytes.map_or_else(|| percent_of(done, partitions), |it| percent_of(it.bytes_done, it.bytes_total)),
-            seconds_left: bytes.and_then(|it| u64::try_from(it.left?.likely_ms).ok()).map(|ms| ms.div_ceil(1000)),
+            percent: bytes.map_or_else(|| percent_of(done, partitions), |progress| percent_of(progress.bytes_done, progress.bytes_total)),
+            seconds_left: bytes.and_then(|progress| u64::try_from(progress.left?.likely_ms).ok()).map(|ms| ms.div_ceil(1000)),
         }
     }
 }

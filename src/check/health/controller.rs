@@ -292,7 +292,9 @@ pub(crate) mod tests {
 
     #[test]
     fn the_leaders_answer_decides_the_cause() {
-        let (in_sync, dead, never) = (|id| (id, 499, 0, 1), |id| (id, 300, 60, 60), |id| (id, -1, 0, 0));
+        let in_sync = |id| (id, 499, 0, 1);
+        let dead = |id| (id, 300, 60, 60);
+        let never = |id| (id, -1, 0, 0);
         let healthy = |role| QuorumCause::InSync { leader: 1, voters: 3, role };
         let down = |ids: &[i32], may_fail| QuorumCause::VotersDown { ids: ids.to_vec(), may_fail };
         for (node, others, observers, cause) in [
@@ -317,7 +319,7 @@ pub(crate) mod tests {
     #[test]
     fn a_voter_that_has_not_fetched_since_the_election_has_no_lag() {
         let members = sample(1, &[(3, -1, 0, 0), LEADER, (2, 480, 2, 2)], &[]).members();
-        let figures: Vec<_> = members.iter().map(|it| (it.id, it.lag_records, it.last_fetch_age_ms)).collect();
+        let figures: Vec<_> = members.iter().map(|member| (member.id, member.lag_records, member.last_fetch_age_ms)).collect();
         assert_eq!(figures, [(1, Some(0), Some(0)), (2, Some(20), Some(2_000)), (3, None, None)]);
     }
 

@@ -116,7 +116,7 @@ pub(crate) struct HealthFacts<'a> {
 impl HealthFacts<'_> {
     /// Returns the startup, unless the process shows that it does something else.
     pub(super) fn starting(&self) -> Option<Startup<'_>> {
-        self.startup.filter(|_| self.phase == ProcessPhase::Running)
+        if self.phase == ProcessPhase::Running { self.startup } else { None }
     }
 
     pub(crate) fn is_serving(&self) -> bool {
@@ -131,7 +131,8 @@ impl HealthFacts<'_> {
 
     /// Returns why the cluster does not use this broker.
     pub(super) fn absence(&self) -> Option<Membership> {
-        let membership = self.answer().filter(|_| !self.is_remote)?.membership;
+        if self.is_remote { return None; }
+let membership = self.answer()?.membership;
         matches!(membership, Membership::Fenced | Membership::Silent).then_some(membership)
     }
 
@@ -152,22 +153,22 @@ pub(super) struct Known<'a> {
 
 impl Known<'_> {
     fn reports(self, dir: &DirSample, matches: impl Fn(&Problem) -> bool) -> Option<bool> {
-        Some(self.problems?.iter().any(|it| it.dir.as_ref() == Some(&dir.path) && matches(it)))
+        Some(self.problems?.iter().any(|problem| problem.dir.as_ref() == Some(&dir.path) && matches(problem)))
     }
 
     /// Returns the free bytes of `dir` if they are too few. Until the preflight rules have run, only the least that
     /// any startup needs is known. A failed write leaves a little more, so a dir that is not served is full with that too.
     pub(super) fn full_at(self, dir: &DirSample) -> Option<u64> {
         let lacks_space =
-            |it: &Problem| it.finding.code == FindingCode::NoSpace && it.finding.severity > Severity::Routine;
+            |problem: &Problem| problem.finding.code == FindingCode::NoSpace && problem.finding.severity > Severity::Routine;
         let is_unserved =
             self.state(dir) == DirState::Offline || self.facts.absence().is_some() || self.facts.is_startup_in_doubt();
-        let least = dir.pressure.as_ref().filter(|_| is_unserved).map_or(0, |it| freed_threshold(it.space.total));
+        let least = if is_unserved && let Some(pressure) = &dir.pressure { freed_threshold(pressure.space.total) } else { 0 };
         dir.free.filter(|free| *free < least || self.reports(dir, lacks_space).unwrap_or_else(|| is_exhausted(*free)))
     }
 
     pub(super) fn state(self, dir: &DirSample) -> DirState {
-        if self.reports(dir, |it| it.kind == ProblemKind::Offline) == Some(true) {
+        if self.reports(dir, |problem| problem.kind == ProblemKind::Offline) == Some(true) {
             DirState::Offline
         } else {
             dir.state

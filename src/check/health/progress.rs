@@ -11,7 +11,7 @@ const FOLLOWER_STALL_SECONDS: u64 = 20;
 
 /// Returns for how many seconds a startup has made no progress, if that is too long.
 pub(super) fn startup_stall(Startup { report, watched_since, now, .. }: Startup<'_>) -> Option<u64> {
-    let threads = report.sources.iter().find(|it| it.source == BootSource::Threads)?;
+    let threads = report.sources.iter().find(|status| status.source == BootSource::Threads)?;
     let since = match report.phase {
         BootPhase::Starting => report.began?,
         // Without the counters of the recovery threads, a large segment shows no progress.
@@ -19,7 +19,7 @@ pub(super) fn startup_stall(Startup { report, watched_since, now, .. }: Startup<
         BootPhase::Loading => threads.at?,
         _ => threads.at.unwrap_or(watched_since),
     };
-    Some(now.seconds_since(since)).filter(|it| *it >= STARTUP_STALL_SECONDS)
+    Some(now.seconds_since(since)).filter(|seconds| *seconds >= STARTUP_STALL_SECONDS)
 }
 
 /// A replica on this host that is outside the ISR, although its leader is up.
@@ -34,8 +34,8 @@ pub(crate) struct OutOfSyncReplica {
 
 /// Returns the replicas that will not catch up. Replicas take turns, so an idle one counts only if all are idle.
 pub(crate) fn stalled_replicas(mut lagging: Vec<OutOfSyncReplica>) -> Vec<OutOfSyncReplica> {
-    if lagging.iter().any(|it| it.failure.is_some() || it.idle_seconds < FOLLOWER_STALL_SECONDS) {
-        lagging.retain(|it| it.failure.is_some());
+    if lagging.iter().any(|replica| replica.failure.is_some() || replica.idle_seconds < FOLLOWER_STALL_SECONDS) {
+        lagging.retain(|replica| replica.failure.is_some());
     }
     lagging
 }
@@ -50,7 +50,7 @@ mod tests {
             idle_seconds: *idle_seconds,
             failure: has_failed.then(String::new),
         });
-        stalled_replicas(lagging.collect()).iter().map(|it| it.partition.partition).collect()
+        stalled_replicas(lagging.collect()).iter().map(|replica| replica.partition.partition).collect()
     }
 
     #[test]

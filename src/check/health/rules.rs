@@ -50,7 +50,7 @@ type Rule = fn(Known<'_>) -> Option<HealthCause>;
 /// The rules, worst first. The first that applies gives the verdict, so a cause comes before its symptoms.
 const RULES: &[(Area, Rule)] = &[
     (Area::Process, forbidden_startup),
-    (Area::Process, |known| full_volume(known).filter(|_| known.facts.is_startup_in_doubt())),
+    (Area::Process, |known| if known.facts.is_startup_in_doubt() { full_volume(known) } else { None }),
     (Area::Process, doomed_recovery),
     (Area::Process, cannot_register),
     (Area::Process, awaits_quorum),
@@ -63,8 +63,8 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Disk, failed_volume),
     (Area::Disk, dir_reported_offline),
     (Area::Cluster, lost_quorum),
-    (Area::Cluster, |known| diagnosed(known, Harm::Outage).filter(|_| soon_full(known).is_none())),
-    (Area::Cluster, |known| voter_fault(known).filter(|_| soon_full(known).is_none())),
+    (Area::Cluster, |known| if soon_full(known).is_none() { diagnosed(known, Harm::Outage) } else { None }),
+    (Area::Cluster, |known| if soon_full(known).is_none() { voter_fault(known) } else { None }),
     (Area::Cluster, |known| known.facts.absence().map(HealthCause::Absent)),
     (Area::Cluster, unavailable),
     (Area::Space, soon_full),
@@ -87,7 +87,7 @@ impl Health {
         let mut found = RULES.iter().filter_map(|(area, rule)| Some((*area, rule(known)?)));
         let (cause, also, startup_losses) = match found.next() {
             Some((Area::Process, worst)) => (worst, None, facts.startup_losses),
-            Some((area, worst)) => (worst, found.find(|it| !area.explains(it.0)).map(|it| it.1), facts.startup_losses),
+            Some((area, worst)) => (worst, found.find(|(other, _)| !area.explains(*other)).map(|(_, cause)| cause), facts.startup_losses),
             None if facts.startup_losses > 0 => (HealthCause::StartupLosses(facts.startup_losses), None, 0),
             None => (without_problems(facts), None, 0),
         };
@@ -120,7 +120,7 @@ impl Health {
             writes,
             also,
             before_restart: lost_quorum(known)
-                .or_else(|| missed_peer(known).filter(|it| matches!(it, HealthCause::PeerFault { dir: None, .. }))),
+                .or_else(|| missed_peer(known).filter(|cause| matches!(cause, HealthCause::PeerFault { dir: None, .. }))),
             startup_losses,
         }
     }
@@ -142,14 +142,14 @@ fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         hazard: hazard.reason.clone(),
         stop: check.stop_command.clone(),
         pid: check.pid,
-        is_in_loop: facts.startup.is_some_and(|it| crash_loop_of(it.report, it.history).is_some()),
+        is_in_loop: facts.startup.is_some_and(|startup| crash_loop_of(startup.report, startup.history).is_some()),
     })
 }
 
 /// A timeout or a probe ends the recovery before it is done. Each startup begins it again.
 fn doomed_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let Startup { report, history, .. } = facts.starting().filter(|it| may_recover(it.report, facts.check))?;
-    let stop = facts.check.and_then(|it| it.stop_command.clone());
+    let Startup { report, history, .. } = facts.starting().filter(|startup| may_recover(startup.report, facts.check))?;
+    let stop = facts.check.and_then(|check| check.stop_command.clone());
     let history =
         match (forecast_report(report, history, OfflineReads::default()).killed, crash_loop_of(report, history)) {
             (Some(_), Some(history)) => history,
@@ -162,10 +162,11 @@ fn doomed_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
                 });
             }
             // By its estimate, this startup ends in time.
-            (None, _) if report.progress.is_some_and(|it| it.left.is_some()) => return None,
+            (None, _) if report.progress.is_some_and(|progress| progress.left.is_some()) => return None,
             (None, _) => {
                 let is_ahead = is_kill_ahead(history, report.at.0.saturating_sub(report.began?.0));
-                recovery_killer(history).filter(|_| is_ahead)?
+                if !is_ahead { return None; }
+recovery_killer(history)?
             }
         };
     Some(HealthCause::DoomedLoop { history, stop })
@@ -192,7 +193,8 @@ fn cannot_register(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 
 fn awaits_quorum(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let is_waiting = facts.phase == ProcessPhase::Launching || facts.starting()?.report.phase != BootPhase::Loading;
-    Some(HealthCause::AwaitsQuorum(Box::new(facts.check.filter(|_| is_waiting)?.lost_quorum.clone()?)))
+    if !is_waiting { return None; }
+Some(HealthCause::AwaitsQuorum(Box::new(facts.check?.lost_quorum.clone()?)))
 }
 
 fn stalled_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
@@ -211,7 +213,7 @@ fn after_failures(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let was_ended =
         matches!(history.failed.as_slice(), [.., before, last] if last.was_killed() && !before.was_killed());
     Some(
-        if history.failed.iter().rev().take(2).skip(was_ended.into()).all(|it| is_overcome(it, startup, facts.check)) {
+        if history.failed.iter().rev().take(2).skip(was_ended.into()).all(|attempt| is_overcome(attempt, startup, facts.check)) {
             HealthCause::FailuresOvercome { failed: history.failed.len(), progress: StartupProgress::of(report) }
         } else {
             HealthCause::CrashLoop { history: description }
@@ -230,13 +232,13 @@ fn not_serving(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 }
 
 fn full_volume(known: Known<'_>) -> Option<HealthCause> {
-    let (dir, free) = known.facts.dirs.iter().find_map(|it| Some((it, known.full_at(it)?)))?;
+    let (dir, free) = known.facts.dirs.iter().find_map(|dir| Some((dir, known.full_at(dir)?)))?;
     let is_offline = known.state(dir) == DirState::Offline;
     Some(HealthCause::Full { dir: dir.name.clone(), free, is_offline, pressure: dir.pressure.clone() })
 }
 
 fn failed_volume(known: Known<'_>) -> Option<HealthCause> {
-    let dirs = known.facts.dirs.iter().filter(|it| known.full_at(it).is_none()).map(|it| (it, known.state(it)));
+    let dirs = known.facts.dirs.iter().filter(|dir| known.full_at(dir).is_none()).map(|dir| (dir, known.state(dir)));
     let failed = dirs.filter(|(_, state)| *state > DirState::Cordoned && *state != DirState::Unknown);
     let (dir, state) = failed.max_by_key(|(_, state)| *state)?;
     Some(HealthCause::FailedDir { dir: dir.name.clone(), state })
@@ -244,10 +246,11 @@ fn failed_volume(known: Known<'_>) -> Option<HealthCause> {
 
 /// The files of a dead disk may show nothing, but the broker knows what it has taken offline.
 fn dir_reported_offline(known: Known<'_>) -> Option<HealthCause> {
-    let id = known.facts.answer()?.node_id.filter(|_| full_volume(known).is_none())?;
-    let path = &offline_volumes(known.facts).find(|it| it.broker == id)?.dir;
-    let local = known.facts.dirs.iter().find(|it| it.path.as_os_str() == path.as_str());
-    Some(HealthCause::FailedDir { dir: local.map_or(path, |it| &it.name).clone(), state: DirState::Offline })
+    if full_volume(known).is_some() { return None; }
+let id = known.facts.answer()?.node_id?;
+    let path = &offline_volumes(known.facts).find(|volume| volume.broker == id)?.dir;
+    let local = known.facts.dirs.iter().find(|dir| dir.path.as_os_str() == path.as_str());
+    Some(HealthCause::FailedDir { dir: local.map_or(path, |dir| &dir.name).clone(), state: DirState::Offline })
 }
 
 /// The broker serves from its open files, until it needs a new one.
@@ -261,14 +264,14 @@ fn cannot_write(known: Known<'_>) -> Option<HealthCause> {
 }
 
 fn offline_volumes<'a>(facts: &HealthFacts<'a>) -> impl Iterator<Item = &'a BrokerVolume> + use<'a> {
-    facts.volumes.iter().filter(|it| it.state == cluster::DirState::Offline)
+    facts.volumes.iter().filter(|volume| volume.state == cluster::DirState::Offline)
 }
 
 fn filling(known: Known<'_>, applies: fn(&Pressure) -> bool) -> Option<HealthCause> {
-    let served = known.facts.dirs.iter().filter(|it| known.state(it) != DirState::Offline);
-    let tight = served.filter_map(|it| Some((it.name.clone(), it.pressure.clone().filter(Pressure::is_tight)?)));
-    let urgent = tight.clone().find(|it| applies(&it.1))?;
-    let worst = tight.min_by_key(|it| it.1.rank())?;
+    let served = known.facts.dirs.iter().filter(|dir| known.state(dir) != DirState::Offline);
+    let tight = served.filter_map(|dir| Some((dir.name.clone(), dir.pressure.clone().filter(Pressure::is_tight)?)));
+    let urgent = tight.clone().find(|(_, pressure)| applies(pressure))?;
+    let worst = tight.min_by_key(|(_, pressure)| pressure.rank())?;
     Some(HealthCause::Filling { urgent: (!applies(&worst.1)).then(|| Box::new(urgent)), worst })
 }
 
@@ -278,15 +281,15 @@ fn soon_full(known: Known<'_>) -> Option<HealthCause> {
 
 /// Returns the first diagnosis with this `harm`. An outage ranks as a risk beside a filling volume.
 fn diagnosed(known: Known<'_>, harm: Harm) -> Option<HealthCause> {
-    diagnosis(known, |it| !it.is_symptom() && (it.harm == harm || (it.harm, harm) == (Harm::Outage, Harm::Risk)))
+    diagnosis(known, |candidate| !candidate.is_symptom() && (candidate.harm == harm || (candidate.harm, harm) == (Harm::Outage, Harm::Risk)))
 }
 
 fn diagnosis(Known { facts, .. }: Known<'_>, matches: impl Fn(&Diagnosis) -> bool) -> Option<HealthCause> {
-    Some(HealthCause::Diagnosed(Box::new(facts.diagnoses.iter().find(|it| matches(it))?.clone())))
+    Some(HealthCause::Diagnosed(Box::new(facts.diagnoses.iter().find(|diagnosis| matches(diagnosis))?.clone())))
 }
 
 fn lost_quorum(known: Known<'_>) -> Option<HealthCause> {
-    diagnosis(known, |it| it.code == Diagnosis::QUORUM_LOST)
+    diagnosis(known, |candidate| candidate.code == Diagnosis::QUORUM_LOST)
 }
 
 fn voter_fault(known: Known<'_>) -> Option<HealthCause> {
@@ -299,20 +302,21 @@ fn missed_peer(known: Known<'_>) -> Option<HealthCause> {
 
 /// Returns the other broker that is down or has lost a log dir, if partitions suffer from it.
 fn peer_fault(Known { facts, .. }: Known<'_>, effect: PartitionState) -> Option<HealthCause> {
-    let health = facts.answer().filter(|_| effect != PartitionState::UnderReplicated(0))?;
+    if effect == PartitionState::UnderReplicated(0) { return None; }
+let health = facts.answer()?;
     let is_missed = |id| {
         Some(id) != health.node_id
-            && facts.replicas.iter().any(|it| it.broker == id && it.concerns(health.node_id) && it.needs_attention())
+            && facts.replicas.iter().any(|row| row.broker == id && row.concerns(health.node_id) && row.needs_attention())
     };
     let with_dir =
-        || offline_volumes(facts).find(|it| is_missed(it.broker)).map(|it| (it.broker, Some(it.dir.clone())));
+        || offline_volumes(facts).find(|volume| is_missed(volume.broker)).map(|volume| (volume.broker, Some(volume.dir.clone())));
     let (peer, dir) = health.dead_peer.map(|id| (id, None)).or_else(with_dir)?;
     Some(HealthCause::PeerFault { peer, dir, effect })
 }
 
 /// A follower does not catch up, so waiting is no step.
 fn stuck(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let health = facts.answer().filter(|it| it.under_replicated > 0)?;
+    let health = facts.answer().filter(|health| health.under_replicated > 0)?;
     let is_never = facts.in_sync_in == Some(InSyncIn::Never) && health.behind_here > 0;
     let lasts = |cause: &&Cause| match cause {
         Cause::LeaderCorrupt { .. } | Cause::NotTakenIn { .. } => true,
@@ -320,9 +324,9 @@ fn stuck(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
         Cause::Throttled { .. } | Cause::SlowerThanLeader { .. } => is_never,
         _ => false,
     };
-    let judged = facts.replicas.iter().filter(|it| it.concerns(health.node_id));
-    let found = judged.filter(|it| it.in_sync_in == InSyncIn::Never).find_map(|row| {
-        let cause = row.causes.iter().find(|it| **it != Cause::UncleanElection).filter(lasts)?;
+    let judged = facts.replicas.iter().filter(|row| row.concerns(health.node_id));
+    let found = judged.filter(|row| row.in_sync_in == InSyncIn::Never).find_map(|row| {
+        let cause = row.causes.iter().find(|cause| **cause != Cause::UncleanElection).filter(lasts)?;
         Some((row.broker, cause.clone()))
     });
     (found.is_some() || is_never).then_some(HealthCause::Stuck(found))
@@ -350,7 +354,7 @@ fn catching_up(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 }
 
 fn emergency_setting(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let mut active = facts.emergency_settings.iter().filter(|it| !is_replaced(facts.diagnoses, &it.plan));
+    let mut active = facts.emergency_settings.iter().filter(|setting| !is_replaced(facts.diagnoses, &setting.plan));
     Some(HealthCause::EmergencySetting { first: active.next()?.clone(), more: active.count() })
 }
 

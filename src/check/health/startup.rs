@@ -41,7 +41,7 @@ pub(crate) struct StartupCheck {
 impl StartupCheck {
     /// Returns the worst harm that a stop can still prevent.
     pub(crate) fn hazard_at(&self, report: &BootReport) -> Option<&Hazard> {
-        self.hazards.iter().find(|it| match it.reach {
+        self.hazards.iter().find(|hazard| match hazard.reach {
             Reach::Recovery => may_recover(report, Some(self)),
             Reach::Loading => report.phase <= BootPhase::Loading,
             Reach::Whole => true,
@@ -51,8 +51,8 @@ impl StartupCheck {
 
 /// Counts the losses of a startup. An offline log dir or a dead cleaner is none, and has its own rule.
 pub(crate) fn count_losses(problems: &[BootProblem]) -> u64 {
-    let losses = problems.iter().filter(|it| it.is_loss());
-    losses.filter(|it| !matches!(it.event, BootEvent::DirOffline { .. } | BootEvent::CleanerDead)).count() as u64
+    let losses = problems.iter().filter(|problem| problem.is_loss());
+    losses.filter(|problem| !matches!(problem.event, BootEvent::DirOffline { .. } | BootEvent::CleanerDead)).count() as u64
 }
 
 /// Checks whether a log recovery may be ahead or under way.
@@ -62,9 +62,9 @@ pub(super) fn may_recover(report: &BootReport, check: Option<&StartupCheck>) -> 
 
 /// Checks whether a startup is known to need no recovery. Kafka's log shows that once it has deleted the markers.
 fn is_clean(report: &BootReport, check: Option<&StartupCheck>) -> bool {
-    let mut logged = report.dirs.iter().filter_map(|it| it.unclean).peekable();
+    let mut logged = report.dirs.iter().filter_map(|dir| dir.unclean).peekable();
     if logged.peek().is_none() {
-        return check.is_some_and(|it| it.is_clean);
+        return check.is_some_and(|check| check.is_clean);
     }
     logged.all(|is_unclean| !is_unclean)
 }
@@ -111,7 +111,7 @@ pub(super) fn registration_remedy(startup: Startup<'_>) -> Option<&'static str> 
     if startup.report.phase != BootPhase::Starting {
         return None;
     }
-    let failed = startup.problems.iter().filter(|it| it.is_failed_registration());
-    let cause = failed.rev().find_map(|it| it.cause.as_deref())?;
+    let failed = startup.problems.iter().filter(|problem| problem.is_failed_registration());
+    let cause = failed.rev().find_map(|problem| problem.cause.as_deref())?;
     Signature::of(cause)?.next.as_deref()
 }

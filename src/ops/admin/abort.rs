@@ -98,14 +98,14 @@ pub(super) async fn send(client: &Client, abort: &TransactionAbort) -> Result<Ap
         |code| ClientError::Refused { what: format!("reading the transactions of {partition}"), code, message: None };
     let topic = std::slice::from_ref(&partition.topic);
     let metadata = client.metadata(Some(topic)).await?;
-    let leader = metadata.partitions.get(partition).and_then(|it| it.leader);
+    let leader = metadata.partitions.get(partition).and_then(|known| known.leader);
     let leader = leader.ok_or_else(|| refused(KafkaError::LEADER_NOT_AVAILABLE))?;
     let still_open = || async {
         let found = client.open_transactions(leader, std::slice::from_ref(partition));
         let all = found.await?.remove(partition);
         let all = all.unwrap_or(Err(KafkaError::UNKNOWN_TOPIC_OR_PARTITION));
-        Ok::<_, ClientError>(all.map_err(refused)?.into_iter().find(|it| {
-            (it.producer_id, it.producer_epoch, it.start_offset)
+        Ok::<_, ClientError>(all.map_err(refused)?.into_iter().find(|transaction| {
+            (transaction.producer_id, transaction.producer_epoch, transaction.start_offset)
                 == (abort.producer_id, abort.producer_epoch, abort.start_offset)
         }))
     };

@@ -32,7 +32,7 @@ pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMet
     if loss.entries.is_empty() {
         return;
     }
-    let running: BTreeSet<i32> = metadata.brokers.iter().map(|it| it.id).collect();
+    let running: BTreeSet<i32> = metadata.brokers.iter().map(|broker| broker.id).collect();
     // A replica in an offline log dir does not fetch, so it cannot stay in the ISR of a partition that has a leader.
     let suspects = metadata.partitions.values().flat_map(|known| {
         let is_well = |id: &&i32| known.isr.contains(id) && !known.offline.contains(id);
@@ -46,20 +46,21 @@ pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMet
         dirs.insert(*broker, BrokerDirs::of(reports));
     }
     let partitions = metadata.partitions.iter();
-    let by_name: BTreeMap<_, _> = partitions.map(|it| (it.0.to_string(), it)).collect();
+    let by_name: BTreeMap<_, _> = partitions.map(|(partition, known)| (partition.to_string(), (partition, known))).collect();
     for entry in &mut loss.entries {
         let Some((partition, known)) = by_name.get(&entry.partition) else {
             continue;
         };
         let offline = known.replicas.iter().filter_map(|broker| {
-            let (broker_running, dirs) = (running.contains(broker), dirs.get(broker));
+            let broker_running = running.contains(broker);
+            let dirs = dirs.get(broker);
             let is_offline = !broker_running
                 || known.offline.contains(broker)
-                || dirs.is_some_and(|it| !it.offline.is_empty() && !it.served.contains(*partition));
+                || dirs.is_some_and(|dirs| !dirs.offline.is_empty() && !dirs.served.contains(*partition));
             is_offline.then(|| OfflineReplica {
                 broker: *broker,
                 broker_running,
-                log_dirs: dirs.map_or_default(|it| it.offline.clone()),
+                log_dirs: dirs.map_or_default(|dirs| dirs.offline.clone()),
             })
         });
         entry.offline_replicas = offline.collect();
@@ -74,9 +75,9 @@ struct BrokerDirs {
 
 impl BrokerDirs {
     fn of(reports: Vec<LogDirReport>) -> Self {
-        let (offline, online): (Vec<_>, Vec<_>) = reports.into_iter().partition(|it| it.error.is_some());
-        let offline = offline.iter().map(|it| it.path.display().to_string());
-        let served = online.into_iter().flat_map(|it| it.replicas);
-        Self { offline: offline.collect(), served: served.map(|it| it.partition).collect() }
+        let (offline, online): (Vec<_>, Vec<_>) = reports.into_iter().partition(|dir| dir.error.is_some());
+        let offline = offline.iter().map(|dir| dir.path.display().to_string());
+        let served = online.into_iter().flat_map(|dir| dir.replicas);
+        Self { offline: offline.collect(), served: served.map(|replica| replica.partition).collect() }
     }
 }

@@ -98,7 +98,8 @@ pub(crate) async fn run(
     end: MoveEnd<'_>,
 ) -> Result<AppliedPlan, OpError> {
     gate.pass(confirmed).await?;
-    let (context, plan) = (gate.context, gate.plan);
+    let context = gate.context;
+    let plan = gate.plan;
     let apply = Apply { gate, confirmed, kafka_command, who: context.who(), state_dir: &context.state_dir()?.value };
     let mut applied = match &plan.change {
         AdminChange::Live(live) => apply.change_live(live, end).await?,
@@ -159,9 +160,10 @@ impl Apply<'_> {
     }
 
     async fn change_cluster(&self, plan: &ClusterPlan) -> Result<AppliedPlan, OpError> {
-        let (client, mut loss) = (self.gate.client, self.gate.plan.loss.clone());
+        let client = self.gate.client;
+        let mut loss = self.gate.plan.loss.clone();
         // krescue may be killed, and the account is the only record of where the logs were cut.
-        self.audit("begun".to_owned(), Some(&loss).filter(|it| !it.is_empty()))?;
+        self.audit("begun".to_owned(), Some(&loss).filter(|loss| !loss.is_empty()))?;
         let saved = (&ClusterStore::new(self.state_dir), plan.cluster_id.as_deref());
         let sent = match &plan.action {
             ClusterAction::Elect { elections, orders } => {
@@ -206,13 +208,14 @@ impl Apply<'_> {
     }
 
     async fn delete_records(&self, plan: &CombinedPlan) -> Result<AppliedPlan, OpError> {
-        let (cuts, mut loss) = (plan.cuts(), self.gate.plan.loss.clone());
+        let cuts = plan.cuts();
+        let mut loss = self.gate.plan.loss.clone();
         // krescue may be killed, and the account is the only record of what each partition has lost.
         self.audit("begun".to_owned(), Some(&loss))?;
         let Deletions { done, error } = self.gate.client.delete_records(&cuts).await;
         let mut result = deletion_result(&done);
         if let Some(error) = error {
-            let failed: Vec<_> = cuts.keys().filter(|it| !done.contains_key(it)).map(ToString::to_string).collect();
+            let failed: Vec<_> = cuts.keys().filter(|partition| !done.contains_key(partition)).map(ToString::to_string).collect();
             if error.is_definite() {
                 loss.entries.retain(|entry| !failed.contains(&entry.partition));
             }
@@ -240,7 +243,7 @@ impl Apply<'_> {
         }
         let mut next_check = None;
         if plan.quota().is_none() {
-            let configs: Vec<_> = plan.parts.iter().filter_map(|it| config_changes_of(&it.act)).collect();
+            let configs: Vec<_> = plan.parts.iter().filter_map(|part| config_changes_of(&part.act)).collect();
             lines.extend(read_back(client, &configs).await);
             next_check = Some(next_check_line(client).await);
         }
@@ -251,13 +254,15 @@ impl Apply<'_> {
 
     /// Returns the result of a quota. The topics are read back together.
     async fn change_part(&self, part: &LivePlan, combination: &Combination) -> Result<Option<String>, OpError> {
-        let (client, store) = (self.gate.client, LiveStore::new(self.state_dir));
+        let client = self.gate.client;
+        let store = LiveStore::new(self.state_dir);
         if part.can_be_restored() {
             let before = match part.topic() {
                 Some(topic) => replica_sizes(client, topic).await,
                 None => Vec::new(),
             };
-            let (since, who) = (clock::now().0, self.who.user.clone());
+            let since = clock::now().0;
+            let who = self.who.user.clone();
             store.keep_part(ActiveChange { hash: part.hash(), since, who, plan: part.clone(), before }, combination)?;
         }
         let sent = match config_changes_of(&part.act) {
@@ -285,9 +290,9 @@ impl Apply<'_> {
             None => format!("The brokers have confirmed {done} of {} topics.", plan.parts.len()),
         };
         self.audit_failure(&format!("{}. {progress}", error.in_one_line()), Some(&self.gate.plan.loss));
-        let hashes: Vec<_> = plan.parts.iter().map(|it| it.restores.clone().unwrap_or_else(|| it.hash())).collect();
+        let hashes: Vec<_> = plan.parts.iter().map(|part| part.restores.clone().unwrap_or_else(|| part.hash())).collect();
         let saved = LiveStore::new(self.state_dir).active_changes().into_iter();
-        let saved: Vec<_> = saved.filter(|it| hashes.contains(&it.hash)).map(|it| it.plan).collect();
+        let saved: Vec<_> = saved.filter(|change| hashes.contains(&change.hash)).map(|change| change.plan).collect();
         let Some(restore) = ChangeRequest::restoring(&saved) else {
             return error;
         };
@@ -385,7 +390,7 @@ async fn send_change(client: &Client, act: &LiveAction, end: MoveEnd<'_>) -> Res
 fn deletion_result(done: &BTreeMap<TopicPartition, Deleted>) -> ApplyResult {
     let mut left = Vec::new();
     let mut replicas = "on every live replica";
-    if done.values().any(|it| matches!(it, Deleted::OnLeader(_))) {
+    if done.values().any(|deleted| matches!(deleted, Deleted::OnLeader(_))) {
         left.push("some followers have not confirmed yet; they will on their next fetch".to_owned());
         replicas = if done.len() == 1 { "on its leader" } else { "on their leaders" };
     }
@@ -418,14 +423,14 @@ pub(crate) fn config_changes_of(act: &LiveAction) -> Option<(ConfigResource, Vec
 
 /// Polls the brokers until each reports the new values or the timeout passes, and describes which of them do.
 async fn read_back(client: &Client, configs: &[(ConfigResource, Vec<ConfigChange>)]) -> Vec<String> {
-    let resources: Vec<_> = configs.iter().map(|it| it.0.clone()).collect();
+    let resources: Vec<_> = configs.iter().map(|(resource, _)| resource.clone()).collect();
     let mut waiting = match resources.as_slice() {
         [ConfigResource::Broker(id)] => vec![*id],
         _ => client.brokers(),
     };
     let mut has = Vec::new();
     let begin = Instant::now();
-    let keys: BTreeSet<&str> = configs.iter().flat_map(|it| &it.1).map(|change| change.key.as_str()).collect();
+    let keys: BTreeSet<&str> = configs.iter().flat_map(|(_, changes)| changes).map(|change| change.key.as_str()).collect();
     let keys = Vec::from_iter(keys);
     loop {
         let mut still = Vec::new();
@@ -436,8 +441,8 @@ async fn read_back(client: &Client, configs: &[(ConfigResource, Vec<ConfigChange
                 let level =
                     if let ConfigResource::Broker(_) = resource { ConfigOrigin::Broker } else { ConfigOrigin::Topic };
                 changes.iter().all(|change| {
-                    let own = entries.get(&change.key).filter(|it| it.origin == level);
-                    own.and_then(|it| it.value.as_ref()).filter(|value| !value.is_empty()) == change.value.as_ref()
+                    let own = entries.get(&change.key).filter(|setting| setting.origin == level);
+                    own.and_then(|setting| setting.value.as_ref()).filter(|value| !value.is_empty()) == change.value.as_ref()
                 })
             });
             if is_there {

@@ -36,35 +36,36 @@ pub(crate) async fn plan_live_balance(
     }
     // Brokers before 4.3 have no such setting.
     let cordoned = cordoned(client, broker).await.ok().flatten().unwrap_or_default();
-    let (mut loads, mut left_out) = (Vec::new(), Vec::new());
+    let mut loads = Vec::new();
+    let mut left_out = Vec::new();
     for dir in &dirs {
         if dir.error.is_some() || is_cordoned(&cordoned, &dir.path) {
             let state = if dir.error.is_some() { "offline" } else { "cordoned" };
             left_out.push(format!("{} is left out: it is {state}.", dir.path.display()));
             continue;
         }
-        let sizes = dir.replicas.iter().map(|it| (it.partition.clone(), it.bytes));
-        let mut movable: Vec<_> = sizes.filter(|it| metadata.partitions.contains_key(&it.0)).collect();
+        let sizes = dir.replicas.iter().map(|replica| (replica.partition.clone(), replica.bytes));
+        let mut movable: Vec<_> = sizes.filter(|(partition, _)| metadata.partitions.contains_key(partition)).collect();
         movable.sort();
         loads.push(DirLoad {
             dir: dir.path.clone(),
             volume: local_volume(dir),
             free: dir.usable,
             room: dir.total.zip(dir.usable).map(|(total, free)| VolumeBudget::of_size(total, free).move_room()),
-            bytes: dir.replicas.iter().map(|it| it.bytes).sum(),
+            bytes: dir.replicas.iter().map(|replica| replica.bytes).sum(),
             movable,
         });
     }
     loads.order_by(|a, b| a.dir.cmp(&b.dir));
     let balance = Balance::plan(&loads, tolerance);
-    let moves = balance.moves.iter().map(|it| {
-        let known = metadata.partitions.get(&it.partition);
+    let moves = balance.moves.iter().map(|planned| {
+        let known = metadata.partitions.get(&planned.partition);
         ReplicaMove {
-            partition: it.partition.clone(),
-            from: it.from.display().to_string(),
-            to: it.to.display().to_string(),
-            bytes: it.bytes,
-            replicas: known.map_or_default(|it| it.replicas.clone()),
+            partition: planned.partition.clone(),
+            from: planned.from.display().to_string(),
+            to: planned.to.display().to_string(),
+            bytes: planned.bytes,
+            replicas: known.map_or_default(|known| known.replicas.clone()),
         }
     });
     let moves: Vec<_> = moves.collect();
@@ -112,14 +113,15 @@ pub(super) async fn check(client: &Client, planned: &ReplicaMoves) -> Result<(),
         Err(OpError::refused(text).code(code).hint(hint))
     };
     let mut arriving: BTreeMap<&Path, u64> = BTreeMap::new();
-    for it in &planned.moves {
-        let (from, to) = (Path::new(&it.from), Path::new(&it.to));
+    for replica_move in &planned.moves {
+        let from = Path::new(&replica_move.from);
+        let to = Path::new(&replica_move.to);
         // An earlier apply of this plan has started or finished the move.
-        if places.contains_key(&(to, &it.partition)) {
+        if places.contains_key(&(to, &replica_move.partition)) {
             continue;
         }
-        let Some(replica) = places.get(&(from, &it.partition)) else {
-            let text = format!("{} is no longer in {}", it.partition, it.from);
+        let Some(replica) = places.get(&(from, &replica_move.partition)) else {
+            let text = format!("{} is no longer in {}", replica_move.partition, replica_move.from);
             return stale(text, ErrorCode::PlanStale);
         };
         *arriving.entry(to).or_default() += replica.bytes;

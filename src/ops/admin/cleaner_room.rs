@@ -38,7 +38,8 @@ pub(super) async fn check_cleaner_room(context: &Context, client: &Client, plan:
         return Ok(());
     };
     let metadata = client.metadata(Some(std::slice::from_ref(topic))).await?;
-    let (partitions, cluster_id) = (metadata.partitions.into_keys().collect(), metadata.cluster_id);
+    let partitions = metadata.partitions.into_keys().collect();
+    let cluster_id = metadata.cluster_id;
     let own_context = context.clone();
     let read = move || missing_on_this_host(&own_context, cluster_id.as_deref(), &partitions, delay_ms);
     let missing = tokio::task::spawn_blocking(read).await.map_err(|error| OpError::failed(error.to_string()))?;

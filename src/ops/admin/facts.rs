@@ -184,7 +184,8 @@ pub(crate) async fn follow_move(
     to: &str,
     on_progress: &mut dyn FnMut(i64, Option<u64>),
 ) -> Result<MoveOutcome, ClientError> {
-    let (mut reported, mut missing) = (None, 0);
+    let mut reported = None;
+    let mut missing = 0;
     let mut meter = MoveMeter::default();
     loop {
         let dirs = client.log_dirs_with(broker, Some(std::slice::from_ref(partition))).await?;

@@ -36,7 +36,7 @@ impl AppliedChange {
 
     /// Returns the topic and the partition whose segments are deleted, or `None` if no freed space can be measured.
     pub(crate) fn measurable(&self) -> Option<(&str, Option<i32>)> {
-        self.plan.frees().filter(|_| !self.before.is_empty())
+        if self.before.is_empty() { None } else { self.plan.frees() }
     }
 }
 
@@ -50,7 +50,7 @@ impl FreedSample {
     /// Checks whether the deletion has finished and its files are gone. A topic under load always has some that wait.
     pub(crate) fn is_over(&self) -> bool {
         let waits =
-            |it: &BrokerResult| it.freed == Some(0) && it.pending.is_some_and(|pending| pending.until.is_some());
+            |broker: &BrokerResult| broker.freed == Some(0) && broker.pending.is_some_and(|pending| pending.until.is_some());
         self.so_far.is_over() && !self.brokers.iter().any(waits)
     }
 }
@@ -130,10 +130,10 @@ impl FreedWatch {
         let Ok(metadata) = client.metadata(Some(topics)).await else {
             return BTreeMap::new();
         };
-        let up: BTreeSet<i32> = metadata.brokers.iter().map(|it| it.id).collect();
-        let is_affected = |key: &TopicPartition| self.partition.is_none_or(|it| it == key.partition);
+        let up: BTreeSet<i32> = metadata.brokers.iter().map(|broker| broker.id).collect();
+        let is_affected = |key: &TopicPartition| self.partition.is_none_or(|number| number == key.partition);
         let mut found = BTreeMap::new();
-        for (_, partition) in metadata.partitions.iter().filter(|it| is_affected(it.0)) {
+        for (_, partition) in metadata.partitions.iter().filter(|(key, _)| is_affected(key)) {
             for broker in &partition.replicas {
                 let obstacle = found.entry(*broker).or_insert(None);
                 if !up.contains(broker) {
@@ -189,7 +189,7 @@ impl FreedWatch {
         let before = lines.len();
         for (log, judged) in retention.logs.iter().zip(&judged) {
             let of = &log.facts.topic_partition;
-            if of.topic == self.topic && self.partition.is_none_or(|it| it == of.partition) {
+            if of.topic == self.topic && self.partition.is_none_or(|number| number == of.partition) {
                 lines.extend(remaining_segments(log, judged, retention.now));
             }
         }

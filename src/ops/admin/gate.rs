@@ -66,10 +66,10 @@ impl Gate<'_> {
 
     /// Returns why the session or the host's policy forbids the plan, if it does.
     fn policy_refusal(&self, confirmed: Confirmed) -> Option<String> {
-        let (policy, class) = (&self.context.settings.policy, self.plan.class());
-        let yes_to_all = policy.forbids_yes_to_all();
-        (self.context.forbidden())
-            .or(yes_to_all.filter(|_| confirmed == Confirmed::YesToAll))
+        let policy = &self.context.settings.policy;
+        let class = self.plan.class();
+        let yes_to_all = if confirmed == Confirmed::YesToAll { policy.forbids_yes_to_all() } else { None };
+        self.context.forbidden().or(yes_to_all)
             .or_else(|| policy.forbids_class(class))
     }
 
@@ -116,7 +116,7 @@ impl Gate<'_> {
         if cuts.is_empty() {
             return Ok(());
         }
-        let metadata = self.client.metadata(Some(&topic_names(cuts.iter().map(|it| it.0)))).await?;
+        let metadata = self.client.metadata(Some(&topic_names(cuts.iter().map(|cut| cut.0)))).await?;
         let readers = Readers::ask(self.client, &metadata).await?;
         for (partition, before) in cuts {
             if !readers.consumed(partition, Offset(i64::MAX)).is_ok_and(|consumed| consumed >= before) {
@@ -189,8 +189,8 @@ impl Gate<'_> {
             }
             // The plan may have left out partitions because of this host's files, which the gate does not have.
             ClusterAction::Elect { elections, orders } => {
-                let elected = elections.iter().map(|it| &it.partition);
-                let all = elected.chain(orders.iter().map(|it| &it.partition));
+                let elected = elections.iter().map(|election| &election.partition);
+                let all = elected.chain(orders.iter().map(|order| &order.partition));
                 ClusterRequest::elect(all.cloned().collect(), plan.request.chosen_broker())
             }
             ClusterAction::CancelReassignments { .. } | ClusterAction::Keep { .. } => plan.request.clone(),

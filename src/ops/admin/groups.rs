@@ -37,7 +37,9 @@ pub(crate) async fn set_each<'a>(
     client: &Client,
     positions: &'a [GroupPosition],
 ) -> (ApplyResult, Vec<&'a GroupPosition>) {
-    let (mut groups, mut set, mut left) = (0_usize, Vec::new(), Vec::new());
+    let mut groups = 0_usize;
+    let mut set = Vec::new();
+    let mut left = Vec::new();
     for (group, changes) in by_group(positions) {
         match set_group(client, group, &changes).await {
             Ok(None) => {
@@ -67,7 +69,7 @@ async fn set_group(client: &Client, group: &str, changes: &[&GroupPosition]) -> 
     for change in changes {
         let read = there.get(&change.partition);
         if read != Some(&change.to) {
-            let offset = read.map_or_else(|| "nothing".to_owned(), |it| it.offset.to_string());
+            let offset = read.map_or_else(|| "nothing".to_owned(), |commit| commit.offset.to_string());
             return Ok(Some(format!("{} reads back as {offset}, not {}", change.partition, change.to.offset)));
         }
     }
@@ -79,7 +81,7 @@ async fn commits(
     group: &str,
     changes: &[&GroupPosition],
 ) -> Result<BTreeMap<TopicPartition, SavedCommit>, ClientError> {
-    let partitions: Vec<_> = changes.iter().map(|it| it.partition.clone()).collect();
+    let partitions: Vec<_> = changes.iter().map(|change| change.partition.clone()).collect();
     let coordinator = client.coordinator(group).await?;
     let there = client.commits(coordinator, group, Some(&partitions)).await?;
     Ok(there.into_iter().map(kept).collect())

@@ -99,7 +99,7 @@ impl Readers {
     pub(super) async fn ask(client: &Client, metadata: &ClusterMetadata) -> Result<Self, ClientError> {
         let commits = group_commits(client, &metadata.partitions.keys().cloned().collect::<Vec<_>>()).await?;
         let mut of_topic: BTreeMap<String, BTreeSet<String>> =
-            metadata.partitions.keys().map(|it| (it.topic.clone(), BTreeSet::new())).collect();
+            metadata.partitions.keys().map(|partition| (partition.topic.clone(), BTreeSet::new())).collect();
         for (partition, groups) in &commits.committed {
             of_topic.entry(partition.topic.clone()).or_default().extend(groups.keys().cloned());
         }
@@ -154,7 +154,7 @@ pub(crate) async fn all_commits(
 ) -> Result<ListedCommits, ClientError> {
     let metadata = client.metadata(Some(&[OFFSETS_TOPIC.to_owned()])).await?;
     let mut found = ListedCommits {
-        offsets_partitions: metadata.partitions.keys().map(|it| it.partition).collect(),
+        offsets_partitions: metadata.partitions.keys().map(|partition| partition.partition).collect(),
         ..ListedCommits::default()
     };
     let leaderless = metadata.partitions.iter();

@@ -17,7 +17,7 @@ pub(super) async fn resolve_inherited(
     values: &mut BTreeMap<String, ConfigEntry>,
     changes: &[KeyChange],
 ) {
-    let is_removed = |key: &&ConfigKey| changes.iter().any(|it| it.key == key.topic && it.removes_own_value());
+    let is_removed = |key: &&ConfigKey| changes.iter().any(|change| change.key == key.topic && change.removes_own_value());
     let keys: Vec<&ConfigKey> = ConfigKey::ALL.iter().filter(is_removed).collect();
     let names: Vec<&str> = keys.iter().flat_map(|key| key.broker).map(|(name, _)| *name).collect();
     if names.is_empty() {
@@ -31,7 +31,7 @@ pub(super) async fn resolve_inherited(
         }
     }
     for key in keys {
-        let each: Option<Vec<String>> = brokers.iter().map(|it| inherited_from(it, key)).collect();
+        let each: Option<Vec<String>> = brokers.iter().map(|properties| inherited_from(properties, key)).collect();
         if let (Some(entry), Some(each)) = (values.get_mut(key.topic), each) {
             entry.weaker = strictest(key, each);
         }
@@ -56,7 +56,7 @@ fn inherited_from(properties: &BTreeMap<String, String>, key: &ConfigKey) -> Opt
         moment: ConfigPhase::Running,
     };
     let settings = SettingsTable::new(&levels, BTreeMap::new(), BTreeMap::new()).of("");
-    let setting = settings.into_iter().find(|it| it.name == key.topic)?.in_force;
+    let setting = settings.into_iter().find(|setting| setting.name == key.topic)?.in_force;
     (setting.source != ConfigSource::Default).then_some(setting.value)
 }
 
@@ -65,9 +65,9 @@ fn strictest(key: &ConfigKey, values: Vec<String>) -> Option<String> {
     if ![ConfigKey::RETENTION_MS, ConfigKey::RETENTION_BYTES].contains(key) {
         return crate::plan::preflight::agreed(values);
     }
-    let limits: Vec<i64> = values.iter().map(|it| it.parse().ok()).collect::<Option<_>>()?;
+    let limits: Vec<i64> = values.iter().map(|value| value.parse().ok()).collect::<Option<_>>()?;
     // A negative limit means none.
-    let lowest = limits.into_iter().min_by_key(|it| u64::try_from(*it).unwrap_or(u64::MAX))?;
+    let lowest = limits.into_iter().min_by_key(|limit| u64::try_from(*limit).unwrap_or(u64::MAX))?;
     Some(lowest.max(-1).to_string())
 }
 

@@ -150,7 +150,7 @@ impl Settings<'_> {
                     rolls_sooner |= key == MAX_LAG && has(after, "compact") && self.may_fall(key);
                     limits.is_partial |= self.after(POLICY).is_none();
                 }
-                _ => limits.is_partial |= !HARMLESS.iter().any(|it| key.starts_with(it)),
+                _ => limits.is_partial |= !HARMLESS.iter().any(|prefix| key.starts_with(prefix)),
             }
         }
         if has(after, "compact") {
@@ -203,7 +203,7 @@ impl Settings<'_> {
 }
 
 fn has(policy: &str, word: &str) -> bool {
-    policy.split(',').any(|it| it.trim() == word)
+    policy.split(',').any(|part| part.trim() == word)
 }
 
 fn number(text: Option<&str>) -> Option<i64> {
@@ -224,7 +224,7 @@ pub(crate) async fn loss_of(
 ) -> Result<Loss, ClientError> {
     let settings = Settings { values, changes };
     // A partition without a leader loses an unknown amount once it has a leader again.
-    let mut deletions: BTreeMap<_, Option<Deletion>> = metadata.partitions.keys().map(|it| (it, None)).collect();
+    let mut deletions: BTreeMap<_, Option<Deletion>> = metadata.partitions.keys().map(|partition| (partition, None)).collect();
     let Limits { time, size, is_partial, compacts_sooner } = settings.limits();
     // ACLs can hide the partitions of a topic whose config they show.
     let is_partial = is_partial || (deletions.is_empty() && time.or(size).is_some());
@@ -244,26 +244,26 @@ pub(crate) async fn loss_of(
         deletions.clear();
     }
     // If a part of the effect is unknown, a count of zero is no all-clear.
-    let deletes_records = deletions.values().flatten().any(|it| it.records > 0);
+    let deletes_records = deletions.values().flatten().any(|deletion| deletion.records > 0);
     let is_predicted = !is_partial || deletes_records;
     let heads = deletions.iter().map(|(partition, deletion)| DeletedHead {
         partition: (*partition).clone(),
         range: deletion.map(Deletion::range_with_part).filter(|(first, end)| !is_partial || first < end),
-        bytes: deletion.and_then(|it| it.bytes),
+        bytes: deletion.and_then(|deletion| deletion.bytes),
     });
     found.heads = heads.collect();
     let all = deletions.into_iter();
-    let all: Option<Vec<_>> = all.map(|(of, it)| Some((of, it?))).collect();
-    if let Some(all) = all.filter(|_| is_predicted) {
+    let all: Option<Vec<_>> = all.map(|(of, deletion)| Some((of, deletion?))).collect();
+    if is_predicted && let Some(all) = all {
         let add = |sum: u64, more: Option<u64>| Some(sum.saturating_add(more?));
-        let each = || all.iter().map(|(_, it)| it);
+        let each = || all.iter().map(|(_, deletion)| deletion);
         if deletes_records || !compacts_sooner {
             found.amount = LiveLoss {
-                bytes: each().map(|it| it.bytes).try_fold(0, add),
-                records: each().map(|it| Some(it.records)).try_fold(0, add),
+                bytes: each().map(|deletion| deletion.bytes).try_fold(0, add),
+                records: each().map(|deletion| Some(deletion.records)).try_fold(0, add),
             };
         }
-        let ranges = all.iter().map(|(of, it)| ((*of).clone(), it.range(it.records)));
+        let ranges = all.iter().map(|(of, deletion)| ((*of).clone(), deletion.range(deletion.records)));
         found.ranges = Some(ranges.collect());
     }
     Ok(found)
@@ -323,7 +323,8 @@ pub(crate) async fn leader_logs(
     let sizes = sizes(client, leader).await?;
     let log = |partition: &TopicPartition| {
         let offset = |answers: &BTreeMap<TopicPartition, OffsetResult>| answers.get(partition)?.ok()?;
-        let (start, end) = (offset(&starts)?, offset(&ends)?);
+        let start = offset(&starts)?;
+        let end = offset(&ends)?;
         // The count is an upper bound, so it is all records unless the search has shown less.
         let first_kept = if since.is_some() { firsts.get(partition)?.latest(end).unwrap_or(end) } else { start };
         Some((partition.clone(), LeaderLog { start, end, bytes: *sizes.get(partition)?, first_kept }))
@@ -347,7 +348,8 @@ impl LeaderLog {
     }
 
     fn deletion(&self, max_bytes: Option<u64>, is_tiered: bool) -> Deletion {
-        let (expired, excess) = (self.records_before(self.first_kept), self.excess(max_bytes));
+        let expired = self.records_before(self.first_kept);
+        let excess = self.excess(max_bytes);
         let on_disk = share_of(self.bytes, expired, self.records_before(self.end)).max(excess);
         let records = expired.max(self.records_in(excess));
         Deletion { start: self.start, records, bytes: (!is_tiered).then_some(on_disk) }

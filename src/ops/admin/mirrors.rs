@@ -87,12 +87,12 @@ fn unread(facts: &ClusterFacts, topic: &str) -> Vec<String> {
         return Vec::new();
     }
     let missing = unread_syncs(facts).into_iter();
-    let missing = missing.map(|it| format!("no leader of {}-{} responded", it.topic, it.partition));
+    let missing = missing.map(|partition| format!("no leader of {}-{} responded", partition.topic, partition.partition));
     let findings = facts.findings.iter();
-    let findings = findings.map(|it| format!("{}: {}", it.place, it.text));
+    let findings = findings.map(|finding| format!("{}: {}", finding.place, finding.text));
     let hidden = hidden_mirrors(facts).into_iter();
     let hidden = hidden
-        .filter(|it| it.may_copy(topic))
-        .map(|it| format!("unknown whether {} has all of these records: {it}", it.mirror));
+        .filter(|mirror| mirror.may_copy(topic))
+        .map(|hidden| format!("unknown whether {} has all of these records: {hidden}", hidden.mirror));
     findings.chain(missing).chain(hidden).collect()
 }

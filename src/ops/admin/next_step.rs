@@ -46,7 +46,7 @@ impl Route<'_> {
     async fn trial(self, request: ChangeRequest) -> Option<AdminPlan> {
         let plan = self.passing_plan(request).await?;
         // The gate has checked the other actions.
-        for part in plan.parts().iter().filter(|it| matches!(it.act, LiveAction::TopicConfigs { .. })) {
+        for part in plan.parts().iter().filter(|part| matches!(part.act, LiveAction::TopicConfigs { .. })) {
             if !broken_rules(self.client, part).await.is_empty() {
                 return None;
             }
@@ -72,7 +72,8 @@ pub(crate) async fn trial(
 
 /// Works like [`trial`], for the limits that have waited for a broker. Those of the operator may break a rule.
 pub(crate) async fn trial_of_pending(context: &Context, client: &Client, limits: &[PendingLimit]) -> Option<AdminPlan> {
-    let (route, request) = (Route::new(context, client), PendingLimit::request(limits));
+    let route = Route::new(context, client);
+    let request = PendingLimit::request(limits);
     if limits.iter().any(|limit| limit.is_proposed) {
         return route.trial(request).await;
     }

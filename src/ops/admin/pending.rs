@@ -50,7 +50,7 @@ pub(super) fn forget_replaced(context: &Context, plan: &AdminPlan) -> Result<(),
         if let LiveAction::TopicConfigs { topic, changes, .. } = &part.act
             && waiting
                 .iter()
-                .any(|it| it.topic == *topic && changes.iter().any(|change| it.value(&change.key).is_some()))
+                .any(|limit| limit.topic == *topic && changes.iter().any(|change| limit.value(&change.key).is_some()))
         {
             store.drop_limit(plan.cluster_id(), topic)?;
         }

@@ -18,7 +18,7 @@ pub(super) async fn retained(client: &Client, plan: &LivePlan) -> Option<Retaine
     let LiveAction::TopicConfigs { topic, changes } = &plan.act else {
         return None;
     };
-    changes.iter().find(|it| it.key == TIME || it.key == SIZE)?;
+    changes.iter().find(|change| change.key == TIME || change.key == SIZE)?;
     let mut values = topic_values(client, topic).await.ok()?;
     resolve_inherited(client, &mut values, changes).await;
     let settings = Settings { values: &values, changes };
@@ -31,12 +31,12 @@ pub(super) async fn retained(client: &Client, plan: &LivePlan) -> Option<Retaine
         before: before.time_kept(&logs),
         after: after.time_kept(&logs),
         bytes: after.space(&logs),
-        history_ms: logs.iter().flatten().map(|it| it.0).max(),
+        history_ms: logs.iter().flatten().map(|sample| sample.0).max(),
     })
 }
 
 fn limits([policy, ms, bytes]: [Option<&str>; 3]) -> Option<TopicLimits> {
-    if policy?.split(',').all(|it| it.trim() != "delete") {
+    if policy?.split(',').all(|part| part.trim() != "delete") {
         return Some(TopicLimits { ms: None, bytes: None });
     }
     // A negative limit means none.
@@ -46,7 +46,8 @@ fn limits([policy, ms, bytes]: [Option<&str>; 3]) -> Option<TopicLimits> {
 /// Measures each partition that has records. Returns `None` unless all leaders answer.
 async fn measure(client: &Client, topic: &str) -> Option<Vec<BytesByAge>> {
     let metadata = client.metadata(Some(&[topic.to_owned()])).await.ok()?;
-    let (mut logs, mut led) = (Vec::new(), 0);
+    let mut logs = Vec::new();
+    let mut led = 0;
     for (leader, partitions) in metadata.by_leader() {
         led += partitions.len();
         logs.extend(measure_on(client, leader, &partitions).await?);
@@ -58,11 +59,12 @@ async fn measure_on(client: &Client, leader: i32, partitions: &[TopicPartition])
     let oldest = client.timestamps(leader, OffsetSpec::Since(0), partitions).await.ok()?;
     let starts = client.offsets(leader, OffsetSpec::LocalLogStart, partitions).await.ok()?;
     let ends = client.offsets(leader, OffsetSpec::LogEnd, partitions).await.ok()?;
-    let (sizes, now) = (sizes(client, leader).await.ok()?, clock::now().0);
+    let sizes = sizes(client, leader).await.ok()?;
+    let now = clock::now().0;
     let mut firsts = Vec::new();
     for age in AGES_MS {
         let since = now.saturating_sub_unsigned(age);
-        if oldest.values().any(|it| it.0 < since) {
+        if oldest.values().any(|record| record.0 < since) {
             firsts.push((age, client.first_since(leader, Timestamp(since), partitions).await.ok()?));
         }
     }
@@ -70,12 +72,13 @@ async fn measure_on(client: &Client, leader: i32, partitions: &[TopicPartition])
     for partition in partitions {
         let end = ends.get(partition)?.ok()??;
         let records_from = |first: Offset| first.min(end).0.abs_diff(end.0);
-        let (records, bytes) = (records_from(starts.get(partition)?.ok()??), *sizes.get(partition)?);
+        let records = records_from(starts.get(partition)?.ok()??);
+        let bytes = *sizes.get(partition)?;
         if records == 0 || bytes == 0 {
             continue;
         }
         let whole = u64::try_from(now.saturating_sub(oldest.get(partition)?.0)).ok()?;
-        let younger = firsts.iter().filter(|it| it.0 < whole);
+        let younger = firsts.iter().filter(|(age, _)| *age < whole);
         let younger = younger.map(|(age, firsts)| {
             let first = firsts.get(partition)?.latest(end)?;
             Some((*age, share_of(bytes, records_from(first), records)))

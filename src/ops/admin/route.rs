@@ -69,7 +69,7 @@ impl<'a> Route<'a> {
             ChangeRequest::Live(request) if request.deletion_parts().is_some() => {
                 plan_deletions(self.client, std::slice::from_ref(request)).await?
             }
-            ChangeRequest::Topics(requests) if requests.first().is_some_and(|it| it.deletion_parts().is_some()) => {
+            ChangeRequest::Topics(requests) if requests.first().is_some_and(|request| request.deletion_parts().is_some()) => {
                 plan_deletions(self.client, requests).await?
             }
             ChangeRequest::Topics(requests) => plan_topics(self.context, self.client, requests).await?,
@@ -141,7 +141,7 @@ impl<'a> Route<'a> {
         self.host.filter(|host| {
             host.cluster_id.is_some()
                 && host.cluster_id == metadata.cluster_id
-                && metadata.brokers.iter().all(|it| it.id != host.node_id)
+                && metadata.brokers.iter().all(|broker| broker.id != host.node_id)
         })
     }
 }
@@ -197,7 +197,8 @@ pub(crate) fn find_plan(context: &Context, format: PlanFormat, prefix: &str) -> 
 
 /// Returns the error for a stored plan that does something other than the command with these `words`.
 pub(crate) fn other_command(context: &Context, plan: &AdminPlan, words: &str) -> OpError {
-    let (hash, what) = (short_hash(&plan.hash), action_text(plan));
+    let hash = short_hash(&plan.hash);
+    let what = action_text(plan);
     OpError::usage(format!("plan {hash} belongs to a different command ({what})")).code(ErrorCode::PlanMismatch).hint(
         format!("Nothing was changed. Show this command's own plan and hash: {}", krescue_command(context, words)),
     )

@@ -23,7 +23,7 @@ pub(super) async fn broken_rules(client: &Client, plan: &LivePlan) -> Vec<String
         }
         LiveAction::DeleteRecords { partition, .. } => {
             let values = topic_values(client, &partition.topic).await.unwrap_or_default();
-            let policy = values.get("cleanup.policy").and_then(|it| it.value.as_deref());
+            let policy = values.get("cleanup.policy").and_then(|setting| setting.value.as_deref());
             if policy.map(str::trim) != Some("compact") {
                 return Vec::new();
             }
@@ -31,7 +31,7 @@ pub(super) async fn broken_rules(client: &Client, plan: &LivePlan) -> Vec<String
         }
         LiveAction::MoveReplica { broker, from, to, .. } if from != to => cordoned_among(client, *broker, [to]).await,
         LiveAction::Balance(planned) => {
-            cordoned_among(client, planned.broker, planned.moves.iter().map(|it| &it.to)).await
+            cordoned_among(client, planned.broker, planned.moves.iter().map(|replica_move| &replica_move.to)).await
         }
         _ => Vec::new(),
     }
@@ -39,8 +39,8 @@ pub(super) async fn broken_rules(client: &Client, plan: &LivePlan) -> Vec<String
 
 fn ignored_by_policy(settings: &Settings<'_>) -> Option<String> {
     let policy = settings.after("cleanup.policy")?;
-    let lacks = |word: &str| policy.split(',').all(|it| it.trim() != word);
-    let keys = settings.changes.iter().filter(|it| it.value.is_some()).map(|it| it.key.as_str());
+    let lacks = |word: &str| policy.split(',').all(|part| part.trim() != word);
+    let keys = settings.changes.iter().filter(|change| change.value.is_some()).map(|change| change.key.as_str());
     let sets_limit = keys.clone().any(|key| key.trim_start_matches("local.").starts_with("retention."));
     let sets_lag = keys.clone().any(|key| key.ends_with(".compaction.lag.ms"));
     if sets_limit && lacks("delete") {
@@ -71,7 +71,7 @@ pub(crate) async fn largest_fetch(client: &Client) -> Option<u64> {
         let resource = [ConfigResource::Broker(broker)];
         let found = client.configs(Recipient::Broker(broker), &resource, &[REPLICA_FETCH_MAX_BYTES]).await;
         let entries = found.unwrap_or_default().into_values().flatten().next().unwrap_or_default();
-        largest = largest.max(entries.get(REPLICA_FETCH_MAX_BYTES).and_then(|it| it.value.as_ref()?.parse().ok()));
+        largest = largest.max(entries.get(REPLICA_FETCH_MAX_BYTES).and_then(|setting| setting.value.as_ref()?.parse().ok()));
     }
     largest
 }
@@ -95,7 +95,7 @@ mod tests {
     /// Returns what `check` says about setting `set` on a topic with the settings `has`.
     fn breaks(has: &str, set: &str, check: impl Fn(&Settings<'_>) -> Option<String>) -> bool {
         let pairs = |text: &str| -> Vec<(String, String)> {
-            text.split(' ').map(|it| it.split_once('=').unwrap()).map(|(a, b)| (a.to_owned(), b.to_owned())).collect()
+            text.split(' ').map(|pair| pair.split_once('=').unwrap()).map(|(a, b)| (a.to_owned(), b.to_owned())).collect()
         };
         let entry =
             |value| ConfigEntry { value: Some(value), origin: ConfigOrigin::Topic, read_only: false, weaker: None };

@@ -191,14 +191,15 @@ async fn own_throttle(client: &Client, broker: i32) -> Result<Option<String>, Cl
         code,
         message: None,
     })?;
-    let own = entries.remove(MOVE_THROTTLE).filter(|it| it.origin == ConfigOrigin::Broker);
+    let own = entries.remove(MOVE_THROTTLE).filter(|setting| setting.origin == ConfigOrigin::Broker);
     Ok(own.and_then(|entry| entry.value))
 }
 
 /// Changes the throttle, and waits until the broker reports it. The controller has stored it even if that times out.
 async fn alter(client: &Client, broker: i32, value: Option<String>) -> Result<(), ClientError> {
     let change = ConfigChange { key: MOVE_THROTTLE.to_owned(), value };
-    let (resource, changes) = (ConfigResource::Broker(broker), std::slice::from_ref(&change));
+    let resource = ConfigResource::Broker(broker);
+    let changes = std::slice::from_ref(&change);
     client.alter_configs(&resource, changes, Alter::Commit).await?;
     let begin = Instant::now();
     while own_throttle(client, broker).await? != change.value && begin.elapsed() < APPLY_TIMEOUT {

@@ -34,7 +34,8 @@ pub(super) async fn run(
 ) -> Result<ApplyResult, ClientError> {
     let mut turns =
         Turns { planned, waiting: planned.moves.iter().collect(), copying: Vec::new(), moved: 0, left: Vec::new() };
-    let (mut meter, mut pause) = (MoveMeter::default(), FIRST_PAUSE);
+    let mut meter = MoveMeter::default();
+    let mut pause = FIRST_PAUSE;
     let mut reported: Option<Instant> = None;
     loop {
         let dirs = client.log_dirs(planned.broker).await?;
@@ -70,58 +71,59 @@ impl<'a> Turns<'a> {
     fn update(&mut self, dirs: &[LogDirReport]) -> (Option<i64>, u64) {
         let places = places(dirs);
         let mut records = None;
-        let mut bytes: u64 = self.waiting.iter().map(|it| it.bytes).sum();
-        for (it, seen) in std::mem::take(&mut self.copying) {
-            match places.get(&(Path::new(&it.to), &it.partition)) {
+        let mut bytes: u64 = self.waiting.iter().map(|replica_move| replica_move.bytes).sum();
+        for (replica_move, seen) in std::mem::take(&mut self.copying) {
+            match places.get(&(Path::new(&replica_move.to), &replica_move.partition)) {
                 Some(copy) if copy.is_future => {
                     records = Some(records.unwrap_or(0) + copy.offset_lag.max(0));
-                    let source = places.get(&(Path::new(&it.from), &it.partition));
-                    let size = source.map_or(it.bytes, |source| source.bytes);
+                    let source = places.get(&(Path::new(&replica_move.from), &replica_move.partition));
+                    let size = source.map_or(replica_move.bytes, |source| source.bytes);
                     bytes += size.saturating_sub(copy.bytes);
-                    self.copying.push((it, Instant::now()));
+                    self.copying.push((replica_move, Instant::now()));
                 }
                 Some(_) => self.moved += 1,
                 // While a copy replaces its replica, the broker may briefly report neither.
                 None if seen.elapsed() < POLL_INTERVAL * MAX_MISSING_POLLS => {
-                    self.copying.push((it, seen));
+                    self.copying.push((replica_move, seen));
                 }
-                None => self.give_up(it, "the move was canceled or the log dir failed"),
+                None => self.give_up(replica_move, "the move was canceled or the log dir failed"),
             }
         }
         (records, bytes)
     }
 
     /// Starts a move if it still fits. Only the failure of the very first one is an error.
-    async fn start(&mut self, client: &Client, dirs: &[LogDirReport], it: &'a ReplicaMove) -> Result<(), ClientError> {
-        let (places, to) = (places(dirs), Path::new(&it.to));
+    async fn start(&mut self, client: &Client, dirs: &[LogDirReport], replica_move: &'a ReplicaMove) -> Result<(), ClientError> {
+        let places = places(dirs);
+        let to = Path::new(&replica_move.to);
         // An earlier apply of this plan has started or finished the move.
-        if places.contains_key(&(to, &it.partition)) {
-            self.copying.push((it, Instant::now()));
+        if places.contains_key(&(to, &replica_move.partition)) {
+            self.copying.push((replica_move, Instant::now()));
             return Ok(());
         }
-        let size = |it: &ReplicaMove, dir: &str| {
-            let replica = places.get(&(Path::new(dir), &it.partition));
+        let size = |copy: &ReplicaMove, dir: &str| {
+            let replica = places.get(&(Path::new(dir), &copy.partition));
             replica.map_or(0, |replica| replica.bytes)
         };
-        let arriving = self.copying.iter().map(|(other, _)| *other).chain([it]);
-        let arriving = arriving.filter(|other| other.to == it.to);
-        let needed = arriving.map(|it| size(it, &it.from).saturating_sub(size(it, &it.to)));
+        let arriving = self.copying.iter().map(|(other, _)| *other).chain([replica_move]);
+        let arriving = arriving.filter(|other| other.to == replica_move.to);
+        let needed = arriving.map(|copy| size(copy, &copy.from).saturating_sub(size(copy, &copy.to)));
         let needed: u64 = needed.sum();
         let free = dirs.iter().find(|dir| dir.path == to).and_then(|dir| dir.usable);
         if free.is_some_and(|free| free < needed) {
-            self.give_up(it, "it no longer fits");
+            self.give_up(replica_move, "it no longer fits");
             return Ok(());
         }
-        match client.move_replica(self.planned.broker, &it.partition, to).await {
-            Ok(()) => self.copying.push((it, Instant::now())),
+        match client.move_replica(self.planned.broker, &replica_move.partition, to).await {
+            Ok(()) => self.copying.push((replica_move, Instant::now())),
             Err(error) if self.moved == 0 && self.copying.is_empty() => return Err(error),
             Err(error) => self.left.push(error.in_one_line()),
         }
         Ok(())
     }
 
-    fn give_up(&mut self, it: &ReplicaMove, why: &str) {
-        let text = format!("{} was not moved to {}, because {why}", it.partition, it.to);
+    fn give_up(&mut self, replica_move: &ReplicaMove, why: &str) {
+        let text = format!("{} was not moved to {}, because {why}", replica_move.partition, replica_move.to);
         self.left.push(text);
     }
 }

@@ -67,10 +67,10 @@ impl Bans {
                 problems.entry(name).or_default().push(problem.clone());
             }
         }
-        let bans = problems.values().filter_map(|it| Ban::of(host, it, report));
+        let bans = problems.values().filter_map(|problems| Ban::of(host, problems, report));
         let partitions: Vec<_> = bans.take(MAX_BANS).collect();
         let bans = (!partitions.is_empty()).then(|| Self { job: last_job(host), partitions });
-        if let Some(file) = file(host).filter(|_| host.context().forbidden().is_none()) {
+        if let Some(file) = file(host) && host.context().forbidden().is_none() {
             // Without the file, only the preflight rules judge a startup.
             let _ = files::remove_file(&file);
             if let Some(Ok(bytes)) = bans.as_ref().map(serde_json::to_vec) {
@@ -92,7 +92,7 @@ impl Bans {
     fn unchanged(&self, host: &Host) -> Vec<&Ban> {
         let is_current = self.job == last_job(host);
         let bans = self.partitions.iter();
-        bans.filter(|it| is_current && it.stamp.is_some() && it.stamp == it.read_stamp(host)).collect()
+        bans.filter(|ban| is_current && ban.stamp.is_some() && ban.stamp == ban.read_stamp(host)).collect()
     }
 
     /// Adds the cuts that are still ahead to the facts of a starting broker, whose listing has their damage as unread.
@@ -103,8 +103,8 @@ impl Bans {
             };
             let cut =
                 CutAhead { partition: ban.name.clone(), first_offset: lost.first_offset, finding: finding.clone() };
-            if listing.partitions().any(|log| log.findings.iter().any(|it| cut.removes(Some(&log.dir_name), it))) {
-                facts.loss.entries.retain(|it| it.partition != ban.name || it.first_offset < lost.first_offset);
+            if listing.partitions().any(|log| log.findings.iter().any(|finding| cut.removes(Some(&log.dir_name), finding))) {
+                facts.loss.entries.retain(|entry| entry.partition != ban.name || entry.first_offset < lost.first_offset);
                 facts.loss.merge([lost.clone()]);
                 facts.cuts_ahead.push(cut);
             }
@@ -115,7 +115,7 @@ impl Bans {
     pub(super) fn remaining(&self, host: &Host) -> Option<Hazard> {
         let unchanged = self.unchanged(host);
         unchanged.first()?;
-        let ban = unchanged.iter().find(|it| it.copy_until.is_none()).or_else(|| {
+        let ban = unchanged.iter().find(|ban| ban.copy_until.is_none()).or_else(|| {
             // The cluster sees a broker that is still loading as down.
             let mut stopped = host.with_access(HostAccess::PLAN);
             stopped.presence = Presence::Down;
@@ -124,7 +124,7 @@ impl Bans {
                 let proof = cluster?.proof(DirName::parse(&ban.name).partition()?)?;
                 Some(proof.covers(ban.copy_until?))
             };
-            unchanged.iter().find(|it| has_copy(it) != Some(true))
+            unchanged.iter().find(|ban| has_copy(ban) != Some(true))
         })?;
         Some(Hazard { reason: format!("The last check found that {}.", ban.reason), reach: Reach::Loading })
     }
@@ -136,19 +136,19 @@ impl Ban {
         let first = problems.first()?;
         let name = first.partition.clone()?;
         let mut dirs = host.log_dirs.iter();
-        let dir = first.dir.as_ref().or_else(|| dirs.find(|it| it.join(&name).exists()))?;
-        let lost = || report.loss.entries.iter().filter(|it| it.partition == name);
-        let may_have_copy = lost().all(|it| it.other_copies != Copies::None)
-            && problems.iter().all(|it| Impact::of(it) == Impact::DataLoss);
-        let ends = lost().filter_map(|it| it.last_offset.map(|last| last.plus(1)).or(it.first_offset));
-        let mut findings = problems.iter().map(|it| &it.finding);
-        let cut = findings.find(|it| it.is_cut() && it.damage.is_some());
-        let tail = lost().find(|it| it.cause == Cause::StartupRecovery && it.first_offset.is_some());
+        let dir = first.dir.as_ref().or_else(|| dirs.find(|dir| dir.join(&name).exists()))?;
+        let lost = || report.loss.entries.iter().filter(|entry| entry.partition == name);
+        let may_have_copy = lost().all(|entry| entry.other_copies != Copies::None)
+            && problems.iter().all(|problem| Impact::of(problem) == Impact::DataLoss);
+        let ends = lost().filter_map(|entry| entry.last_offset.map(|last| last.plus(1)).or(entry.first_offset));
+        let mut findings = problems.iter().map(|problem| &problem.finding);
+        let cut = findings.find(|finding| finding.is_cut() && finding.damage.is_some());
+        let tail = lost().find(|entry| entry.cause == Cause::StartupRecovery && entry.first_offset.is_some());
         // The groups of a large cluster would not fit in the file.
-        let tail = tail.map(|it| LossEntry { groups: Vec::new(), groups_complete: false, ..it.clone() });
+        let tail = tail.map(|entry| LossEntry { groups: Vec::new(), groups_complete: false, ..entry.clone() });
         let mut ban = Self {
             cut: cut.cloned().zip(tail),
-            copy_until: ends.max().filter(|_| may_have_copy),
+            copy_until: if may_have_copy { ends.max() } else { None },
             reason: cause_statements(&Assessment::of(problems.iter(), &CheckSources::default())).join(". "),
             file: first.finding.file.clone(),
             dir: dir.clone(),
@@ -164,14 +164,14 @@ impl Ban {
     fn read_stamp(&self, host: &Host) -> Option<u32> {
         let partition = self.dir.join(&self.name);
         let entries = host.disk().list(&partition).unwrap_or_default();
-        let names = entries.iter().map(|it| &it.name);
-        let names = names.filter(|it| PartitionFile::parse(it).is_log() || self.file.as_ref() == Some(*it));
-        let mut paths: Vec<_> = names.map(|it| partition.join(it)).collect();
+        let names = entries.iter().map(|entry| &entry.name);
+        let names = names.filter(|name| PartitionFile::parse(name).is_log() || self.file.as_ref() == Some(*name));
+        let mut paths: Vec<_> = names.map(|name| partition.join(name)).collect();
         unless_hung(&self.dir, move |dir: &Path| {
             paths.push(dir.join(HIGH_WATERMARK_CHECKPOINT));
-            let stats = paths.iter().filter_map(|it| it.metadata().ok());
-            stats.fold(0_u32, |sum, it| {
-                let stat = format!("{} {} {} {}", it.ino(), it.len(), it.ctime(), it.ctime_nsec());
+            let stats = paths.iter().filter_map(|path| path.metadata().ok());
+            stats.fold(0_u32, |sum, file| {
+                let stat = format!("{} {} {} {}", file.ino(), file.len(), file.ctime(), file.ctime_nsec());
                 sum.wrapping_add(crc32c(stat.as_bytes()))
             })
         })
@@ -187,6 +187,6 @@ fn file(host: &Host) -> Option<PathBuf> {
     let state_dir = &host.context().settings.state_dir.as_ref()?.value;
     let dirs = &host.log_dirs;
     let id = crc32c(dirs.first()?.as_os_str().as_bytes());
-    let is_outside = dirs.iter().all(|it| !state_dir.starts_with(it));
+    let is_outside = dirs.iter().all(|dir| !state_dir.starts_with(dir));
     is_outside.then(|| state_dir.join(format!("do-not-start-{id:08x}.json")))
 }

@@ -43,7 +43,8 @@ impl OpenDecisions {
             let logs = now.log_dirs.iter().filter(|dir| dir.path == *path).flat_map(|dir| &dir.partitions);
             left.push(logs.filter(|log| log.dir_name != METADATA_LOG_DIR).map(|log| (&*log.dir_name, log)).collect());
         }
-        let (mut asks, holders) = (Self::default(), host.holders());
+        let mut asks = Self::default();
+        let holders = host.holders();
         for outline in outlines {
             for (dir, left) in outline.into_iter().zip(&mut left) {
                 for name in &dir.routine {
@@ -77,7 +78,7 @@ impl OpenDecisions {
             Verdict::Ask(_) => self.changed_since = true,
             Verdict::Recover => {
                 let mut entries = LossAccount::of_log(&log, holders).entries.into_iter();
-                if let Some(trim) = entries.find(|it| it.cause == Cause::Plan)
+                if let Some(trim) = entries.find(|entry| entry.cause == Cause::Plan)
                     && is_same(&log, now)
                 {
                     self.trims.insert(log.dir_name, trim);
@@ -91,9 +92,9 @@ impl OpenDecisions {
     pub(super) fn count_in(&self, loss: &mut LossAccount) {
         let mut listed = std::mem::replace(&mut loss.entries, self.loss.clone());
         // A listing gives a cut no end, so a merge would keep it next to the counted one.
-        let counted: BTreeSet<_> = self.loss.iter().map(|it| (&it.partition, it.cause, it.first_offset)).collect();
+        let counted: BTreeSet<_> = self.loss.iter().map(|entry| (&entry.partition, entry.cause, entry.first_offset)).collect();
         listed
-            .retain(|it| it.count != Count::Unknown || !counted.contains(&(&it.partition, it.cause, it.first_offset)));
+            .retain(|entry| entry.count != Count::Unknown || !counted.contains(&(&entry.partition, entry.cause, entry.first_offset)));
         for cut in &mut listed {
             if let Some(trim) = self.trims.get(&cut.partition)
                 && (cut.cause, cut.count) == (Cause::StartupRecovery, Count::Unknown)
@@ -111,7 +112,7 @@ impl OpenDecisions {
         let problems = self.open.iter().chain(&self.unapplied).map(|(name, ask)| {
             // After a decision, the numbers are those of the decision and not Kafka's.
             let finding = Finding::new(FindingCode::SegmentDropped, Severity::Loss, text)
-                .loses(0, ask.lost_records.filter(|_| !ask.accepted));
+                .loses(0, if ask.accepted { None } else { ask.lost_records });
             Problem { finding, ..Problem::new(FindingCode::SegmentDropped, StartupEffect::Nothing, "").partition(name) }
         });
         problems.collect()
@@ -127,12 +128,12 @@ impl OpenDecisions {
 
 /// Returns each sole replica with a lost tail that a job has cut on the operator's decision, and accepts that in `loss`.
 pub(super) fn confirmed_cuts(host: &Host, scan: &RecoveryPlan, loss: &mut LossAccount) -> Option<BTreeSet<String>> {
-    scan.partitions().flat_map(|log| &log.findings).find(|it| has_lost_tail(it) && it.severity == Severity::Loss)?;
+    scan.partitions().flat_map(|log| &log.findings).find(|finding| has_lost_tail(finding) && finding.severity == Severity::Loss)?;
     let store = PlanStore::new(&host.context().settings.state_dir.as_ref()?.value);
     // A broker that has run since, and an undo, have changed one of these offsets.
     let ends = |log: &PartitionPlan| (log.dir_name.clone(), log.log_end_offset, log.high_watermark);
     let mut decided = BTreeSet::new();
-    let jobs = host.jobs(host.context()).filter(|it| it.spec.undoes.is_none());
+    let jobs = host.jobs(host.context()).filter(|job| job.spec.undoes.is_none());
     for applied in jobs.take(MAX_PLANS).filter_map(|job| store.read(&job.spec.plan).ok()) {
         let planned = applied.partitions();
         decided.extend(planned.filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted)).map(ends));
@@ -141,7 +142,7 @@ pub(super) fn confirmed_cuts(host: &Host, scan: &RecoveryPlan, loss: &mut LossAc
     let cut = scan.partitions().filter(|log| {
         matches!(log.verdict, Verdict::Nothing | Verdict::Recover)
             && decided.contains(&ends(log))
-            && log.topic_partition.as_ref().is_some_and(|it| holders(it).is_sole_replica())
+            && log.topic_partition.as_ref().is_some_and(|partition| holders(partition).is_sole_replica())
     });
     let cut: BTreeMap<_, _> = cut.map(|log| (&log.dir_name, log.log_end_offset)).collect();
     for entry in &mut loss.entries {

@@ -31,15 +31,16 @@ use crate::plan::preflight::{Problem, StartupFacts};
 
 /// Returns what shows without a scan: the results of the preflight rules, an interrupted job, and the last stop.
 pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
-    let (context, mut facts) = (host.context(), run_rules(host, startup));
+    let context = host.context();
+    let mut facts = run_rules(host, startup);
     facts.broker = match host.presence {
         Presence::Down => BrokerState::Stopped,
         Presence::Running { .. } => BrokerState::Running,
         Presence::Unknown { .. } => BrokerState::Unknown,
     };
     facts.evidence.failing_dirs = host.failing_dirs();
-    let recovered = startup.dirs.iter().filter(|it| it.is_clean() && !it.was_closed_by_kafka(startup.version));
-    facts.recovered_dirs = recovered.map(|it| it.path.clone()).collect();
+    let recovered = startup.dirs.iter().filter(|dir| dir.is_clean() && !dir.was_closed_by_kafka(startup.version));
+    facts.recovered_dirs = recovered.map(|dir| dir.path.clone()).collect();
     if !host.presence.is_down() {
         return facts;
     }
@@ -57,13 +58,13 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     }
     let problems = &mut facts.by_rules;
     problems.splice(0..0, half_splits(context, host).unwrap_or_default());
-    if !problems.iter().any(|it| it.finding.code == FindingCode::MetadataLog && it.finding.severity >= Severity::Loss) {
+    if !problems.iter().any(|problem| problem.finding.code == FindingCode::MetadataLog && problem.finding.severity >= Severity::Loss) {
         problems.extend(forgotten_topics(context, host, startup));
     }
     problems.extend(left_behind_warning(host, startup));
     if let Some((stop, found)) = last_stop(host, startup, &judge_rules(problems, &facts.evidence)) {
         for problem in found.into_iter().rev() {
-            let at = problems.iter().position(|it| it.finding.severity <= problem.finding.severity);
+            let at = problems.iter().position(|other| other.finding.severity <= problem.finding.severity);
             problems.insert(at.unwrap_or(problems.len()), problem);
         }
         facts.last_stop = Some(stop);
@@ -91,7 +92,9 @@ pub(super) struct Scan<'a> {
 /// Adds a scan to `facts`, with the loss account and the comparisons with the cluster. Returns whether the groups'
 /// commits have yet to be compared.
 pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>) -> bool {
-    let (context, host, plan) = (books.context, books.host, &**scan.plan);
+    let context = books.context;
+    let host = books.host;
+    let plan = &**scan.plan;
     let startup = host.startup();
     (facts.stage, facts.scan, facts.start_risk) = (Stage::Scanned, Some(Arc::clone(scan.plan)), None);
     facts.on_host = problems_on_host(host, &startup, plan);
@@ -107,7 +110,7 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
         _ => (Leadership::assess(context, (host, &startup), Some(plan), facts.last_stop.as_ref()), Effort::Full),
     };
     let (mut loss, indexes) = books.account_of_start(plan, effort);
-    if let Some(decisions) = scan.decisions.filter(|_| !host.presence.is_running()) {
+    if !host.presence.is_running() && let Some(decisions) = scan.decisions {
         facts.planned = decisions.problems();
         decisions.count_in(&mut loss);
     }
@@ -154,9 +157,8 @@ pub(super) fn add_commits(facts: &mut CheckFacts, host: &Host, plan: &RecoveryPl
 
 /// Returns the listed partitions of a stopped broker whose leaders have what startup would delete, and says so in `loss`.
 fn prove_copies(host: &Host, listing: &RecoveryPlan, loss: &mut LossAccount) -> BTreeSet<String> {
-    let Some(cluster) = host.cluster().filter(|_| host.presence.is_down()) else {
-        return BTreeSet::new();
-    };
+    let Some(cluster) = host.cluster() else { return BTreeSet::new(); };
+if !host.presence.is_down() { return BTreeSet::new(); }
     let copied = listing.partitions().filter(|log| has_copy(log, loss, cluster) == Some(true));
     let copied: BTreeSet<_> = copied.map(|log| log.dir_name.clone()).collect();
     for entry in &mut loss.entries {
@@ -172,13 +174,13 @@ fn problems_on_host(host: &Host, startup: &StartupFacts, plan: &RecoveryPlan) ->
     // The rules check each key of the configuration, with its line number.
     let encoding = host.candidate.broker.path.as_deref().and_then(hidden_settings);
     let of_topics =
-        host.topics().findings.iter().filter(|it| it.severity > Severity::Routine && encoding.as_ref() != Some(*it));
+        host.topics().findings.iter().filter(|finding| finding.severity > Severity::Routine && encoding.as_ref() != Some(*finding));
     let mut unscanned: HashSet<_> =
         startup.dirs.iter().filter_map(|dir| dir.logs().next().and(Some(&dir.path))).collect();
-    for dir in plan.log_dirs.iter().filter(|it| !it.partitions.is_empty()) {
+    for dir in plan.log_dirs.iter().filter(|dir| !dir.partitions.is_empty()) {
         unscanned.remove(&dir.path);
     }
-    let causes = host_problems(host, plan).into_iter().filter(|it| it.finding.code == FindingCode::LogDir);
-    let causes = causes.filter(|it| it.dir.iter().any(|dir| unscanned.contains(dir)));
-    of_topics.map(|it| Problem::of_finding(it, None)).chain(causes).collect()
+    let causes = host_problems(host, plan).into_iter().filter(|problem| problem.finding.code == FindingCode::LogDir);
+    let causes = causes.filter(|problem| problem.dir.iter().any(|dir| unscanned.contains(dir)));
+    of_topics.map(|finding| Problem::of_finding(finding, None)).chain(causes).collect()
 }

@@ -66,7 +66,7 @@ impl ProcessSample {
         let changes =
             host.context().settings.state_dir.iter().flat_map(|dir| LiveStore::new(&dir.value).temporary_changes());
         let mut settings: Vec<_> =
-            changes.filter(|it| it.plan.restore_request().is_none() || !it.plan.is_for_another(cluster_id)).collect();
+            changes.filter(|change| change.plan.restore_request().is_none() || !change.plan.is_for_another(cluster_id)).collect();
         // A quota that was lowered is one setting, with its newest rate.
         settings.reverse();
         settings.dedup_by(|older, newer| {
@@ -80,8 +80,8 @@ impl ProcessSample {
             path: dir.path.clone(),
             name: dir.path.display().to_string(),
             state: if unreadable.contains(&dir.path) { DirState::Unknown } else { dir_state(dir, &failing) },
-            free: dir.volume.as_ref().map(|it| it.available),
-            pressure: pressure.iter().find(|it| it.holds(&dir.path)).cloned(),
+            free: dir.volume.as_ref().map(|volume| volume.available),
+            pressure: pressure.iter().find(|volume| volume.holds(&dir.path)).cloned(),
         });
         let is_controller = is_dedicated_controller(&host.candidate.broker);
         let mut sample = Self {
@@ -96,11 +96,11 @@ impl ProcessSample {
             emergency_settings: settings
                 .iter()
                 .rev()
-                .map(|it| EmergencySetting {
-                    plan: it.hash.clone(),
-                    since: Timestamp(it.since),
+                .map(|change| EmergencySetting {
+                    plan: change.hash.clone(),
+                    since: Timestamp(change.since),
                     seen_at: clock::now(),
-                    description: readable_description(&it.plan),
+                    description: readable_description(&change.plan),
                 })
                 .collect(),
             diagnosed: DiagnosisRun::default(),
@@ -116,10 +116,10 @@ impl ProcessSample {
         }
         if probe.is_starting() == Some(false) {
             // A node whose roles are unknown may be a controller, which never registers.
-            sample.catch_up = catch_up(host).filter(|it| it.fenced.is_some());
+            sample.catch_up = catch_up(host).filter(|progress| progress.fenced.is_some());
         }
-        let answers = sample.diagnosed.diagnoses.iter().all(|it| it.code != FROZEN);
-        sample.cluster = answers.then(|| ask_cluster(host).map_err(|it| it.in_one_line()));
+        let answers = sample.diagnosed.diagnoses.iter().all(|diagnosis| diagnosis.code != FROZEN);
+        sample.cluster = answers.then(|| ask_cluster(host).map_err(|error| error.in_one_line()));
         sample
     }
 
@@ -140,17 +140,17 @@ impl ProcessSample {
             phase: self.phase,
             startup,
             check: self.check.as_ref(),
-            startup_losses: startup.map_or(0, |it| count_losses(it.problems)),
+            startup_losses: startup.map_or(0, |startup| count_losses(startup.problems)),
             dirs: self.dirs.clone(),
             cluster: match &self.cluster {
                 Some(Ok(answer)) => ClusterAnswer::Current(&answer.sums),
                 Some(Err(why)) => ClusterAnswer::Unreachable(why),
                 None => ClusterAnswer::Awaited,
             },
-            has_hidden_topics: answer.is_some_and(|it| it.has_hidden_topics),
+            has_hidden_topics: answer.is_some_and(|answer| answer.has_hidden_topics),
             login_offer: self.login_offer,
-            replicas: answer.map_or_default(|it| &*it.facts.rows),
-            volumes: answer.map_or_default(|it| &*it.facts.volumes),
+            replicas: answer.map_or_default(|answer| &*answer.facts.rows),
+            volumes: answer.map_or_default(|answer| &*answer.facts.volumes),
             diagnoses: &self.diagnosed.diagnoses,
             sources: Some(self.diagnosed.sources.clone()),
             catch_up: self.catch_up.clone(),
@@ -181,9 +181,9 @@ fn phase(host: &Host, probe: &StartupProbe, check: Option<&StartupCheck>) -> Pro
         ProcessPhase::OtherKrescue(pid)
     } else if let (StartupProbe::StoppedInRecovery, Some(pid)) = (probe, host.presence.pid()) {
         ProcessPhase::StoppingInRecovery(pid)
-    } else if process.is_some_and(|it| ShutdownWatch::new(it).poll()) {
+    } else if process.is_some_and(|process| ShutdownWatch::new(process).poll()) {
         ProcessPhase::Stopping
-    } else if matches!(probe, StartupProbe::Unknown) && check.is_some_and(|it| is_young || !it.hazards.is_empty()) {
+    } else if matches!(probe, StartupProbe::Unknown) && check.is_some_and(|check| is_young || !check.hazards.is_empty()) {
         ProcessPhase::Launching
     } else {
         ProcessPhase::Running
@@ -198,7 +198,8 @@ fn ask_cluster(host: &Host) -> Result<Answer, OpError> {
     let live = BlockingClient::of_host(host)?;
     let mut sampler = ClusterSampler::of_broker(host.node_id());
     // For a broker that the cluster does not list, the sample would read the end of every log.
-    let local = live.host.as_ref().filter(|_| catch_up(host).is_some_and(|it| it.fenced == Some(false)));
+    let is_listed = live.host.is_some() && catch_up(host).is_some_and(|progress| progress.fenced == Some(false));
+let local = if is_listed { live.host.as_ref() } else { None };
     let ask = async {
         let report = sample_with_rates(&mut sampler, &live.client, local).await?;
         let features = finalized_features(&live.client, &report.sample).await;

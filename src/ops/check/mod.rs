@@ -143,7 +143,9 @@ pub(crate) fn check_rules(host: &Host) -> HostReport {
 ///
 /// The scan failed or was cancelled, or `observer` returned an error.
 pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver) -> Result<Checked, OpError> {
-    let (context, startup, reading) = (host.context(), host.startup(), depth.reading(host));
+    let context = host.context();
+    let startup = host.startup();
+    let reading = depth.reading(host);
     let is_scan = reading != Reading::Structure;
     let (mut facts, mut checked, plan) = std::thread::scope(|scope| {
         // The host remembers the volumes. They are read here because the rules use only one core.
@@ -158,7 +160,7 @@ pub(crate) fn check(host: &Host, depth: Depth, observer: &mut dyn CheckObserver)
     })?;
     facts.saved_scan = host.saved_scan_use(&startup, &plan);
     let starting = starting_process(host).ok().map(|_| startup::check_startup(host, &checked.by_rules, None));
-    let is_forbidden = starting.iter().any(|it| !it.hazards.is_empty());
+    let is_forbidden = starting.iter().any(|startup| !startup.hazards.is_empty());
     checked.probe = probe_startup(host, &plan, is_forbidden);
     match checked.probe {
         StartupProbe::Starting(_) => facts.broker = BrokerState::Starting,
@@ -253,7 +255,8 @@ impl Checked {
         is_scan: bool,
         observer: &mut dyn CheckObserver,
     ) -> Result<Self, OpError> {
-        let (context, startup) = (host.context(), host.startup());
+        let context = host.context();
+        let startup = host.startup();
         if !host.presence.is_running() {
             facts.diagnoses = diagnose_deleted(context, host, startup.image.as_deref());
             if host.skips_batches() {
@@ -279,7 +282,7 @@ impl Checked {
         observer.on_partial(&checked)?;
         if is_awaited && route::is_certain_before_scan(&checked.report, &broker_of(host)) {
             let is_stop = route::end_crash_loop(&checked.report, &broker_of(host)).is_some();
-            let spared = observer.wants_outline().filter(|_| observer.is_interactive() && !is_stop);
+            let spared = if observer.is_interactive() && !is_stop { observer.wants_outline() } else { None };
             let request = spared.map(|spared| OutlineRequest {
                 spared,
                 keeps_unknown_files: observer.keeps_unknown_files(),
@@ -294,8 +297,9 @@ impl Checked {
 
     /// Replaces the report with the verdict on `facts`. A step that was certain stays.
     fn judge(&mut self, facts: &CheckFacts, sample: Option<&ProcessSample>) {
-        let process = sample.map(|it| it.facts(&self.probe));
-        let (next, outline) = (self.report.next.take(), self.report.outline.take());
+        let process = sample.map(|sample| sample.facts(&self.probe));
+        let next = self.report.next.take();
+        let outline = self.report.outline.take();
         self.report = judge(facts, process.as_ref()).with_next(next).with_outline(outline);
     }
 
@@ -314,7 +318,7 @@ impl Checked {
         }
         let is_interactive = observer.is_interactive();
         let must_stop = route::end_crash_loop(&self.report, &broker_of(host)).is_some() && host.presence.is_down();
-        let spared = observer.wants_outline().filter(|_| !(must_stop && is_interactive));
+        let spared = if must_stop && is_interactive { None } else { observer.wants_outline() };
         let startup_bytes = self.plan.as_deref().map_or(0, |plan| PlanSummary::of(plan).boot_reads);
         let request = spared.clone().map(|spared| OutlineRequest {
             spared,

@@ -22,14 +22,14 @@ pub(super) fn add_series(host: &Host, stop: &mut LastStop, problems: &mut [Probl
     let by_rhythm = || is_next_due(&stop.series.failed, clock::now().0 - stop.series.written_at?.0);
     stop.series.pending = host.launch.pending_start();
     let is_pending = if stop.series.pending.is_some() { Some(true) } else { host.launch.is_start_pending() };
-    let by_engine = is_pending.filter(|it| *it || !matches!(host.launch.service, Some(BrokerService::Systemd(_))));
+    let by_engine = is_pending.filter(|pending| *pending || !matches!(host.launch.service, Some(BrokerService::Systemd(_))));
     let by_manager = || match &host.launch.service {
         Some(BrokerService::Supervisord(program)) => is_program_due(program),
         _ => unit.and_then(is_restart_pending),
     };
     stop.series.is_restarting = by_engine.or_else(by_manager).or_else(by_rhythm) == Some(true);
-    let problem = problems.iter_mut().find(|it| it.kind == ProblemKind::LastStop);
-    let Some(problem) = problem.filter(|_| stop.series.failed.len() > 1) else {
+    if stop.series.failed.len() <= 1 { return; }
+let Some(problem) = problems.iter_mut().find(|problem| problem.kind == ProblemKind::LastStop) else {
         return;
     };
     let mut history = History::of_stopped(stop.series.failed.clone(), unit);
@@ -57,9 +57,9 @@ fn is_restart_pending(unit: &str) -> Option<bool> {
         .ok()?;
     let text = String::from_utf8_lossy(&output.stdout);
     // A stopped unit with a job waits for another one, such as krescue-recover.service.
-    let is_waiting = text.lines().any(|it| matches!(it, "dead" | "failed"))
-        && text.lines().any(|it| it.parse::<std::num::NonZeroU32>().is_ok());
-    output.status.success().then(|| is_waiting || text.lines().any(|it| it.starts_with("auto-restart")))
+    let is_waiting = text.lines().any(|line| matches!(line, "dead" | "failed"))
+        && text.lines().any(|line| line.parse::<std::num::NonZeroU32>().is_ok());
+    output.status.success().then(|| is_waiting || text.lines().any(|line| line.starts_with("auto-restart")))
 }
 
 /// Asks supervisord whether it has started `program` again, or is about to.
@@ -78,10 +78,11 @@ fn is_program_due(program: &SupervisedProgram) -> Option<bool> {
 fn is_next_due(failed: &[Attempt], quiet_ms: i64) -> Option<bool> {
     let [first, second, last] = failed.last_chunk()?;
     let pause = |from: &Attempt, to: &Attempt| {
-        Some(to.began?.0 - from.began?.0 - from.lasted_ms?).filter(|it| RESTART_PAUSE_MS.contains(it))
+        Some(to.began?.0 - from.began?.0 - from.lasted_ms?).filter(|millis| RESTART_PAUSE_MS.contains(millis))
     };
-    let (earlier, later) = (pause(first, second)?, pause(second, last)?);
-    let has_signal = |it: &Attempt| matches!(it.end, BootEnd::Stopped { .. });
+    let earlier = pause(first, second)?;
+    let later = pause(second, last)?;
+    let has_signal = |attempt: &Attempt| matches!(attempt.end, BootEnd::Stopped { .. });
     // A signal out of turn is the operator's.
     let was_stopped = has_signal(last) && (!has_signal(second) || last.lasted_ms? * 4 < second.lasted_ms? * 3);
     // Supervisors that back off double the pause.

@@ -20,7 +20,7 @@ const LONG_SCAN_BYTES: u64 = 64 << 20;
 pub(super) fn start_risk(host: &Host, report: &HostReport) -> Option<StartRisk> {
     let startup = host.startup();
     let reads = dir_reads(&startup, |dir| !dir.is_clean());
-    let unflushed = reads.iter().flat_map(|it| &it.logs).map(|(_, bytes)| *bytes);
+    let unflushed = reads.iter().flat_map(|dir| &dir.logs).map(|(_, bytes)| *bytes);
     if unflushed.fold(0, u64::saturating_add) < LONG_SCAN_BYTES || report.verdict().is_some() {
         return None;
     }
@@ -28,23 +28,23 @@ pub(super) fn start_risk(host: &Host, report: &HostReport) -> Option<StartRisk> 
     let proof = |partition: &TopicPartition| host.cluster()?.proof(partition);
     let mut ends = checkpointed_ends(&startup);
     // The log ends cost a read in each partition, which only an all-clear is worth.
-    if ends.keys().all(|it| proof(it).is_some()) {
+    if ends.keys().all(|partition| proof(partition).is_some()) {
         let logs = read_follower_logs(host.disk(), &host.log_dirs);
         for (partition, end) in &mut ends {
-            *end = logs.get(*partition).map_or(Offset(i64::MAX), |it| it.log.log_end.max(*end));
+            *end = logs.get(*partition).map_or(Offset(i64::MAX), |replica| replica.log.log_end.max(*end));
         }
     }
-    ends.retain(|partition, end| !proof(partition).is_some_and(|it| it.covers(*end)));
+    ends.retain(|partition, end| !proof(partition).is_some_and(|proof| proof.covers(*end)));
     if !ends.is_empty() {
         return Some(StartRisk::Unproved(ends.len() as u64));
     }
     // A follower fetches only after its log end offset, so its leader makes up for no other loss.
     let last_stop = report.last_stop.as_ref();
     let missing = MissingRecords::for_verdict(host.context(), host, &host.startup(), None, last_stop);
-    let is_doubt = |it: &Problem| {
-        Impact::of(it) <= Impact::Damage
-            || is_unreadable(it)
-            || matches!(it.kind, ProblemKind::UnfinishedJob | ProblemKind::LastStop | ProblemKind::Blocks)
+    let is_doubt = |problem: &Problem| {
+        Impact::of(problem) <= Impact::Damage
+            || is_unreadable(problem)
+            || matches!(problem.kind, ProblemKind::UnfinishedJob | ProblemKind::LastStop | ProblemKind::Blocks)
     };
     (missing.problems.is_empty() && !report.problems.iter().any(is_doubt)).then_some(StartRisk::Nothing)
 }
@@ -56,7 +56,7 @@ fn checkpointed_ends(facts: &StartupFacts) -> HashMap<&TopicPartition, Offset> {
         let marks = high_watermarks(dir);
         for log in dir.logs() {
             if let DirName::Normal(partition) = &log.parsed {
-                let mark = marks.as_ref().and_then(|it| it.get(partition));
+                let mark = marks.as_ref().and_then(|marks| marks.get(partition));
                 ends.insert(partition, log.recovery_point.max(mark.unwrap_or_default()));
             }
         }
@@ -65,6 +65,6 @@ fn checkpointed_ends(facts: &StartupFacts) -> HashMap<&TopicPartition, Offset> {
 }
 
 fn high_watermarks(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
-    let checkpoint = dir.checkpoints.iter().find(|it| it.name == HIGH_WATERMARK_CHECKPOINT)?;
+    let checkpoint = dir.checkpoints.iter().find(|checkpoint| checkpoint.name == HIGH_WATERMARK_CHECKPOINT)?;
     OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()
 }

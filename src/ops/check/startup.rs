@@ -31,19 +31,19 @@ const JOIN_MS: i64 = 30_000;
 /// Judges a startup by what the preflight rules find now, and by what only a check of the stopped broker could find.
 pub(super) fn check_startup(host: &Host, by_rules: &[Problem], bans: Option<&Bans>) -> StartupCheck {
     // Kafka deletes and renames files while they are read.
-    let fatal = by_rules.iter().filter(|it| Impact::of(it) == Impact::Fatal && !is_unreadable(it));
-    let mut hazards: Vec<_> = fatal.map(|it| hazard(host, it)).collect();
-    hazards.dedup_by_key(|it| it.reach);
-    if hazards.iter().all(|it| it.reach == Reach::Recovery) {
+    let fatal = by_rules.iter().filter(|problem| Impact::of(problem) == Impact::Fatal && !is_unreadable(problem));
+    let mut hazards: Vec<_> = fatal.map(|problem| hazard(host, problem)).collect();
+    hazards.dedup_by_key(|hazard| hazard.reach);
+    if hazards.iter().all(|hazard| hazard.reach == Reach::Recovery) {
         let stored = Bans::load(host);
-        hazards.extend(stored.as_ref().or(bans).and_then(|it| it.remaining(host)));
+        hazards.extend(stored.as_ref().or(bans).and_then(|bans| bans.remaining(host)));
     }
     let estimate_reads =
         || estimate_crash_reads(host.disk(), &host.structure_spec(host.context()), host.crash_witness()?);
     StartupCheck {
         offline_read_bytes: if hazards.is_empty() { estimate_reads() } else { None },
         hazards,
-        is_clean: host.startup().dirs.iter().filter(|it| it.has_logs).all(LogDirFacts::is_clean),
+        is_clean: host.startup().dirs.iter().filter(|dir| dir.has_logs).all(LogDirFacts::is_clean),
         stop_command: stop_line(host),
         pid: host.presence.pid(),
         lost_quorum: (process_age_ms(host) >= Some(JOIN_MS)).then(|| quorum::diagnose(host)).flatten(),
@@ -55,12 +55,12 @@ fn hazard(host: &Host, problem: &Problem) -> Hazard {
         sentence(&cause_statements(&Assessment::of(std::iter::once(problem), &CheckSources::default())).join(". "));
     let cause = finding_sentence(problem.finding.statement());
     let startup = host.startup();
-    let dir = startup.dirs.iter().find(|it| problem.dir.as_ref() == Some(&it.path));
-    let volume = dir.filter(|it| !it.is_clean()).and_then(|it| it.volume.as_ref());
+    let dir = startup.dirs.iter().find(|dir| problem.dir.as_ref() == Some(&dir.path));
+    let volume = dir.filter(|dir| !dir.is_clean()).and_then(|dir| dir.volume.as_ref());
     let is_about_space = matches!(problem.finding.code, FindingCode::NoSpace | FindingCode::NoInodes);
     let reach = if problem.at_boot == StartupEffect::FailsLater {
         Reach::Whole
-    } else if is_about_space && volume.is_some_and(|it| it.available > 0 && it.free_inodes != Some(0)) {
+    } else if is_about_space && volume.is_some_and(|volume| volume.available > 0 && volume.free_inodes != Some(0)) {
         Reach::Recovery
     } else if is_about_space {
         Reach::Whole
@@ -84,7 +84,8 @@ impl StartupChecker {
         bans: Option<Bans>,
         emit: impl Fn(StartupCheck) + Send + 'static,
     ) -> Self {
-        let (context, mut candidate) = (context.clone(), host.candidate.clone());
+        let context = context.clone();
+        let mut candidate = host.candidate.clone();
         // The limits that count are those of the new process.
         candidate.pid = host.presence.pid().or(candidate.pid);
         let (alive, dropped) = mpsc::channel();
@@ -106,7 +107,7 @@ impl StartupChecker {
 
 fn check_once(context: &Context, candidate: Candidate, bans: Option<&Bans>) -> Option<StartupCheck> {
     let host =
-        Host::open_in_any_state(context, candidate, HostAccess::STATUS).ok().filter(|it| it.presence.is_running())?;
+        Host::open_in_any_state(context, candidate, HostAccess::STATUS).ok().filter(|host| host.presence.is_running())?;
     let _startup = host.startup();
     Some(check_startup(&host, &check_rules(&host).problems, bans))
 }

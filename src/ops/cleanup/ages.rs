@@ -15,9 +15,9 @@ impl CleanupInspection {
     /// Returns for each candidate log its index in `logs` followed by `unlisted`.
     pub(super) fn sources(&self) -> Vec<Option<usize>> {
         let all = self.logs.iter().chain(&self.unlisted).enumerate();
-        let all: HashMap<_, _> = all.map(|(at, it)| ((&it.facts.log_dir, &it.facts.dir_name), at)).collect();
+        let all: HashMap<_, _> = all.map(|(at, log)| ((&log.facts.log_dir, &log.facts.dir_name), at)).collect();
         let candidates = self.files.logs.iter();
-        candidates.map(|it| all.get(&(&it.log_dir, &it.dir_name)).copied()).collect()
+        candidates.map(|log| all.get(&(&log.log_dir, &log.dir_name)).copied()).collect()
     }
 
     /// Reads the timestamp of one segment of a candidate log. Returns `None` after its last segment.
@@ -46,19 +46,20 @@ impl CleanupInspection {
         mut missing: u64,
         may_lose: impl Fn(&FreeableLog) -> bool,
     ) {
-        let (sources, taken) = (self.sources(), lossless.plan.segments());
+if missing == 0 { return; }
+let sources = self.sources();
+let taken = lossless.plan.segments();
         let whole = lossless.marked().filter_map(Remedy::partition);
         let whole: BTreeSet<_> = whole.map(|(_, partition)| partition).collect();
         let mut rank = |log: usize, index: usize, before: Timestamp| {
-            self.files.logs.get(log).filter(|it| may_lose(it) && index < self.list().closed(it).len())?;
+            self.files.logs.get(log).filter(|log| may_lose(log) && index < self.list().closed(log).len())?;
             let newest = before.max(self.read_age(&sources, log, index)?);
-            let of_log = self.files.logs.get(log).filter(|it| !whole.contains(&it.topic_partition))?;
+            let of_log = self.files.logs.get(log).filter(|log| !whole.contains(&log.topic_partition))?;
             let segment = of_log.segments.get(index)?;
             let rank = self.list().rank(&of_log.topic_partition, segment.next_offset, newest);
             Some(Reverse((rank, newest, log, index, segment.freed)))
         };
-        let logs = (0..sources.len()).filter(|_| missing > 0);
-        let mut next: BinaryHeap<_> = logs.filter_map(|log| rank(log, 0, Timestamp(i64::MIN))).collect();
+        let mut next: BinaryHeap<_> = (0..sources.len()).filter_map(|log| rank(log, 0, Timestamp(i64::MIN))).collect();
         while missing > 0
             && let Some(Reverse((_, newest, log, index, freed))) = next.pop()
         {
@@ -71,15 +72,16 @@ impl CleanupInspection {
 
     /// Returns the topics whose shorter retention frees the most. A topic is read only while it can be among them.
     pub(super) fn shorter_retention(&self, target: u64) -> Vec<Alternative> {
-        let (on, now) = (&self.spec.on, self.spec.now);
+        let on = &self.spec.on;
+        let now = self.spec.now;
         let mut by_topic: BTreeMap<&str, Vec<&RetainedLog>> = BTreeMap::new();
-        for log in self.logs.iter().filter(|it| can_shorten(it, on)) {
+        for log in self.logs.iter().filter(|log| can_shorten(log, on)) {
             by_topic.entry(&log.facts.topic_partition.topic).or_default().push(log);
         }
         let kept_bytes = |log: &&RetainedLog| {
             let expired = plan_retention(&log.facts, &log.limits, now).deleted();
             let closed = log.facts.segments.iter().skip(expired).rev().skip(1);
-            closed.map(|it| it.freed).sum::<u64>()
+            closed.map(|segment| segment.freed).sum::<u64>()
         };
         let at_most = |logs: &[&RetainedLog]| target.min(logs.iter().map(kept_bytes).sum());
         let mut topics: Vec<_> =

@@ -32,7 +32,8 @@ const MAX_OWN_RESERVE: u64 = 16 << 20;
 fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
     let advice = |text: String, next: String| Finding::new(FindingCode::Volume, Severity::Routine, text).next(next);
     let facts = &row.facts;
-    let (source, fs) = (facts.source.clone().unwrap_or_default(), facts.fs_type.as_deref().unwrap_or_default());
+    let source = facts.source.clone().unwrap_or_default();
+    let fs = facts.fs_type.as_deref().unwrap_or_default();
     let mount = facts.mount_point.clone().unwrap_or_default();
     let mut found = Vec::new();
     if let Some(space) = facts.space

@@ -66,7 +66,8 @@ pub(super) struct CompactionGoal {
 
 impl CompactionGoal {
     pub(super) fn new(reading: KeyReading, choices: &Choices, part: &VolumePart, files: &CleanupFiles) -> Self {
-        let (uploaded, groups) = (BTreeSet::new(), GroupCommits::skipped());
+        let uploaded = BTreeSet::new();
+        let groups = GroupCommits::skipped();
         let others = &part.others;
         let all =
             Candidates { stale: &files.leftovers, logs: &files.logs, uploaded: &uploaded, groups: &groups, others };
@@ -205,7 +206,9 @@ impl WayFinder<'_> {
     ) -> Result<Remedy, String> {
         loop {
             let compaction = self.files.compaction((self.host.disk(), pace), on_disk, (bounds, goal), limits(log))?;
-            let (read, freed, is_partial) = (compaction.read_bytes, compaction.freed(), compaction.is_partial);
+            let read = compaction.read_bytes;
+            let freed = compaction.freed();
+            let is_partial = compaction.is_partial;
             let way = self.compaction_way(on_disk, compaction);
             // The further it reads, the fewer records stay in the first segment.
             if way.lacks() > 0 && is_partial && freed >= goal.bytes {
@@ -289,7 +292,8 @@ impl WayFinder<'_> {
         let is_possible = need.beside <= free || need.staged <= self.staging_room(on_disk);
         let lacks = if is_possible { 0 } else { need.beside - free };
         let freed = compaction.freed();
-        let (partition, log_dir) = (on_disk.partition.clone(), on_disk.log_dir.to_owned());
+        let partition = on_disk.partition.clone();
+        let log_dir = on_disk.log_dir.to_owned();
         Remedy::new(RemedyAction::Compact { partition, log_dir, compaction: compaction.into(), lacks }, freed)
     }
 

@@ -55,7 +55,8 @@ pub(super) fn deletable_logs(
         CleanupAsk::Shorten(shorten) => (shorten.names.as_slice(), Some(shorten.limits)),
         _ => (&[][..], None),
     };
-    let (mut logs, mut uploaded) = (Vec::new(), Vec::new());
+    let mut logs = Vec::new();
+    let mut uploaded = Vec::new();
     let mut has_unknown_retention = false;
     for log in named_logs(host, &read.host.logs, names)? {
         if !on.contains(&log.facts.log_dir) || log.facts.role != LogRole::Current {
@@ -98,12 +99,13 @@ pub(super) fn deletable_logs(
 
 /// Returns the topics whose active segments are offered before they expire: the named and the large ones.
 fn listed_with_active_segments<'a>(query: &SegmentQuery<'_>, logs: &'a [RetainedLog]) -> BTreeSet<&'a str> {
-    let (mut listed, mut sizes) = (BTreeSet::new(), BTreeMap::<&str, u64>::new());
-    for log in logs.iter().filter(|it| query.on.contains(&it.facts.log_dir)) {
+    let mut listed = BTreeSet::new();
+    let mut sizes = BTreeMap::<&str, u64>::new();
+    for log in logs.iter().filter(|log| query.on.contains(&log.facts.log_dir)) {
         let size = sizes.entry(topic(log)).or_default();
-        *size += log.facts.segments.last().map_or(0, |it| it.freed);
+        *size += log.facts.segments.last().map_or(0, |segment| segment.freed);
         let is_row = |row: &RowName| matches!(row, RowName::Segments(name, _) if *name == log.facts.dir_name);
-        let is_named = query.topics().any(|it| it == topic(log)) || query.choices.rows.iter().any(is_row);
+        let is_named = query.topics().any(|name| name == topic(log)) || query.choices.rows.iter().any(is_row);
         if is_named || *size >= MIN_LISTED_ACTIVE {
             listed.insert(topic(log));
         }
@@ -113,8 +115,8 @@ fn listed_with_active_segments<'a>(query: &SegmentQuery<'_>, logs: &'a [Retained
 
 /// Such a follower would skip the records that its leader writes next, if its log started at its end.
 pub(super) fn is_ahead_of_leader(host: &Host, log: &RetainedLog) -> bool {
-    let leader = host.cluster().and_then(|it| it.leaders.get(&log.facts.topic_partition));
-    leader.is_some_and(|it| Some(it.log_end) < log.facts.log_end_offset.filter(|end| *end != UNREAD_END))
+    let leader = host.cluster().and_then(|cluster| cluster.leaders.get(&log.facts.topic_partition));
+    leader.is_some_and(|leader| Some(leader.log_end) < log.facts.log_end_offset.filter(|end| *end != UNREAD_END))
 }
 
 /// Returns the logs of the named topics and partitions, or all logs if `names` is empty.
@@ -198,8 +200,8 @@ impl<'a> Selection<'a> {
         }
         let limits = log.limits.what_if(what_if.unwrap_or_default());
         let judged = plan_retention(&log.facts, &limits, self.clock.now);
-        let found = past_retention(&log.facts, &judged, what_if.is_none());
-        let found = found.filter(|_| limits.evidence.policy != PolicyEvidence::Unknown);
+        let is_policy_unknown = limits.evidence.policy == PolicyEvidence::Unknown;
+let found = if is_policy_unknown { None } else { past_retention(&log.facts, &judged, what_if.is_none()) };
         let count = found.as_ref().map_or(0, |found| found.segments.len());
         if self.assumed_expired(log, &limits) > count {
             self.left_out.insert(topic(log));

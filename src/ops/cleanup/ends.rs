@@ -27,9 +27,9 @@ impl CleanupInspection {
     pub(super) fn read_listed_ends(&mut self, host: &Host) -> Option<()> {
         let chosen = &self.selection.plan;
         let lines = free_lines(&[], &self.files.logs, (chosen, &self.groups), |_| None);
-        let listed: HashSet<_> = lines.iter().map(|it| it.dir_name.as_str()).collect();
+        let listed: HashSet<_> = lines.iter().map(|line| line.dir_name.as_str()).collect();
         let may_be_gone_on_leader = |log: &&FreeableLog| {
-            let leader = host.cluster().and_then(|it| it.leaders.get(&log.topic_partition));
+            let leader = host.cluster().and_then(|cluster| cluster.leaders.get(&log.topic_partition));
             leader.zip(log.segments.last()).is_some_and(|(leader, last)| leader.log_start > last.base_offset)
         };
         let mut whole =
@@ -53,7 +53,7 @@ impl CleanupInspection {
             if is_ahead_of_leader(host, source) {
                 return None;
             }
-            if let Some(active) = log.segments.last_mut().filter(|it| it.next_offset == UNREAD_END) {
+            if let Some(active) = log.segments.last_mut().filter(|segment| segment.next_offset == UNREAD_END) {
                 active.next_offset = end;
             }
         }

@@ -58,7 +58,7 @@ fn volume_parts(host: &Host, first: &[PathBuf], bytes: u64, choices: &Choices) -
     let mut parts = vec![VolumePart { goal, log_dirs: first.to_vec(), others: VolumeRemedies::default() }];
     for goal in &choices.volumes {
         let log_dirs = own_dirs(host, Some(&goal.dir))?;
-        if parts.iter().any(|it| it.log_dirs == log_dirs) {
+        if parts.iter().any(|part| part.log_dirs == log_dirs) {
             return Err(OpError::usage(format!("the volume of {} is named twice", goal.dir.display()))
                 .hint("Give one amount for each volume."));
         }
@@ -168,17 +168,20 @@ impl CleanupInspection {
         beside_broker: bool,
         (ends, keys): (EndNeed, KeyReading),
     ) -> Result<(Self, DiskReading), OpError> {
-        let (mut from_files, mut unlisted) = (None, Vec::new());
+        let mut from_files = None;
+        let mut unlisted = Vec::new();
         let mut spec = cleanup_spec(context, host, request, beside_broker)?;
         let mut parts = Vec::new();
         if let CleanupGoal::Free(bytes) = spec.wish {
             parts = volume_parts(host, &spec.on, bytes, choices)?;
-            spec.on = parts.iter().flat_map(|it| it.log_dirs.clone()).collect();
+            spec.on = parts.iter().flat_map(|part| part.log_dirs.clone()).collect();
         }
         // This reads the small files of all partitions in parallel, so that the later steps find them in memory.
         let facts = host.startup();
         let may_read = (host.presence.is_down() || beside_broker) && !host.skips_batches();
-        let (mut deletable, mut findings, mut logs) = (Deletable::default(), Vec::new(), Vec::new());
+        let mut deletable = Deletable::default();
+        let mut findings = Vec::new();
+        let mut logs = Vec::new();
         let is_served = beside_broker && super::spares_broker(host, request, &choices.rows);
         if let (CleanupGoal::Free(_) | CleanupGoal::PastRetention, false) = (spec.wish, is_served) {
             let query = SegmentQuery { ask: &request.ask, choices, on: &spec.on, may_read, ends };
@@ -193,9 +196,10 @@ impl CleanupInspection {
                     && Some(&device_of(&facts.log_dir.join(&facts.dir_name))) == devices.get(&facts.log_dir)
             });
         }
-        let (followers, needs) = (followers(host, &facts), space_needs(host, &facts));
+        let followers = followers(host, &facts);
+        let needs = space_needs(host, &facts);
         let mut own_needs = needs.clone();
-        own_needs.retain(|it| !is_served && it.dirs.iter().any(|dir| spec.on.contains(dir)));
+        own_needs.retain(|need| !is_served && need.dirs.iter().any(|dir| spec.on.contains(dir)));
         (deletable.notes).extend(unknown_catch_up(host, &facts, &own_needs));
         spec.logs = deletable.logs;
         let is_listed = matches!(spec.wish, CleanupGoal::Free(_));
@@ -204,7 +208,7 @@ impl CleanupInspection {
         let mut files = CleanupFiles::read(host.disk(), &spec)?;
         deletable.notes.extend(files.held.warnings());
         files.held.discount_facts(&mut logs);
-        deletable.notes.extend(segment_size_findings(&logs, &spec.on).into_values().map(|it| it.text));
+        deletable.notes.extend(segment_size_findings(&logs, &spec.on).into_values().map(|finding| finding.text));
         let live_pace =
             (!host.presence.is_down()).then(|| ReadRateLimiter::limited(Some(context.settings.live_read_rate.value)));
         let mut uncompactable = BTreeMap::new();
@@ -231,7 +235,7 @@ impl CleanupInspection {
                 uncompactable.extend(found.refusals);
                 deletable.notes.extend(found.warnings);
             }
-            others = parts.first().map_or(others, |it| it.others.clone());
+            others = parts.first().map_or(others, |part| part.others.clone());
         }
         check_named_compactions(choices, &uncompactable)?;
         let inventory = Inventory::replacing(host, facts);
@@ -280,13 +284,13 @@ impl CleanupInspection {
             for (part, gain) in self.parts.clone().iter().zip(self.gains(&taken, &lossless)) {
                 let may_lose = |log: &FreeableLog| {
                     part.log_dirs.contains(&log.log_dir)
-                        && part.goal.topic.as_ref().is_none_or(|it| *it == log.topic_partition.topic)
+                        && part.goal.topic.as_ref().is_none_or(|topic| *topic == log.topic_partition.topic)
                 };
                 self.read_ages_beyond(&taken, part.goal.bytes.saturating_sub(gain), may_lose);
             }
             self.selection = self.select(request, choices)?;
         } else if moves_a_log_start(&self.selection.plan)
-            && (matches!(request.ask, CleanupAsk::Shorten(ref it) if !it.limits.is_empty())
+            && (matches!(request.ask, CleanupAsk::Shorten(ref shorten) if !shorten.limits.is_empty())
                 || CommitReach::is_cheap(host.disk(), &host.log_dirs))
         {
             self.read_groups(context, host, CommitReach::Recent);
@@ -310,7 +314,7 @@ impl CleanupInspection {
     /// Reads the commits of the consumer groups, which decide the order of the valid records.
     fn read_groups(&mut self, context: &Context, host: &Host, reach: CommitReach) {
         let logs = self.files.logs.iter();
-        let partitions: Vec<_> = logs.map(|it| it.topic_partition.clone()).collect();
+        let partitions: Vec<_> = logs.map(|log| log.topic_partition.clone()).collect();
         self.groups = if host.has_cluster_answer() {
             commits_within(context, host, &partitions, reach).0
         } else {
@@ -362,8 +366,8 @@ impl CleanupInspection {
 
     /// Returns the size of the active segments in `log_dirs` whose topics can give up records.
     pub(crate) fn active_bytes(&self, log_dirs: &[PathBuf]) -> u64 {
-        let logs = self.logs.iter().filter(|it| can_shorten(it, log_dirs));
-        logs.filter_map(|it| it.facts.segments.last()).map(|it| it.freed).sum()
+        let logs = self.logs.iter().filter(|log| can_shorten(log, log_dirs));
+        logs.filter_map(|log| log.facts.segments.last()).map(|segment| segment.freed).sum()
     }
 
     /// Returns the catch-up in `log_dirs` that is too high until the leaders have removed their deleted segments.
@@ -420,7 +424,7 @@ pub(super) fn cleanup_spec(
         version_source: host.version.source.clone(),
         is_version_guessed: host.version.is_guess(),
         now: context.now,
-        quarantine: quarantine.filter(|_| request.copies == Copies::Kept),
+        quarantine: if request.copies == Copies::Kept { quarantine } else { None },
         beside_broker,
         replicas: host.replicas(),
         proof: Arc::new(move |dir, name, topic_id| judge.proof(dir, name, topic_id)),
@@ -450,14 +454,14 @@ fn add_marks(list: &Candidates<'_>, marked: &[FreeChoice], marks: &mut Marks) {
             FreeWhat::Segments(count) => counts.extend([(place, count)]),
         }
     }
-    for (at, it) in list.stale.iter().enumerate() {
-        let is_offered = it.proof == StaleProof::Proved && it.kind != UsageKind::StrayDirs;
-        if is_offered && stale.contains(&((&it.log_dir, &it.dir_name), it.kind)) {
+    for (at, files) in list.stale.iter().enumerate() {
+        let is_offered = files.proof == StaleProof::Proved && files.kind != UsageKind::StrayDirs;
+        if is_offered && stale.contains(&((&files.log_dir, &files.dir_name), files.kind)) {
             marks.stale.insert(at);
         }
     }
-    for (at, it) in list.logs.iter().enumerate() {
-        let count = counts.get(&(&it.log_dir, &it.dir_name));
+    for (at, log) in list.logs.iter().enumerate() {
+        let count = counts.get(&(&log.log_dir, &log.dir_name));
         marks.segments.extend(count.map(|count| (at, *count)));
     }
 }

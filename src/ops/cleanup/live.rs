@@ -34,13 +34,13 @@ pub(crate) fn is_served(host: &Host, dir: &Path) -> bool {
     let Presence::Running { locked, .. } = &host.presence else {
         return false;
     };
-    dirs_of_volume(host, Some(dir)).is_ok_and(|dirs| dirs.iter().any(|it| locked.contains(it)))
+    dirs_of_volume(host, Some(dir)).is_ok_and(|dirs| dirs.iter().any(|log_dir| locked.contains(log_dir)))
         && locking_krescue(&host.presence).is_none()
 }
 
 /// Checks whether a cleanup is on a served volume and selects no file of Kafka, so that the broker can keep running.
 pub(crate) fn spares_broker(host: &Host, request: &CleanupRequest, rows: &[RowName]) -> bool {
-    let is_outside = |it: &RowName| matches!(it, RowName::File(_) | RowName::Logs(_) | RowName::Backup(_));
+    let is_outside = |row: &RowName| matches!(row, RowName::File(_) | RowName::Logs(_) | RowName::Backup(_));
     let marks_nothing = matches!(&request.ask, CleanupAsk::Marked(marked) if marked.is_empty());
     (marks_nothing || matches!(request.ask, CleanupAsk::Free(_)))
         && !rows.is_empty()
@@ -62,7 +62,7 @@ pub(crate) fn way_command(context: &Context, dir: &Path, way: &Remedy) -> Comman
     if way.is_outside_kafka() {
         return files_request(dir, way).command_line(context);
     }
-    let line = way.request().map_or_else(|| CommandLine::dashboard().build(), |it| it.command_line());
+    let line = way.request().map_or_else(|| CommandLine::dashboard().build(), |request| request.command_line());
     line.lasting(way.is_lasting()).with(&planning_options(context))
 }
 
@@ -83,13 +83,13 @@ pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Opt
     // The plan reports an unknown topic. No row may come before that, because it would not spare the one that was meant.
     let volumes = pressures(context, host);
     let is_known =
-        |topic: &String| volumes.iter().flat_map(|it| it.shares.iter()).any(|it| it.cause.topic() == Some(topic));
+        |topic: &String| volumes.iter().flat_map(|volume| volume.shares.iter()).any(|share| share.cause.topic() == Some(topic));
     if !choices.topics.keys().all(is_known) {
         return None;
     }
     let mut ways = read_ways(context, host, dir, Some(*target), choices).ok()?;
     let by_hand = super::alternatives::without_data_loss(context, host, dir);
-    ways.warnings.extend(by_hand.iter().map(|it| format!("{}: {}", capitalized(&it.text), it.next)));
+    ways.warnings.extend(by_hand.iter().map(|alternative| format!("{}: {}", capitalized(&alternative.text), alternative.next)));
     Some(ways)
 }
 
@@ -104,7 +104,7 @@ pub(crate) fn live_ways(
     if target.is_none() {
         let budgets: Vec<_> = pressures(context, host).iter().map(VolumeBudget::of).collect();
         let ask_brokers =
-            || of_host::ask(context, host, async |it| Some(of_host::broker_spaces(it, host.node_id()).await));
+            || of_host::ask(context, host, async |client| Some(of_host::broker_spaces(client, host.node_id()).await));
         let brokers = if route::is_at_risk(&list.pressure) { ask_brokers() } else { None };
         if let Some(remedy) = route::best_for_volume(&list, &budgets, brokers.unwrap_or_default()) {
             list.set_best(remedy);
@@ -127,7 +127,7 @@ fn read_ways(
 ) -> Result<RemedyList, OpError> {
     let on = dirs_of_volume(host, Some(dir))?;
     let volumes = pressures(context, host);
-    let pressure = volumes.iter().find(|it| on.iter().any(|dir| it.holds(dir)));
+    let pressure = volumes.iter().find(|volume| on.iter().any(|dir| volume.holds(dir)));
     let pressure =
         pressure.ok_or_else(|| OpError::failed(format!("cannot read the free space of {}", dir.display())))?;
     let mut read = ask_and_read(context, host, None, Extent::Cleanup(&[], WhatIf::default(), EndNeed::Now))?;
@@ -140,10 +140,10 @@ fn read_ways(
         let Some(image) = image.as_deref() else {
             return Vec::new();
         };
-        let count = image.topic(topic).map_or(0, |it| it.partitions.numbered().len());
+        let count = image.topic(topic).map_or(0, |topic| topic.partitions.numbered().len());
         let all = (0..).take(count).map(|number| TopicPartition::new(topic, number));
-        let known = all.filter(|it| only.is_none_or(|only| only == it)).filter_map(|it| image.partition(&it));
-        let ids: BTreeSet<i32> = known.flat_map(|it| it.replicas.to_vec()).collect();
+        let known = all.filter(|partition| only.is_none_or(|only| only == partition)).filter_map(|partition| image.partition(&partition));
+        let ids: BTreeSet<i32> = known.flat_map(|partition| partition.replicas.to_vec()).collect();
         ids.into_iter().collect()
     };
     let closed = cordoned(host, image.as_deref(), &host.log_dirs);
@@ -160,7 +160,7 @@ fn read_ways(
         broker: host.node_id(),
         holders: &holders,
         files: [other_files.remedies, backups(context, dir)].concat(),
-        deleted_dirs: on.iter().flat_map(|it| deleted_dirs(host, it)).collect(),
+        deleted_dirs: on.iter().flat_map(|log_dir| deleted_dirs(host, log_dir)).collect(),
         tombstones,
     };
     let mut ways = volume.ways(dir, target, choices);
@@ -187,9 +187,9 @@ fn read_ages(host: &Host, on: &[PathBuf], logs: &mut [RetainedLog]) {
 fn deleted_dirs(host: &Host, log_dir: &Path) -> Vec<(u64, Timestamp)> {
     let list = |dir: &Path| host.disk().list(dir).unwrap_or_default();
     let dirs = list(log_dir).into_iter();
-    let dirs = dirs.filter(|it| UsageKind::of_dir(&DirName::parse(&it.name)) == UsageKind::DeleteDirs);
+    let dirs = dirs.filter(|dir| UsageKind::of_dir(&DirName::parse(&dir.name)) == UsageKind::DeleteDirs);
     dirs.map(|dir| {
-        let bytes = list(&log_dir.join(&dir.name)).iter().map(|it| it.stat.allocated).sum();
+        let bytes = list(&log_dir.join(&dir.name)).iter().map(|file| file.stat.allocated).sum();
         (bytes, Timestamp(dir.stat.changed_ns / 1_000_000))
     })
     .collect()

@@ -31,7 +31,7 @@ pub(super) struct SegmentQuery<'a> {
 impl SegmentQuery<'_> {
     /// Returns the topics that the operator allows to lose valid records.
     pub(super) fn topics(&self) -> impl Iterator<Item = &str> {
-        let others = self.choices.volumes.iter().filter_map(|it| it.topic.as_deref());
+        let others = self.choices.volumes.iter().filter_map(|volume| volume.topic.as_deref());
         others.chain(self.choices.topic.as_deref())
     }
 
@@ -40,20 +40,20 @@ impl SegmentQuery<'_> {
         let substitute = own.with_substitute_settings();
         let host = substitute.as_ref().unwrap_or(own);
         let (shortened, limits) = match self.ask {
-            CleanupAsk::Shorten(it) => (it.names.as_slice(), it.limits),
+            CleanupAsk::Shorten(shorten) => (shorten.names.as_slice(), shorten.limits),
             _ => (&[][..], WhatIf::default()),
         };
         let mut read = ask_and_read(context, host, None, Extent::Cleanup(shortened, limits, self.ends))?;
-        let is_here = |topic: &str| read.host.logs.iter().any(|it| it.facts.topic_partition.topic == topic);
-        if let Some(topic) = self.topics().chain(self.choices.topics.keys().map(String::as_str)).find(|it| !is_here(it))
+        let is_here = |topic: &str| read.host.logs.iter().any(|log| log.facts.topic_partition.topic == topic);
+        if let Some(topic) = self.topics().chain(self.choices.topics.keys().map(String::as_str)).find(|topic| !is_here(topic))
         {
             return Err(OpError::usage(format!("this broker has no partition of topic {topic}"))
                 .hint(format!("{} lists its topics.", CommandLine::segments())));
         }
         let mut unnamed = self.unknown_topics(context, host, &read.host.logs);
-        let shortened = shortened.iter().filter(|_| !limits.is_empty());
-        let requested = shortened.map(|it| it.trim_end_matches(':')).chain(self.topics());
-        let named: BTreeSet<&str> = requested.filter(|it| unnamed.remove(*it).is_some()).collect();
+        let shortened = if limits.is_empty() { &[] } else { shortened };
+let requested = shortened.iter().map(|name| name.trim_end_matches(':')).chain(self.topics());
+        let named: BTreeSet<&str> = requested.filter(|topic| unnamed.remove(*topic).is_some()).collect();
         let mut notes = BTreeSet::new();
         for RetainedLog { facts, limits, .. } in &mut read.host.logs {
             let topic = facts.topic_partition.topic.as_str();
@@ -65,17 +65,17 @@ impl SegmentQuery<'_> {
             }
         }
         let mut deletable = deletable_logs(context, host, self, &read)?;
-        let image = substitute.as_ref().and_then(|it| it.topics().image.as_deref());
-        let image = image.filter(|_| !matches!(self.ask, CleanupAsk::PastRetention(_)));
+        let image = substitute.as_ref().and_then(|host| host.topics().image.as_deref());
+        let image = if matches!(self.ask, CleanupAsk::PastRetention(_)) { None } else { image };
         for log in &mut deletable.logs {
             let topic = log.topic_partition.topic.as_str();
-            if named.contains(topic) || image.is_some_and(|it| it.topic(topic).is_some()) {
+            if named.contains(topic) || image.is_some_and(|image| image.topic(topic).is_some()) {
                 // Where the other replicas are unknown, the planner offers only this many segments.
                 log.presumed_past = log.segments.len();
             }
         }
-        notes.extend(substitute.iter().map(|it| {
-            format!("This host's metadata log is incomplete, so the topic settings are from {}.", it.topics().source)
+        notes.extend(substitute.iter().map(|host| {
+            format!("This host's metadata log is incomplete, so the topic settings are from {}.", host.topics().source)
         }));
         if !unnamed.is_empty() && named.is_empty() && matches!(self.ask, CleanupAsk::Free(_)) {
             notes.insert(
@@ -89,14 +89,16 @@ impl SegmentQuery<'_> {
 
     /// Returns the topics that only the operator can choose, with the bytes that each would free.
     fn unknown_topics(&self, context: &Context, host: &Host, logs: &[RetainedLog]) -> BTreeMap<String, u64> {
-        let (topics, replicas) = (host.topics(), host.replicas());
-        let (mut found, mut protected) = (BTreeMap::<String, u64>::new(), BTreeSet::new());
+        let topics = host.topics();
+        let replicas = host.replicas();
+        let mut found = BTreeMap::<String, u64>::new();
+        let mut protected = BTreeSet::new();
         for retained @ RetainedLog { facts, limits, .. } in logs {
             let topic = &facts.topic_partition.topic;
             let has_no_policy = limits.evidence.policy == PolicyEvidence::Unknown;
             // A name overrules neither a sign of compaction nor a mistake in the settings.
             let has_settings = || {
-                topics.named.contains_key(topic) || topics.image.as_ref().is_some_and(|it| it.topic(topic).is_some())
+                topics.named.contains_key(topic) || topics.image.as_ref().is_some_and(|image| image.topic(topic).is_some())
             };
             if has_no_policy && (facts.cleaner_offset.is_some() || topics.damage.is_none() || has_settings()) {
                 protected.insert(topic);
@@ -105,7 +107,7 @@ impl SegmentQuery<'_> {
                 && let closed = freeable(facts, limits, &plan_retention(facts, limits, context.now))
                 && let Some(log) = with_active_segment(retained, closed.as_ref(), false).or(closed)
             {
-                *found.entry(topic.clone()).or_default() += log.segments.iter().map(|it| it.freed).sum::<u64>();
+                *found.entry(topic.clone()).or_default() += log.segments.iter().map(|segment| segment.freed).sum::<u64>();
             }
         }
         found.retain(|topic, _| !protected.contains(topic));

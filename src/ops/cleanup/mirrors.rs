@@ -55,8 +55,8 @@ pub(super) fn with_mirrors(
             let (logs, mut warnings) =
                 assign_mirrors(logs, &copied_to(&facts), &hidden_mirrors(&facts), &unread(&facts));
             let findings = facts.findings.iter();
-            let findings = findings.filter(|it| it.place.contains("mm2-offset-syncs"));
-            warnings.extend(findings.map(|it| format!("{}: {}", it.place, it.text)));
+            let findings = findings.filter(|finding| finding.place.contains("mm2-offset-syncs"));
+            warnings.extend(findings.map(|finding| format!("{}: {}", finding.place, finding.text)));
             (logs, warnings)
         }
         Err(error) => {
@@ -77,7 +77,7 @@ fn assign_mirrors(
     let of = |log: FreeableLog| {
         let topic = log.topic_partition.topic.clone();
         let copies = copies(mirrors, &log);
-        let hidden = hidden.iter().filter(|it| it.may_copy(&topic));
+        let hidden = hidden.iter().filter(|mirror| mirror.may_copy(&topic));
         let mut unknown: Vec<String> = hidden.map(ToString::to_string).collect();
         if may_be_mirrored(&topic) {
             unknown.extend(unread.iter().cloned());

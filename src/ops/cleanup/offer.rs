@@ -37,12 +37,12 @@ impl CleanupInspection {
         };
         let mut notes = self.warnings.clone();
         if !made.leftovers.is_empty() {
-            notes.extend(deleted_topics(context, host, host.topics().image.as_deref()).map(|it| it.text()));
+            notes.extend(deleted_topics(context, host, host.topics().image.as_deref()).map(|topics| topics.text()));
         }
         notes.extend(made.groups.gaps());
-        let volumes = self.parts.iter().map(|it| &it.others.budget).zip(self.gains(&self.selection, &self.choices));
+        let volumes = self.parts.iter().map(|part| &part.others.budget).zip(self.gains(&self.selection, &self.choices));
         let first_full =
-            volumes.filter(|(it, _)| it.wanted() > 0).min_by_key(|(it, gain)| it.lasts(*gain).unwrap_or(u64::MAX));
+            volumes.filter(|(budget, _)| budget.wanted() > 0).min_by_key(|(budget, gain)| budget.lasts(*gain).unwrap_or(u64::MAX));
         notes.extend(first_full.and_then(|(budget, gain)| lasts_sentence(budget, gain)));
         if host.presence != Presence::Down && !spec.beside_broker {
             notes.push(running_broker_text(dir, target, &planning_options(context)));
@@ -54,7 +54,7 @@ impl CleanupInspection {
             target: target.unwrap_or(0),
             space: space.into_iter().find_map(|facts| facts.space),
             costless: Vec::new(),
-            lines: ranked_lines(&self.list(), &made.chosen, |it| self.other_replicas(it)),
+            lines: ranked_lines(&self.list(), &made.chosen, |partition| self.other_replicas(partition)),
             ways: Vec::new(),
             kept: kept(made, spec.wish),
             boot_free: needed.max().unwrap_or(made.boot.free),
@@ -89,14 +89,14 @@ impl CleanupInspection {
         let gains = self.gains(&self.selection, &self.choices);
         self.needs.iter().map(move |need| {
             let dirs = made.made.plan.log_dirs.iter();
-            let dirs = dirs.filter(|it| need.dirs.contains(&it.path));
-            let freed = dirs.flat_map(|it| &it.partitions).map(|log| match &log.verdict {
+            let dirs = dirs.filter(|dir| need.dirs.contains(&dir.path));
+            let freed = dirs.flat_map(|dir| &dir.partitions).map(|log| match &log.verdict {
                 Verdict::Delete(deletion) => deletion.freed,
                 _ => 0,
             });
             // Only a request for an amount can select a move or a replica.
             let mut parts = self.parts.iter().zip(&gains);
-            let part = parts.find(|(it, _)| it.log_dirs.iter().all(|dir| need.dirs.contains(dir)));
+            let part = parts.find(|(part, _)| part.log_dirs.iter().all(|dir| need.dirs.contains(dir)));
             let gain = part.map_or_else(|| freed.sum(), |(_, gain)| *gain);
             (need, need.missing_after(gain))
         })
@@ -127,8 +127,8 @@ impl CleanupInspection {
     /// Says how much can be freed and why no more, if that is less than was requested.
     pub(crate) fn shortfall_text(&self) -> Option<String> {
         let mut parts = self.parts.iter().zip(self.gains(&self.selection, &self.choices));
-        let (part, _) = parts.find(|(it, gain)| *gain < it.goal.bytes)?;
-        let logs = self.logs.iter().chain(&self.unlisted).filter(|it| part.log_dirs.contains(&it.facts.log_dir));
+        let (part, _) = parts.find(|(part, gain)| *gain < part.goal.bytes)?;
+        let logs = self.logs.iter().chain(&self.unlisted).filter(|log| part.log_dirs.contains(&log.facts.log_dir));
         let choices = Choices { topic: part.goal.topic.clone(), ..self.choices.clone() };
         let compactions = part.others.ways.iter().filter(|way| way.is_compaction());
         let is_selected = |way: &&Remedy| self.selection.marked().any(|marked| marked.name() == way.name());
@@ -145,7 +145,7 @@ impl CleanupInspection {
                 "the other records belong to the topics of --except-topic.".to_owned()
             }
             None => {
-                let owner = choices.topic.map_or_else(|| "Kafka".to_owned(), |it| format!("topic {it}"));
+                let owner = choices.topic.map_or_else(|| "Kafka".to_owned(), |topic| format!("topic {topic}"));
                 format!("{owner} has no more records on the volume of {}.", part.goal.dir.display())
             }
         };

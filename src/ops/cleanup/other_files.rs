@@ -28,18 +28,20 @@ const KAFKA_ENDINGS: [&str; 5] = [".log", "index", ".snapshot", "checkpoint", ".
 /// Returns the finished backups on the volume of `dir`, largest first. An unfinished job still needs its backup.
 pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Remedy> {
     let state_dir = context.settings.state_dir.as_ref();
-    let all = state_dir.and_then(|it| list_backups(&it.value, context.now).ok());
-    let here = all.into_iter().flatten().filter(|it| {
-        matches!(it.ended, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
-            && device_of(&it.dir) == device_of(dir)
+    let all = state_dir.and_then(|dir| list_backups(&dir.value, context.now).ok());
+    let here = all.into_iter().flatten().filter(|backup| {
+        matches!(backup.ended, Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
+            && device_of(&backup.dir) == device_of(dir)
     });
-    let ways = here.map(|it| {
-        let freed = it.freed_bytes();
-        let (plan, dir, at) = (it.plan, it.dir, it.at);
+    let ways = here.map(|backup| {
+        let freed = backup.freed_bytes();
+        let plan = backup.plan;
+        let dir = backup.dir;
+        let at = backup.at;
         Remedy::new(RemedyAction::Backup { plan, dir, at }, freed)
     });
-    let mut ways: Vec<Remedy> = ways.filter(|it| it.freed > 0).collect();
-    ways.order_by_key(|it| Reverse(it.freed));
+    let mut ways: Vec<Remedy> = ways.filter(|way| way.freed > 0).collect();
+    ways.order_by_key(|way| Reverse(way.freed));
     ways
 }
 
@@ -60,28 +62,28 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
     };
     let real = |path: &PathBuf| path.canonicalize().ok();
     let log_dirs: Vec<_> = host.guarded.iter().filter_map(real).collect();
-    let state_dir = context.settings.state_dir.as_ref().map(|it| it.value.clone());
+    let state_dir = context.settings.state_dir.as_ref().map(|dir| dir.value.clone());
     let quarantine = context.quarantine(&host.log_dirs).ok().flatten();
     let own: Vec<_> = state_dir.iter().chain(&quarantine).filter_map(real).collect();
-    let is_shared = SHARED_MOUNTS.iter().any(|it| mount_point == Path::new(it));
+    let is_shared = SHARED_MOUNTS.iter().any(|mount| mount_point == Path::new(mount));
     let broker = BrokerFiles::new(&log_dirs);
     let mut found = deletable_files(&mount_point, &log_dirs, &own, host.launch.container_data(&mount_point, &log_dirs));
     broker.separate_other_logs(&mut found);
-    let (logs, mut single): (Vec<_>, Vec<_>) = found.into_iter().partition(|it| it.kind == OtherFileKind::OldLogs);
+    let (logs, mut single): (Vec<_>, Vec<_>) = found.into_iter().partition(|file| file.kind == OtherFileKind::OldLogs);
     let in_use = if is_shared { None } else { largest_in_use(&single) };
-    single.retain(|it| {
-        let may_be_needed = is_shared || KAFKA_ENDINGS.iter().any(|end| it.name.ends_with(end));
-        it.kind != OtherFileKind::Unknown || !may_be_needed
+    single.retain(|file| {
+        let may_be_needed = is_shared || KAFKA_ENDINGS.iter().any(|end| file.name.ends_with(end));
+        file.kind != OtherFileKind::Unknown || !may_be_needed
     });
-    let linked: Vec<_> = single.extract_if(.., |it| it.links > 1).collect();
-    single.order_by_key(|it| !broker.recognizes(it));
+    let linked: Vec<_> = single.extract_if(.., |file| file.links > 1).collect();
+    single.order_by_key(|file| !broker.recognizes(file));
     single.truncate(MAX_ROWS);
     single.extend(linked.into_iter().take(MAX_WARNINGS));
-    single.order_by_key(|it| Reverse(it.allocated));
+    single.order_by_key(|file| Reverse(file.allocated));
     // The garbage collector's current log can have the name of a rotated one.
     single.extend(logs);
     warnings.extend(discount_held(&mount_point, &mut single));
-    let (mut logs, mut single): (Vec<_>, Vec<_>) = single.into_iter().partition(|it| it.kind == OtherFileKind::OldLogs);
+    let (mut logs, mut single): (Vec<_>, Vec<_>) = single.into_iter().partition(|file| file.kind == OtherFileKind::OldLogs);
     drop_open_files(&mut single);
     // A rotated log can be the only evidence of a loss. A session that cannot delete it need not store that.
     if !logs.is_empty()
@@ -98,10 +100,10 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
     for log in logs {
         by_dir.entry(log.dir.clone()).or_default().push(log);
     }
-    let groups = single.into_iter().map(|it| vec![it]);
+    let groups = single.into_iter().map(|file| vec![file]);
     let ways = groups.chain(by_dir.into_values()).filter_map(|files| way_of(files, &broker));
-    let mut ways: Vec<Remedy> = ways.filter(|it| it.freed >= MIN_RECLAIMABLE_BYTES).collect();
-    ways.order_by_key(|it| (it.is_unrecognized(), Reverse(it.freed)));
+    let mut ways: Vec<Remedy> = ways.filter(|way| way.freed >= MIN_RECLAIMABLE_BYTES).collect();
+    ways.order_by_key(|way| (way.is_unrecognized(), Reverse(way.freed)));
     ways.truncate(MAX_ROWS);
     OtherFiles { remedies: ways, in_use }
 }
@@ -162,39 +164,39 @@ fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) -> Vec<String> {
     if files.is_empty() {
         return warnings;
     }
-    let names: HashSet<&str> = files.iter().map(|it| it.name.as_str()).collect();
+    let names: HashSet<&str> = files.iter().map(|file| file.name.as_str()).collect();
     let search = HolderSearch::with_open_files(&[], |name| names.contains(name));
     let extents = HolderSearch::visible_extents(mount);
-    files.retain_mut(|it| {
-        let held = search.find(&it.dir.join(&it.name), it.allocated, extents);
-        it.allocated -= held.map_or(0, |(_, bytes)| bytes);
+    files.retain_mut(|file| {
+        let held = search.find(&file.dir.join(&file.name), file.allocated, extents);
+        file.allocated -= held.map_or(0, |(_, bytes)| bytes);
         if let Some((holder, size @ MIN_RECLAIMABLE_BYTES..)) = held
-            && it.allocated == 0
+            && file.allocated == 0
             && warnings.len() < MAX_WARNINGS
         {
             let cause = match holder {
                 SpaceHolder::HardLink | SpaceHolder::SymbolicLink => {
-                    format!("all its {} hard links are deleted", it.links)
+                    format!("all its {} hard links are deleted", file.links)
                 }
                 SpaceHolder::SharedExtents => "its snapshot or reflink copy is deleted too".to_owned(),
                 SpaceHolder::Process(pid) => format!("process {pid} closes it"),
             };
-            let path = it.dir.join(&it.name);
+            let path = file.dir.join(&file.name);
             warnings.push(format!("Deleting {} frees its {} only once {cause}.", path.display(), bytes(size)));
         }
-        held.is_none() || it.allocated > 0
+        held.is_none() || file.allocated > 0
     });
     warnings
 }
 
 /// Deleting an open file frees nothing.
 fn drop_open_files(files: &mut Vec<OtherFile>) {
-    let path = |it: &OtherFile| it.dir.join(&it.name);
+    let path = |file: &OtherFile| file.dir.join(&file.name);
     while !files.is_empty() {
         // Each process is reported with one file.
         let users = users_in(&files.iter().map(path).collect::<Vec<_>>());
         let before = files.len();
-        files.retain(|it| users.iter().all(|user| user.file != path(it)));
+        files.retain(|file| users.iter().all(|user| user.file != path(file)));
         if files.len() == before {
             return;
         }
@@ -203,14 +205,15 @@ fn drop_open_files(files: &mut Vec<OtherFile>) {
 
 /// Returns the row for files of one kind in one directory.
 fn way_of(files: Vec<OtherFile>, broker: &BrokerFiles<'_>) -> Option<Remedy> {
-    let first = files.first().filter(|it| it.dir.to_str().is_some())?;
-    let (dir, kind) = (first.dir.clone(), first.kind);
+    let first = files.first().filter(|file| file.dir.to_str().is_some())?;
+    let dir = first.dir.clone();
+    let kind = first.kind;
     let user = nix::unistd::User::from_uid(first.uid.into()).ok().flatten();
     let owner = user.map_or_else(|| format!("uid {}", first.uid), |user| user.name);
     let is_recognized = files.iter().all(|file| broker.recognizes(file));
-    let freed = files.iter().map(|it| it.allocated).sum();
-    let modified = files.iter().map(|it| it.modified).max()?;
-    let mut names: Vec<String> = files.into_iter().map(|it| it.name).collect();
+    let freed = files.iter().map(|file| file.allocated).sum();
+    let modified = files.iter().map(|file| file.modified).max()?;
+    let mut names: Vec<String> = files.into_iter().map(|file| file.name).collect();
     names.sort();
     let action = RemedyAction::Files { dir, names, kind, modified, owner, is_recognized };
     Some(Remedy::new(action, freed))

@@ -127,9 +127,9 @@ impl CleanupInspection {
     /// Adds the `segment.bytes` that fits to one partition of each topic that needs it, for the report after the job.
     fn add_segment_sizes(&self, made: &mut CleanupDraft) {
         let mut sizes = segment_size_findings(&self.logs, &self.spec.on);
-        for log in made.made.plan.log_dirs.iter_mut().flat_map(|it| &mut it.partitions) {
-            let finding = log.topic_partition.as_ref().and_then(|it| sizes.remove(it.topic.as_str()));
-            log.findings.extend(finding.map(|it| Finding { severity: Severity::Routine, ..it }));
+        for log in made.made.plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
+            let finding = log.topic_partition.as_ref().and_then(|partition| sizes.remove(partition.topic.as_str()));
+            log.findings.extend(finding.map(|finding| Finding { severity: Severity::Routine, ..finding }));
         }
     }
 
@@ -138,18 +138,18 @@ impl CleanupInspection {
         let mut ways = self.selection.marked();
         moves_a_log_start(&made.chosen)
             || made.made.plan.deletes_kept_data()
-            || ways.any(|it| it.also() == Some(Also::Replicas))
+            || ways.any(|way| way.also() == Some(Also::Replicas))
     }
 
     /// Returns the quarantine dir if it is on a volume that `made` frees, or may free by another selection.
     pub(super) fn quarantine_on_same_volume(&self, made: &CleanupDraft) -> Option<&Path> {
         let dir = self.spec.quarantine.as_deref()?;
         let has_steps = |log_dir: &&PathBuf| {
-            let mut planned = made.made.plan.log_dirs.iter().filter(|it| it.path == **log_dir);
-            planned.any(|it| it.partitions.iter().any(|log| !log.steps.is_empty()))
+            let mut planned = made.made.plan.log_dirs.iter().filter(|dir| dir.path == **log_dir);
+            planned.any(|dir| dir.partitions.iter().any(|log| !log.steps.is_empty()))
         };
         let is_list = matches!(self.spec.wish, CleanupGoal::Free(_));
-        let freed = self.spec.on.iter().filter(|it| is_list || has_steps(it));
+        let freed = self.spec.on.iter().filter(|dir| is_list || has_steps(dir));
         place_of(dir, &self.spec.on).shares_volume_with(freed).then_some(dir)
     }
 }
@@ -213,8 +213,8 @@ pub(crate) fn reclaimable(context: &Context, host: &Host, walked: &[VolumeFacts]
             CleanupChoice::Leftover(index) => made.leftovers.get(*index),
             CleanupChoice::Segments { .. } => None,
         });
-        let here = chosen.filter(|it| !elsewhere.contains(&it.dir_name));
-        Some(here.map(|it| it.allocated).sum())
+        let here = chosen.filter(|log| !elsewhere.contains(&log.dir_name));
+        Some(here.map(|log| log.allocated).sum())
     };
     let proved = |facts: &VolumeFacts| Some((facts.dir.clone(), prove(facts)?));
     walked.iter().filter_map(proved).collect()

@@ -46,20 +46,21 @@ pub(super) fn budget_on(context: &Context, host: &Host, needs: &[SpaceNeed], dir
 
 /// Returns a warning for each such volume of a stopped broker.
 pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pressure]) -> Vec<Problem> {
-    let is_almost_full = |it: &Pressure| it.space.used_percent() >= ALMOST_FULL;
+    let is_almost_full = |volume: &Pressure| volume.space.used_percent() >= ALMOST_FULL;
     // Retention keeps up with the writes to the other volumes.
-    let filling = volumes.iter().filter(|it| host.presence.is_down() && (it.fastest().is_some() || is_almost_full(it)));
+    let filling = volumes.iter().filter(|volume| host.presence.is_down() && (volume.fastest().is_some() || is_almost_full(volume)));
     let problem = |pressure: &Pressure| {
         let needs = space_needs(host, facts);
         // A volume that is too full for the start has a problem of its own.
-        let mut full = needs.iter().filter_map(|it| it.problem(facts)?.dir);
+        let mut full = needs.iter().filter_map(|need| need.problem(facts)?.dir);
         if full.any(|dir| pressure.holds(&dir)) {
             return None;
         }
         let budget = VolumeBudget::before_start(pressure, &needs);
         let limit =
             format!("Once the broker runs and they write again, {} proposes a lasting fix.", CommandLine::status());
-        let (who, lasts) = (producers(budget.growing_topic()), lasts_sentence(&budget, 0));
+        let who = producers(budget.growing_topic());
+        let lasts = lasts_sentence(&budget, 0);
         let (text, next) = match lasts {
             Some(text) if budget.is_short(0) => (text, format!("Slow or stop {who}. {limit}")),
             Some(text) if budget.growing_topic().is_some() && budget.fills_within_goal() => {
@@ -82,26 +83,26 @@ pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pres
 
 /// Returns the topics that a recent cleanup took unexpired records of, by the audit log.
 pub(crate) fn cleaned_up_topics(context: &Context, host: &Host) -> BTreeSet<String> {
-    let Some(state_dir) = context.settings.state_dir.as_ref().map(|it| &it.value) else {
+    let Some(state_dir) = context.settings.state_dir.as_ref().map(|dir| &dir.value) else {
         return BTreeSet::new();
     };
     let since = Timestamp(context.now.0.saturating_sub(RECENT_MS)).rfc3339();
     let is_cleanup = |hash: &str| {
-        PlanStore::new(state_dir).find(hash).is_ok_and(|it| {
-            let mut dirs = it.plan.log_dirs.iter();
-            it.plan.act == PlanKind::CleanUp && dirs.any(|dir| host.log_dirs.contains(&dir.path))
+        PlanStore::new(state_dir).find(hash).is_ok_and(|stored| {
+            let mut dirs = stored.plan.log_dirs.iter();
+            stored.plan.act == PlanKind::CleanUp && dirs.any(|dir| host.log_dirs.contains(&dir.path))
         })
     };
     let cluster = host.identity.cluster_id.as_deref();
     let records = read_standing_records(state_dir, cluster).unwrap_or_default();
     let mut topics = BTreeSet::new();
-    for record in records.iter().filter(|it| it.entry.at >= since) {
+    for record in records.iter().filter(|record| record.entry.at >= since) {
         let is_here = std::cell::LazyCell::new(|| record.entry.plan.as_deref().is_some_and(is_cleanup));
-        let lost = record.loss_account.iter().flat_map(|it| &it.entries);
+        let lost = record.loss_account.iter().flat_map(|account| &account.entries);
         // On a running cluster, a cleanup is a lower retention or a deletion of records.
         let taken = lost
-            .filter(|it| it.cause == Cause::Plan && it.state == RecordState::Valid && (it.on_all_replicas || *is_here));
-        topics.extend(taken.filter_map(|it| Some(DirName::parse(&it.partition).partition()?.topic.clone())));
+            .filter(|entry| entry.cause == Cause::Plan && entry.state == RecordState::Valid && (entry.on_all_replicas || *is_here));
+        topics.extend(taken.filter_map(|entry| Some(DirName::parse(&entry.partition).partition()?.topic.clone())));
     }
     topics
 }

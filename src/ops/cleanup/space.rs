@@ -37,11 +37,11 @@ pub(super) fn followers(host: &Host, facts: &StartupFacts) -> Followers {
         let ours = log.topic_id();
         let theirs = cluster.metadata.topic_ids.get(&partition.topic);
         let segments = log.segments().into_iter();
-        let segments: Vec<_> = segments.map(|it| LogPart { start: it.base_offset, bytes: it.bytes }).collect();
+        let segments: Vec<_> = segments.map(|segment| LogPart { start: segment.base_offset, bytes: segment.bytes }).collect();
         let follower = Follower {
             leader,
             catch_up: bytes_to_fetch(&segments, FollowerEnd::AtLeast(log.recovery_point), leader.log()).bytes,
-            bytes: segments.iter().map(|it| it.bytes).sum(),
+            bytes: segments.iter().map(|segment| segment.bytes).sum(),
         };
         theirs.is_none_or(|id| Some(*id) == ours).then(|| (partition.clone(), follower))
     });
@@ -77,16 +77,17 @@ pub(crate) fn space_needs(host: &Host, facts: &StartupFacts) -> Vec<SpaceNeed> {
 /// Returns a warning if a volume lacks space and its need leaves out what some followers will fetch.
 pub(super) fn unknown_catch_up(host: &Host, facts: &StartupFacts, needs: &[SpaceNeed]) -> Option<String> {
     let is_short = |dir: &&LogDirFacts| {
-        let mut short = needs.iter().filter(|it| it.missing() > 0);
-        short.any(|it| it.dirs.contains(&dir.path))
+        let mut short = needs.iter().filter(|need| need.missing() > 0);
+        short.any(|need| need.dirs.contains(&dir.path))
     };
-    let (holders, known) = (host.holders(), followers(host, facts));
+    let holders = host.holders();
+    let known = followers(host, facts);
     let logs = facts.dirs.iter().filter(is_short).flat_map(LogDirFacts::logs);
     let unknown = logs.filter(|log| match &log.parsed {
-        DirName::Normal(it) => !known.contains_key(it) && !holders(it).is_sole_replica(),
+        DirName::Normal(partition) => !known.contains_key(partition) && !holders(partition).is_sole_replica(),
         _ => false,
     });
-    let count = Some(unknown.count() as u64).filter(|it| *it > 0)?;
+    let count = Some(unknown.count() as u64).filter(|count| *count > 0)?;
     Some(format!(
         "No leader has answered for {}, so the space needed leaves out what the broker may fetch for them.",
         plural(count, "partition", "partitions")
@@ -102,7 +103,8 @@ pub(crate) fn still_missing(
     program: &str,
     is_for_amount: bool,
 ) -> Option<Finding> {
-    let dir = need.dirs.first().filter(|_| missing > 0)?;
+    if missing == 0 { return None; }
+let dir = need.dirs.first()?;
     let text = format!("{lead} the volume of {} is still {} short. {}.", dir.display(), bytes(missing), need.text());
     let command = if is_for_amount {
         CommandLine::preflight().build()
@@ -116,7 +118,7 @@ pub(crate) fn still_missing(
 /// Returns a problem for each log dir with partitions that the running broker does not serve.
 pub(crate) fn offline_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
     let problem = |dir: &LogDirFacts| {
-        let count = Some(dir.logs().count() as u64).filter(|it| *it > 0)?;
+        let count = Some(dir.logs().count() as u64).filter(|count| *count > 0)?;
         let text = format!(
             "The log dir is offline: the broker is running, but does not serve its {}.",
             plural(count, "partition", "partitions")
@@ -127,7 +129,7 @@ pub(crate) fn offline_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem
             .next("Remove the cause, then restart the broker when preflight --stop allows it.");
         Some(Problem { kind: ProblemKind::Offline, ..problem })
     };
-    let is_offline = |dir: &&LogDirFacts| host.offline_dirs().any(|it| *it == dir.path);
+    let is_offline = |dir: &&LogDirFacts| host.offline_dirs().any(|path| *path == dir.path);
     let dirs = facts.dirs.iter().filter(is_offline);
     dirs.filter_map(problem).collect()
 }

@@ -74,7 +74,7 @@ impl StaleDirCheck {
             has_all_dirs,
             knows_any,
             is_zookeeper: host.topics().is_zookeeper,
-            metadata_log: host.topics().inspected.as_ref().map(|it| it.path.clone()),
+            metadata_log: host.topics().inspected.as_ref().map(|log| log.path.clone()),
             deleted_topics: OnceLock::new(),
             image,
         }
@@ -123,9 +123,9 @@ impl StaleDirCheck {
         let read = || {
             let records = read_valid_records(&RealStorage, self.metadata_log.as_ref()?).ok()?;
             let names = obsolete_strays(&RealStorage, &records, &self.log_dirs, broker);
-            let dirs = self.log_dirs.iter().flat_map(|dir| names.iter().map(move |it| dir.join(it)));
+            let dirs = self.log_dirs.iter().flat_map(|dir| names.iter().map(move |name| dir.join(name)));
             let expired =
-                dirs.filter_map(|it| topic_id(&RealStorage, &it)).filter(|it| records.image.topic_name(*it).is_none());
+                dirs.filter_map(|dir| topic_id(&RealStorage, &dir)).filter(|id| records.image.topic_name(*id).is_none());
             Some(expired.chain(records.deleted_topics.iter().copied()).collect::<BTreeSet<_>>())
         };
         self.deleted_topics.get_or_init(|| read().unwrap_or_default()).contains(&id)
@@ -135,8 +135,8 @@ impl StaleDirCheck {
     fn deleted_proof(&self, log_dir: &Path, partition: &TopicPartition, topic_id: Option<Uuid>) -> StaleProof {
         let may_be_assigned = match (&self.image, self.broker) {
             (Some(image), Some(broker)) => {
-                let is_same_topic = image.topic(&partition.topic).is_some_and(|it| Some(it.topic_id) == topic_id);
-                is_same_topic && image.partition(partition).is_some_and(|it| it.replicas.contains(&broker))
+                let is_same_topic = image.topic(&partition.topic).is_some_and(|topic| Some(topic.topic_id) == topic_id);
+                is_same_topic && image.partition(partition).is_some_and(|state| state.replicas.contains(&broker))
             }
             _ => !self.has_all_dirs,
         };

@@ -32,11 +32,11 @@ pub(super) fn add_deleted_by_leader(
     followers: &Followers,
 ) -> BTreeSet<TopicPartition> {
     let known = spec.logs.iter().enumerate();
-    let known: BTreeMap<_, _> = known.map(|(at, it)| ((it.log_dir.clone(), it.dir_name.clone()), at)).collect();
+    let known: BTreeMap<_, _> = known.map(|(at, log)| ((log.log_dir.clone(), log.dir_name.clone()), at)).collect();
     let mut partitions = BTreeSet::new();
     for RetainedLog { facts, limits, .. } in logs {
-        let follower = followers.get(&facts.topic_partition);
-        let Some(follower) = follower.filter(|_| facts.role == LogRole::Current) else {
+        if facts.role != LogRole::Current { continue; }
+let Some(follower) = followers.get(&facts.topic_partition) else {
             continue;
         };
         let at = known.get(&(facts.log_dir.clone(), facts.dir_name.clone()));
@@ -98,7 +98,8 @@ impl WayFinder<'_> {
             let budget = budget_on(self.context, self.host, self.needs, dir);
             VolumeBudget { ordinary: budget.pressure.as_ref().and_then(Pressure::ordinary_growth), ..budget }
         };
-        let (context, spec) = (self.context, self.spec);
+        let context = self.context;
+        let spec = self.spec;
         let rooms = self.rooms();
         let mut ways = Vec::new();
         let mut file_in_use = None;
@@ -109,14 +110,14 @@ impl WayFinder<'_> {
             file_in_use = files.in_use;
         }
         let on_disk = LazyCell::new(|| read_follower_logs(self.host.disk(), self.on));
-        let log_end = |it: &TopicPartition| Some(on_disk.get(it)?.log.log_end);
-        let replicas = self.partitions().filter_map(|it| self.replica(it, log_end));
+        let log_end = |partition: &TopicPartition| Some(on_disk.get(partition)?.log.log_end);
+        let replicas = self.partitions().filter_map(|log| self.replica(log, log_end));
         for mut of_kind in [self.moves(&rooms), replicas.collect()] {
-            of_kind.order_by_key(|it| Reverse(it.gain()));
+            of_kind.order_by_key(|way| Reverse(way.gain()));
             ways.extend(of_kind);
         }
-        let partitions = self.files.logs.iter().map(|it| &it.topic_partition);
-        let is_sole = |it: &&TopicPartition| (spec.replicas)(it).is_none_or(|known| known.others().next().is_none());
+        let partitions = self.files.logs.iter().map(|log| &log.topic_partition);
+        let is_sole = |partition: &&TopicPartition| (spec.replicas)(partition).is_none_or(|known| known.others().next().is_none());
         VolumeRemedies {
             ways,
             file_in_use,
@@ -137,10 +138,10 @@ impl WayFinder<'_> {
     fn rooms(&self) -> Vec<MoveDestination> {
         let closed = cordoned(self.host, self.host.topics().image.as_deref(), &self.host.log_dirs);
         let room = |need: &SpaceNeed| {
-            let mut dirs = need.dirs.iter().filter(|it| !closed.contains(it));
-            let dir = dirs.find(|it| it.join(META_PROPERTIES).exists())?;
-            let is_other = need.dirs.iter().all(|it| !self.spec.on.contains(it));
-            let is_offline = self.host.offline_dirs().any(|it| it == dir);
+            let mut dirs = need.dirs.iter().filter(|dir| !closed.contains(dir));
+            let dir = dirs.find(|dir| dir.join(META_PROPERTIES).exists())?;
+            let is_other = need.dirs.iter().all(|dir| !self.spec.on.contains(dir));
+            let is_offline = self.host.offline_dirs().any(|offline| offline == dir);
             if !is_other || is_offline {
                 return None;
             }
@@ -152,48 +153,48 @@ impl WayFinder<'_> {
 
     /// Returns the moves that `krescue move` would not refuse, and that fit on the volume with the most room.
     fn moves(&self, rooms: &[MoveDestination]) -> Vec<Remedy> {
-        let Some(room) = rooms.iter().max_by_key(|it| it.bytes) else {
+        let Some(room) = rooms.iter().max_by_key(|room| room.bytes) else {
             return Vec::new();
         };
-        let way = |it: PartitionOnDisk<'_>| {
+        let way = |log: PartitionOnDisk<'_>| {
             let action = RemedyAction::Move {
-                partition: it.partition.clone(),
-                from: it.log_dir.to_owned(),
+                partition: log.partition.clone(),
+                from: log.log_dir.to_owned(),
                 to: room.dir.clone(),
-                catch_up: self.followers.get(it.partition).map_or(0, |it| it.catch_up),
+                catch_up: self.followers.get(log.partition).map_or(0, |follower| follower.catch_up),
             };
-            Remedy::new(action, it.allocated)
+            Remedy::new(action, log.allocated)
         };
-        let fits = |it: &Remedy| (1..=room.bytes).contains(&it.gain());
+        let fits = |way: &Remedy| (1..=room.bytes).contains(&way.gain());
         let mut ways: Vec<Remedy> = self.partitions().map(way).filter(fits).collect();
         let plan = plan_moves(self.context, self.host, ways.iter());
         let plan = plan.ok().flatten();
         let logs = plan.iter().flat_map(RecoveryPlan::partitions);
         let movable = logs.filter(|log| matches!(log.verdict, Verdict::Move(_)));
-        let movable: BTreeSet<_> = movable.filter_map(|it| it.topic_partition.as_ref()).collect();
-        ways.retain(|it| it.partition().is_some_and(|(_, it)| movable.contains(it)));
+        let movable: BTreeSet<_> = movable.filter_map(|log| log.topic_partition.as_ref()).collect();
+        ways.retain(|way| way.partition().is_some_and(|(_, partition)| movable.contains(partition)));
         ways
     }
 
     /// Returns the drop of a replica if the leader is proved to have all its records, and the leader's copy is smaller.
     ///
     /// Kafka fetches the replica into the same log dir again, so a copy of the same size would gain nothing.
-    fn replica(&self, it: PartitionOnDisk<'_>, log_end: impl Fn(&TopicPartition) -> Option<Offset>) -> Option<Remedy> {
-        let follower = self.followers.get(it.partition)?;
-        let proof = self.host.cluster()?.proof(it.partition)?;
-        let freed = it.removable()?;
+    fn replica(&self, log: PartitionOnDisk<'_>, log_end: impl Fn(&TopicPartition) -> Option<Offset>) -> Option<Remedy> {
+        let follower = self.followers.get(log.partition)?;
+        let proof = self.host.cluster()?.proof(log.partition)?;
+        let freed = log.removable()?;
         // The indexes and the partly used blocks come back in the same proportion.
         let more = follower.leader.bytes.saturating_sub(follower.catch_up);
         let refetch = (u128::from(more) * u128::from(freed)).checked_div(follower.bytes.into())?;
         let action = RemedyAction::Replica {
-            partition: it.partition.clone(),
-            log_dir: it.log_dir.to_owned(),
+            partition: log.partition.clone(),
+            log_dir: log.log_dir.to_owned(),
             leader: proof.leader,
             refetch: u64::try_from(refetch).ok()?,
         };
-        let way = Some(Remedy::new(action, freed)).filter(|it| it.gain() > 0)?;
+        let way = Some(Remedy::new(action, freed)).filter(|way| way.gain() > 0)?;
         // Damage can hide the end of the log.
-        let end = log_end(it.partition)?.max(it.high_watermark.unwrap_or_default());
+        let end = log_end(log.partition)?.max(log.high_watermark.unwrap_or_default());
         proof.covers(end).then_some(way)
     }
 }

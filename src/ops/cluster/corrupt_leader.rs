@@ -48,7 +48,7 @@ impl LeaderChecks {
                 self.results.insert(key.clone(), (Instant::now(), found));
             }
             if let Some(&(_, Some(offset))) = self.results.get(&key) {
-                row.causes.retain(|it| !matches!(it, Cause::StandsStill { .. }));
+                row.causes.retain(|cause| !matches!(cause, Cause::StandsStill { .. }));
                 row.causes.insert(0, Cause::LeaderCorrupt { leader, offset });
                 row.in_sync_in = InSyncIn::Never;
             }
@@ -60,15 +60,15 @@ impl LeaderChecks {
 fn is_stalled(row: &ReplicaRow) -> bool {
     let has = |is_it: fn(&Cause) -> bool| row.causes.iter().any(is_it);
     // A throttled follower pauses between its fetches.
-    let is_idle = row.records_per_s.is_some_and(|rate| rate <= 0.0) && !has(|it| matches!(it, Cause::Throttled { .. }));
-    row.catches_up() && (is_idle || has(|it| matches!(it, Cause::StandsStill { .. })))
+    let is_idle = row.records_per_s.is_some_and(|rate| rate <= 0.0) && !has(|cause| matches!(cause, Cause::Throttled { .. }));
+    row.catches_up() && (is_idle || has(|cause| matches!(cause, Cause::StandsStill { .. })))
 }
 
 /// Returns about the offset of the first batch in a response that a follower would reject.
 fn first_corrupt(mut records: &[u8], from: Offset, leader_epoch: Option<LeaderEpoch>) -> Option<Offset> {
     let mut previous: Option<BatchHeader> = None;
     while !records.is_empty() {
-        let expected = previous.map_or(from, |it| it.next_offset());
+        let expected = previous.map_or(from, |previous| previous.next_offset());
         let size = match frame(records, records.len() as u64) {
             // Messages of magic 0 and 1 are not checked, and cannot follow a newer batch.
             Ok(framed) if framed.is_legacy() => return previous.map(|_| expected),
@@ -78,14 +78,13 @@ fn first_corrupt(mut records: &[u8], from: Offset, leader_epoch: Option<LeaderEp
             Err(_) => return Some(expected),
         };
         let (batch, rest) = records.split_at_checked(size)?;
-        let Some(header) = BatchHeader::decode(batch).filter(|_| crc_matches(batch)) else {
-            return Some(expected);
-        };
+        let Some(header) = BatchHeader::decode(batch) else { return Some(expected); };
+if !crc_matches(batch) { return Some(expected); }
         // No checksum covers the base offset and the leader epoch.
-        let goes_back = previous.is_some_and(|it| {
-            header.base_offset < expected || header.partition_leader_epoch < it.partition_leader_epoch
+        let goes_back = previous.is_some_and(|previous| {
+            header.base_offset < expected || header.partition_leader_epoch < previous.partition_leader_epoch
         });
-        if goes_back || leader_epoch.is_some_and(|it| header.partition_leader_epoch > it) {
+        if goes_back || leader_epoch.is_some_and(|epoch| header.partition_leader_epoch > epoch) {
             return Some(expected);
         }
         (previous, records) = (Some(header), rest);
@@ -125,7 +124,7 @@ mod tests {
     }
 
     fn check(records: &[u8]) -> Option<i64> {
-        first_corrupt(records, Offset(100), Some(LeaderEpoch(3))).map(|it| it.0)
+        first_corrupt(records, Offset(100), Some(LeaderEpoch(3))).map(|offset| offset.0)
     }
 
     #[test]

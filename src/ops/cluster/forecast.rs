@@ -40,8 +40,8 @@ pub(super) async fn forecast_truncations(
         let Some(known) = sample.metadata.partitions.get(&partition) else {
             continue;
         };
-        let follows = !is_stray(&sample.metadata, host.node_id, &partition, &local);
-        let Some(leader) = known.leader.filter(|_| follows) else {
+        if is_stray(&sample.metadata, host.node_id, &partition, &local) { continue; }
+let Some(leader) = known.leader else {
             continue;
         };
         let replica = sample.replicas.get(&(partition.clone(), leader));
@@ -70,7 +70,7 @@ pub(crate) fn is_stray(
 ) -> bool {
     let ids = local.topic_id.zip(metadata.topic_ids.get(&partition.topic));
     let known = metadata.partitions.get(partition);
-    ids.is_some_and(|(ours, theirs)| ours != *theirs) || known.is_some_and(|it| !it.replicas.contains(&node_id))
+    ids.is_some_and(|(ours, theirs)| ours != *theirs) || known.is_some_and(|known| !known.replicas.contains(&node_id))
 }
 
 /// Runs the searches to their end, with one request for each leader and round. One without an answer is left out.
@@ -83,7 +83,7 @@ async fn finish_searches(
         let (asking, done): (BTreeMap<_, _>, BTreeMap<_, _>) =
             std::mem::take(&mut open).into_iter().partition(|(_, search)| search.search.question().is_some());
         let done = done.into_iter();
-        forecasts.extend(done.map(|(partition, it)| (partition, it.search.forecast())));
+        forecasts.extend(done.map(|(partition, finished)| (partition, finished.search.forecast())));
         if asking.is_empty() {
             break;
         }

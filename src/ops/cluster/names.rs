@@ -12,23 +12,23 @@ use crate::terms::{CommandLine, TopicPartition};
 
 /// Returns the scope of `names`. `a-1` is a partition only if the cluster has it, and has no such topic.
 pub(crate) async fn scope_of(client: &Client, names: &[String]) -> ReplicaScope {
-    let mut asked: Vec<_> = names.iter().filter_map(|it| Some(parse_partition(it).ok()?.topic)).collect();
+    let mut asked: Vec<_> = names.iter().filter_map(|name| Some(parse_partition(name).ok()?.topic)).collect();
     let mut known = Vec::new();
     if !asked.is_empty() {
         asked.extend_from_slice(names);
         // The command asks again, and reports a failure.
-        known.extend(client.metadata(Some(&asked)).await.into_iter().flat_map(|it| it.partitions.into_keys()));
+        known.extend(client.metadata(Some(&asked)).await.into_iter().flat_map(|metadata| metadata.partitions.into_keys()));
     }
     let mut scope = ReplicaScope::default();
     for name in names {
         let partition = parse_partition(name)
             .ok()
-            .filter(|it| known.contains(it) && known.iter().all(|other| other.topic != *name));
-        let topic = partition.as_ref().map_or(name, |it| &it.topic);
+            .filter(|partition| known.contains(partition) && known.iter().all(|other| other.topic != *name));
+        let topic = partition.as_ref().map_or(name, |partition| &partition.topic);
         if !scope.topics.contains(topic) {
             scope.topics.push(topic.clone());
         }
-        scope.partitions.extend(partition.filter(|it| !names.contains(&it.topic)));
+        scope.partitions.extend(partition.filter(|partition| !names.contains(&partition.topic)));
     }
     scope
 }
@@ -47,16 +47,16 @@ pub(crate) fn select_for_election(
     let mut selected = Vec::new();
     for name in names {
         let topic = name.trim_end_matches(':');
-        let of_topic: Vec<_> = known.iter().filter(|(it, _)| it.topic == topic).collect();
+        let of_topic: Vec<_> = known.iter().filter(|(partition, _)| partition.topic == topic).collect();
         match parse_partition(name) {
-            Ok(it) if known.contains_key(&it) || of_topic.is_empty() => selected.push(it),
+            Ok(partition) if known.contains_key(&partition) || of_topic.is_empty() => selected.push(partition),
             _ if of_topic.is_empty() => {
                 return Err(OpError::usage(format!("the cluster has no topic or partition named {topic}"))
                     .code(ErrorCode::PartitionNotFound)
                     .hint(broker_login::step_for_hidden_topic()));
             }
-            _ if of_topic.iter().all(|(_, it)| it.leader.is_some()) => {
-                selected.extend(of_topic.into_iter().map(|(it, _)| it.clone()));
+            _ if of_topic.iter().all(|(_, state)| state.leader.is_some()) => {
+                selected.extend(of_topic.into_iter().map(|(partition, _)| partition.clone()));
             }
             _ => selected.extend(electable(context, &live, topic, broker)?),
         }
@@ -73,7 +73,7 @@ fn electable(
     let request = ClusterRequest::elect(Vec::new(), broker);
     let mut partitions = Vec::new();
     if let ClusterAction::Elect { elections, .. } = live.run(live.route(context).plan_cluster(&request))?.0.action {
-        partitions.extend(elections.into_iter().map(|it| it.partition).filter(|it| it.topic == topic));
+        partitions.extend(elections.into_iter().map(|election| election.partition).filter(|partition| partition.topic == topic));
     }
     if partitions.is_empty() {
         return Err(OpError::refused(format!("no partition of {topic} can be elected now"))

@@ -37,7 +37,7 @@ pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope
     if let Some(lost) = report.lost_quorum() {
         return lost.step.clone();
     }
-    if let Some(advice) = report.new_id_text().filter(|_| is_whole) {
+    if is_whole && let Some(advice) = report.new_id_text() {
         return NextStep::from(ClusterStep::RestoreBrokerId { advice }).with_code("broker_id_changed");
     }
     if let Some(step) = leaders::next_step::after_sample(route, report, is_whole).await {
@@ -46,7 +46,7 @@ pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, scope
     if report.has_findings() {
         let step = for_problems(report).unwrap_or(NextStep::NOTHING).with_options(planning_options(context));
         let removal = throttle::removal(context, report, &bootstrap_list(route.client));
-        return removal.filter(|it| it.code == step.code).unwrap_or(step);
+        return removal.filter(|removal| removal.code == step.code).unwrap_or(step);
     }
     if let Some(found) = &report.local_cause {
         return found.step.clone();
@@ -93,8 +93,8 @@ fn for_cause(report: &ReplicaReport, row: &ReplicaRow) -> Option<NextStep> {
     let is_sole = row.replicas.len() == 1;
     // A sole replica has no leader because of its other cause.
     let causes = row.causes.iter();
-    let mut causes = causes.filter(|it| !(is_sole && **it == Cause::NoLeader));
-    let (cause, code) = (causes.find_map(|it| Some((it, code_of(it)?))))
+    let mut causes = causes.filter(|cause| !(is_sole && **cause == Cause::NoLeader));
+    let (cause, code) = (causes.find_map(|cause| Some((cause, code_of(cause)?))))
         .or_else(|| (row.leader.is_none()).then_some((&Cause::NoLeader, "no_leader")))?;
     let is_gone = *cause == Cause::BrokerGone;
     let step = if is_gone && report.node_id == Some(row.broker) {
@@ -131,19 +131,21 @@ fn code_of(cause: &Cause) -> Option<&'static str> {
 
 /// Returns the step about the newest temporary change of this cluster, if there is one.
 async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Option<NextStep> {
-    let (context, client) = (route.context, route.client);
+    let context = route.context;
+    let client = route.client;
     let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
     let mut ours = store.temporary_changes();
-    ours.retain(|it| it.plan.cluster_id == report.sample.metadata.cluster_id);
-    let change = ours.iter().rfind(|it| it.plan.keep_request().is_some())?.clone();
-    if let Some(parts) = store.by_plan(&ours).iter().find(|it| it.len() > 1 && it.contains(&change.plan)) {
+    ours.retain(|change| change.plan.cluster_id == report.sample.metadata.cluster_id);
+    let change = ours.iter().rfind(|change| change.plan.keep_request().is_some())?.clone();
+    if let Some(parts) = store.by_plan(&ours).iter().find(|parts| parts.len() > 1 && parts.contains(&change.plan)) {
         let restore = ChangeRequest::restoring(parts)?.command_line().with(&planning_options(context));
         let step = ClusterStep::RestoreTopics { count: parts.len(), restore };
         return Some(NextStep::from(step).with_code(TEMPORARY_CHANGE));
     }
-    let (request, keep) = (change.plan.restore_request()?, change.plan.keep_request()?);
-    ours.retain(|it| it.plan.keep_request().as_ref() == Some(&keep));
-    if ours.iter().all(|it| it.plan.limits_size())
+    let request = change.plan.restore_request()?;
+    let keep = change.plan.keep_request()?;
+    ours.retain(|change| change.plan.keep_request().as_ref() == Some(&keep));
+    if ours.iter().all(|change| change.plan.limits_size())
         && let Some(topic) = change.plan.topic()
         && retains_a_segment(client, topic).await
         && is_written_to(client, report, &request).await
@@ -159,7 +161,7 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
     } else if !has_finished(client, change).await {
         RestoreCondition::SegmentsAreDeleted
     } else if (trial(context, client, &request).await)
-        .is_some_and(|it| it.loss.is_empty() && it.parts().iter().all(|part| !part.made_anew))
+        .is_some_and(|plan| plan.loss.is_empty() && plan.parts().iter().all(|part| !part.made_anew))
     {
         let action = format!("restore the value from before this temporary change: {what}");
         let code = Some(TEMPORARY_CHANGE);
@@ -187,9 +189,9 @@ async fn is_written_to(client: &Client, report: &ReplicaReport, restore: &AdminR
     };
     let since = report.sample.at.0.saturating_sub(QUIET_MS);
     for id in report.sample.brokers.keys() {
-        let led = report.rows.iter().filter(|it| it.broker == *id && it.leader == Some(*id));
-        let led: Vec<_> = led.filter(|it| is_affected(&it.partition.topic)).collect();
-        let partitions: Vec<_> = led.iter().map(|it| it.partition.clone()).collect();
+        let led = report.rows.iter().filter(|row| row.broker == *id && row.leader == Some(*id));
+        let led: Vec<_> = led.filter(|row| is_affected(&row.partition.topic)).collect();
+        let partitions: Vec<_> = led.iter().map(|row| row.partition.clone()).collect();
         let found = client.first_since(*id, Timestamp(since), &partitions).await.unwrap_or_default();
         let is_quiet = |row: &&ReplicaRow| match found.get(&row.partition) {
             Some(FirstSince::AllOlder) => true,
@@ -208,7 +210,7 @@ fn has_free_space(report: &ReplicaReport) -> bool {
     report.sample.brokers.iter().all(|(id, broker)| {
         let dirs = broker.log_dirs.as_deref().unwrap_or_default();
         let volumes = BrokerVolume::worst_first(std::iter::once((*id, dirs)));
-        let has_space = |it: &BrokerVolume| it.used_percent.is_some_and(|it| it <= MAX_USED_PERCENT);
+        let has_space = |volume: &BrokerVolume| volume.used_percent.is_some_and(|percent| percent <= MAX_USED_PERCENT);
         !volumes.is_empty() && volumes.iter().all(has_space)
     })
 }

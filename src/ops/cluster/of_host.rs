@@ -38,7 +38,8 @@ pub(crate) async fn broker_spaces(client: &Client, own: Option<i32>) -> Vec<Brok
     if ids.iter().all(|id| Some(*id) == own) {
         return Vec::new();
     }
-    let (mut reports, deadline) = (Vec::new(), Instant::now() + TIMEOUT);
+    let mut reports = Vec::new();
+    let deadline = Instant::now() + TIMEOUT;
     for id in ids {
         let answer = timeout_at(deadline.min(Instant::now() + TIMEOUT / 4), reported_dirs(client, id)).await;
         reports.extend(answer.ok().flatten().map(|dirs| (id, dirs)));
@@ -62,7 +63,8 @@ pub(crate) async fn other_writes(client: &Client, flood: &str) -> Option<u64> {
         }
         sizes
     };
-    let (started, before) = (Instant::now(), sizes().await);
+    let started = Instant::now();
+    let before = sizes().await;
     sleep_until(started + SAMPLE_TIME).await;
     let seconds = started.elapsed().as_secs();
     let mut grown: BTreeMap<i32, u64> = BTreeMap::new();

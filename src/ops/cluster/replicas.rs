@@ -48,7 +48,7 @@ pub(crate) async fn inspect_replicas(
         let listed = tokio::time::timeout(RATE_INTERVAL, listed).await;
         report.reassignments = listed.ok().and_then(Result::ok).unwrap_or_default();
         let shown: BTreeSet<_> = report.rows.iter().map(|row| &row.partition).collect();
-        (report.reassignments).retain(|it| shown.contains(&it.partition));
+        (report.reassignments).retain(|reassignment| shown.contains(&reassignment.partition));
     }
     Ok(report)
 }
@@ -98,7 +98,8 @@ fn check_scope_exists(context: &Context, report: &ReplicaReport, scope: &Replica
     if let Some((topic, error)) = refused.find(|(topic, _)| scope.topics.contains(topic)) {
         return failed(format!("cannot describe topic {topic}: {error}"));
     }
-    let Some(broker) = scope.broker.filter(|_| report.rows.is_empty()) else {
+    if !report.rows.is_empty() { return Ok(()); }
+let Some(broker) = scope.broker else {
         return Ok(());
     };
     if !scope.topics.is_empty() {

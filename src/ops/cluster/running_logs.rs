@@ -209,7 +209,8 @@ async fn settings_from_any(
 async fn settings(client: &Client, id: i32, topics: &[String]) -> Result<Settings, ClientError> {
     let keys = ConfigKey::ALL.iter().map(|key| key.topic);
     let keys: Vec<&str> = keys.chain([CONFLUENT_TIER_ENABLE]).collect();
-    let (mut reported, mut refused) = (ReportedSettings::new(), BTreeMap::new());
+    let mut reported = ReportedSettings::new();
+    let mut refused = BTreeMap::new();
     for some in topics.chunks(TOPICS_PER_REQUEST) {
         let resources = some.iter().cloned().map(ConfigResource::Topic);
         let resources: Vec<_> = resources.collect();

@@ -38,7 +38,7 @@ pub(crate) struct ReplicaScope {
 impl ReplicaScope {
     /// Checks whether a partition of the selected topics is selected too.
     pub(crate) fn includes(&self, partition: &TopicPartition) -> bool {
-        self.partitions.contains(partition) || self.partitions.iter().all(|it| it.topic != partition.topic)
+        self.partitions.contains(partition) || self.partitions.iter().all(|other| other.topic != partition.topic)
     }
 }
 
@@ -138,7 +138,8 @@ impl ClusterSampler {
         if let Some(host) = host {
             self.forecasts.update(&disk, client, host, &sample).await;
         }
-        let (broker, own) = (self.scope.broker, self.focus.as_ref().map(|it| it.broker));
+        let broker = self.scope.broker;
+        let own = self.focus.as_ref().map(|focus| focus.broker);
         // The brokers refuse a hidden topic that is requested by name, and the caller reports that as an error.
         let mut hidden = if self.scope.topics.is_empty() {
             HostBroker::hidden_topics(host, client, &sample, if is_partial { own } else { broker }).await?
@@ -179,7 +180,7 @@ impl ClusterSampler {
     async fn refresh_configs(&mut self, client: &Arc<Client>, sample: &mut ClusterSample) -> Result<(), ClientError> {
         let mut partitions = sample.metadata.partitions.values();
         let has_new_partitions = partitions.len() > self.partitions_with_configs;
-        let interval = if !has_new_partitions && partitions.all(|it| it.isr.len() >= it.replicas.len()) {
+        let interval = if !has_new_partitions && partitions.all(|partition| partition.isr.len() >= partition.replicas.len()) {
             CONFIGS_INTERVAL
         } else {
             CONFIGS_INTERVAL_LAGGING
@@ -225,7 +226,7 @@ struct Forecasts {
 
 impl Forecasts {
     async fn update(&mut self, disk: &Snapshot, client: &Client, host: &HostBroker, sample: &ClusterSample) {
-        let answering = sample.brokers.iter().filter(|(_, it)| it.failure.is_none());
+        let answering = sample.brokers.iter().filter(|(_, broker)| broker.failure.is_none());
         let brokers: Vec<i32> = answering.map(|(id, _)| *id).collect();
         let is_fresh = self.read.is_some_and(|at| at.elapsed() < FORECAST_INTERVAL);
         // While the cluster lists this broker, the forecast is empty and reads nothing.

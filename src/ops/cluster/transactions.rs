@@ -25,12 +25,12 @@ pub(crate) async fn inspect_transactions(client: &Client, selection: &[String]) 
     let scope = super::names::scope_of(client, selection).await;
     let named = Some(scope.topics.as_slice()).filter(|topics| !topics.is_empty());
     let metadata = client.metadata(named).await?;
-    if let Some((topic, error)) = metadata.refused.first().filter(|_| named.is_some()) {
+    if named.is_some() && let Some((topic, error)) = metadata.refused.first() {
         return Err(
             OpError::failed(format!("cannot describe topic {topic}: {error}")).code(ErrorCode::PartitionNotFound)
         );
     }
-    let all: Vec<TopicPartition> = metadata.partitions.keys().filter(|it| scope.includes(it)).cloned().collect();
+    let all: Vec<TopicPartition> = metadata.partitions.keys().filter(|partition| scope.includes(partition)).cloned().collect();
     let may_miss_topics = named.is_none() && !client.sees_all_topics().await?;
     Ok(TransactionReport { may_miss_topics, ..transactions_of(client, &metadata, &all).await })
 }
@@ -45,15 +45,15 @@ pub(crate) async fn transactions_of(
     let first = ask_leaders(client, metadata, partitions, &mut unchecked).await;
     let mut rows = Vec::new();
     if !first.is_empty() {
-        let producers: BTreeSet<_> = first.iter().map(|it| it.open.producer_id).collect();
+        let producers: BTreeSet<_> = first.iter().map(|transaction| transaction.open.producer_id).collect();
         let coordinators = Coordinators::ask(client, &producers).await;
-        let key = |it: &OnLeader| (it.partition.clone(), it.open.producer_id, it.open.start_offset);
+        let key = |transaction: &OnLeader| (transaction.partition.clone(), transaction.open.producer_id, transaction.open.start_offset);
         let seen: BTreeSet<_> = first.iter().map(key).collect();
-        let mut again: Vec<_> = first.into_iter().map(|it| it.partition).collect();
+        let mut again: Vec<_> = first.into_iter().map(|transaction| transaction.partition).collect();
         again.dedup();
         let second = ask_leaders(client, metadata, &again, &mut unchecked).await;
-        let still_open = second.into_iter().filter(|it| seen.contains(&key(it)));
-        rows.extend(still_open.map(|it| coordinators.row(it)));
+        let still_open = second.into_iter().filter(|transaction| seen.contains(&key(transaction)));
+        rows.extend(still_open.map(|transaction| coordinators.row(transaction)));
     }
     rows.order_by_key(|row| (row.state, row.last_timestamp));
     TransactionReport {
@@ -81,7 +81,7 @@ async fn ask_leaders(
 ) -> Vec<OnLeader> {
     let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
     for partition in partitions {
-        match metadata.partitions.get(partition).and_then(|it| it.leader) {
+        match metadata.partitions.get(partition).and_then(|known| known.leader) {
             Some(leader) => by_leader.entry(leader).or_default().push(partition.clone()),
             None => unchecked.push((partition.clone(), "there is no leader".to_owned())),
         }
@@ -117,7 +117,8 @@ struct Coordinators {
 impl Coordinators {
     async fn ask(client: &Client, wanted: &BTreeSet<ProducerId>) -> Self {
         let before = coordinators(client).await;
-        let (mut producers, mut doubt) = (BTreeMap::new(), before.clone().err());
+        let mut producers = BTreeMap::new();
+        let mut doubt = before.clone().err();
         for broker in client.brokers() {
             match client.coordinated_producers(broker, wanted).await {
                 Ok(found) => producers.extend(found),
@@ -139,7 +140,7 @@ impl Coordinators {
         let OnLeader { partition, leader, open } = found;
         let (state, mut reason) = self.state(&partition, open.producer_id, open.producer_epoch);
         let known = self.producers.get(&open.producer_id);
-        let seems_committed = known.is_some_and(|it| matches_last_commit(&open, it));
+        let seems_committed = known.is_some_and(|known| matches_last_commit(&open, known));
         if seems_committed {
             reason.push_str(", but its producer seems to have committed it");
         }
@@ -150,7 +151,7 @@ impl Coordinators {
             producer_epoch: open.producer_epoch,
             start_offset: open.start_offset,
             last_timestamp: open.last_timestamp,
-            transactional_id: known.map(|it| it.transactional_id.clone()),
+            transactional_id: known.map(|known| known.transactional_id.clone()),
             state,
             reason,
             seems_committed,
@@ -208,7 +209,7 @@ async fn coordinators(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, Strin
     let metadata = client.metadata(Some(&[STATE_TOPIC.to_owned()])).await;
     let metadata = metadata.map_err(|error| error.in_one_line())?;
     let mut errors = metadata.refused.iter().map(|(_, error)| error);
-    if let Some(error) = errors.find(|it| **it != KafkaError::UNKNOWN_TOPIC_OR_PARTITION) {
+    if let Some(error) = errors.find(|error| **error != KafkaError::UNKNOWN_TOPIC_OR_PARTITION) {
         return Err(format!("{STATE_TOPIC} cannot be described: {error}"));
     }
     let epochs = metadata.partitions.iter().map(|(partition, known)| {
@@ -219,7 +220,7 @@ async fn coordinators(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, Strin
     // A new leader lists no transactions, and reports no error, until it begins to load them.
     let mut probes = probe_ids(epochs.len().try_into().unwrap_or(0));
     for (leader, led) in metadata.by_leader() {
-        let ids: Vec<_> = led.iter().filter_map(|it| probes.remove(&it.partition)).collect();
+        let ids: Vec<_> = led.iter().filter_map(|partition| probes.remove(&partition.partition)).collect();
         let answer = client.coordinator_error(leader, &ids).await;
         if let Some(error) = answer.map_err(|error| error.in_one_line())? {
             return Err(format!("the coordinator on broker {leader} is not ready: {error}"));
@@ -299,7 +300,8 @@ mod tests {
     #[test]
     fn a_transaction_hangs_only_if_the_coordinators_prove_it() {
         use TransactionState::{Active, Hanging, Unknown};
-        let (ours, other) = (TopicPartition::new("t", 0), TopicPartition::new("t", 1));
+        let ours = TopicPartition::new("t", 0);
+        let other = TopicPartition::new("t", 1);
         let known = CoordinatedProducer {
             transactional_id: "billing".to_owned(),
             epoch: ProducerEpoch(5),

@@ -16,7 +16,7 @@ use crate::terms::{Offset, shell};
 ///
 /// `problems` are those of the rules, which show whether the only voter lacks a part of its metadata log.
 pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -> Option<(Problem, BTreeSet<String>)> {
-    let mut missing = loss.entries.iter().filter(|it| it.state == RecordState::Missing && !it.accepted).peekable();
+    let mut missing = loss.entries.iter().filter(|entry| entry.state == RecordState::Missing && !entry.accepted).peekable();
     let startup = host.startup();
     let lacks_metadata =
         startup.config.metadata == MetadataStore::HereAlone && problems.iter().any(Problem::is_metadata_loss);
@@ -24,7 +24,7 @@ pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -
         return None;
     }
     let state_dir = host.context().settings.state_dir.iter();
-    let saves: Vec<_> = state_dir.flat_map(|it| Save::list(&it.value)).collect();
+    let saves: Vec<_> = state_dir.flat_map(|dir| Save::list(&dir.value)).collect();
     let is_replicated = |name: &str| {
         let state = host.topics().image.as_ref()?.partition(DirName::parse(name).partition()?)?;
         Some(state.has_other_in_sync(host.node_id()?))
@@ -38,10 +38,10 @@ pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -
         let dir = home.join(METADATA_LOG_DIR);
         commands.extend(command_for(&dir, &|_| true).map(|command| (METADATA_LOG_DIR, command)));
     }
-    for entry in missing.filter(|it| is_replicated(&it.partition) != Some(true)) {
+    for entry in missing.filter(|entry| is_replicated(&entry.partition) != Some(true)) {
         let is_missed =
             |base: Offset| entry.first_offset <= Some(base) && entry.last_offset.is_none_or(|last| base <= last);
-        for dir in host.log_dirs.iter().map(|it| it.join(&entry.partition)) {
+        for dir in host.log_dirs.iter().map(|log_dir| log_dir.join(&entry.partition)) {
             commands.extend(command_for(&dir, &is_missed).map(|command| (entry.partition.as_str(), command)));
         }
     }

@@ -24,9 +24,10 @@ const RECENT_MS: i64 = 3_600_000;
 pub(super) fn diagnose(context: &Context, host: &Host, image: &MetadataImage) -> Option<Diagnosis> {
     let topics = host.current_topics();
     let now = if context.now_given { context.now } else { clock::now() };
-    let logs = topics.inspected.iter().flat_map(|it| &it.result);
-    let limits = logs.flat_map(|it| &it.replayed.new_limits);
-    let (mut found, mut pending) = (BTreeMap::new(), None);
+    let logs = topics.inspected.iter().flat_map(|log| &log.result);
+    let limits = logs.flat_map(|log| &log.replayed.new_limits);
+    let mut found = BTreeMap::new();
+    let mut pending = None;
     for (at, limit) in limits.filter(|(at, _)| now.0.saturating_sub(at.0) < RECENT_MS) {
         let is_time = limit.key == "retention.ms";
         let config = EffectiveConfig::new(&host.candidate, topics, host.node_id(), host.version.version);
@@ -45,17 +46,18 @@ pub(super) fn diagnose(context: &Context, host: &Host, image: &MetadataImage) ->
             let measure = if is_time { now.0.abs_diff(written) } else { size.saturating_sub(stat.len) };
             stat.len > 0 && written <= at.0 && cut.contains(&measure)
         };
-        let (mut segments, mut is_due) = (Vec::new(), false);
-        let numbers = image.topic(&limit.topic).into_iter().flat_map(|it| it.partitions.numbered());
+        let mut segments = Vec::new();
+        let mut is_due = false;
+        let numbers = image.topic(&limit.topic).into_iter().flat_map(|topic| topic.partitions.numbered());
         let names = numbers.map(|(number, _)| format!("{}-{number}", limit.topic));
-        for dir in names.flat_map(|name| host.log_dirs.iter().map(move |it| it.join(&name))) {
+        for dir in names.flat_map(|name| host.log_dirs.iter().map(move |log_dir| log_dir.join(&name))) {
             let entries = host.disk().list(&dir).unwrap_or_default();
-            let size: u64 = entries.iter().filter(|it| it.name.contains(".log")).map(|it| it.stat.len).sum();
+            let size: u64 = entries.iter().filter(|file| file.name.contains(".log")).map(|file| file.stat.len).sum();
             segments
-                .extend(DeletedSegment::of_dir(&dir, &entries, &[]).into_iter().filter(|it| is_cut(&it.stat, size)));
-            let served = entries.iter().filter(|it| PartitionFile::parse(&it.name).is_log());
-            let size = served.clone().map(|it| it.stat.len).sum();
-            is_due |= served.min_by_key(|it| &it.name).is_some_and(|oldest| is_cut(&oldest.stat, size));
+                .extend(DeletedSegment::of_dir(&dir, &entries, &[]).into_iter().filter(|segment| is_cut(&segment.stat, size)));
+            let served = entries.iter().filter(|file| PartitionFile::parse(&file.name).is_log());
+            let size = served.clone().map(|file| file.stat.len).sum();
+            is_due |= served.min_by_key(|file| &file.name).is_some_and(|oldest| is_cut(&oldest.stat, size));
         }
         let setting = format!("{} ({}={})", limit.topic, limit.key, limit.value);
         let applies = u64::try_from(limit_of(&limit.topic)) == Ok(limit.value)
@@ -82,6 +84,6 @@ fn is_own_change(context: &Context, topic: &str) -> bool {
     store
         .active_changes()
         .iter()
-        .filter(|it| clock::now().0.saturating_sub(it.since) < RECENT_MS || !store.is_lasting(&it.hash))
-        .any(|it| !it.plan.only_keeps_more() && it.plan.description().split([' ', ',', ':']).any(|word| word == topic))
+        .filter(|change| clock::now().0.saturating_sub(change.since) < RECENT_MS || !store.is_lasting(&change.hash))
+        .any(|change| !change.plan.only_keeps_more() && change.plan.description().split([' ', ',', ':']).any(|word| word == topic))
 }

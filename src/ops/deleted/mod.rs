@@ -31,13 +31,14 @@ fn save_command(context: &Context, topic: Option<&str>) -> String {
 
 /// Returns the command that saves `topics`, and nothing else if there is only one.
 fn command_for(context: &Context, topics: &BTreeSet<String>) -> String {
-    save_command(context, topics.first().filter(|_| topics.len() == 1).map(String::as_str))
+    let only = if topics.len() == 1 { topics.first() } else { None };
+save_command(context, only.map(String::as_str))
 }
 
 fn copies(context: &Context, segments: &[DeletedSegment]) -> Copies {
-    let saves: Vec<_> = context.settings.state_dir.iter().flat_map(|it| Save::list(&it.value)).collect();
-    let state = |save: &Save| segments.iter().map(|it| save.is_current(it)).min().flatten();
-    match saves.iter().filter_map(|it| Some((state(it)?, &it.dir))).max() {
+    let saves: Vec<_> = context.settings.state_dir.iter().flat_map(|dir| Save::list(&dir.value)).collect();
+    let state = |save: &Save| segments.iter().map(|segment| save.is_current(segment)).min().flatten();
+    match saves.iter().filter_map(|save| Some((state(save)?, &save.dir))).max() {
         None => Copies::None,
         Some((false, dir)) => Copies::Outdated(dir.clone()),
         Some((true, dir)) => Copies::Current(dir.clone()),
@@ -46,11 +47,11 @@ fn copies(context: &Context, segments: &[DeletedSegment]) -> Copies {
 
 /// Reports the removed segments and the deleted topics of a running or stopped broker.
 pub(crate) fn diagnose_deleted(context: &Context, host: &Host, image: Option<&MetadataImage>) -> Vec<Diagnosis> {
-    let removed = removed_segments(context, host, image).map(|it| it.diagnosis());
+    let removed = removed_segments(context, host, image).map(|segments| segments.diagnosis());
     removed
         .into_iter()
-        .chain(deleted_topics(context, host, image).map(|it| it.diagnosis()))
-        .chain(image.and_then(|it| lowered::diagnose(context, host, it)))
+        .chain(deleted_topics(context, host, image).map(|topics| topics.diagnosis()))
+        .chain(image.and_then(|image| lowered::diagnose(context, host, image)))
         .collect()
 }
 
@@ -69,7 +70,7 @@ fn removed_segments(context: &Context, host: &Host, image: Option<&MetadataImage
     let mut segments = DeletedSegment::open_in(host.presence.pid()?, &dirs);
     segments.retain(DeletedSegment::is_served);
     segments.first()?;
-    let partitions: BTreeSet<_> = segments.iter().filter_map(|it| it.dir_name().partition().cloned()).collect();
+    let partitions: BTreeSet<_> = segments.iter().filter_map(|segment| segment.dir_name().partition().cloned()).collect();
     let has_peer = |partition: &TopicPartition| {
         let known = image.and_then(|image| image.partition(partition));
         known.zip(host.node_id()).is_some_and(|(known, node)| known.has_other_in_sync(node))
@@ -80,30 +81,32 @@ fn removed_segments(context: &Context, host: &Host, image: Option<&MetadataImage
         needs_current_copy: partitions.iter().any(|partition| !has_peer(partition) && !is_metadata(partition)),
         partitions: partitions.iter().map(ToString::to_string).collect(),
         count: segments.len() as u64,
-        bytes: segments.iter().map(|it| it.stat.len).sum(),
+        bytes: segments.iter().map(|segment| segment.stat.len).sum(),
         copies: copies(context, &segments),
-        command: command_for(context, &partitions.into_iter().map(|it| it.topic).collect()),
+        command: command_for(context, &partitions.into_iter().map(|partition| partition.topic).collect()),
     })
 }
 
 /// Finds the deleted topics with records that are not saved. A replica that has moved leaves a `-delete` dir too.
 pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&MetadataImage>) -> Option<DeletedTopics> {
     let disk = host.disk();
-    let (mut deleted, mut current, mut strays) = (Vec::new(), BTreeMap::new(), BTreeSet::new());
-    let replayed = host.topics().inspected.iter().flat_map(|it| &it.result).flat_map(|it| &it.replayed.deleted_topics);
+    let mut deleted = Vec::new();
+    let mut current = BTreeMap::new();
+    let mut strays = BTreeSet::new();
+    let replayed = host.topics().inspected.iter().flat_map(|log| &log.result).flat_map(|log| &log.replayed.deleted_topics);
     let (ids, gone): (BTreeSet<&Uuid>, BTreeSet<&String>) = replayed.unzip();
     let is_gone = |dir: &Path| topic_id(disk, dir).is_some_and(|id| ids.contains(&id)) && has_records(disk, dir);
-    for listing in host.log_dirs.iter().filter_map(|it| LogDirListing::read(disk, it).ok()) {
+    for listing in host.log_dirs.iter().filter_map(|dir| LogDirListing::read(disk, dir).ok()) {
         for dir in listing.sub_dirs() {
             match dir.parsed {
-                DirName::Delete(it) => deleted.push((it.topic, listing.path.join(dir.name))),
-                DirName::Normal(it) | DirName::Stray(it)
-                    if gone.contains(&it.topic) && is_gone(&listing.path.join(&dir.name)) =>
+                DirName::Delete(partition) => deleted.push((partition.topic, listing.path.join(dir.name))),
+                DirName::Normal(partition) | DirName::Stray(partition)
+                    if gone.contains(&partition.topic) && is_gone(&listing.path.join(&dir.name)) =>
                 {
-                    strays.insert(it.topic);
+                    strays.insert(partition.topic);
                 }
-                DirName::Normal(it) => {
-                    current.insert(it.topic, listing.path.join(dir.name));
+                DirName::Normal(partition) => {
+                    current.insert(partition.topic, listing.path.join(dir.name));
                 }
                 _ => {}
             }
@@ -114,7 +117,7 @@ pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&Meta
         let exists = match (image, topic_id(disk, &dir)) {
             (Some(image), Some(id)) => image.topic_name(id).is_some(),
             (Some(image), None) => image.topic(&topic).is_some(),
-            (None, id) => current.get(&topic).is_some_and(|it| id.is_none() || topic_id(disk, it) == id),
+            (None, id) => current.get(&topic).is_some_and(|dir| id.is_none() || topic_id(disk, dir) == id),
         };
         if !exists {
             let entries = disk.list(&dir).unwrap_or_default();
@@ -122,9 +125,9 @@ pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&Meta
         }
     }
     by_topic
-        .retain(|_, all| all.iter().any(|it| it.stat.len > 0) && !matches!(copies(context, all), Copies::Current(_)));
+        .retain(|_, all| all.iter().any(|segment| segment.stat.len > 0) && !matches!(copies(context, all), Copies::Current(_)));
     // A stray dir stays, so it must not hide a topic that has only seconds left.
-    strays.retain(|it| by_topic.keys().all(|urgent| urgent == it));
+    strays.retain(|topic| by_topic.keys().all(|urgent| urgent == topic));
     let has_stray = !strays.is_empty() && (by_topic.is_empty() || host.presence.is_down());
     let names: BTreeSet<_> = by_topic.into_keys().chain(strays).collect();
     let first = shell::name_argument(names.first()?);
@@ -138,7 +141,7 @@ pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&Meta
 
 fn has_records(disk: &dyn Storage, dir: &Path) -> bool {
     let entries = disk.list(dir).unwrap_or_default();
-    entries.iter().any(|it| it.stat.len > 0 && PartitionFile::parse(&it.name).is_log())
+    entries.iter().any(|file| file.stat.len > 0 && PartitionFile::parse(&file.name).is_log())
 }
 
 fn topic_id(disk: &dyn Storage, dir: &Path) -> Option<Uuid> {

@@ -40,7 +40,7 @@ pub(crate) struct Saved {
 ///
 /// Changes are forbidden, there is no such segment, or the quarantine cannot take them.
 pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(u64)) -> Result<Saved, OpError> {
-    let topic = topic.map(|it| it.trim_end_matches(':'));
+    let topic = topic.map(|name| name.trim_end_matches(':'));
     check_may_change(context, "quarantine save", None)?;
     let state_dir = &context.state_dir()?.value;
     let candidate = only_candidate(find_candidates(context)?)?;
@@ -61,9 +61,9 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
     let (held, unlisted) = hold(&dirs.usable, &open.unwrap_or_default(), topic);
     let broken = dirs.broken.iter().map(ToString::to_string);
     let unlisted = broken.chain(unlisted.iter().map(DiskError::message));
-    let mut failures: Vec<_> = unlisted.map(|it| format!("A directory is left out: {it}.")).collect();
+    let mut failures: Vec<_> = unlisted.map(|reason| format!("A directory is left out: {reason}.")).collect();
     if held.iter().next().is_none() {
-        let of = topic.map_or_default(|it| format!(" of topic {it}"));
+        let of = topic.map_or_default(|name| format!(" of topic {name}"));
         let error = OpError::refused(format!("no deleted segment{of} was found"))
             .hint(format!("Try the other brokers, also stopped ones. To see the files that a broker has open, run krescue {}on its host.", rights::by_user("as root ", "")));
         return Err(failures.into_iter().fold(error, OpError::hint));
@@ -76,8 +76,8 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
             .hint("Pass another folder with --quarantine DIR.")
     })?;
     let earlier = Save::list(state_dir);
-    let (mut saved, mut to_copy): (Vec<_>, Vec<_>) = held.iter().partition(|it| save.link(&it.segment, &earlier));
-    let needed = to_copy.iter().map(|it| it.segment.stat.len).sum();
+    let (mut saved, mut to_copy): (Vec<_>, Vec<_>) = held.iter().partition(|file| save.link(&file.segment, &earlier));
+    let needed = to_copy.iter().map(|file| file.segment.stat.len).sum();
     if let Err(error) = check_space(context, &quarantine, needed) {
         if saved.is_empty() {
             let _ = files::remove_dir_all(&save.dir);
@@ -109,29 +109,31 @@ pub(crate) fn save(context: &Context, topic: Option<&str>, on_copy: impl FnOnce(
     if let Err(error) = save.finish(state_dir, save_command(context, topic), failures.is_empty()) {
         failures.push(format!("The save is not recorded: {}", error.sentence()));
     }
-    let segments = saved.iter().map(|it| it.segment.clone()).collect();
+    let segments = saved.iter().map(|file| file.segment.clone()).collect();
     Ok(Saved { id: save.id, dir: save.dir, segments, failures })
 }
 
 /// Opens the deleted segments. Also returns the error of each directory that cannot be listed.
 fn hold(log_dirs: &[PathBuf], open: &[DeletedSegment], topic: Option<&str>) -> (HeldSegments, Vec<DiskError>) {
-    let (mut held, mut errors) = (HeldSegments::default(), Vec::new());
-    let mut named: Vec<_> = open.iter().map(|it| (it.dir_name(), it.dir.clone())).collect();
+    let mut held = HeldSegments::default();
+    let mut errors = Vec::new();
+    let mut named: Vec<_> = open.iter().map(|segment| (segment.dir_name(), segment.dir.clone())).collect();
     for log_dir in log_dirs {
         match LogDirListing::read(&RealStorage, log_dir) {
             Ok(listing) => {
-                let dirs = listing.sub_dirs().filter(|it| !it.parsed.is_cluster_metadata());
-                named.extend(dirs.map(|it| (it.parsed, log_dir.join(it.name))));
+                let dirs = listing.sub_dirs().filter(|dir| !dir.parsed.is_cluster_metadata());
+                named.extend(dirs.map(|dir| (dir.parsed, log_dir.join(dir.name))));
             }
             Err(error) => errors.push(error),
         }
     }
-    named.retain(|(name, _)| matches!(name, DirName::Normal(it) | DirName::Delete(it) if topic.is_none_or(|name| is_named(it, name))));
+    named.retain(|(name, _)| matches!(name, DirName::Normal(partition) | DirName::Delete(partition)
+        if topic.is_none_or(|name| is_named(partition, name))));
     // Listing every partition can take long, so the `-delete` dirs come first.
     let dirs: BTreeSet<_> = named.into_iter().map(|(name, dir)| (matches!(name, DirName::Normal(_)), dir)).collect();
     for (is_current, dir) in dirs {
         let entries = RealStorage.list(&dir).unwrap_or_else(|error| {
-            errors.extend(Some(error).filter(|it| !(is_current && it.is_not_found())));
+            errors.extend(Some(error).filter(|error| !(is_current && error.is_not_found())));
             Vec::new()
         });
         held.hold(DeletedSegment::of_dir(&dir, &entries, open));
@@ -141,7 +143,7 @@ fn hold(log_dirs: &[PathBuf], open: &[DeletedSegment], topic: Option<&str>) -> (
 
 fn check_space(context: &Context, quarantine: &Path, needed: u64) -> Result<(), OpError> {
     let spare =
-        VolumeSpace::of(quarantine).map_or(needed, |it| it.free_user.saturating_sub(MAX_RESERVE.min(it.total / 20)));
+        VolumeSpace::of(quarantine).map_or(needed, |space| space.free_user.saturating_sub(MAX_RESERVE.min(space.total / 20)));
     let spare = usable_bytes(context, quarantine, spare);
     if needed <= spare {
         return Ok(());

@@ -24,18 +24,18 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     if let Some(off) = disabled(facts) {
         return Some(off);
     }
-    let began = facts.started_at.map(|it| it.0);
+    let began = facts.started_at.map(|time| time.0);
     let log = facts
         .log_file
         .as_ref()
-        .map(|it| CleanerLog::read_last(it, began, RECENT_BYTES, &|partition, at| exists_since(facts, partition, at)));
+        .map(|path| CleanerLog::read_last(path, began, RECENT_BYTES, &|partition, at| exists_since(facts, partition, at)));
     let CleanerLog { given_up, died } = log.unwrap_or_default();
     if died.is_some() || lacks_thread(facts) == Some(true) {
         return Some(dead(facts, died.or_else(|| cleaner_log(facts.host).died).as_deref()));
     }
 
     let first = given_up.first()?;
-    let names: Vec<_> = given_up.iter().map(|it| it.partition.to_string()).collect();
+    let names: Vec<_> = given_up.iter().map(|failure| failure.partition.to_string()).collect();
     let reason = format!(
         "The log cleaner no longer compacts {}.{}",
         topic_list(names.iter().map(String::as_str)),
@@ -61,7 +61,7 @@ fn disabled(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let (key, value) = [("log.cleaner.enable", "false"), ("log.cleaner.threads", "0")]
         .into_iter()
         .find(|(key, off)| settings.get(key).is_some_and(|value| value.trim().eq_ignore_ascii_case(off)))?;
-    let mut topics: BTreeSet<&str> = facts.dirs.partitions.iter().map(|it| it.topic.as_str()).collect();
+    let mut topics: BTreeSet<&str> = facts.dirs.partitions.iter().map(|partition| partition.topic.as_str()).collect();
     topics.retain(|topic| {
         [GROUPS_TOPIC, STATE_TOPIC].contains(topic) || config.of(topic).0.cleanup_policy.value.compacts()
     });
@@ -76,7 +76,7 @@ fn disabled(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
 
 fn dead(facts: &RunningFacts<'_>, cause: Option<&str>) -> Diagnosis {
     let reason = format!("A log cleaner thread has died, so compacted topics can keep growing.{}", cause_text(cause));
-    let step = if cause.is_some_and(|it| it.contains("OutOfMemoryError")) {
+    let step = if cause.is_some_and(|cause| cause.contains("OutOfMemoryError")) {
         "Give the JVM more of the memory that it ran out of, then restart the broker when preflight --stop allows it."
             .to_owned()
     } else {
@@ -89,15 +89,16 @@ fn dead(facts: &RunningFacts<'_>, cause: Option<&str>) -> Diagnosis {
 }
 
 fn cause_text(cause: Option<&str>) -> String {
-    cause.map_or_default(|it| format!(" Cause: {}", with_period(it)))
+    cause.map_or_default(|cause| format!(" Cause: {}", with_period(cause)))
 }
 
 /// Counts the threads, because the line about a death is soon rotated away. The broker confirms how many it should have.
 fn lacks_thread(facts: &RunningFacts<'_>) -> Option<bool> {
-    let (pid, id) = (facts.pid?, facts.host.node_id()?);
+    let pid = facts.pid?;
+    let id = facts.host.node_id()?;
     let has_fewer = |setting: &dyn Fn(&str) -> Option<String>| {
-        let is_off = setting("log.cleaner.enable").is_some_and(|it| it.eq_ignore_ascii_case("false"));
-        let wanted = setting("log.cleaner.threads").map_or(Some(1), |it| it.parse::<u64>().ok())?;
+        let is_off = setting("log.cleaner.enable").is_some_and(|text| text.eq_ignore_ascii_case("false"));
+        let wanted = setting("log.cleaner.threads").map_or(Some(1), |text| text.parse::<u64>().ok())?;
         Some(!is_off && cleaner_threads(pid)? < wanted)
     };
     if !has_fewer(&|key| facts.host.candidate.broker.properties.get(key).cloned())? {
@@ -112,6 +113,6 @@ fn exists_since(facts: &RunningFacts<'_>, partition: &TopicPartition, ms: i64) -
     let created =
         |dir: std::fs::Metadata| i64::try_from(dir.created().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs()).ok();
     let dirs = facts.host.log_dirs.iter();
-    let mut found = dirs.filter_map(|it| it.join(partition.to_string()).metadata().ok());
-    found.any(|it| created(it).is_none_or(|seconds| seconds <= ms / 1000))
+    let mut found = dirs.filter_map(|dir| dir.join(partition.to_string()).metadata().ok());
+    found.any(|stat| created(stat).is_none_or(|seconds| seconds <= ms / 1000))
 }

@@ -33,7 +33,7 @@ const MADE_UP_HOST_LEN: usize = 12;
 
 /// Reports a broker that runs between two failures of its container, which Kafka's log need not show.
 pub(crate) fn container_failures(host: &Host) -> Option<Diagnosis> {
-    let run = host.launch.container_run().filter(|it| it.restarts > 0)?;
+    let run = host.launch.container_run().filter(|run| run.restarts > 0)?;
     let since_exit = clock::now().0 - run.exit.at.0;
     if run.is_out_of_memory && since_exit <= RECENT_KILL_MS {
         let (reason, step) = out_of_memory(&run);
@@ -71,7 +71,7 @@ fn describe_left_volumes(host: &Host, image: &MetadataImage) -> Option<(String, 
     }
     let volumes = host.launch.left_volumes(&host.log_dirs).into_iter();
     let mut earlier: Vec<_> = volumes.filter_map(|volume| Predecessor::of(host, image, formatted_at, volume)).collect();
-    earlier.order_by_key(|it| Reverse((it.size, it.used_at)));
+    earlier.order_by_key(|predecessor| Reverse((predecessor.size, predecessor.used_at)));
     let (largest, others) = earlier.split_first()?;
     let mut sentences = vec![
         format!("The container {} was recreated without its records.", shell::quote(name)),
@@ -126,7 +126,7 @@ impl Predecessor {
         let is_same_history = old.topics().any(|(_, topic)| image.topic_name(topic.topic_id).is_some());
         let is_only_replica = |partition: &TopicPartition| {
             let topic_id = |of: &MetadataImage| Some(of.topic(&partition.topic)?.topic_id);
-            topic_id(&old) == topic_id(image) && image.partition(partition).is_some_and(|it| *it.replicas == [node])
+            topic_id(&old) == topic_id(image) && image.partition(partition).is_some_and(|state| *state.replicas == [node])
         };
         let mut sizes = Vec::new();
         for path in entries(dir) {
@@ -147,13 +147,13 @@ impl Predecessor {
 
 fn entries(dir: &Path) -> impl Iterator<Item = PathBuf> {
     let entries = dir.read_dir().into_iter().flatten().flatten();
-    entries.filter(|it| it.file_type().is_ok_and(|kind| !kind.is_symlink())).map(|it| it.path())
+    entries.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink())).map(|entry| entry.path())
 }
 
 /// Checks whether one of `log_dirs` was copied from `dir`. Each format gives a log dir a new id.
 fn is_copy_in(dir: &Path, log_dirs: &[PathBuf]) -> bool {
     let id = |dir: &Path| read_meta(dir)?.directory_id;
-    id(dir).is_some_and(|old| log_dirs.iter().any(|it| id(it) == Some(old)))
+    id(dir).is_some_and(|old| log_dirs.iter().any(|log_dir| id(log_dir) == Some(old)))
 }
 
 fn file_name(path: &Path) -> String {
@@ -177,5 +177,5 @@ fn segment_bytes(dir: &Path) -> u64 {
 fn addresses(endpoints: &[EndPoint]) -> Vec<(&str, &str, u16)> {
     let is_made_up = |host: &str| host.len() == MADE_UP_HOST_LEN && host.bytes().all(|byte| byte.is_ascii_hexdigit());
     let all = endpoints.iter();
-    all.map(|it| (it.name.as_str(), if is_made_up(&it.host) { "" } else { it.host.as_str() }, it.port)).collect()
+    all.map(|endpoint| (endpoint.name.as_str(), if is_made_up(&endpoint.host) { "" } else { endpoint.host.as_str() }, endpoint.port)).collect()
 }

@@ -28,7 +28,7 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let reason = match edits.split_first()? {
         (only, []) => format!("{EDITED}: {}.", describe(only)),
         (first, others) => {
-            format!("{EDITED}: {}. Also edited: {}.", describe(first), topic_list(others.iter().map(|it| it.key)))
+            format!("{EDITED}: {}. Also edited: {}.", describe(first), topic_list(others.iter().map(|edit| edit.key)))
         }
     };
 
@@ -41,6 +41,6 @@ fn describe(edit: &ConfigEdit) -> String {
     if matches!(edit.kind, Type::String | Type::List | Type::Class) {
         return format!("{} differs", edit.key);
     }
-    let [running, in_file] = [&edit.running, &edit.in_file].map(|it| it.as_deref().unwrap_or("not set"));
+    let [running, in_file] = [&edit.running, &edit.in_file].map(|value| value.as_deref().unwrap_or("not set"));
     format!("{} is {running} in the broker and {in_file} in the file", edit.key)
 }

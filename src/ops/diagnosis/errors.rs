@@ -14,7 +14,7 @@ const MAX_ERRORS: usize = 3;
 
 pub(super) fn tls_on_plaintext(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
     let error = facts.log.error(CauseKind::TlsOnPlaintext);
-    let ongoing = error.filter(|it| it.times.is_ongoing(facts.now, MAX_SILENCE_MS));
+    let ongoing = error.filter(|error| error.times.is_ongoing(facts.now, MAX_SILENCE_MS));
     ongoing.and_then(known).into_iter().collect()
 }
 
@@ -29,9 +29,9 @@ pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
     found.dedup_by(|a, b| a.step == b.step);
     found.truncate(MAX_ERRORS);
     if found.is_empty() {
-        let unknown = log.errors.iter().rfind(|it| it.level > Level::Warn);
+        let unknown = log.errors.iter().rfind(|error| error.level > Level::Warn);
         let step = format!("krescue does not know this error. On the broker's host, run: {}", CommandLine::status());
-        found.extend(unknown.map(|it| quoted(it, Harm::Note, &step)));
+        found.extend(unknown.map(|error| quoted(error, Harm::Note, &step)));
     }
     found
 }

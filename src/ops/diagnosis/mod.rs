@@ -77,9 +77,10 @@ pub(crate) struct RunningFacts<'a> {
 
 impl<'a> RunningFacts<'a> {
     fn read(context: &'a Context, host: &'a Host) -> Self {
-        let (proc, pid) = (Path::new("/proc"), host.presence.pid());
+        let proc = Path::new("/proc");
+        let pid = host.presence.pid();
         let log_file = pid.and_then(|pid| server_log_of(proc, pid).ok()?);
-        let log_file = log_file.or_else(|| host.launch.server_logs.iter().find(|it| it.is_file()).cloned());
+        let log_file = log_file.or_else(|| host.launch.server_logs.iter().find(|path| path.is_file()).cloned());
         let log_file = log_file.inspect(|file| refresh_output(file));
         let (log, log_state) = read_log(host, log_file.as_deref());
         Self {
@@ -105,15 +106,15 @@ impl<'a> RunningFacts<'a> {
     /// Returns the topic, the number and the state of each partition with a replica on this broker.
     fn own_partitions(&self) -> impl Iterator<Item = (&str, i32, &PartitionImage)> {
         let node = self.host.node_id();
-        let topics = self.image.iter().flat_map(|it| it.topics());
+        let topics = self.image.iter().flat_map(|image| image.topics());
         let all = topics
-            .flat_map(|(name, topic)| topic.partitions.numbered().iter().map(move |(number, it)| (name, *number, it)));
-        all.filter(move |(_, _, it)| node.is_some_and(|id| it.replicas.contains(&id)))
+            .flat_map(|(name, topic)| topic.partitions.numbered().iter().map(move |(number, state)| (name, *number, state)));
+        all.filter(move |(_, _, state)| node.is_some_and(|id| state.replicas.contains(&id)))
     }
 
     /// Checks whether the metadata shows that the cluster does not use `broker`.
     fn is_down(&self, broker: i32) -> bool {
-        self.image.as_ref().is_some_and(|image| image.broker(broker).is_none_or(|it| it.fenced))
+        self.image.as_ref().is_some_and(|image| image.broker(broker).is_none_or(|broker| broker.fenced))
     }
 }
 
@@ -146,8 +147,8 @@ fn client(host: &Host) -> Option<BlockingClient> {
 /// Returns when the active segment of a partition dir was last written.
 fn last_write(dir: &Path) -> Option<Timestamp> {
     unless_hung(dir, |dir: &Path| {
-        let names = std::fs::read_dir(dir).ok()?.filter_map(|it| it.ok()?.file_name().into_string().ok());
-        modified_at(&dir.join(names.filter(|it| PartitionFile::parse(it).is_log()).max()?))
+        let names = std::fs::read_dir(dir).ok()?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+        modified_at(&dir.join(names.filter(|name| PartitionFile::parse(name).is_log()).max()?))
     })?
 }
 
@@ -171,7 +172,7 @@ pub(crate) fn diagnose(context: &Context, host: &Host) -> DiagnosisRun {
     }
     found.extend(unattended_losses(host));
     found.extend(diagnose_unchecked(host));
-    found.order_by_key(|it| it.harm);
+    found.order_by_key(|diagnosis| diagnosis.harm);
     let sources = sources
         .with(CheckSource::Metadata, host.metadata_log_state())
         .with(CheckSource::Controllers, quorum::state_file(host))
@@ -185,7 +186,7 @@ pub(crate) fn diagnose_log(context: &Context, log: &Symptoms) -> Vec<Diagnosis> 
     let mut found = errors::in_log(log);
     found.extend(writes::in_log(context, log));
     found.extend(followers::in_log(log));
-    found.order_by_key(|it| it.harm);
+    found.order_by_key(|diagnosis| diagnosis.harm);
     found
 }
 
@@ -203,7 +204,7 @@ fn replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
         causes = followers::behind(facts);
     }
     let refused = writes::refused(facts, &causes);
-    refused.into_iter().chain(causes.into_iter().map(|it| it.diagnosis)).collect()
+    refused.into_iter().chain(causes.into_iter().map(|cause| cause.diagnosis)).collect()
 }
 
 /// Why one follower is not in sync.

@@ -14,9 +14,9 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     let pid = facts.pid?;
     let OpenFiles { open, soft_limit, hard_limit } = OpenFiles::of(pid)?;
     let logged = facts.log.error(CauseKind::OpenFiles);
-    let has_failed = logged.is_some_and(|it| facts.now.0.saturating_sub(it.times.last().0) < RECENT_MS);
+    let has_failed = logged.is_some_and(|error| facts.now.0.saturating_sub(error.times.last().0) < RECENT_MS);
     // The step at least triples the limit, so an error from before it no longer counts.
-    let (harm, state) = if open >= Some(soft_limit) || has_failed && open.is_none_or(|it| it > soft_limit / 2) {
+    let (harm, state) = if open >= Some(soft_limit) || has_failed && open.is_none_or(|open| open > soft_limit / 2) {
         (Harm::Outage, "has too many open files")
     } else if open? >= soft_limit - soft_limit / 10 {
         (Harm::Risk, "is close to its limit of open files")
@@ -24,7 +24,7 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         return None;
     };
     let usage = open
-        .map(|it| format!(": {} of {}, including {} sockets", count(it), count(soft_limit), count(open_sockets(pid))));
+        .map(|open| format!(": {} of {}, including {} sockets", count(open), count(soft_limit), count(open_sockets(pid))));
     let reason =
         format!("The broker {state}{}. At the limit, connections fail and Kafka can exit.", usage.unwrap_or_default());
     let least = soft_limit.saturating_mul(3);

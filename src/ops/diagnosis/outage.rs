@@ -83,15 +83,16 @@ pub(super) fn hung(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
 
 /// This is a note, because it is about the cluster and the verdict is about this broker.
 pub(super) fn leaderless(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    let image = facts.image.as_ref().filter(|it| facts.now.0.saturating_sub(it.timestamp.0) <= MAX_AGE_MS)?;
-    let (mut names, mut down) = (Vec::new(), BTreeSet::new());
+    let image = facts.image.as_ref().filter(|image| facts.now.0.saturating_sub(image.timestamp.0) <= MAX_AGE_MS)?;
+    let mut names = Vec::new();
+    let mut down = BTreeSet::new();
     for (name, topic) in image.topics() {
-        for (number, state) in topic.partitions.numbered().iter().filter(|it| it.1.leader.is_none()) {
+        for (number, state) in topic.partitions.numbered().iter().filter(|(_, state)| state.leader.is_none()) {
             names.push(format!("{name}-{number}"));
             down.extend(state.leader_candidates().iter().copied().filter(|id| facts.is_down(*id)));
         }
     }
-    let count = Some(names.len() as u64).filter(|it| *it > 0)?;
+    let count = Some(names.len() as u64).filter(|count| *count > 0)?;
     let awaited = (!down.is_empty()).then(|| format!(" The cluster waits for {}.", brokers(down)));
     let reason = format!(
         "{} offline, without a leader: {}.{}",

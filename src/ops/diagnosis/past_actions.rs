@@ -24,12 +24,13 @@ const ARRIVAL_MS: i64 = 10_000;
 
 /// Returns a note for each recent recovery that lost records under `--yes-to-all`, and was not undone.
 pub(crate) fn unattended_losses(host: &Host) -> Vec<Diagnosis> {
-    let (context, mut seen) = (host.context(), BTreeSet::new());
-    let jobs = host.jobs(context).filter(|it| {
-        matches!(it.state, JobState::Ended(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
-            && clock::now().seconds_since(it.spec.started_at) < LOSS_SECONDS
+    let context = host.context();
+    let mut seen = BTreeSet::new();
+    let jobs = host.jobs(context).filter(|job| {
+        matches!(job.state, JobState::Ended(JobOutcome::Done | JobOutcome::DoneButLeft { .. }))
+            && clock::now().seconds_since(job.spec.started_at) < LOSS_SECONDS
     });
-    let notes = jobs.map(|it| it.spec).filter_map(|job| {
+    let notes = jobs.map(|job| job.spec).filter_map(|job| {
         // The newest job comes first, so an undo comes before its plan.
         let is_newest = seen.insert(job.undoes.as_ref().unwrap_or(&job.plan).clone());
         if !is_newest || job.undoes.is_some() || job.confirmed != Confirmed::YesToAll {
@@ -37,8 +38,8 @@ pub(crate) fn unattended_losses(host: &Host) -> Vec<Diagnosis> {
         }
         let store = PlanStore::new(&context.settings.state_dir.as_ref()?.value);
         let account = store.saved_loss(&job.plan)?;
-        let lost = account.entries.iter().filter(|it| matches!(it.cause, Cause::Plan | Cause::AlreadyLost));
-        let lost: Vec<_> = lost.filter(|it| it.is_data_loss()).collect();
+        let lost = account.entries.iter().filter(|entry| matches!(entry.cause, Cause::Plan | Cause::AlreadyLost));
+        let lost: Vec<_> = lost.filter(|entry| entry.is_data_loss()).collect();
         if lost.is_empty() || !matches!(store.read(&job.plan).ok()?.act, PlanKind::Recover | PlanKind::Salvage) {
             return None;
         }
@@ -52,32 +53,33 @@ pub(crate) fn unattended_losses(host: &Host) -> Vec<Diagnosis> {
 
 /// Compares the temporary changes that were made from this host with the cluster's metadata.
 pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
-    let Some(image) = facts.image.as_deref().filter(|_| !facts.host.topics().is_zookeeper) else {
-        return Vec::new();
-    };
-    let (options, state_dir) = (planning_options(facts.context), facts.context.settings.state_dir.iter());
-    let mut changes: Vec<_> = state_dir.flat_map(|it| LiveStore::new(&it.value).temporary_changes()).collect();
-    changes.retain(|it| !it.plan.is_for_another(facts.host.identity.cluster_id.as_deref()));
+    let Some(image) = facts.image.as_deref() else { return Vec::new(); };
+if facts.host.topics().is_zookeeper { return Vec::new(); }
+    let options = planning_options(facts.context);
+    let state_dir = facts.context.settings.state_dir.iter();
+    let mut changes: Vec<_> = state_dir.flat_map(|dir| LiveStore::new(&dir.value).temporary_changes()).collect();
+    changes.retain(|change| !change.plan.is_for_another(facts.host.identity.cluster_id.as_deref()));
     // A later change of the same topic or client holds the way back to an earlier one.
     let (active, replaced): (Vec<_>, Vec<_>) = changes.iter().partition(|change| {
-        let mut related = changes.iter().filter(|it| it.plan.keep_request() == change.plan.keep_request());
-        related.any(|it| image.timestamp.0 < it.since.saturating_add(ARRIVAL_MS) || holds(&it.plan, image))
+        let mut related = changes.iter().filter(|other| other.plan.keep_request() == change.plan.keep_request());
+        related.any(|other| image.timestamp.0 < other.since.saturating_add(ARRIVAL_MS) || holds(&other.plan, image))
     });
-    let replaced = replaced.into_iter().filter_map(|it| {
-        let reason = format!("This temporary change is no longer in effect: {}.", readable_description(&it.plan));
+    let replaced = replaced.into_iter().filter_map(|change| {
+        let reason = format!("This temporary change is no longer in effect: {}.", readable_description(&change.plan));
         let step =
-            format!("To plan the value from before it: {}", it.plan.restore_request()?.command_line().with(&options));
+            format!("To plan the value from before it: {}", change.plan.restore_request()?.command_line().with(&options));
         Some(Diagnosis {
-            plan: Some(it.hash.clone()),
+            plan: Some(change.hash.clone()),
             ..Diagnosis::new(Diagnosis::SETTING_REPLACED, Harm::Note, reason, step)
         })
     });
     // krescue on another host may have set it, or the operator has kept it.
-    let is_listed = active.iter().any(|it| matches!(it.plan.act, LiveAction::ProducerQuota { client_id: None, .. }));
+    let is_listed = active.iter().any(|change| matches!(change.plan.act, LiveAction::ProducerQuota { client_id: None, .. }));
     let quotas = producer_quotas(image);
     let is_set = quotas.get(&QuotaLevel::of_client(None)).is_some();
-    let quota = quotas.winner(None, None).filter(|_| is_set && !is_listed).map(|(_, limit)| {
-        let plugin = facts.host.candidate.broker.properties.get(QUOTA_PLUGIN).filter(|it| !it.trim().is_empty());
+    let unlisted = if is_set && !is_listed { quotas.winner(None, None) } else { None };
+let quota = unlisted.map(|(_, limit)| {
+        let plugin = facts.host.candidate.broker.properties.get(QUOTA_PLUGIN).filter(|class| !class.trim().is_empty());
         let reason = match plugin {
             Some(_) => {
                 format!("A default quota of {} is set, but this broker's quota plug-in may ignore it.", rate(limit))
@@ -94,7 +96,7 @@ pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
 fn holds(plan: &LivePlan, image: &MetadataImage) -> bool {
     match &plan.act {
         LiveAction::TopicConfigs { topic, changes } => {
-            changes.iter().any(|it| image.topic_config(topic, &it.key) == it.value.as_deref())
+            changes.iter().any(|change| image.topic_config(topic, &change.key) == change.value.as_deref())
         }
         LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
             producer_quotas(image).get(&QuotaLevel::of_client(client_id.as_deref())) == *bytes_per_s

@@ -30,11 +30,11 @@ pub(super) fn silent_seconds(host: &Host) -> Option<u64> {
 
 pub(crate) fn diagnose(host: &Host) -> Option<Diagnosis> {
     silent_seconds(host)?;
-    let state = host.topics().node.as_ref().and_then(|it| it.quorum.as_ref()?.as_ref().ok());
+    let state = host.topics().node.as_ref().and_then(|node| node.quorum.as_ref()?.as_ref().ok());
     let voters: Vec<_> = host.reach_voters().into_iter().map(|(_, voter)| voter).collect();
     let reached = facts_of(if voters.is_empty() { controllers(&host.candidate.broker, Ports::Try) } else { voters });
     let facts = QuorumFacts {
-        is_leaderless: state.is_some_and(|it| it.leader_id < 0),
+        is_leaderless: state.is_some_and(|state| state.leader_id < 0),
         answer: match ask_controller(host) {
             Some(Ok(_)) => ControllerAnswer::Answered,
             Some(Err(_)) => ControllerAnswer::TimedOut,
@@ -74,7 +74,7 @@ pub(crate) fn outdated_seconds(host: &Host) -> Option<u64> {
 fn facts_of(all: Vec<ControllerFacts>) -> QuorumFacts {
     QuorumFacts {
         controllers: all.len(),
-        unreachable: all.into_iter().filter(|it| it.refused.is_some()).map(|it| it.address).collect(),
+        unreachable: all.into_iter().filter(|controller| controller.refused.is_some()).map(|controller| controller.address).collect(),
         ..QuorumFacts::default()
     }
 }

@@ -125,8 +125,8 @@ pub(super) fn compare(facts: &RunningFacts<'_>) -> Served {
         None => SourceState::Read,
         Some(Doubt::Failed(cause)) => {
             let options = planning_options(facts.context);
-            let (transactions, groups) =
-                (CommandLine::transactions().with(&options), CommandLine::groups().with(&options));
+            let transactions = CommandLine::transactions().with(&options);
+            let groups = CommandLine::groups().with(&options);
             let next = format!("Check again in a moment. If this stays, run `{transactions}` and `{groups}`.");
             SourceState::missing(format!("{unchecked}: {cause}."), next)
         }
@@ -146,13 +146,14 @@ fn ask<T>(
     question: impl AsyncFnOnce(&RunningFacts<'_>, &Client, i32, &mut Vec<Doubt>) -> Result<Vec<T>, Doubt>,
 ) -> Vec<T> {
     let host = facts.host;
-    let may_exist = host.topics().is_zookeeper || facts.image.as_ref().is_some_and(|it| it.topic(topic).is_some());
+    let may_exist = host.topics().is_zookeeper || facts.image.as_ref().is_some_and(|image| image.topic(topic).is_some());
     let has_partitions = !facts.dirs.partitions.is_empty() && !is_dedicated_controller(&host.candidate.broker);
-    let Some(id) = host.node_id().filter(|_| may_exist && has_partitions) else {
+    if !may_exist || !has_partitions { return Vec::new(); }
+let Some(id) = host.node_id() else {
         return Vec::new();
     };
     // Such a broker accepts no connection, and its own diagnosis cannot wait for a timeout.
-    if facts.pid.and_then(OpenFiles::of).is_some_and(|it| it.open >= Some(it.soft_limit)) {
+    if facts.pid.and_then(OpenFiles::of).is_some_and(|files| files.open >= Some(files.soft_limit)) {
         doubts.push(Doubt::Failed("the broker can open no more connections".to_owned()));
         return Vec::new();
     }
@@ -172,7 +173,8 @@ fn ask<T>(
 
 /// Reports the strays of topics that the metadata log has never had, although it begins with the cluster's first record.
 fn forgotten_topics(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
-    let (host, image) = (facts.host, facts.image.as_ref()?);
+    let host = facts.host;
+    let image = facts.image.as_ref()?;
     // The proof lists every partition and reads the whole metadata log, so the cheap conditions come first.
     let is_unknown = |dir: &PathBuf| topic_id(&RealStorage, dir).is_some_and(|id| image.topic_name(id).is_none());
     let first_segment = host.candidate.metadata_log()?.join(segment_file_name(Offset::ZERO, FileKind::Log));
@@ -229,7 +231,7 @@ async fn hanging_transactions(
         let is_idle = |written: Timestamp| written.0.abs_diff(now.0) > BUSY_MS || Some(written) < facts.started_at;
         for (partition, open) in client.open_transactions(id, some).await? {
             match open {
-                Ok(open) if open.iter().any(|it| is_idle(it.last_timestamp)) => idle.push(partition),
+                Ok(open) if open.iter().any(|transaction| is_idle(transaction.last_timestamp)) => idle.push(partition),
                 Err(code) if code.is_denial() => doubts.push(Doubt::Denied),
                 // Another error is about a replica that is offline, or has just been removed.
                 _ => {}
@@ -244,15 +246,17 @@ async fn hanging_transactions(
     let mut report = transactions_of(client, &metadata, &idle).await;
     let unknown = report.rows.iter().filter(|row| row.state == TransactionState::Unknown);
     let causes =
-        unknown.map(|row| (&row.partition, &row.reason)).chain(report.unchecked.iter().map(|(it, why)| (it, why)));
-    doubts.extend(causes.map(|(it, why)| Doubt::Failed(format!("a transaction is open in {it}, and {why}"))));
+        unknown.map(|row| (&row.partition, &row.reason)).chain(report.unchecked.iter().map(|(partition, why)| (partition, why)));
+    doubts.extend(causes.map(|(partition, why)| Doubt::Failed(format!("a transaction is open in {partition}, and {why}"))));
     report.rows.retain(|row| row.state == TransactionState::Hanging);
     Ok(report.rows)
 }
 
 fn describe_hanging(facts: &RunningFacts<'_>, rows: &[TransactionRow]) -> Option<Diagnosis> {
-    let (context, (first, others)) = (facts.context, rows.split_first()?);
-    let (partition, start_offset) = (first.partition.clone(), first.start_offset);
+    let context = facts.context;
+    let (first, others) = rows.split_first()?;
+    let partition = first.partition.clone();
+    let start_offset = first.start_offset;
     let more = others_too(others.len(), "other hangs", "others hang");
     let reason = format!(
         "A transaction hangs in {partition}, so consumers with read_committed stop at offset {}.{more}",
@@ -274,7 +278,7 @@ fn describe_hanging(facts: &RunningFacts<'_>, rows: &[TransactionRow]) -> Option
 /// Checks whether a log of this host may have lost its end for good.
 fn may_have_lost(facts: &RunningFacts<'_>) -> bool {
     let has_just_started = facts.started_at.is_some_and(|at| facts.now.0 - at.0 < AFTER_STARTUP_MS);
-    has_just_started && facts.own_partitions().any(|(_, _, it)| it.replicas.len() == 1)
+    has_just_started && facts.own_partitions().any(|(_, _, state)| state.replicas.len() == 1)
         || has_recent_cut(facts.context, facts.host.identity.cluster_id.as_deref())
 }
 

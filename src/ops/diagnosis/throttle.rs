@@ -22,12 +22,13 @@ use crate::terms::CommandLine;
 const MIN_SECONDS: u64 = 120;
 
 pub(super) fn holding_back(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
-    let (image, node) = (facts.image.as_ref()?, facts.host.node_id()?);
+    let image = facts.image.as_ref()?;
+    let node = facts.host.node_id()?;
     let mut topics = Vec::new();
-    for (topic, number, state) in facts.own_partitions().filter(|it| it.2.isr.len() < it.2.replicas.len()) {
+    for (topic, number, state) in facts.own_partitions().filter(|(_, _, state)| state.isr.len() < state.replicas.len()) {
         let Some(leader) = state.leader else { continue };
         let applies = |list, rate, broker| {
-            image.topic_config(topic, list).is_some_and(|it| lists_replica(it, number, broker))
+            image.topic_config(topic, list).is_some_and(|replicas| lists_replica(replicas, number, broker))
                 && [Some(broker), None].iter().any(|id| image.broker_config(*id, rate).is_some())
         };
         let behind = state.replicas.iter().filter(|id| !state.isr.contains(id) && !facts.is_down(**id));
@@ -37,7 +38,7 @@ pub(super) fn holding_back(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
         });
         topics.extend(held.map(|_| topic.to_owned()));
     }
-    let replicas = Some(topics.len() as u64).filter(|it| *it > 0)?;
+    let replicas = Some(topics.len() as u64).filter(|count| *count > 0)?;
     topics.dedup();
     let scope = ReplicaScope { topics, ..ReplicaScope::default() };
     let measured = facts.ask(async |live: &BlockingClient| {
@@ -61,7 +62,7 @@ pub(crate) fn removal(context: &Context, report: &ReplicaReport, bootstrap: &str
 fn in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Option<FollowerCause> {
     // The replicas that a follower fetches from one leader share the limit, on whichever side it is set.
     let mut groups: BTreeMap<_, Vec<&ReplicaRow>> = BTreeMap::new();
-    for row in report.rows.iter().filter(|it| it.catches_up()) {
+    for row in report.rows.iter().filter(|row| row.catches_up()) {
         for cause in &row.causes {
             if let Cause::Throttled { rate } = cause {
                 groups.entry((row.broker, row.leader, *rate)).or_default().push(row);
@@ -69,9 +70,9 @@ fn in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Opti
         }
     }
     groups.into_iter().find_map(|((follower, _, limit), rows)| {
-        let lag = rows.iter().filter_map(|it| it.lag_bytes).fold(0, u64::saturating_add);
+        let lag = rows.iter().filter_map(|row| row.lag_bytes).fold(0, u64::saturating_add);
         let seconds = lag / limit.max(1);
-        if seconds < MIN_SECONDS || rows.iter().any(|it| report.reassignment(it).is_some()) {
+        if seconds < MIN_SECONDS || rows.iter().any(|row| report.reassignment(row).is_some()) {
             return None;
         }
         let remove = remove_command(report, &rows, &kafka_options(context, bootstrap))?;
@@ -85,12 +86,12 @@ fn remove_command(report: &ReplicaReport, rows: &[&ReplicaRow], connection: &str
     let keys_of = |topic: &str| {
         let (leaders, followers) = report.sample.configs.throttled.get(topic)?;
         let lists = [(THROTTLED_LEADERS, leaders), (THROTTLED_FOLLOWERS, followers)];
-        let keys: Vec<_> = lists.iter().filter(|it| !it.1.is_empty()).map(|it| it.0).collect();
+        let keys: Vec<_> = lists.iter().filter(|(_, list)| !list.is_empty()).map(|(key, _)| *key).collect();
         Some(keys.join(","))
     };
-    let mut topics: Vec<_> = rows.iter().map(|it| it.partition.topic.as_str()).collect();
+    let mut topics: Vec<_> = rows.iter().map(|row| row.partition.topic.as_str()).collect();
     topics.dedup();
     let keys = keys_of(topics.first()?)?;
-    topics.retain(|it| keys_of(it).as_ref() == Some(&keys));
+    topics.retain(|topic| keys_of(topic).as_ref() == Some(&keys));
     Some(alter_topics(connection, &topics, &format!("--delete-config {keys}")))
 }

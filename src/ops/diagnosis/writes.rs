@@ -18,17 +18,18 @@ const MAX_SILENCE_MS: i64 = 10_000;
 
 /// Returns the refused writes. If one of `causes` explains the missing replica, its step is used.
 pub(super) fn refused(facts: &RunningFacts<'_>, causes: &[FollowerCause]) -> Option<Diagnosis> {
-    let refusing = facts.log.refused_writes.iter().filter(|(partition, it)| still_refuses(facts, partition, it));
+    let refusing = facts.log.refused_writes.iter().filter(|(partition, writes)| still_refuses(facts, partition, writes));
     let (partitions, refusals): (Vec<_>, Vec<_>) = refusing.unzip();
-    let (first, min_isr) = (*partitions.first()?, refusals.first()?.min_isr);
-    let state = facts.image.as_ref().and_then(|it| it.partition(first));
-    let shortfall = state.map_or(Shortfall::Unknown, |it| shortfall(facts, it));
-    let bootstrap = super::client(facts.host).map(|it| it.bootstrap());
+    let first = *partitions.first()?;
+    let min_isr = refusals.first()?.min_isr;
+    let state = facts.image.as_ref().and_then(|image| image.partition(first));
+    let shortfall = state.map_or(Shortfall::Unknown, |state| shortfall(facts, state));
+    let bootstrap = super::client(facts.host).map(|client| client.bootstrap());
     let connection = kafka_options(facts.context, bootstrap.as_deref().unwrap_or("HOST:PORT"));
-    let lower = lower(&connection, &partitions, state.map_or(1, |it| it.isr.len()));
+    let lower = lower(&connection, &partitions, state.map_or(1, |state| state.isr.len()));
     let mut found = writes_refused(&partitions, min_isr, shortfall, &lower);
     if let Shortfall::Behind(id) = shortfall
-        && let Some(cause) = causes.iter().find(|it| it.follower == Some(id) && it.diagnosis.harm < Harm::Note)
+        && let Some(cause) = causes.iter().find(|cause| cause.follower == Some(id) && cause.diagnosis.harm < Harm::Note)
     {
         found.on_screen.clone_from(&cause.diagnosis.on_screen);
         found = found.with_step(cause.diagnosis.step.clone());
@@ -44,9 +45,9 @@ fn still_refuses(facts: &RunningFacts<'_>, partition: &TopicPartition, refused: 
     let min_isr = min_isr_of(image, &partition.topic, configured_min_isr(facts.host));
     // Only the broker's static value can differ from what the broker runs with.
     let is_ongoing = is_ongoing && image.topic_config(&partition.topic, "min.insync.replicas").is_none();
-    let led = image.partition(partition).filter(|it| it.leader == facts.host.node_id());
-    led.is_some_and(|it| {
-        it.isr.len() < refused.min_isr && (is_ongoing || it.isr.len() < usize::try_from(min_isr).unwrap_or(1))
+    let led = image.partition(partition).filter(|state| state.leader == facts.host.node_id());
+    led.is_some_and(|state| {
+        state.isr.len() < refused.min_isr && (is_ongoing || state.isr.len() < usize::try_from(min_isr).unwrap_or(1))
     })
 }
 
@@ -82,7 +83,8 @@ pub(crate) fn refusals_while_stopped(host: &Host) -> Option<Refusals> {
     if !host.presence.is_down() {
         return None;
     }
-    let (id, image) = (host.node_id()?, host.topics().image.as_deref()?);
+    let id = host.node_id()?;
+    let image = host.topics().image.as_deref()?;
     if let Some(cluster) = host.cluster() {
         let own = cluster.metadata.partitions.iter().filter(|(_, known)| known.replicas.contains(&id));
         let own = own.map(|(partition, known)| Replication {
@@ -117,7 +119,7 @@ fn shortfall(facts: &RunningFacts<'_>, state: &PartitionImage) -> Shortfall {
 }
 
 fn lower(connection: &str, partitions: &[&TopicPartition], min_isr: usize) -> String {
-    let topic: Vec<_> = partitions.iter().take(1).map(|it| it.topic.as_str()).collect();
+    let topic: Vec<_> = partitions.iter().take(1).map(|partition| partition.topic.as_str()).collect();
     alter_topics(connection, &topic, &format!("--add-config min.insync.replicas={min_isr}"))
 }
 
@@ -126,7 +128,7 @@ pub(super) fn in_log(context: &Context, log: &Symptoms) -> Option<Diagnosis> {
 }
 
 fn refused_in_log(context: &Context, log: &Symptoms) -> Option<Diagnosis> {
-    let recent = log.refused_writes.iter().filter(|(_, it)| it.times.is_ongoing(log.now(), MAX_SILENCE_MS));
+    let recent = log.refused_writes.iter().filter(|(_, writes)| writes.times.is_ongoing(log.now(), MAX_SILENCE_MS));
     let (partitions, refusals): (Vec<_>, Vec<_>) = recent.unzip();
     let min_isr = refusals.first()?.min_isr;
     let lower = lower(&kafka_options(context, "HOST:PORT"), &partitions, min_isr.saturating_sub(1).max(1));

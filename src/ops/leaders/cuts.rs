@@ -41,9 +41,9 @@ impl SavedCuts {
         for record in records {
             let is_election = matches!(record.entry.act, AuditAction::Live { .. });
             // What a startup would delete is a forecast, and deleting the oldest records moves no log end.
-            let entries = record.loss_account.into_iter().flat_map(|it| it.entries);
-            for mut entry in entries.filter(|it| {
-                matches!(it.cause, Cause::Plan | Cause::AlreadyLost) && it.is_data_loss() && !it.on_all_replicas
+            let entries = record.loss_account.into_iter().flat_map(|account| account.entries);
+            for mut entry in entries.filter(|entry| {
+                matches!(entry.cause, Cause::Plan | Cause::AlreadyLost) && entry.is_data_loss() && !entry.on_all_replicas
             }) {
                 // An election is recorded before it happens, and may have failed.
                 if is_election {
@@ -72,7 +72,7 @@ impl SavedCuts {
     /// Returns the last reset of a commit from this host.
     pub(super) fn reset_of(&self, group: &str, partition: &TopicPartition) -> Option<&CommitReset> {
         let mut resets = self.resets.iter();
-        resets.find(|it| it.group == group && it.partition == *partition)
+        resets.find(|reset| reset.group == group && reset.partition == *partition)
     }
 
     /// Judges the commit of `group` in a log that now ends at `end`.
@@ -89,12 +89,12 @@ impl SavedCuts {
         // A group may have read a replica that diverged before the leader's end, but not past that replica's own.
         let answers = self.losses.get(partition)?.iter().filter_map(|(at, entry)| {
             let cut = entry.first_offset.filter(|cut| *cut < committed && *cut <= end)?;
-            let is_settled = reset.is_some_and(|it| it.at >= *at);
+            let is_settled = reset.is_some_and(|reset| reset.at >= *at);
             if is_settled || entry.other_copies != Copies::None && !was_cut_at(cut) {
                 return None;
             }
             let is_inside = entry.last_offset.map(|last| committed <= last.plus(1));
-            let answer = match entry.groups.iter().find(|it| it.group == group) {
+            let answer = match entry.groups.iter().find(|known| known.group == group) {
                 Some(seen) => (seen.effect == GroupEffect::BeyondEnd && seen.committed == committed)
                     .then_some(SavedCut::Before(cut)),
                 None if entry.groups_complete || is_inside == Some(false) => None,
@@ -103,7 +103,7 @@ impl SavedCuts {
                 None if entry.cause == Cause::Plan && *at >= self.expired_before => Some(SavedCut::Unknown),
                 None => is_inside.map(|_| SavedCut::Unknown),
             };
-            answer.map(|it| (is_inside == Some(false), it))
+            answer.map(|answer| (is_inside == Some(false), answer))
         });
         answers.min().map(|(_, answer)| answer)
     }

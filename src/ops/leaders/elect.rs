@@ -42,17 +42,18 @@ pub(crate) async fn plan(
 ) -> Result<ClusterDraft, OpError> {
     let client = route.client;
     let mut partitions = named.iter();
-    if let Some(unknown) = partitions.find(|it| !metadata.partitions.contains_key(*it)) {
+    if let Some(unknown) = partitions.find(|partition| !metadata.partitions.contains_key(*partition)) {
         return Err(unknown_partition(unknown));
     }
     let named: BTreeSet<_> = named.iter().collect();
     let mut leaderless: Vec<_> = (metadata.partitions.iter())
-        .filter(|(it, known)| known.leader.is_none() && (named.is_empty() || named.contains(it)))
+        .filter(|(partition, known)| known.leader.is_none() && (named.is_empty() || named.contains(partition)))
         .collect();
     // Consumers need their coordinator before anything else.
-    leaderless.order_by_key(|(it, _)| it.topic != GROUPS_TOPIC);
-    let offline: Vec<_> = leaderless.iter().map(|(it, _)| (*it).clone()).collect();
-    let (mut moving, mut lists) = (BTreeMap::new(), BTreeMap::new());
+    leaderless.order_by_key(|(partition, _)| partition.topic != GROUPS_TOPIC);
+    let offline: Vec<_> = leaderless.iter().map(|(partition, _)| (*partition).clone()).collect();
+    let mut moving = BTreeMap::new();
+    let mut lists = BTreeMap::new();
     if !offline.is_empty() {
         require_kraft(client).await?;
         moving = client.reassignments().await?;
@@ -62,19 +63,21 @@ pub(crate) async fn plan(
         };
     }
     let mut answers = replica_logs(client, metadata, &offline).await;
-    let host = route.stopped_host(metadata).filter(|_| !offline.is_empty());
-    let stopped = host.map(|it| StoppedReplicas::read(&RealStorage, it.node_id, &it.log_dirs));
+    let host = if offline.is_empty() { None } else { route.stopped_host(metadata) };
+    let stopped = host.map(|host| StoppedReplicas::read(&RealStorage, host.node_id, &host.log_dirs));
     let mut orders = changed_orders(route.context, metadata)?;
     let interrupted = orders.len();
-    let (mut elections, mut skipped, mut losses) = (Vec::new(), Vec::new(), Losses::default());
+    let mut elections = Vec::new();
+    let mut skipped = Vec::new();
+    let mut losses = Losses::default();
     for (partition, known) in leaderless {
         let mut replicas = answers.remove(partition).unwrap_or_default();
         let awaited = awaited(metadata, known, lists.get(partition));
         // Among equal logs, the one that Kafka takes anyway comes first, and then the chosen one.
         replicas.logs.order_by_key(|(id, _)| (Some(*id) != awaited, Some(*id) != chosen));
-        let local = stopped.as_ref().and_then(|it| {
-            let log = it.log_of(metadata, partition)?;
-            known.replicas.contains(&it.broker).then_some((it.broker, log))
+        let local = stopped.as_ref().and_then(|stopped| {
+            let log = stopped.log_of(metadata, partition)?;
+            known.replicas.contains(&stopped.broker).then_some((stopped.broker, log))
         });
         let made = election(metadata, (partition, known), &replicas, chosen);
         let made = made.and_then(|election| match running(metadata, known).next() {
@@ -84,7 +87,7 @@ pub(crate) async fn plan(
             Some(first) if first != election.leader && moving.contains_key(partition) => {
                 Err(leaders::reassigning_text(first, election.leader))
             }
-            _ if named.is_empty() && local.as_ref().is_some_and(|it| beats(it, &replicas)) => {
+            _ if named.is_empty() && local.as_ref().is_some_and(|local| beats(local, &replicas)) => {
                 Err(leaders::better_here())
             }
             _ => Ok(election),
@@ -93,7 +96,7 @@ pub(crate) async fn plan(
             Ok(election) => {
                 if let Some(order) = order_for(metadata, known, &election) {
                     let mut earlier = orders.iter_mut().take(interrupted);
-                    match earlier.find(|it| it.partition == *partition) {
+                    match earlier.find(|other| other.partition == *partition) {
                         Some(earlier) => earlier.temporary = order.temporary,
                         None => orders.push(order),
                     }
@@ -145,10 +148,10 @@ fn election(
     let mut ranking = rank(&replicas.logs);
     let has_answered = |id: &i32| replicas.logs.iter().any(|(of, _)| of == id);
     let unanswered: Vec<_> = running(metadata, known).filter(|id| !has_answered(id)).collect();
-    if let Some(error) = replicas.epoch_error.as_ref().filter(|_| ranking.len() > 1) {
+    if ranking.len() > 1 && let Some(error) = &replicas.epoch_error {
         return Err(leaders::no_epochs_text(error));
     }
-    let leader = match (chosen, ranking.first().map(|it| it.broker)) {
+    let leader = match (chosen, ranking.first().map(|best| best.broker)) {
         (Some(id), _) if unanswered.contains(&id) => {
             for replica in &mut ranking {
                 replica.truncates_to = None;
@@ -178,8 +181,8 @@ fn election(
 /// Returns the running replica that Kafka elects whatever the order: a member of the ISR, or else of the ELR, or else
 /// the last leader. A broker with a new disk can be running and still not lead.
 fn awaited(metadata: &ClusterMetadata, known: &PartitionMetadata, lists: Option<&(Vec<i32>, Vec<i32>)>) -> Option<i32> {
-    let lists = [Some(&known.isr), lists.map(|it| &it.0), lists.map(|it| &it.1)];
-    let candidates = lists.into_iter().flatten().find(|it| !it.is_empty())?;
+    let lists = [Some(&known.isr), lists.map(|lists| &lists.0), lists.map(|lists| &lists.1)];
+    let candidates = lists.into_iter().flatten().find(|list| !list.is_empty())?;
     running(metadata, known).find(|id| candidates.contains(id))
 }
 
@@ -189,7 +192,7 @@ pub(super) fn running<'a>(
     known: &'a PartitionMetadata,
 ) -> impl Iterator<Item = i32> + 'a {
     let replicas = known.replicas.iter().copied();
-    replicas.filter(|id| metadata.brokers.iter().any(|it| it.id == *id) && !known.offline.contains(id))
+    replicas.filter(|id| metadata.brokers.iter().any(|broker| broker.id == *id) && !known.offline.contains(id))
 }
 
 /// Returns the order that makes Kafka take the planned leader, unless it does so already.
@@ -197,7 +200,7 @@ fn order_for(metadata: &ClusterMetadata, known: &PartitionMetadata, election: &E
     if running(metadata, known).next() == Some(election.leader) {
         return None;
     }
-    let ranked = election.ranking.iter().map(|it| it.broker);
+    let ranked = election.ranking.iter().map(|candidate| candidate.broker);
     let mut temporary: Vec<_> = ranked.chain(election.unavailable.iter().copied()).collect();
     temporary.order_by_key(|id| *id != election.leader);
     Some(ReplicaOrder { partition: election.partition.clone(), original: known.replicas.clone(), temporary })
@@ -209,13 +212,13 @@ pub(super) fn changed_orders(context: &Context, metadata: &ClusterMetadata) -> R
         return Ok(Vec::new());
     };
     let mut orders = ClusterStore::new(&dir.value).orders(metadata.cluster_id.as_deref())?;
-    orders.retain(|it| it.original != it.temporary && has_order(metadata, it, &it.temporary));
+    orders.retain(|order| order.original != order.temporary && has_order(metadata, order, &order.temporary));
     Ok(orders)
 }
 
 fn has_order(metadata: &ClusterMetadata, order: &ReplicaOrder, replicas: &[i32]) -> bool {
     let known = metadata.partitions.get(&order.partition);
-    known.is_some_and(|it| it.replicas == replicas)
+    known.is_some_and(|known| known.replicas == replicas)
 }
 
 /// Elects the leaders, and restores the orders even if that fails.
@@ -242,7 +245,7 @@ pub(crate) async fn apply(
     }
     done.left.extend(restore_later);
     // The commits could not be read while their coordinator had no leader.
-    if elections.iter().any(|it| it.partition.topic == GROUPS_TOPIC) {
+    if elections.iter().any(|election| election.partition.topic == GROUPS_TOPIC) {
         let start = Instant::now();
         while !name_groups(client, elections, loss).await && start.elapsed() < TIMEOUT / 3 {
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -264,21 +267,21 @@ async fn send(
     client: &Client,
     elections: &[&Election],
 ) -> Result<BTreeMap<TopicPartition, Option<KafkaError>>, OpError> {
-    let is_first = |metadata: &ClusterMetadata, it: &Election| {
-        let known = metadata.partitions.get(&it.partition);
-        known.and_then(|known| running(metadata, known).next()) == Some(it.leader)
+    let is_first = |metadata: &ClusterMetadata, election: &Election| {
+        let known = metadata.partitions.get(&election.partition);
+        known.and_then(|known| running(metadata, known).next()) == Some(election.leader)
     };
-    let topics = topic_names(elections.iter().map(|it| &it.partition));
+    let topics = topic_names(elections.iter().map(|election| &election.partition));
     let mut attempt = 1;
     loop {
-        let now = wait_until(client, &topics, |now| elections.iter().all(|it| is_first(now, it))).await?;
-        let ready = (elections.iter()).filter(|it| is_first(&now, it) && returned(&now, it).is_none());
-        let ready: Vec<_> = ready.map(|it| it.partition.clone()).collect();
+        let now = wait_until(client, &topics, |now| elections.iter().all(|election| is_first(now, election))).await?;
+        let ready = (elections.iter()).filter(|election| is_first(&now, election) && returned(&now, election).is_none());
+        let ready: Vec<_> = ready.map(|election| election.partition.clone()).collect();
         match client.elect_unclean(&ready).await {
             Ok(mut refused) => {
                 // A lost request may have worked. The metadata shows who leads.
                 refused.retain(|_, code| *code != KafkaError::ELECTION_NOT_NEEDED);
-                return Ok(ready.iter().map(|it| (it.clone(), refused.remove(it))).collect());
+                return Ok(ready.iter().map(|partition| (partition.clone(), refused.remove(partition))).collect());
             }
             Err(error) if error.is_retriable() && attempt < MAX_ATTEMPTS => attempt += 1,
             Err(error) => return Err(error.into()),
@@ -292,21 +295,24 @@ async fn elect(
     (elections, orders): (&[Election], &[ReplicaOrder]),
     loss: &mut LossAccount,
 ) -> Result<ApplyResult, OpError> {
-    let elected: BTreeSet<_> = elections.iter().map(|it| &it.partition).collect();
-    let targets = orders.iter().filter(|it| elected.contains(&it.partition));
-    let targets = targets.map(|it| (it.partition.clone(), Some(it.temporary.clone())));
+    let elected: BTreeSet<_> = elections.iter().map(|election| &election.partition).collect();
+    let targets = orders.iter().filter(|order| elected.contains(&order.partition));
+    let targets = targets.map(|order| (order.partition.clone(), Some(order.temporary.clone())));
     let unordered = client.reassign(&targets.collect()).await?;
-    let open = (elections.iter()).filter(|it| !unordered.contains_key(&it.partition));
+    let open = (elections.iter()).filter(|election| !unordered.contains_key(&election.partition));
     let sent = send(client, &open.collect::<Vec<_>>()).await?;
     let leader_of = |metadata: &ClusterMetadata, partition: &TopicPartition| {
-        metadata.partitions.get(partition).and_then(|it| it.leader)
+        metadata.partitions.get(partition).and_then(|known| known.leader)
     };
     let all_lead =
-        |now: &ClusterMetadata| (sent.iter()).all(|(it, error)| error.is_some() || leader_of(now, it).is_some());
-    let metadata = wait_until(client, &topic_names(elections.iter().map(|it| &it.partition)), all_lead).await?;
-    let (mut count, mut left, mut unchanged) = (0, Vec::new(), BTreeSet::new());
+        |now: &ClusterMetadata| (sent.iter()).all(|(partition, error)| error.is_some() || leader_of(now, partition).is_some());
+    let metadata = wait_until(client, &topic_names(elections.iter().map(|election| &election.partition)), all_lead).await?;
+    let mut count = 0;
+    let mut left = Vec::new();
+    let mut unchanged = BTreeSet::new();
     for election in elections {
-        let (partition, leader) = (&election.partition, &election.leader);
+        let partition = &election.partition;
+        let leader = &election.leader;
         let answer = sent.get(partition);
         let error = unordered.get(partition).or(answer.and_then(Option::as_ref));
         if (answer.is_none() || error.is_some()) && leader_of(&metadata, partition).is_none() {
@@ -327,8 +333,8 @@ async fn elect(
         };
         left.push(format!("broker {leader} does not lead {partition}: {why}"));
     }
-    loss.entries.retain(|it| !unchanged.contains(&it.partition));
-    let is_compared = elections.iter().all(|it| it.unanswered.is_empty());
+    loss.entries.retain(|entry| !unchanged.contains(&entry.partition));
+    let is_compared = elections.iter().all(|election| election.unanswered.is_empty());
     let which = if is_compared { "best" } else { "chosen" };
     let line = (count > 0).then(|| format!("the {which} replica now leads {}", partitions(count)));
     Ok(ApplyResult::new(Vec::from_iter(line), left))
@@ -337,16 +343,16 @@ async fn elect(
 /// Restores the orders, and returns those that are not confirmed.
 async fn restore(client: &Client, orders: &[ReplicaOrder]) -> Vec<ReplicaOrder> {
     let targets = orders.iter();
-    let targets = targets.map(|it| (it.partition.clone(), Some(it.original.clone())));
+    let targets = targets.map(|order| (order.partition.clone(), Some(order.original.clone())));
     let mut left = orders.to_vec();
     // After a refusal, the order may never have changed, which the metadata shows too.
     let sent = client.reassign(&targets.collect()).await;
-    let is_restored = |now: &ClusterMetadata, it: &ReplicaOrder| has_order(now, it, &it.original);
-    let all_restored = |now: &ClusterMetadata| orders.iter().all(|it| is_restored(now, it));
+    let is_restored = |now: &ClusterMetadata, order: &ReplicaOrder| has_order(now, order, &order.original);
+    let all_restored = |now: &ClusterMetadata| orders.iter().all(|order| is_restored(now, order));
     let is_accepted = sent.is_ok_and(|refused| refused.is_empty());
-    let topics = topic_names(orders.iter().map(|it| &it.partition));
+    let topics = topic_names(orders.iter().map(|order| &order.partition));
     if let Ok(now) = wait_until(client, &topics, |now| !is_accepted || all_restored(now)).await {
-        left.retain(|it| !is_restored(&now, it));
+        left.retain(|order| !is_restored(&now, order));
     }
     left
 }

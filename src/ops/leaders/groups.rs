@@ -31,12 +31,12 @@ pub(crate) async fn compare_commits(
 ) -> Result<Vec<GroupRow>, OpError> {
     let mut rows = Vec::new();
     for (group, commits) in groups {
-        rows.extend(commits.into_iter().map(|it| GroupRow {
-            has_members: (group.state.as_deref()).map(|it| !matches!(it, "Empty" | "Dead" | "")),
+        rows.extend(commits.into_iter().map(|commit| GroupRow {
+            has_members: (group.state.as_deref()).map(|state| !matches!(state, "Empty" | "Dead" | "")),
             ..GroupRow::new(
                 &group.id,
-                it.partition,
-                SavedCommit { offset: it.offset, leader_epoch: it.leader_epoch, metadata: it.metadata },
+                commit.partition,
+                SavedCommit { offset: commit.offset, leader_epoch: commit.leader_epoch, metadata: commit.metadata },
             )
         }));
     }
@@ -47,7 +47,7 @@ pub(crate) async fn compare_commits(
         let mut by_leader: BTreeMap<i32, Vec<&mut GroupRow>> = BTreeMap::new();
         for row in &mut rows {
             let known = metadata.partitions.get(&row.partition);
-            if let Some(leader) = known.and_then(|it| it.leader) {
+            if let Some(leader) = known.and_then(|known| known.leader) {
                 by_leader.entry(leader).or_default().push(row);
             }
         }
@@ -65,10 +65,10 @@ async fn ask_leader(
     leader: i32,
     rows: Vec<&mut GroupRow>,
 ) {
-    let partitions: BTreeSet<_> = rows.iter().map(|it| it.partition.clone()).collect();
+    let partitions: BTreeSet<_> = rows.iter().map(|row| row.partition.clone()).collect();
     let partitions = Vec::from_iter(partitions);
     let mut logs = offsets_on(client, (leader, OffsetSpec::LogStart), &partitions).await;
-    let epochs = (rows.iter()).filter_map(|it| Some((it.partition.clone(), it.commit.leader_epoch?)));
+    let epochs = (rows.iter()).filter_map(|row| Some((row.partition.clone(), row.commit.leader_epoch?)));
     let epoch_ends = epoch_ends(client, leader, epochs.collect()).await;
     let epoch_end = |row: &GroupRow| {
         let key = (row.partition.clone(), row.commit.leader_epoch?);
@@ -77,16 +77,16 @@ async fn ask_leader(
     // Finding all epochs of a log takes many requests, so only logs that may be cut get them.
     let suspects = rows.iter().filter(|row| {
         let log = logs.get(&row.partition);
-        saved.has(&row.partition) || log.is_some_and(|it| it.log_end < row.commit.offset)
+        saved.has(&row.partition) || log.is_some_and(|log| log.log_end < row.commit.offset)
     });
-    let suspects: BTreeSet<_> = suspects.map(|it| it.partition.clone()).collect();
+    let suspects: BTreeSet<_> = suspects.map(|row| row.partition.clone()).collect();
     for (partition, log, _) in with_epochs(client, metadata, leader, &Vec::from_iter(suspects)).await {
-        logs.entry(partition).and_modify(|it| it.epochs = log.epochs);
+        logs.entry(partition).and_modify(|known| known.epochs = log.epochs);
     }
     for row in rows {
         if let Some(log) = logs.get(&row.partition) {
             let known = metadata.partitions.get(&row.partition);
-            let is_sole = known.is_some_and(|it| it.replicas.len() == 1);
+            let is_sole = known.is_some_and(|known| known.replicas.len() == 1);
             let end = epoch_end(row);
             judge(row, (log, is_sole), end, saved);
         }
@@ -108,7 +108,7 @@ async fn epoch_ends(
         };
         for key in round {
             open.remove(&key);
-            let end = answers.get(&key.0).and_then(|it| it.ok()?.end);
+            let end = answers.get(&key.0).and_then(|answer| answer.ok()?.end);
             ends.extend(end.map(|end| (key, end)));
         }
     }
@@ -120,15 +120,16 @@ async fn epoch_ends(
 /// Only a plan or the log end proves a cut. Some clients, such as Sarama, commit every offset with the epoch that they
 /// found in the stored commit, so a healthy group can be far beyond the end of its epoch.
 fn judge(row: &mut GroupRow, (log, is_sole): (&FollowerLog, bool), epoch_end: Option<Offset>, saved: &SavedCuts) {
-    let (committed, epochs) = (row.commit.offset, log.epochs.entries());
+    let committed = row.commit.offset;
+    let epochs = log.epochs.entries();
     // A replica that loses records takes over in a new epoch. Only a sole one can keep its epoch.
-    let was_cut_at = |cut| is_sole || cut == log.log_end || epochs.iter().any(|it| it.start_offset == cut);
+    let was_cut_at = |cut| is_sole || cut == log.log_end || epochs.iter().any(|epoch| epoch.start_offset == cut);
     let key = (row.group.as_str(), &row.partition);
     let of_plan = saved.judge(key, (committed, log.log_end), was_cut_at);
-    let suspected = epoch_end.filter(|it| *it < committed.min(log.log_end));
+    let suspected = epoch_end.filter(|end| *end < committed.min(log.log_end));
     // The epoch locates a proved cut if no other leader has written since, unless it may be from an earlier reset.
     let is_located =
-        |at| epochs.last().is_some_and(|it| it.start_offset == at) && saved.reset_of(key.0, key.1).is_none();
+        |at| epochs.last().is_some_and(|epoch| epoch.start_offset == at) && saved.reset_of(key.0, key.1).is_none();
     let proved = match (of_plan, suspected) {
         (Some(SavedCut::Before(cut)), _) => Some((cut, CutSource::Plan)),
         _ if committed <= log.log_end => None,
@@ -140,11 +141,11 @@ fn judge(row: &mut GroupRow, (log, is_sole): (&FollowerLog, bool), epoch_end: Op
     row.suspected_cut = (suspected.map(|at| at.max(log.log_start))).filter(|at| proved.is_none() && *at < committed);
     row.cut = proved.map(|(at, source)| {
         let offset = at.max(log.log_start);
-        let before = epochs.iter().rfind(|it| it.start_offset < offset);
-        Cut { offset, leader_epoch: before.map(|it| it.epoch), source }
+        let before = epochs.iter().rfind(|epoch| epoch.start_offset < offset);
+        Cut { offset, leader_epoch: before.map(|epoch| epoch.epoch), source }
     });
     // Retention has deleted every record that the group would skip.
-    row.cut.take_if(|it| it.offset >= committed);
+    row.cut.take_if(|cut| cut.offset >= committed);
 }
 
 /// Returns the commits in a stopped broker's `__consumer_offsets`, against that broker's own logs.
@@ -157,7 +158,7 @@ pub(crate) fn on_disk(context: &Context, host: &Host, named: &[String]) -> Resul
     for (partition, groups) in &commits.committed {
         let is_sole = holders(partition).is_sole_replica();
         let groups = groups.iter();
-        for (group, offset) in groups.filter(|(it, _)| named.is_empty() || named.contains(it)) {
+        for (group, offset) in groups.filter(|(group, _)| named.is_empty() || named.contains(group)) {
             let commit = SavedCommit { offset: *offset, leader_epoch: None, metadata: String::new() };
             let mut row = GroupRow::new(group, partition.clone(), commit);
             if let Some(local) = logs.get(partition) {

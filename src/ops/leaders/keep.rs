@@ -30,23 +30,23 @@ pub(crate) async fn plan(
         ClusterRequest::KeepTopics(topics) => topics.iter().cloned().map(ClusterRequest::KeepConfigs).collect(),
         one => vec![one.clone()],
     };
-    changes.retain(|it| {
-        it.plan.cluster_id == metadata.cluster_id && it.plan.keep_request().is_some_and(|keep| requests.contains(&keep))
+    changes.retain(|change| {
+        change.plan.cluster_id == metadata.cluster_id && change.plan.keep_request().is_some_and(|keep| requests.contains(&keep))
     });
-    let (held, gone): (Vec<_>, Vec<_>) = changes.iter().map(|it| &it.plan).partition(|it| has_its_topic(it, metadata));
+    let (held, gone): (Vec<_>, Vec<_>) = changes.iter().map(|change| &change.plan).partition(|plan| has_its_topic(plan, metadata));
     for request in &requests {
-        let own: Vec<_> = held.iter().copied().filter(|it| it.keep_request().as_ref() == Some(request)).collect();
+        let own: Vec<_> = held.iter().copied().filter(|plan| plan.keep_request().as_ref() == Some(request)).collect();
         check_still_set(route, &own).await?;
     }
     let mut notes = unreadable_changes(route.context);
-    notes.extend(gone.first().and_then(|it| it.topic()).map(|topic| {
+    notes.extend(gone.first().and_then(|plan| plan.topic()).map(|topic| {
         format!(
             "Topic {topic} was deleted after krescue changed it, so that change is gone. Only its saved values remain."
         )
     }));
     let settings = held.into_iter().map(readable_description).collect();
     Ok(ClusterDraft {
-        action: ClusterAction::Keep { plans: changes.into_iter().map(|it| it.hash).collect(), settings },
+        action: ClusterAction::Keep { plans: changes.into_iter().map(|change| change.hash).collect(), settings },
         class: Class::A,
         loss: LossAccount::default(),
         notes,
@@ -57,7 +57,7 @@ pub(crate) async fn plan(
 fn has_its_topic(plan: &LivePlan, metadata: &ClusterMetadata) -> bool {
     plan.topic().is_none_or(|topic| {
         let id = metadata.topic_ids.get(topic).map(ToString::to_string);
-        metadata.partitions.keys().any(|it| it.topic == topic) && !is_recreated(plan, id.as_ref())
+        metadata.partitions.keys().any(|partition| partition.topic == topic) && !is_recreated(plan, id.as_ref())
     })
 }
 
@@ -72,13 +72,13 @@ async fn check_still_set(route: Route<'_>, plans: &[&LivePlan]) -> Result<(), Op
             let quotas = producer_quotas(route.client).await?;
             let others = LiveStore::new(&route.context.state_dir()?.value).combination(&newest.hash());
             let reverted =
-                others.into_iter().flat_map(|it| it.quotas).find(|it| quotas.get(&it.level) != it.bytes_per_s);
+                others.into_iter().flat_map(|combination| combination.quotas).find(|quota| quotas.get(&quota.level) != quota.bytes_per_s);
             let (level, planned) = reverted.map_or_else(
                 || (QuotaLevel::of_client(client_id.as_deref()), *bytes_per_s),
-                |it| (it.level, it.bytes_per_s),
+                |quota| (quota.level, quota.bytes_per_s),
             );
             let now = quotas.get(&level);
-            let [set, found] = [planned, now].map(|it| it.map_or_else(|| "not set".to_owned(), rate));
+            let [set, found] = [planned, now].map(|limit| limit.map_or_else(|| "not set".to_owned(), rate));
             (now != planned).then(|| (format!("the quota was {set} and is now {found}"), None))
         }
         _ => None,
@@ -92,8 +92,8 @@ async fn check_still_set(route: Route<'_>, plans: &[&LivePlan]) -> Result<(), Op
         .hint(
             "Nothing was changed. If a tool such as Strimzi or Terraform manages this setting, make the change there.",
         );
-    let error = set_again.into_iter().fold(error, |error, it| error.hint(format!("To set it again: {}", command(it))));
-    let go_back = restoring(newest).map(|it| format!("To go back to the saved values: {}", command(it)));
+    let error = set_again.into_iter().fold(error, |error, request| error.hint(format!("To set it again: {}", command(request))));
+    let go_back = restoring(newest).map(|request| format!("To go back to the saved values: {}", command(request)));
     Err(go_back.into_iter().fold(error, OpError::hint))
 }
 
@@ -107,15 +107,16 @@ async fn config_difference(
         LiveAction::TopicConfigs { changes, .. } => changes.as_slice(),
         _ => &[],
     });
-    let expected: BTreeMap<&str, Option<&String>> = changes.map(|it| (it.key.as_str(), it.value.as_ref())).collect();
+    let expected: BTreeMap<&str, Option<&String>> = changes.map(|change| (change.key.as_str(), change.value.as_ref())).collect();
     let values = topic_values(route.client, topic).await?;
-    let (mut texts, mut line) = (Vec::new(), CommandLine::retention().topic(shell::name_argument(topic)));
+    let mut texts = Vec::new();
+    let mut line = CommandLine::retention().topic(shell::name_argument(topic));
     for (key, set) in expected {
         let now = own_value(&values, key);
-        if now.as_deref().map(normalized) == set.map(|it| normalized(it)) {
+        if now.as_deref().map(normalized) == set.map(|value| normalized(value)) {
             continue;
         }
-        let text = |value: Option<&String>| value.map_or_else(|| "inherited".to_owned(), |it| value_text(key, it));
+        let text = |value: Option<&String>| value.map_or_else(|| "inherited".to_owned(), |value| value_text(key, value));
         texts.push(format!("{key} of topic {topic} was {} and is now {}", text(set), text(now.as_ref())));
         line = match set {
             Some(value) => line.set(format!("{key}={value}")),
@@ -128,7 +129,7 @@ async fn config_difference(
 /// A broker reports a value as it has parsed it: a list without spaces, and a number in its plain form.
 fn normalized(value: &str) -> Vec<String> {
     let items = value.split(',').map(str::trim);
-    items.map(|it| it.parse::<f64>().map_or_else(|_| it.to_ascii_lowercase(), |number| number.to_string())).collect()
+    items.map(|part| part.parse::<f64>().map_or_else(|_| part.to_ascii_lowercase(), |number| number.to_string())).collect()
 }
 
 pub(crate) fn apply(state_dir: &Path, plans: &[String], settings: &[String]) -> Result<ApplyResult, OpError> {

@@ -27,12 +27,12 @@ pub(super) async fn replica_logs(
 ) -> BTreeMap<TopicPartition, Replicas> {
     let assigned = |partition: &TopicPartition, broker: i32| {
         let known = metadata.partitions.get(partition)?;
-        let place = known.replicas.iter().position(|id| *id == broker);
-        place.filter(|_| !known.offline.contains(&broker))
+        if known.offline.contains(&broker) { return None; }
+known.replicas.iter().position(|id| *id == broker)
     };
     let mut found: BTreeMap<TopicPartition, Replicas> = BTreeMap::new();
-    for broker in metadata.brokers.iter().map(|it| it.id) {
-        let held = partitions.iter().filter(|it| assigned(it, broker).is_some());
+    for broker in metadata.brokers.iter().map(|broker| broker.id) {
+        let held = partitions.iter().filter(|partition| assigned(partition, broker).is_some());
         let held: Vec<_> = held.cloned().collect();
         // A request that this broker failed to forward says nothing about its replicas.
         client.wait_for_backoff(broker).await;
@@ -54,13 +54,13 @@ pub(super) async fn removed_replicas(
     metadata: &ClusterMetadata,
     partitions: &[TopicPartition],
 ) -> BTreeSet<(TopicPartition, i32)> {
-    let topics: BTreeSet<_> = partitions.iter().map(|it| it.topic.clone()).collect();
+    let topics: BTreeSet<_> = partitions.iter().map(|partition| partition.topic.clone()).collect();
     let Ok(current) = client.metadata(Some(&Vec::from_iter(topics))).await else {
         return BTreeSet::new();
     };
     let removed = current.partitions.iter().flat_map(|(partition, now)| {
         let before = metadata.partitions.get(partition).into_iter();
-        before.flat_map(|it| &it.replicas).filter(|id| !now.replicas.contains(id)).map(|id| (partition.clone(), *id))
+        before.flat_map(|known| &known.replicas).filter(|id| !now.replicas.contains(id)).map(|id| (partition.clone(), *id))
     });
     removed.collect()
 }
@@ -93,14 +93,15 @@ pub(super) async fn with_epochs(
     let logs = offsets_on(client, (broker, OffsetSpec::LocalLogStart), partitions).await;
     let searches = logs.into_iter().map(|(partition, log)| {
         let known = metadata.partitions.get(&partition);
-        let current = known.and_then(|it| it.leader_epoch);
+        let current = known.and_then(|known| known.leader_epoch);
         let search = EpochSearch::new(log, current.unwrap_or(LeaderEpoch(-1)));
         (partition, search, None)
     });
     let mut searches: Vec<(TopicPartition, EpochSearch, Option<String>)> = searches.collect();
     for _ in 0..MAX_ROUNDS {
         let questions = searches.iter().filter_map(|(partition, search, error)| {
-            Some(EpochRequest { epoch: search.question().filter(|_| error.is_none())?, partition: partition.clone() })
+            if error.is_some() { return None; }
+Some(EpochRequest { epoch: search.question()?, partition: partition.clone() })
         });
         let questions: Vec<_> = questions.collect();
         if questions.is_empty() {
@@ -111,7 +112,7 @@ pub(super) async fn with_epochs(
             if error.is_some() || search.question().is_none() {
                 continue;
             }
-            match answers.as_ref().map(|it| it.get(partition)) {
+            match answers.as_ref().map(|answers| answers.get(partition)) {
                 Ok(Some(Ok(answer))) => search.answer(answer.epoch.zip(answer.end)),
                 Ok(Some(Err(code))) => {
                     *error = Some(format!("broker {broker} answers with {code}"));

@@ -14,7 +14,7 @@ use crate::terms::{Offset, Order, TopicPartition};
 /// Checks whether a stopped broker's replica is better than all running ones.
 pub(super) fn beats(local: &(i32, FollowerLog), replicas: &Replicas) -> bool {
     let ranking = rank(&[&replicas.logs, std::slice::from_ref(local)].concat());
-    ranking.first().is_some_and(|it| it.broker == local.0)
+    ranking.first().is_some_and(|best| best.broker == local.0)
 }
 
 /// What the elections give up.
@@ -53,8 +53,9 @@ impl Losses {
         let mut unseen = election.unavailable.clone();
         let mut is_local_worse = false;
         if let Some(local) = local {
-            let (id, end) = (local.0, local.1.log_end);
-            unseen.retain(|it| *it != id);
+            let id = local.0;
+            let end = local.1.log_end;
+            unseen.retain(|other| *other != id);
             if beats(&local, replicas) {
                 self.better.entry(id).or_default().push(name.clone());
             } else {
@@ -88,11 +89,11 @@ pub(super) async fn name_groups(client: &Client, elections: &[Election], loss: &
     if loss.entries.is_empty() {
         return true;
     }
-    let partitions: Vec<_> = elections.iter().map(|it| it.partition.clone()).collect();
+    let partitions: Vec<_> = elections.iter().map(|election| election.partition.clone()).collect();
     let Ok(commits) = group_commits(client, &partitions).await else {
         return false;
     };
-    let ends = (elections.iter()).filter_map(|it| Some((it.partition.to_string(), it.leader_log()?.log_end_offset)));
+    let ends = (elections.iter()).filter_map(|election| Some((election.partition.to_string(), election.leader_log()?.log_end_offset)));
     let ends: BTreeMap<String, Offset> = ends.collect();
     loss.name_groups_after_election(&commits, |name| ends.get(name).copied());
     commits.unread.is_empty()
@@ -101,12 +102,12 @@ pub(super) async fn name_groups(client: &Client, elections: &[Election], loss: &
 /// Names the oldest transaction that is open on each new leader whose partition loses records.
 async fn name_transactions(client: &Client, elections: &[Election], loss: &mut LossAccount) {
     // Of a partition's entries, the last one stays in the map.
-    let entries = loss.entries.iter_mut().map(|it| (it.partition.clone(), it));
+    let entries = loss.entries.iter_mut().map(|entry| (entry.partition.clone(), entry));
     let mut entries: BTreeMap<_, _> = entries.collect();
     let mut by_leader: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
-    for it in elections {
-        if it.leader_log().is_some() && entries.contains_key(&it.partition.to_string()) {
-            by_leader.entry(it.leader).or_default().push(it.partition.clone());
+    for election in elections {
+        if election.leader_log().is_some() && entries.contains_key(&election.partition.to_string()) {
+            by_leader.entry(election.leader).or_default().push(election.partition.clone());
         }
     }
     for (leader, led) in by_leader {
@@ -118,7 +119,7 @@ async fn name_transactions(client: &Client, elections: &[Election], loss: &mut L
                 if let Ok(open) = answer
                     && let Some(entry) = entries.remove(&partition.to_string())
                 {
-                    entry.open_transaction = open.iter().map(|it| it.start_offset).min();
+                    entry.open_transaction = open.iter().map(|transaction| transaction.start_offset).min();
                 }
             }
         }

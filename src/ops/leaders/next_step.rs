@@ -30,14 +30,14 @@ const HANGING: &str = "hanging_transaction";
 
 /// Returns the reports that the operator needs after a plan with this `loss` was applied, most urgent first.
 pub(crate) fn reports_after(loss: &LossAccount) -> Vec<ClientReport> {
-    let may_hang = |it: &LossEntry| {
-        it.open_transaction.is_some()
+    let may_hang = |entry: &LossEntry| {
+        entry.open_transaction.is_some()
             || loss.unchecked.contains(&Unchecked::Transactions)
-            || (DirName::parse(&it.partition).partition()).is_some_and(|it| it.topic == STATE_TOPIC)
+            || (DirName::parse(&entry.partition).partition()).is_some_and(|partition| partition.topic == STATE_TOPIC)
     };
-    let may_skip = |it: &LossEntry| {
-        let mut effects = it.groups.iter().map(|it| it.effect);
-        !it.groups_complete || it.first_offset.is_none() || effects.any(|it| it == GroupEffect::BeyondEnd)
+    let may_skip = |entry: &LossEntry| {
+        let mut effects = entry.groups.iter().map(|group| group.effect);
+        !entry.groups_complete || entry.first_offset.is_none() || effects.any(|effect| effect == GroupEffect::BeyondEnd)
     };
     let reports = [
         (loss.entries.iter().any(may_hang)).then_some(ClientReport::Transactions),
@@ -53,8 +53,8 @@ pub(crate) fn after_apply(context: &Context, reports: &[ClientReport]) -> NextSt
         Some(ClientReport::Groups) => NextStep::BEYOND_CUT,
         None => return NextStep::NOTHING,
     };
-    let reasons = reports.iter().map(|it| it.reason()).collect();
-    let commands = reports.iter().map(|it| CommandLine::from(it.subcommand()).with(&planning_options(context)));
+    let reasons = reports.iter().map(|report| report.reason()).collect();
+    let commands = reports.iter().map(|report| CommandLine::from(report.subcommand()).with(&planning_options(context)));
     NextStep::from(ClusterStep::CheckClients { reasons, commands: commands.collect() }).with_code(code)
 }
 
@@ -63,8 +63,8 @@ pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, is_wh
     if let Some(step) = for_leaderless(route, report, is_whole).await {
         return Some(step);
     }
-    let stuck = report.reassignments.iter().filter(|it| !it.down.is_empty());
-    let stuck: Vec<_> = stuck.map(|it| it.partition.clone()).collect();
+    let stuck = report.reassignments.iter().filter(|reassignment| !reassignment.down.is_empty());
+    let stuck: Vec<_> = stuck.map(|reassignment| reassignment.partition.clone()).collect();
     if !stuck.is_empty() {
         let request = ClusterRequest::CancelReassignments(stuck);
         if let Some(step) = route.propose(&request, "reassignment_stuck").await {
@@ -73,11 +73,11 @@ pub(crate) async fn after_sample(route: Route<'_>, report: &ReplicaReport, is_wh
     }
     let orders = changed_orders(route.context, &report.sample.metadata).unwrap_or_default();
     if !orders.is_empty() {
-        let request = ClusterRequest::Elect(orders.into_iter().map(|it| it.partition).collect());
+        let request = ClusterRequest::Elect(orders.into_iter().map(|order| order.partition).collect());
         return route.propose(&request, "replica_order").await;
     }
     let mut brokers = report.sample.brokers.values();
-    if !is_whole || brokers.any(|it| it.failure.is_some()) {
+    if !is_whole || brokers.any(|broker| broker.failure.is_some()) {
         return None;
     }
     let hanging = for_cut_transaction(route, &report.sample.metadata);
@@ -94,10 +94,10 @@ async fn for_cut_transaction(route: Route<'_>, metadata: &ClusterMetadata) -> Op
     let saved = SavedCuts::read(route.context, metadata.cluster_id.as_deref()).ok()?;
     let all = metadata.partitions.keys();
     // A coordinator that has lost its state can leave a transaction open in any partition.
-    let is_state_cut = all.clone().any(|it| it.topic == STATE_TOPIC && saved.has(it));
-    let cut: Vec<_> = all.filter(|it| is_state_cut || saved.has(it)).cloned().collect();
+    let is_state_cut = all.clone().any(|partition| partition.topic == STATE_TOPIC && saved.has(partition));
+    let cut: Vec<_> = all.filter(|partition| is_state_cut || saved.has(partition)).cloned().collect();
     let mut rows = transactions_of(route.client, metadata, &cut).await.rows.into_iter();
-    let row = rows.find(|it| it.state == TransactionState::Hanging)?;
+    let row = rows.find(|row| row.state == TransactionState::Hanging)?;
     if let Some(advice) = export_first(route.context, &row) {
         return Some(
             NextStep::from(ClusterStep::SaveTransaction { partition: row.partition, advice }).with_code(HANGING),
@@ -111,19 +111,21 @@ async fn for_cut_transaction(route: Route<'_>, metadata: &ClusterMetadata) -> Op
 
 /// An election is offered as a plan only if it compares every replica. Otherwise, waiting may lose less.
 async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool) -> Option<NextStep> {
-    let (mut partitions, mut away) = (Vec::new(), BTreeSet::new());
-    let (metadata, mut unanswered) = (&report.sample.metadata, BTreeSet::new());
+    let mut partitions = Vec::new();
+    let mut away = BTreeSet::new();
+    let metadata = &report.sample.metadata;
+    let mut unanswered = BTreeSet::new();
     for rows in report.rows.chunk_by(|a, b| a.partition == b.partition) {
-        let mut answered = rows.iter().filter(|it| it.log_end.is_some());
-        let Some(row) = answered.find(|it| it.leader.is_none()) else {
+        let mut answered = rows.iter().filter(|row| row.log_end.is_some());
+        let Some(row) = answered.find(|row| row.leader.is_none()) else {
             continue;
         };
         let has_answered = |id: &i32| {
             let sampled = report.sample.replicas.get(&(row.partition.clone(), *id));
-            sampled.is_some_and(|it| it.log_end.is_some())
+            sampled.is_some_and(|replica| replica.log_end.is_some())
         };
         let known = metadata.partitions.get(&row.partition).into_iter();
-        let silent: Vec<_> = known.flat_map(|it| running(metadata, it)).filter(|id| !has_answered(id)).collect();
+        let silent: Vec<_> = known.flat_map(|known| running(metadata, known)).filter(|id| !has_answered(id)).collect();
         if !silent.is_empty() {
             unanswered.extend(silent);
             continue;
@@ -148,12 +150,12 @@ async fn for_leaderless(route: Route<'_>, report: &ReplicaReport, is_whole: bool
 
 /// Returns the step for the commits of `report` that are beyond a cut, if there are any.
 pub(crate) async fn after_groups(route: Route<'_>, report: &GroupReport, request: &ClusterRequest) -> Option<NextStep> {
-    let beyond = report.rows.iter().filter(|it| it.cut.is_some());
+    let beyond = report.rows.iter().filter(|row| row.cut.is_some());
     beyond.clone().next()?;
     if let Some(step) = route.propose(request, NextStep::BEYOND_CUT).await {
         return Some(step);
     }
-    let busy = beyond.filter(|it| it.has_members == Some(true)).map(|it| it.group.clone()).collect();
+    let busy = beyond.filter(|row| row.has_members == Some(true)).map(|row| row.group.clone()).collect();
     let reset = request.command_line().with(&planning_options(route.context));
     Some(NextStep::from(ClusterStep::ResetGroups { busy, reset }).with_code(NextStep::BEYOND_CUT))
 }

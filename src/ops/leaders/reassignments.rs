@@ -13,7 +13,7 @@ use crate::terms::{CommandLine, TopicPartition};
 
 /// Returns the running reassignments of the partitions in `metadata`.
 pub(crate) async fn running(client: &Client, metadata: &ClusterMetadata) -> Result<Vec<Reassignment>, ClientError> {
-    let is_down = |id: &i32| metadata.brokers.iter().all(|it| it.id != *id);
+    let is_down = |id: &i32| metadata.brokers.iter().all(|broker| broker.id != *id);
     let listed = client.reassignments().await?.into_iter();
     let listed = listed.filter(|(partition, _)| metadata.partitions.contains_key(partition));
     let running = listed.map(|(partition, (adding, removing))| Reassignment {
@@ -31,15 +31,15 @@ pub(crate) async fn plan(
     named: &[TopicPartition],
 ) -> Result<ClusterDraft, OpError> {
     let mut reassignments = running(client, metadata).await?;
-    reassignments.retain(|it| named.contains(&it.partition));
+    reassignments.retain(|reassignment| named.contains(&reassignment.partition));
     for partition in named {
         let known = metadata.partitions.get(partition);
         let known = known.ok_or_else(|| unknown_partition(partition))?;
-        let Some(it) = reassignments.iter().find(|it| it.partition == *partition) else {
+        let Some(reassignment) = reassignments.iter().find(|reassignment| reassignment.partition == *partition) else {
             continue;
         };
         // With unclean elections enabled, Kafka would cancel it anyway, and delete the only complete replica.
-        let mut staying = known.isr.iter().filter(|id| !it.adding.contains(id));
+        let mut staying = known.isr.iter().filter(|id| !reassignment.adding.contains(id));
         if staying.next().is_none() {
             let text = format!("no original replica of {partition} is in sync, so a cancel could lose records");
             return Err(OpError::refused(text)
@@ -56,24 +56,24 @@ pub(crate) async fn plan(
 }
 
 pub(crate) async fn cancel(client: &Client, reassignments: &[Reassignment]) -> Result<ApplyResult, OpError> {
-    let targets = reassignments.iter().map(|it| (it.partition.clone(), None));
+    let targets = reassignments.iter().map(|reassignment| (reassignment.partition.clone(), None));
     let refused = client.reassign(&targets.collect()).await?;
-    let has_ended = |metadata: &ClusterMetadata, it: &Reassignment| {
-        let known = metadata.partitions.get(&it.partition);
-        known.is_some_and(|known| it.adding.iter().all(|id| !known.replicas.contains(id)))
+    let has_ended = |metadata: &ClusterMetadata, reassignment: &Reassignment| {
+        let known = metadata.partitions.get(&reassignment.partition);
+        known.is_some_and(|known| reassignment.adding.iter().all(|id| !known.replicas.contains(id)))
     };
-    let sent = (reassignments.iter()).filter(|it| !refused.contains_key(&it.partition));
-    let topics = topic_names(reassignments.iter().map(|it| &it.partition));
-    let metadata = wait_until(client, &topics, |now| sent.clone().all(|it| has_ended(now, it))).await?;
-    let left = reassignments.iter().filter_map(|it| {
-        let why = match refused.get(&it.partition) {
+    let sent = (reassignments.iter()).filter(|reassignment| !refused.contains_key(&reassignment.partition));
+    let topics = topic_names(reassignments.iter().map(|reassignment| &reassignment.partition));
+    let metadata = wait_until(client, &topics, |now| sent.clone().all(|reassignment| has_ended(now, reassignment))).await?;
+    let left = reassignments.iter().filter_map(|reassignment| {
+        let why = match refused.get(&reassignment.partition) {
             // A repeated request is refused if its first copy has worked.
-            Some(_) if !it.adding.is_empty() && has_ended(&metadata, it) => return None,
+            Some(_) if !reassignment.adding.is_empty() && has_ended(&metadata, reassignment) => return None,
             Some(code) => format!("the controller answers with {code}"),
-            None if has_ended(&metadata, it) => return None,
+            None if has_ended(&metadata, reassignment) => return None,
             None => "the brokers do not report the change".to_owned(),
         };
-        Some(format!("the reassignment of {} is not canceled: {why}", it.partition))
+        Some(format!("the reassignment of {} is not canceled: {why}", reassignment.partition))
     });
     let left: Vec<String> = left.collect();
     let canceled = partitions(reassignments.len() - left.len());

@@ -23,7 +23,9 @@ pub(crate) async fn plan(route: Route<'_>, named: &[String], only: &[String]) ->
     if !only.is_empty() {
         report.narrow(only).map_err(OpError::failed)?;
     }
-    let (mut changes, mut busy, mut notes) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    let mut changes = Vec::new();
+    let mut busy = BTreeSet::new();
+    let mut notes = BTreeSet::new();
     for row in &report.rows {
         let Some(cut) = row.cut else { continue };
         if row.has_members == Some(true) {
@@ -44,13 +46,13 @@ pub(crate) async fn plan(route: Route<'_>, named: &[String], only: &[String]) ->
             before: Some(row.commit.clone()),
         });
     }
-    let unproved = report.rows.iter().filter(|it| it.state() == CommitState::Unknown);
+    let unproved = report.rows.iter().filter(|row| row.state() == CommitState::Unknown);
     if let count @ 1.. = unproved.count() {
         let commits = plural(count as u64, "commit", "commits");
         notes.insert(format!("Not reset: {commits} whose state is unknown. {} shows why.", CommandLine::groups()));
     }
     let busy = members_text(&busy);
-    if let Some(text) = busy.as_ref().filter(|_| changes.is_empty()) {
+    if changes.is_empty() && let Some(text) = &busy {
         return Err(OpError::refused("Kafka resets only a group without members").hint(text));
     }
     let unknown = report.unknown.iter().chain(&report.share_groups);
@@ -71,9 +73,9 @@ pub(crate) async fn apply(
 ) -> ApplyResult {
     let (mut done, set) = set_each(client, changes).await;
     let at = clock::now().rfc3339();
-    let resets = set.into_iter().map(|it| CommitReset {
-        group: it.group.clone(),
-        partition: it.partition.clone(),
+    let resets = set.into_iter().map(|position| CommitReset {
+        group: position.group.clone(),
+        partition: position.partition.clone(),
         at: at.clone(),
     });
     if let Err(error) = store.add_resets(cluster, resets.collect()) {

@@ -56,8 +56,8 @@ impl<'a> StoppedReplicas<'a> {
         };
         let empty = FollowerLog::between(Offset::ZERO, Offset::ZERO);
         match self.logs.get(partition) {
-            Some(it) if is_stray(metadata, self.broker, partition, it) => Some(empty),
-            Some(it) => Some(it.log.clone()),
+            Some(replica) if is_stray(metadata, self.broker, partition, replica) => Some(empty),
+            Some(replica) => Some(replica.log.clone()),
             None => self.log_dirs.iter().all(lacks).then_some(empty),
         }
     }
@@ -120,29 +120,29 @@ impl Leadership {
             Some(cluster) => broker.ask_brokers(cluster),
             None => (broker.without_brokers(), BTreeMap::new()),
         };
-        let (followed, mut open): (Vec<_>, Vec<_>) = (leaderless.into_iter()).partition(|it| it.role == Role::Follower);
-        this.followed = followed.iter().map(|it| it.partition.to_string()).collect();
+        let (followed, mut open): (Vec<_>, Vec<_>) = (leaderless.into_iter()).partition(|leaderless| leaderless.role == Role::Follower);
+        this.followed = followed.iter().map(|leaderless| leaderless.partition.to_string()).collect();
         this.followed.extend(host.cluster().into_iter().flat_map(|cluster| incomparable_followers(cluster, id)));
-        if let Some(cluster) = host.cluster().filter(|_| !answers.is_empty()) {
+        if !answers.is_empty() && let Some(cluster) = host.cluster() {
             let stopped = StoppedReplicas::read(host.disk(), id, &host.candidate.broker.log_dirs.value);
             let ends = recovered_ends(plan);
-            open.retain_mut(|it| {
-                let local = stopped.log_of(&cluster.metadata, &it.partition);
-                let Some((mut local, live)) = local.zip(answers.get(&it.partition)) else {
+            open.retain_mut(|leaderless| {
+                let local = stopped.log_of(&cluster.metadata, &leaderless.partition);
+                let Some((mut local, live)) = local.zip(answers.get(&leaderless.partition)) else {
                     return true;
                 };
-                if let Some(end) = ends.get(it.partition.to_string().as_str()) {
+                if let Some(end) = ends.get(leaderless.partition.to_string().as_str()) {
                     local.log_end = *end;
                     local.epochs.truncate_from_end(*end);
                 }
-                (it.others).retain(|id| live.logs.iter().all(|(of, _)| of != id));
-                !this.compare(&it.partition, &(id, local), live) && !it.others.is_empty()
+                (leaderless.others).retain(|id| live.logs.iter().all(|(of, _)| of != id));
+                !this.compare(&leaderless.partition, &(id, local), live) && !leaderless.others.is_empty()
             });
         }
         this.problems.extend(gaps_at_end(host, plan));
         if last_stop.is_some_and(|stop| stop.series.follows_full_volume) {
             // The last leader has lost no write. If it waited for the others, each full broker would wait for the next.
-            open.retain(|it| it.role != Role::Leader || broker.state_of(&it.partition).is_none());
+            open.retain(|leaderless| leaderless.role != Role::Leader || broker.state_of(&leaderless.partition).is_none());
         }
         broker.report_uncompared(&open, &mut this);
         this
@@ -151,8 +151,8 @@ impl Leadership {
     /// Reports a running replica that is better than the `local` one. Returns whether there is one.
     fn compare(&mut self, partition: &TopicPartition, local: &(i32, FollowerLog), live: &Replicas) -> bool {
         let ranking = rank(&[std::slice::from_ref(local), &live.logs].concat());
-        let best = ranking.first().filter(|it| it.broker != local.0);
-        let Some(best) = best.and_then(|it| live.logs.iter().find(|(id, _)| *id == it.broker)) else {
+        let best = ranking.first().filter(|best| best.broker != local.0);
+        let Some(best) = best.and_then(|best| live.logs.iter().find(|(id, _)| *id == best.broker)) else {
             return false;
         };
         let name = partition.to_string();
@@ -188,10 +188,10 @@ fn incomparable_followers(cluster: &ClusterEvidence, id: i32) -> Vec<String> {
 pub(crate) fn last_copies(context: &Context, plan: Option<&RecoveryPlan>, loss: &LossAccount) -> Vec<Problem> {
     let cuts = loss.of_cause(Cause::StartupTruncation);
     // Records of Kafka's own topics cannot be produced again.
-    let cuts = cuts.filter(|it| {
-        (it.state, it.other_copies) == (RecordState::Valid, Copies::None) && !it.partition.starts_with("__")
+    let cuts = cuts.filter(|entry| {
+        (entry.state, entry.other_copies) == (RecordState::Valid, Copies::None) && !entry.partition.starts_with("__")
     });
-    let cuts: BTreeMap<&str, Offset> = cuts.filter_map(|it| Some((it.partition.as_str(), it.first_offset?))).collect();
+    let cuts: BTreeMap<&str, Offset> = cuts.filter_map(|entry| Some((entry.partition.as_str(), entry.first_offset?))).collect();
     let partitions = plan.into_iter().flat_map(RecoveryPlan::partitions);
     let problems = partitions.filter_map(|log| {
         let first = *cuts.get(log.dir_name.as_str())?;
@@ -208,16 +208,16 @@ pub(crate) fn last_copies(context: &Context, plan: Option<&RecoveryPlan>, loss: 
 fn gaps_at_end(host: &Host, plan: Option<&RecoveryPlan>) -> Vec<Problem> {
     let holders = host.holders();
     let gap_of = |log: &PartitionPlan| {
-        let filled = log.segments.iter().rfind(|it| it.bytes > 0);
-        let gaps = (log.findings.iter()).filter(|it| it.code == FindingCode::SegmentMissing);
-        let firsts = gaps.filter_map(|it| it.offset);
-        let first = firsts.filter(|it| Some(*it) > filled.map(|it| it.base_offset)).min()?;
+        let filled = log.segments.iter().rfind(|segment| segment.bytes > 0);
+        let gaps = (log.findings.iter()).filter(|finding| finding.code == FindingCode::SegmentMissing);
+        let firsts = gaps.filter_map(|gap| gap.offset);
+        let first = firsts.filter(|offset| Some(*offset) > filled.map(|segment| segment.base_offset)).min()?;
         let partition = parse_partition(&log.dir_name).ok()?;
         holders(&partition).others?.first()?;
         (log.log_start_offset? <= first && first < log.log_end_offset?).then_some(first)
     };
     let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
-    let problems = logs.filter(|it| it.verdict.reaches_end()).filter_map(|log| {
+    let problems = logs.filter(|log| log.verdict.reaches_end()).filter_map(|log| {
         let first = gap_of(log)?;
         let text = format!(
             "The records from offset {first} are missing, but an empty segment follows them. Kafka would not fetch \
@@ -233,8 +233,8 @@ fn gaps_at_end(host: &Host, plan: Option<&RecoveryPlan>) -> Vec<Problem> {
 /// Returns the end of each log after recovery. A log with an open decision may still keep all of its records.
 fn recovered_ends(plan: Option<&RecoveryPlan>) -> BTreeMap<&str, Offset> {
     let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
-    logs.filter(|it| !matches!(it.verdict, Verdict::Ask(_)))
-        .filter_map(|it| Some((it.dir_name.as_str(), it.log_end_offset?)))
+    logs.filter(|log| !matches!(log.verdict, Verdict::Ask(_)))
+        .filter_map(|log| Some((log.dir_name.as_str(), log.log_end_offset?)))
         .collect()
 }
 
@@ -253,7 +253,7 @@ impl Broker<'_> {
     /// Checks whether the controller will take the last shutdown for a clean one. An empty marker has no epoch.
     fn has_broker_epoch(&self) -> bool {
         let mut dirs = (self.facts.dirs.iter()).filter(|dir| dir.logs().next().is_some());
-        dirs.all(|dir| dir.entry(CLEAN_SHUTDOWN_MARKER).is_some_and(|it| it.len > 0))
+        dirs.all(|dir| dir.entry(CLEAN_SHUTDOWN_MARKER).is_some_and(|marker| marker.len > 0))
     }
 
     fn leaderless(&self, partition: TopicPartition, replicas: &[i32], role: Role) -> Leaderless {
@@ -275,13 +275,13 @@ impl Broker<'_> {
         });
         let own = self.host.candidate.broker.properties.get(KEY);
         let value = dynamic.or(own.map(String::as_str));
-        value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+        value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
     }
 
     /// Checks whether this broker can lead without records that were acknowledged.
-    fn may_lack_records(&self, it: &Leaderless) -> bool {
-        self.state_of(&it.partition) != Some(true)
-            || it.role != Role::Leader && self.allows_unclean_election(&it.partition)
+    fn may_lack_records(&self, leaderless: &Leaderless) -> bool {
+        self.state_of(&leaderless.partition) != Some(true)
+            || leaderless.role != Role::Leader && self.allows_unclean_election(&leaderless.partition)
     }
 
     fn is_shared(&self, replicas: &[i32]) -> bool {
@@ -321,16 +321,16 @@ impl Broker<'_> {
             self.leaderless(partition.clone(), &known.replicas, role)
         });
         let mut found: Vec<_> = found.collect();
-        let led = found.iter().filter(|it| it.role != Role::Follower);
-        let led: Vec<_> = led.map(|it| it.partition.clone()).collect();
+        let led = found.iter().filter(|leaderless| leaderless.role != Role::Follower);
+        let led: Vec<_> = led.map(|leaderless| leaderless.partition.clone()).collect();
         let answers = cluster.ask_again(|client| async move {
             let logs = replica_logs(&client, metadata, &led).await;
             (removed_replicas(&client, metadata, &led).await, logs)
         });
         let (removed, answers) = answers.unwrap_or_default();
-        found.retain_mut(|it| {
-            (it.others).retain(|id| !removed.contains(&(it.partition.clone(), *id)));
-            !it.others.is_empty()
+        found.retain_mut(|leaderless| {
+            (leaderless.others).retain(|id| !removed.contains(&(leaderless.partition.clone(), *id)));
+            !leaderless.others.is_empty()
         });
         (found, answers)
     }
@@ -341,25 +341,25 @@ impl Broker<'_> {
             let mut found = Vec::new();
             for (topic, of_topic) in image.topics() {
                 let partitions = of_topic.partitions.numbered().iter();
-                for (number, it) in partitions.filter(|(_, it)| self.is_shared(&it.replicas)) {
-                    let role = match self.role(&it.isr, &it.elr, &it.last_known_elr) {
+                for (number, state) in partitions.filter(|(_, state)| self.is_shared(&state.replicas)) {
+                    let role = match self.role(&state.isr, &state.elr, &state.last_known_elr) {
                         _ if !is_current => Role::Unknown,
-                        Role::Follower if it.leader.is_some() => continue,
+                        Role::Follower if state.leader.is_some() => continue,
                         role => role,
                     };
                     let partition = TopicPartition::new(topic, *number);
-                    found.push(self.leaderless(partition, &it.replicas, role));
+                    found.push(self.leaderless(partition, &state.replicas, role));
                 }
             }
             found
         };
-        let stored = self.facts.image.as_ref().map(|it| shared(it, false));
+        let stored = self.facts.image.as_ref().map(|image| shared(image, false));
         let is_at_risk =
-            stored.as_ref().map_or(self.on_disk.is_empty(), |all| all.iter().any(|it| self.may_lack_records(it)));
+            stored.as_ref().map_or(self.on_disk.is_empty(), |all| all.iter().any(|leaderless| self.may_lack_records(leaderless)));
         let mut controllers = self.facts.config.controllers.iter();
-        let can_ask = is_at_risk && controllers.any(|it| !it.is_self && it.refused.is_none());
+        let can_ask = is_at_risk && controllers.any(|controller| !controller.is_self && controller.refused.is_none());
         let current = can_ask.then(|| committed_image(self.context, self.host));
-        let current = current.flatten().map(|it| shared(&it, true));
+        let current = current.flatten().map(|image| shared(&image, true));
         current.or(stored).unwrap_or_default()
     }
 
@@ -370,23 +370,25 @@ impl Broker<'_> {
 
     /// Reports the partitions that this broker may lead, and that may lack records, while other replicas are down.
     fn report_uncompared(&self, open: &[Leaderless], found: &mut Leadership) {
-        let is_listed = self.facts.dirs.iter().all(|it| it.state == DirState::Listed);
+        let is_listed = self.facts.dirs.iter().all(|dir| dir.state == DirState::Listed);
         // The loss of these partitions has a finding of its own, which an operator can accept.
         let missing = missing_replicas(self.host, self.facts);
         let proved = missing.iter().filter(|replica| replica.is_proved() && replica.is_accountable(self.host));
         let reported: BTreeSet<_> = proved.map(|replica| &replica.partition).collect();
-        let (mut empty, mut first, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
-        for it in open.iter().filter(|it| !reported.contains(&it.partition)) {
-            match (self.state_of(&it.partition), it.role) {
-                _ if !self.may_lack_records(it) => {}
-                (None, Role::Leader | Role::UncleanLeader) if is_listed => empty.push(it),
-                (_, Role::Leader | Role::UncleanLeader) => first.push(it),
-                _ => unknown.push(it),
+        let mut empty = Vec::new();
+        let mut first = Vec::new();
+        let mut unknown = Vec::new();
+        for leaderless in open.iter().filter(|leaderless| !reported.contains(&leaderless.partition)) {
+            match (self.state_of(&leaderless.partition), leaderless.role) {
+                _ if !self.may_lack_records(leaderless) => {}
+                (None, Role::Leader | Role::UncleanLeader) if is_listed => empty.push(leaderless),
+                (_, Role::Leader | Role::UncleanLeader) => first.push(leaderless),
+                _ => unknown.push(leaderless),
             }
         }
         let report = |all: &[&Leaderless], kind, severity, words: fn(&str, &str) -> (String, String)| {
-            let names: Vec<_> = all.iter().map(|it| it.partition.to_string()).collect();
-            let others = all.iter().flat_map(|it| it.others.iter().copied());
+            let names: Vec<_> = all.iter().map(|leaderless| leaderless.partition.to_string()).collect();
+            let others = all.iter().flat_map(|leaderless| leaderless.others.iter().copied());
             let others = leaders::brokers(others.collect::<BTreeSet<_>>());
             (!all.is_empty()).then(|| problem(kind, severity, words(&leaders::names(&names), &others)))
         };
@@ -396,9 +398,9 @@ impl Broker<'_> {
             report(&unknown, ProblemKind::LeaderUnknown, Severity::Routine, leaders::unknown_leader),
         ];
         found.problems.extend(problems.into_iter().flatten());
-        for it in empty {
+        for leaderless in empty {
             let whole_log = (Some(Offset::ZERO), None);
-            let name = it.partition.to_string();
+            let name = leaderless.partition.to_string();
             found.losses.push(LossEntry::new(&name, whole_log, Cause::AlreadyLost, RecordState::Missing));
         }
     }
@@ -406,8 +408,8 @@ impl Broker<'_> {
 
 /// Returns the election for the partitions in which a running replica is better than this broker's, if there are any.
 pub(crate) fn election_for(problems: &[Problem]) -> Option<ClusterRequest> {
-    let outranked = problems.iter().filter(|it| it.kind == ProblemKind::Outranked);
-    let partitions = outranked.filter_map(|it| parse_partition(it.partition.as_ref()?).ok());
+    let outranked = problems.iter().filter(|problem| problem.kind == ProblemKind::Outranked);
+    let partitions = outranked.filter_map(|problem| parse_partition(problem.partition.as_ref()?).ok());
     let partitions: Vec<_> = partitions.collect();
     (!partitions.is_empty()).then_some(ClusterRequest::Elect(partitions))
 }

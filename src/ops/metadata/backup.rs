@@ -53,7 +53,7 @@ pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> 
     files::create_dir_all(dir, 0o700).map_err(unwritable)?;
     // Two runs must not delete each other's file.
     let folder = File::open(dir).map_err(unwritable)?;
-    rustix::fs::flock(&folder, rustix::fs::FlockOperation::LockExclusive).map_err(|it| unwritable(it.into()))?;
+    rustix::fs::flock(&folder, rustix::fs::FlockOperation::LockExclusive).map_err(|errno| unwritable(errno.into()))?;
 
     let mut warnings = Vec::new();
     let mut older = backups_in(dir, &backup.origin.cluster_id).map_err(unwritable)?;
@@ -83,7 +83,7 @@ pub(crate) fn save_backup(context: &Context, dir: &Path, keep: NonZeroUsize) -> 
         let _ = remember_backup_dir(&state_dir, real_path(dir));
     }
     let deleted = expired(older, &backup, keep);
-    deleted.iter().try_for_each(|it| files::remove_file(it)).map_err(unwritable)?;
+    deleted.iter().try_for_each(|path| files::remove_file(path)).map_err(unwritable)?;
 
     let lag = context.now.0.saturating_sub(backup.as_of().0);
     if backup.origin.source == BackupSource::RunningNode && lag > MAX_LAG_MS {
@@ -127,7 +127,7 @@ fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec
             .code(ErrorCode::MetadataIncomplete)
             .hint(format!("See what is wrong: {}", CommandLine::metadata_check()))
     };
-    let cluster_id = node.meta().and_then(|it| it.cluster_id).ok_or_else(|| {
+    let cluster_id = node.meta().and_then(|meta| meta.cluster_id).ok_or_else(|| {
         OpError::refused("the cluster is unknown: the metadata log dir has no meta.properties with a cluster id")
             .code(ErrorCode::MetadataIncomplete)
             .hint("Name the node's server.properties with --config, and check that the volume is mounted.")
@@ -172,8 +172,8 @@ fn take(context: &Context, host: &Host, node: &LocalNode) -> Result<(Backup, Vec
 
 fn check_outside_log_dirs(dir: &Path, node: &LocalNode) -> Result<(), OpError> {
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
-    let existing = real_path(absolute.ancestors().find(|it| it.exists()).unwrap_or(&absolute));
-    if node.startup.dirs.iter().any(|it| existing.starts_with(real_path(&it.path))) {
+    let existing = real_path(absolute.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(&absolute));
+    if node.startup.dirs.iter().any(|log_dir| existing.starts_with(real_path(&log_dir.path))) {
         return Err(OpError::usage(format!("--to {} is inside a log dir", dir.display()))
             .code(ErrorCode::InsideLogDir)
             .hint("Name a directory on another disk. Kafka does not start with an unknown directory in a log dir."));
@@ -186,12 +186,8 @@ pub(super) fn backups_in(dir: &Path, cluster_id: &str) -> io::Result<Vec<(LogEnd
     let mut found = Vec::new();
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
-        let end = entry
-            .file_name()
-            .to_str()
-            .and_then(|name| Backup::end_in_name(cluster_id, name))
-            .filter(|_| entry.path().is_file());
-        found.extend(end.map(|end| (end, entry.path())));
+        let end = entry.file_name().to_str().and_then(|name| Backup::end_in_name(cluster_id, name));
+if let Some(end) = end && entry.path().is_file() { found.push((end, entry.path())); }
     }
     found.sort();
     Ok(found)

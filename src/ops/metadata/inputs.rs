@@ -35,9 +35,9 @@ pub(super) fn read_other_facts(
     for path in paths {
         others.extend(read_facts_file(path, notes)?);
     }
-    others.retain(|it| it.node_id != own.node_id || it.cluster_id != own.cluster_id);
+    others.retain(|other| other.node_id != own.node_id || other.cluster_id != own.cluster_id);
     check_facts(own, &others)?;
-    others.order_by_key(|it| it.node_id);
+    others.order_by_key(|other| other.node_id);
     Ok(others)
 }
 
@@ -95,7 +95,7 @@ fn parse_facts(path: &Path, bytes: &[u8]) -> Result<NodeFacts, OpError> {
     }
     let facts: NodeFacts = serde_json::from_slice(bytes).map_err(|error| invalid(error.to_string()))?;
     let is_name = |topic: &str| !topic.is_empty() && topic.len() < 256 && !topic.contains(['/', '\0']);
-    match facts.replicas.iter().find(|it| it.partition < 0 || !is_name(&it.topic)) {
+    match facts.replicas.iter().find(|replica| replica.partition < 0 || !is_name(&replica.topic)) {
         Some(replica) => Err(invalid(format!("{}-{} is not a partition", replica.topic, replica.partition))),
         None => Ok(facts),
     }

@@ -48,7 +48,7 @@ pub(super) fn require_leader(context: &Context, host: &Host, node: &LocalNode) -
         return Err(unsafe_change(format!("the quorum still names this node, {}, as its leader", node.id()))
             .hint("Check that no other process uses this node id, and try again."));
     }
-    if let Some(voter) = leader.silent_voters.first().filter(|_| is_voter) {
+    if is_voter && let Some(voter) = leader.silent_voters.first() {
         return Err(unsafe_change(format!("voter {voter} is down, so this voter must keep its log and its vote"))
             .hint("An emptied voter can help elect a leader that lacks committed records. Start the other voter, and try again."));
     }
@@ -61,7 +61,7 @@ pub(super) fn require_leader(context: &Context, host: &Host, node: &LocalNode) -
 pub(super) fn high_watermark(context: &Context, host: &Host) -> Result<Offset, OpError> {
     runtime()?.block_on(async {
         let client = live_client(context, Ok(host.candidate.clone()))?.client;
-        let offset = Some(client.quorum().await?.high_watermark).filter(|it| it.0 > 0);
+        let offset = Some(client.quorum().await?.high_watermark).filter(|offset| offset.0 > 0);
         offset.ok_or_else(|| OpError::failed("the quorum's leader has committed no record yet"))
     })
 }
@@ -118,8 +118,8 @@ async fn ask_controller(
     let read = |name: &str, position, count| read_from(&files, name, position, count);
     let Ok(folded) = fold_dir(&names, Some(quorum.high_watermark), read);
     // The files are copied as they are, so their records need not be known.
-    let is_unknown = |it: &FoldFinding| matches!(it, FoldFinding::UnknownRecord { .. });
-    let folded = folded.filter(|it| it.given_up.is_empty() && it.findings.iter().all(is_unknown));
+    let is_unknown = |finding: &FoldFinding| matches!(finding, FoldFinding::UnknownRecord { .. });
+    let folded = folded.filter(|folded| folded.given_up.is_empty() && folded.findings.iter().all(is_unknown));
     let folded = folded.ok_or_else(|| OpError::failed("the leader's own metadata log is damaged"))?;
     let known = Assignment::of(&folded.image, folded.deleted_topics.into_keys().collect());
     Ok(Leader::new(quorum, silent_voters, known, Some(files)))
@@ -131,7 +131,7 @@ async fn ask_broker(context: &Context, host: &Host, node: &LocalNode) -> Result<
     let metadata = client.metadata(None).await?;
     // A broker keeps answering from its old metadata when the leader has lost the log.
     let replicas = quorum.voters.iter().chain(&quorum.observers);
-    let following: BTreeSet<i32> = replicas.filter(|it| it.log_end_offset.0 > 0).map(|it| it.id).collect();
+    let following: BTreeSet<i32> = replicas.filter(|replica| replica.log_end_offset.0 > 0).map(|replica| replica.id).collect();
     let mut brokers = metadata.brokers.iter().map(|broker| broker.id);
     if let Some(id) = brokers.find(|id| *id != node.id() && !following.contains(id)) {
         return Err(OpError::failed(format!(

@@ -26,7 +26,7 @@ pub(crate) fn inspect(context: &Context) -> Result<Host, OpError> {
 pub(crate) fn inspect_for_plan(context: &Context) -> Result<Host, OpError> {
     let host = inspect(context)?;
     let mut topics = host.topics().clone();
-    topics.findings.retain(|it| !topics.absent_topics.contains(it));
+    topics.findings.retain(|finding| !topics.absent_topics.contains(finding));
     Ok(host.with_topics(topics))
 }
 

@@ -160,7 +160,8 @@ impl<'a> MetadataRequest<'a> {
         mut self,
         show: impl FnOnce(&[&NodeFacts]) -> Result<(), OpError>,
     ) -> Result<DraftPlan, OpError> {
-        let (mut silent, assume_stopped) = (Vec::new(), self.sources.assume_stopped);
+        let mut silent = Vec::new();
+        let assume_stopped = self.sources.assume_stopped;
         let draft = self.with_inputs(|node, inputs| {
             show(&newest_first(inputs.others.iter().chain([inputs.own])))?;
             silent = Controllers::ask(node).require_stopped(assume_stopped)?;
@@ -205,7 +206,8 @@ impl<'a> MetadataRequest<'a> {
     }
 
     fn check_quorum(&mut self, method: MetadataMethod, forgets_vote: bool) -> Result<(), OpError> {
-        let (change, assume_stopped) = ((method, forgets_vote), self.sources.assume_stopped);
+        let change = (method, forgets_vote);
+        let assume_stopped = self.sources.assume_stopped;
         self.silent = check_quorum(self.context, self.host, &self.node, change, assume_stopped)?;
         Ok(())
     }
@@ -252,7 +254,7 @@ pub(crate) fn check_still_safe(context: &Context, host: &Host, plan: &RecoveryPl
     let mut steps = plan.partitions().flat_map(|log| &log.steps);
     let forgets_vote = method == MetadataMethod::Copy || steps.any(|step| step.file == QUORUM_STATE);
     let mut findings = plan.partitions().flat_map(|log| &log.findings);
-    let assume_stopped = findings.any(|it| it.code == FindingCode::ControllerAway);
+    let assume_stopped = findings.any(|finding| finding.code == FindingCode::ControllerAway);
     check_quorum(context, host, &node, (method, forgets_vote), assume_stopped).map(drop)
 }
 

@@ -43,14 +43,14 @@ pub(crate) fn better_backup(context: &Context, node: &LocalNode, advice: Advice)
 /// by a log that has its whole history and never created the topics.
 pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Problem> {
     let roles = host.candidate.broker.properties.get("process.roles")?;
-    let mut logs = facts.dirs.iter().flat_map(|it| &it.partitions);
-    if !roles.contains("controller") || !logs.any(|it| matches!(it.parsed, DirName::Stray(_))) {
+    let mut logs = facts.dirs.iter().flat_map(|dir| &dir.partitions);
+    if !roles.contains("controller") || !logs.any(|log| matches!(log.parsed, DirName::Stray(_))) {
         return None;
     }
-    let node = read_node(host).ok().filter(|it| advise(it) == Advice::Rebuild)?;
+    let node = read_node(host).ok().filter(|node| advise(node) == Advice::Rebuild)?;
     let backup = newest_backup(context, &node).ok().flatten();
     let older = node.topics_before_log();
-    let (severity, text) = match backup.filter(|(_, it)| it.is_forgotten_by(&node.records)) {
+    let (severity, text) = match backup.filter(|(_, backup)| backup.is_forgotten_by(&node.records)) {
         Some((path, _)) => (
             Severity::Loss,
             format!(
@@ -66,7 +66,7 @@ pub(crate) fn forgotten_topics(context: &Context, host: &Host, facts: &StartupFa
                 short_list(older, MAX_TOPICS)
             ),
         ),
-        None if node.replicas.iter().all(|it| it.facts.is_stray) => (
+        None if node.replicas.iter().all(|replica| replica.facts.is_stray) => (
             Severity::Warning,
             "Every partition dir is stray. Unless all topics were deleted, the metadata log was lost.".to_owned(),
         ),
@@ -93,8 +93,9 @@ pub(super) fn restore_command(context: &Context, backup: &Path) -> String {
 
 /// Returns the newest intact backup of the node's cluster.
 pub(super) fn newest_backup(context: &Context, node: &LocalNode) -> Result<Option<(PathBuf, Backup)>, OpError> {
-    let used = context.settings.state_dir.iter().flat_map(|it| backup_dirs(&it.value));
-    let (mut files, mut denied) = (Vec::new(), None);
+    let used = context.settings.state_dir.iter().flat_map(|dir| backup_dirs(&dir.value));
+    let mut files = Vec::new();
+    let mut denied = None;
     for dir in used.chain([PathBuf::from(TIMER_DIR)]) {
         match backups_in(&dir, &node.cluster_id()) {
             Ok(found) => files.extend(found),
@@ -107,17 +108,17 @@ pub(super) fn newest_backup(context: &Context, node: &LocalNode) -> Result<Optio
     files.sort();
     files.dedup();
     let newest = files.into_iter().rev().find_map(|(_, path)| {
-        let backup = read_backup(&path).ok().filter(|it| it.fits(node))?;
+        let backup = read_backup(&path).ok().filter(|backup| backup.fits(node))?;
         Some((path, backup))
     });
-    match denied.filter(|_| newest.is_none()) {
-        Some(dir) => Err(OpError::refused(format!("this user may not list the metadata backups in {}", dir.display()))
+    if newest.is_none() && let Some(dir) = denied {
+return Err(OpError::refused(format!("this user may not list the metadata backups in {}", dir.display()))
             .code(ErrorCode::FileUnreadable)
             .hint(format!("{}.", rights::unless_root("Run krescue as root")))
             .hint(format!(
                 "To give up the settings and ACLs instead: {}",
                 CommandLine::metadata_rebuild().backup(NO_BACKUP).with(&repeated_options(context))
-            ))),
-        None => Ok(newest),
+            )));
     }
+    Ok(newest)
 }

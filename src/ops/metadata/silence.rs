@@ -86,15 +86,15 @@ pub(crate) fn stopped_brokers(image: &MetadataImage, ids: &BTreeSet<i32>) -> BTr
 
 fn ask_all(addresses: &[String]) -> Vec<Answer> {
     std::thread::scope(|scope| {
-        let asking: Vec<_> = addresses.iter().map(|it| scope.spawn(|| ask(it))).collect();
+        let asking: Vec<_> = addresses.iter().map(|address| scope.spawn(|| ask(address))).collect();
         let joined = asking.into_iter().map(std::thread::ScopedJoinHandle::join);
-        joined.map(|it| it.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
+        joined.map(|result| result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
     })
 }
 
 fn ask(text: &str) -> Answer {
     // No process listens on port 0. With an unspecified host, it is Kafka's placeholder for an unknown address.
-    if text.parse().is_ok_and(|it: SocketAddr| it.port() == 0 && !it.ip().is_unspecified()) {
+    if text.parse().is_ok_and(|address: SocketAddr| address.port() == 0 && !address.ip().is_unspecified()) {
         return Answer::Stopped;
     }
     let Ok(address) = Address::parse(text) else {

@@ -28,8 +28,8 @@ fn substitute_settings(context: &Context, host: &Host) -> Option<TopicSettings> 
     }
     let on_disk = partition_dirs(host);
     let knows_all = |image: &MetadataImage| on_disk.iter().all(|(topic, _)| image.topic(topic).is_some());
-    let log = own.inspected.as_ref().and_then(|it| it.result.as_ref().ok());
-    let is_intact = own.damage.is_none() && log.is_some_and(|it| it.is_complete());
+    let log = own.inspected.as_ref().and_then(|log| log.result.as_ref().ok());
+    let is_intact = own.damage.is_none() && log.is_some_and(|log| log.is_complete());
     if is_intact && own.image.as_deref().is_some_and(knows_all) {
         return None;
     }
@@ -37,7 +37,7 @@ fn substitute_settings(context: &Context, host: &Host) -> Option<TopicSettings> 
     let is_better = |image: &MetadataImage| {
         let same_ids =
             on_disk.iter().filter_map(|(topic, dir)| Some(image.topic(topic)?.topic_id == topic_id(host.disk(), dir)?));
-        same_ids.min() == Some(true) && own.image.as_ref().is_none_or(|it| it.next_offset <= image.next_offset)
+        same_ids.min() == Some(true) && own.image.as_ref().is_none_or(|own_image| own_image.next_offset <= image.next_offset)
     };
     let current = has_other_controllers(host).then(|| committed_image(context, host));
     if let Some(image) = current.flatten().filter(is_better) {
@@ -58,7 +58,7 @@ fn partition_dirs(host: &Host) -> Vec<(String, PathBuf)> {
         let Ok(listing) = LogDirListing::read(host.disk(), log_dir) else {
             continue;
         };
-        for dir in listing.sub_dirs().filter(|it| !it.parsed.is_cluster_metadata()) {
+        for dir in listing.sub_dirs().filter(|dir| !dir.parsed.is_cluster_metadata()) {
             if let DirName::Normal(partition) = dir.parsed {
                 found.push((partition.topic, log_dir.join(dir.name)));
             }

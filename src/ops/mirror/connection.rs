@@ -83,7 +83,7 @@ fn client_for(context: &Context, alias: &str, address: &str, mm2: Option<&Proper
             let file = format!("the settings of {alias} in the MirrorMaker 2 configuration");
             let mut written = client_properties(mm2, alias);
             // `--cluster` gives the addresses.
-            written.entries.retain(|it| it.key != "bootstrap.servers");
+            written.entries.retain(|property| property.key != "bootstrap.servers");
             let resolved = resolve_client_properties(&written, mm2, Path::new(&file))?;
             (Some(resolved), file)
         }

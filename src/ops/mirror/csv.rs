@@ -39,11 +39,11 @@ pub(crate) fn write_csv<'a>(
 /// Returns the `topic,partition,offset` lines of each group whose offsets can be set.
 fn contents(positions: &[FailoverPosition]) -> BTreeMap<&str, String> {
     let mut files: BTreeMap<&str, String> = BTreeMap::new();
-    for it in positions.iter().filter(|it| it.can_be_set()) {
-        if let Some(position) = it.position {
-            let file = files.entry(&it.group).or_default();
+    for row in positions.iter().filter(|row| row.can_be_set()) {
+        if let Some(position) = row.position {
+            let file = files.entry(&row.group).or_default();
             // Writing to a `String` cannot fail.
-            let _ = writeln!(file, "{},{},{position}", field(&it.remote_topic), it.partition);
+            let _ = writeln!(file, "{},{},{position}", field(&row.remote_topic), row.partition);
         }
     }
     files
@@ -74,7 +74,7 @@ fn file_names<'a>(groups: impl Iterator<Item = &'a str>) -> BTreeMap<&'a str, St
 
 /// Returns the name of a group's file. Slashes and control characters become `_`, and a long name is shortened.
 fn file_name(group: &str) -> String {
-    let name: String = group.chars().map(|it| if it == '/' || is_unprintable(it) { '_' } else { it }).collect();
+    let name: String = group.chars().map(|letter| if letter == '/' || is_unprintable(letter) { '_' } else { letter }).collect();
     let name = name.trim_start_matches('.');
     let name = name.split_at(name.floor_char_boundary(MAX_STEM)).0;
     format!("{}.csv", if name.is_empty() { "_" } else { name })

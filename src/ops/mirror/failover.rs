@@ -35,8 +35,8 @@ impl<'a> Failover<'a> {
     ) -> Result<Self, OpError> {
         let flow = known.flow(flow)?;
         let mut positions = failover_positions(&known.facts, flow);
-        positions.retain(|it| groups.is_empty() || groups.contains(&it.group));
-        let is_absent = |group: &&String| positions.iter().all(|it| it.group != **group);
+        positions.retain(|position| groups.is_empty() || groups.contains(&position.group));
+        let is_absent = |group: &&String| positions.iter().all(|position| position.group != **group);
         if let Some(group) = groups.iter().find(is_absent) {
             let text = format!("group {group} has no committed offset and no checkpoint in the flow {}", flow.name);
             let translate = if group.starts_with('-') {
@@ -53,7 +53,7 @@ impl<'a> Failover<'a> {
     /// Returns the address of the target, if it was given as a running cluster.
     pub(crate) fn target_address(&self) -> Option<&'a str> {
         let places = self.sources.cluster.iter();
-        let mut places = places.filter(|it| it.alias == self.flow.name.target);
+        let mut places = places.filter(|place| place.alias == self.flow.name.target);
         places.find_map(|place| match &place.at {
             ClusterLocation::Live(address) => Some(address.as_str()),
             ClusterLocation::LogDirs(_) => None,
@@ -63,9 +63,9 @@ impl<'a> Failover<'a> {
     /// Returns a `kafka-consumer-groups.sh` command that resets `group` on the target. `how` selects the new offsets.
     pub(crate) fn reset_command(&self, group: &str, how: &str) -> String {
         let key = format!("{}.bootstrap.servers", self.flow.name.target);
-        let configured = self.known.settings.as_ref().and_then(|it| it.get(&key));
+        let configured = self.known.settings.as_ref().and_then(|settings| settings.get(&key));
         // A value with `${...}` comes from a config provider.
-        let configured = configured.filter(|it| !it.is_empty() && !it.contains("${"));
+        let configured = configured.filter(|address| !address.is_empty() && !address.contains("${"));
         let address = self.target_address().or(configured).unwrap_or("HOST:PORT");
         format!(
             "kafka-consumer-groups.sh --bootstrap-server {}{} {} --reset-offsets {how} --execute",
@@ -82,24 +82,25 @@ impl<'a> Failover<'a> {
 
     /// Returns the warnings about offsets that are missing or uncertain.
     pub(crate) fn findings(&self) -> Vec<MirrorFinding> {
-        let (known, flow) = (self.known, self.flow);
+        let known = self.known;
+        let flow = self.flow;
         let mut findings = LeftOut::of_positions(&self.positions).findings(flow);
         findings.extend(policy_finding(known, flow));
         findings.extend(unknown_topics_finding(flow, &self.status));
         findings.extend(unknown_groups_finding(known, flow));
-        for it in &self.positions {
-            if it.position.is_none() && !it.notes.contains(&PositionNote::NotOnTarget) {
-                findings.push(self.no_position_finding(it));
+        for row in &self.positions {
+            if row.position.is_none() && !row.notes.contains(&PositionNote::NotOnTarget) {
+                findings.push(self.no_position_finding(row));
             }
         }
         findings.extend(self.filter_finding());
         findings
     }
 
-    fn no_position_finding(&self, it: &FailoverPosition) -> MirrorFinding {
-        let partition = shell::quote_option("--topic", format!("{}:{}", it.remote_topic, it.partition));
-        let reset = |to: &str| self.reset_command(&it.group, &format!("{partition} {to}"));
-        let next = match it.committed_at {
+    fn no_position_finding(&self, row: &FailoverPosition) -> MirrorFinding {
+        let partition = shell::quote_option("--topic", format!("{}:{}", row.remote_topic, row.partition));
+        let reset = |to: &str| self.reset_command(&row.group, &format!("{partition} {to}"));
+        let next = match row.committed_at {
             Some(at) => format!(
                 "reset the group to the time of its last commit, or earlier if the clocks may differ: {}",
                 reset(&format!("--to-datetime {}", at.rfc3339().trim_end_matches('Z')))
@@ -110,14 +111,14 @@ impl<'a> Failover<'a> {
             "no resume offset is known. The group has no commit on the target, no checkpoint and no usable offset sync";
         MirrorFinding::warning("no_position", text)
             .in_flow(self.flow)
-            .at(format!("{} {}-{}", it.group, it.topic, it.partition))
+            .at(format!("{} {}-{}", row.group, row.topic, row.partition))
             .with_next(next)
     }
 
     /// Warns about offsets that are shown although the flow's filters may exclude them.
     fn filter_finding(&self) -> Option<MirrorFinding> {
         let flow = self.flow;
-        let is_unsure = |it: &&FailoverPosition| it.notes.contains(&PositionNote::FilterUnknown);
+        let is_unsure = |position: &&FailoverPosition| position.notes.contains(&PositionNote::FilterUnknown);
         let count = self.positions.iter().filter(is_unsure).count();
         let error = flow.groups.error().or_else(|| flow.topics.error());
         let cause = error.map_or_else(|| "krescue cannot evaluate a filter".to_owned(), ToString::to_string);

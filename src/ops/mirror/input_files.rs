@@ -56,7 +56,7 @@ pub(crate) fn halted_connectors(path: &Path) -> Vec<String> {
             path.display()
         )
     };
-    file.into_iter().flat_map(|it| it.halted).map(warning).collect()
+    file.into_iter().flat_map(|file| file.halted).map(warning).collect()
 }
 
 /// Reads the output of `mirror facts` from one host or from many. A host that gave none becomes a finding of each cluster.

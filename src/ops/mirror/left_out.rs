@@ -17,9 +17,9 @@ pub(super) struct LeftOut(BTreeMap<(String, String), BTreeSet<i32>>);
 impl LeftOut {
     pub(super) fn of_positions(positions: &[FailoverPosition]) -> Self {
         let mut left_out = Self::default();
-        for it in positions {
-            if it.notes.contains(&PositionNote::NotOnTarget) {
-                left_out.add(&it.group, &it.remote_topic, it.partition);
+        for position in positions {
+            if position.notes.contains(&PositionNote::NotOnTarget) {
+                left_out.add(&position.group, &position.remote_topic, position.partition);
             }
         }
         left_out
@@ -68,9 +68,9 @@ pub(super) fn unverified_finding(
 ) -> Option<MirrorFinding> {
     let alias = &flow.name.target;
     let target = known.facts.clusters.get(alias);
-    let is_unknown = |it: &FailoverPosition| {
-        let exists = target.and_then(|target| target.has_partition(&it.remote_topic, it.partition));
-        it.can_be_set() && exists.is_none()
+    let is_unknown = |position: &FailoverPosition| {
+        let exists = target.and_then(|target| target.has_partition(&position.remote_topic, position.partition));
+        position.can_be_set() && exists.is_none()
     };
     positions.iter().any(is_unknown).then(|| {
         let text = format!(
@@ -107,11 +107,12 @@ pub(crate) fn unknown_topics_finding(flow: &Flow, status: &FlowStatus) -> Option
 
 /// Warns that neither the source's groups nor the checkpoints were read, so that an empty result means nothing.
 pub(crate) fn unknown_groups_finding(known: &MirrorInspection, flow: &Flow) -> Option<MirrorFinding> {
-    let (source, target) = (&flow.name.source, &flow.name.target);
+    let source = &flow.name.source;
+    let target = &flow.name.target;
     let topic = flow.checkpoints_topic();
     let clusters = &known.facts.clusters;
     let groups = clusters.get(source).and_then(ClusterFacts::groups);
-    let checkpoints = clusters.get(target).and_then(|it| it.checkpoints(&topic));
+    let checkpoints = clusters.get(target).and_then(|cluster| cluster.checkpoints(&topic));
     (groups.is_none() && checkpoints.is_none()).then(|| {
         let text = format!(
             "the groups of this flow are unknown: neither the groups of {source} nor {topic} on {target} could be read"
@@ -126,7 +127,7 @@ pub(crate) fn unknown_groups_finding(known: &MirrorInspection, flow: &Flow) -> O
 /// Warns that MirrorMaker 2's own checkpoints use other topic names than the ones shown.
 pub(super) fn policy_finding(known: &MirrorInspection, flow: &Flow) -> Option<MirrorFinding> {
     let lints = lint(&known.facts, std::slice::from_ref(flow)).lints;
-    let split = lints.into_iter().find(|it| it.code == POLICY_SPLIT)?;
+    let split = lints.into_iter().find(|lint| lint.code == POLICY_SPLIT)?;
     let text = format!("{}. krescue leaves those names out and uses the names of the copied topics", split.text);
     let mut finding = MirrorFinding::warning("policy_mismatch", text).in_flow(flow);
     finding.place = split.place;

@@ -71,7 +71,7 @@ pub(crate) fn plan_matches(plan: &LivePlan, flow: &Flow, request: Option<&Failov
     } else {
         let mut changed = act.changes.iter().map(|change| &change.group);
         !matches!(request, Some(FailoverAction::Restore))
-            && (groups.is_empty() || changed.all(|it| groups.contains(it)))
+            && (groups.is_empty() || changed.all(|group| groups.contains(group)))
     };
     act.flow == flow.name.to_string() && is_requested
 }
@@ -79,7 +79,8 @@ pub(crate) fn plan_matches(plan: &LivePlan, flow: &Flow, request: Option<&Failov
 impl Failover<'_> {
     /// Returns a connection to the running target.
     pub(crate) fn connect(&self) -> Result<BlockingClient, OpError> {
-        let (alias, settings) = (&self.flow.name.target, self.known.settings.as_ref());
+        let alias = &self.flow.name.target;
+        let settings = self.known.settings.as_ref();
         connect(self.context, alias, self.running_target()?, settings)
     }
 
@@ -119,7 +120,7 @@ impl Failover<'_> {
             schema: 1,
             topic_id: None,
             made_anew: false,
-            cluster_id: self.target_facts().and_then(|it| it.cluster_id.clone()),
+            cluster_id: self.target_facts().and_then(|target| target.cluster_id.clone()),
             act: LiveAction::GroupPositions(GroupPositions {
                 flow: self.flow.name.to_string(),
                 target: format!("{}={address}", self.flow.name.target),
@@ -158,16 +159,16 @@ fn changes(target: Option<&ClusterFacts>, positions: &[FailoverPosition]) -> Vec
     let groups = target.and_then(ClusterFacts::groups).unwrap_or_default();
     let mut changes: Vec<GroupPosition> = positions
         .iter()
-        .filter(|it| it.can_be_set())
-        .filter_map(|it| {
-            let partition = TopicPartition::new(it.remote_topic.clone(), it.partition);
-            let before = commit_of(groups.get(it.group.as_str()).copied(), &partition);
-            let to = it.position?;
+        .filter(|row| row.can_be_set())
+        .filter_map(|row| {
+            let partition = TopicPartition::new(row.remote_topic.clone(), row.partition);
+            let before = commit_of(groups.get(row.group.as_str()).copied(), &partition);
+            let to = row.position?;
             if before.as_ref().is_some_and(|before| before.offset == to) {
                 return None;
             }
             Some(GroupPosition {
-                group: it.group.clone(),
+                group: row.group.clone(),
                 partition,
                 to: SavedCommit { offset: to, leader_epoch: None, metadata: String::new() },
                 before,
@@ -204,7 +205,7 @@ fn last_change(
     let dir = context.state_dir()?;
     let in_force = LiveStore::new(&dir.value).active_changes();
     let flow = flow.name.to_string();
-    let of_flow = |act: &LiveAction| matches!(act, LiveAction::GroupPositions(it) if it.flow == flow);
+    let of_flow = |act: &LiveAction| matches!(act, LiveAction::GroupPositions(positions) if positions.flow == flow);
     let last = in_force.iter().rfind(|kept| kept.plan.cluster_id.as_ref() == cluster_id && of_flow(&kept.plan.act));
     let found = last.and_then(|last| match last.plan.inverse()? {
         LiveAction::GroupPositions(act) => Some((act, last.hash.clone())),

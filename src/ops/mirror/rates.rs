@@ -20,7 +20,7 @@ impl MirrorInspection {
     /// Returns at once if no flow lags.
     pub(crate) fn measure_rates(&self) -> Vec<(&Flow, FlowRate)> {
         let aliases = |flow: &Flow| [flow.name.source.clone(), flow.name.target.clone()];
-        let running = self.flows.iter().filter(|flow| aliases(flow).iter().all(|it| self.clients.contains_key(it)));
+        let running = self.flows.iter().filter(|flow| aliases(flow).iter().all(|alias| self.clients.contains_key(alias)));
         let flows: Vec<_> = running.filter(|flow| !lagging(&self.facts, flow).is_empty()).collect();
         if flows.is_empty() {
             return Vec::new();
@@ -48,10 +48,11 @@ impl MirrorInspection {
 
 async fn sample(client: &Client) -> Sample {
     let mut ends = Sample::new();
-    let leaders = client.metadata(None).await.map(|it| it.by_leader());
+    let leaders = client.metadata(None).await.map(|metadata| metadata.by_leader());
     for (leader, partitions) in leaders.unwrap_or_default() {
         let answers = client.offsets(leader, OffsetSpec::HighWatermark, &partitions).await;
-        let (answers, at) = (answers.unwrap_or_default().into_iter(), Instant::now());
+        let answers = answers.unwrap_or_default().into_iter();
+        let at = Instant::now();
         ends.extend(answers.filter_map(|(partition, end)| Some((partition, (end.ok()??, at)))));
     }
     ends

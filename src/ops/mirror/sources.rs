@@ -100,7 +100,8 @@ pub(crate) fn read(context: &Context, sources: &MirrorSources) -> Result<MirrorI
     let log_dirs = sources.cluster.iter().flat_map(log_dirs_of);
     demo_folder::disable_network_inside(log_dirs.chain(&sources.mm2));
     let mut facts = Facts::default();
-    let (mut settings, mut version) = (None, sources.mm2_version);
+    let mut settings = None;
+    let mut version = sources.mm2_version;
     if let Some(path) = &sources.mm2 {
         let file = mm2_file(path)?;
         facts.properties = Some(file.masked);
@@ -163,7 +164,7 @@ fn log_dirs_of(place: &ClusterSource) -> &[PathBuf] {
 /// The broker of this host is not consulted: `mirror` talks to other clusters on purpose.
 fn known_cluster_id(facts: &Facts, sources: &MirrorSources, alias: &str) -> Option<String> {
     let read = facts.clusters.get(alias);
-    read.and_then(|it| it.cluster_id.clone()).or_else(|| {
+    read.and_then(|cluster| cluster.cluster_id.clone()).or_else(|| {
         let mut places = sources.cluster.iter().filter(|place| place.alias == alias);
         places.find_map(|place| {
             let cluster = ExpectedCluster::of_log_dirs(log_dirs_of(place));
@@ -175,7 +176,7 @@ fn known_cluster_id(facts: &Facts, sources: &MirrorSources, alias: &str) -> Opti
 /// Refuses to merge the facts of two different clusters under one alias.
 fn check_same_cluster(facts: &Facts, alias: &str, more: &ClusterFacts) -> Result<(), OpError> {
     let known = facts.clusters.get(alias);
-    match (known.and_then(|it| it.cluster_id.as_ref()), &more.cluster_id) {
+    match (known.and_then(|cluster| cluster.cluster_id.as_ref()), &more.cluster_id) {
         (Some(first), Some(second)) if first != second => Err(connection::two_clusters(alias, first, second)),
         _ => Ok(()),
     }
@@ -236,12 +237,12 @@ pub(super) fn read_for_dashboard(
 pub(crate) fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorState, OpError> {
     let (sources, known) = read_for_dashboard(context, log_dirs)?;
     let places = sources.cluster.iter();
-    let running = places.filter(|it| matches!(it.at, ClusterLocation::Live(_)));
+    let running = places.filter(|place| matches!(place.at, ClusterLocation::Live(_)));
     let mut state = MirrorState::new(&known.facts, &known.flows, known.version);
     known.add_trends(&mut state.lints);
     Ok(MirrorState {
         words: sources.words(),
-        living: running.map(|it| it.alias.clone()).collect(),
+        living: running.map(|place| place.alias.clone()).collect(),
         clock: context.now_given.then_some(context.now),
         ..state
     })

@@ -42,7 +42,7 @@ pub(crate) fn translate<'a>(
     for flow in known.flows.iter().filter(is_selected) {
         let (all, findings) = match translations(&known.facts, flow) {
             Ok(mut all) => {
-                all.retain(|it| group.is_none_or(|group| it.group == group));
+                all.retain(|translation| group.is_none_or(|group| translation.group == group));
                 has_commits |= !all.is_empty();
                 let mut findings = remove_missing(known, flow, &mut all).findings(flow);
                 findings.extend(policy_finding(known, flow));
@@ -52,7 +52,7 @@ pub(crate) fn translate<'a>(
         };
         flows.push(FlowTranslations { flow, translations: all, findings });
     }
-    let untranslated = group.filter(|_| !has_commits);
+    let untranslated = if has_commits { None } else { group };
     Ok(Translations {
         flows,
         group_findings: untranslated.map_or_else(Vec::new, |group| why_untranslated(known, group)),
@@ -63,13 +63,13 @@ pub(crate) fn translate<'a>(
 fn remove_missing(known: &MirrorInspection, flow: &Flow, all: &mut Vec<Translation>) -> LeftOut {
     let target = known.facts.clusters.get(&flow.name.target);
     let mut left_out = LeftOut::default();
-    all.retain(|it| {
-        let (Some(target), Some(topic), Some(_)) = (target, &it.remote_topic, it.downstream) else {
+    all.retain(|translation| {
+        let (Some(target), Some(topic), Some(_)) = (target, &translation.remote_topic, translation.downstream) else {
             return true;
         };
-        let is_missing = target.has_partition(topic, it.partition) == Some(false);
+        let is_missing = target.has_partition(topic, translation.partition) == Some(false);
         if is_missing {
-            left_out.add(&it.group, topic, it.partition);
+            left_out.add(&translation.group, topic, translation.partition);
         }
         !is_missing
     });

@@ -79,9 +79,11 @@ pub(in crate::route) fn add_steps_after_start(space: Space<'_>, steps: &mut Vec<
     let relief = rescue_after(space, steps, |planner| planner.relief)?.unwrap_or_default();
     let is_slowed = steps.iter().any(|step| matches!(step, Step::SlowProducers { .. }))
         || space.cluster.is_some_and(|cluster| cluster.quota.is_some());
-    let mut budgets = space.budgets.iter().filter(|_| !is_slowed);
+    if !is_slowed {
+let mut budgets = space.budgets.iter();
     let quota = budgets.find_map(|budget| producers::after_start(space, budget, room::gain_of(budget, steps)));
     steps.extend(quota);
+}
     if !space.choices.pending.is_empty() && !steps.iter().any(|step| matches!(step, Step::SendLimits(_))) {
         steps.push(Step::SendLimits(space.choices.pending.clone()));
     }
@@ -141,7 +143,8 @@ pub(crate) fn headings(space: Space<'_>, steps: &[Step]) -> Vec<(PathBuf, Headin
 
 /// Returns what an expert would try on the volumes that need a look.
 pub(crate) fn hints(space: Space<'_>, steps: &[Step]) -> Vec<Hint> {
-    let (mut hints, mut savings) = (Vec::new(), Vec::new());
+    let mut hints = Vec::new();
+    let mut savings = Vec::new();
     let limited: BTreeSet<String> = steps.iter().flat_map(Step::limits).map(|limit| limit.topic).collect();
     let has_cleanup = steps.iter().any(|step| matches!(step, Step::Cleanup(_)));
     for budget in space.budgets.iter().filter(|budget| needs_look(budget)) {
@@ -154,7 +157,7 @@ pub(crate) fn hints(space: Space<'_>, steps: &[Step]) -> Vec<Hint> {
             hints.push(Hint::RootReserve { dir: dir.clone(), bytes: budget.reserved });
         }
         let found = budget.pressure.iter().flat_map(|pressure| pressure.projection.segment_savings());
-        savings.extend(found.filter(|it| it.bytes >= budget.total / SAVING_DIVISOR && !limited.contains(&it.topic)));
+        savings.extend(found.filter(|saving| saving.bytes >= budget.total / SAVING_DIVISOR && !limited.contains(&saving.topic)));
     }
     savings.order_by_key(|saving| std::cmp::Reverse(saving.bytes));
     let mut topics = BTreeSet::new();
@@ -203,7 +206,7 @@ impl<'a> Planner<'a> {
             // Kafka fetches it again.
             RemedyAction::Replica { .. } => return,
             RemedyAction::Move { partition, to, .. } => vec![(partition, to)],
-            RemedyAction::Balance(moves) => moves.iter().map(|it| (&it.partition, &it.to)).collect(),
+            RemedyAction::Balance(moves) => moves.iter().map(|planned| (&planned.partition, &planned.to)).collect(),
             _ => return self.layout.free(volume, remedy.freed),
         };
         let moves = moves

@@ -65,7 +65,8 @@ impl<'a> Planner<'a> {
             self.layout.forbid_moves(volume.index, |bytes| copy_seconds(bytes) > time_left);
         }
         let limit = self.layout.size_limit(volume.index, topic);
-        let Some(limit) = limit.filter(|_| !self.space.attempts.contains_key(&Attempt::SizeLimit)) else {
+        let untried = if self.space.attempts.contains_key(&Attempt::SizeLimit) { None } else { limit };
+let Some(limit) = untried else {
             // Retention and compaction reach an active segment only once it is closed.
             let roll = volume.rows().find(|remedy| remedy.is_roll() && remedy.topic() == Some(topic));
             let new = roll.filter(|remedy| !self.relief.has(remedy));
@@ -111,7 +112,7 @@ impl<'a> Planner<'a> {
         let selection = candidates.select(bytes, &choices, &Marks::default());
         let mut cuts = Vec::new();
         for (log, (count, cost)) in selection.plan.segments() {
-            if let Some(log) = logs.get(log).filter(|_| cost == DeletionCost::Records) {
+            if cost == DeletionCost::Records && let Some(log) = logs.get(log) {
                 let newest = log.segments.iter().take(count).next_back();
                 cuts.extend(newest.map(|segment| (log.topic_partition.clone(), segment.next_offset)));
             }
@@ -150,7 +151,8 @@ impl<'a> Planner<'a> {
         let is_half_empty = volume.budget.used() < volume.budget.total / 2;
         let can_wait = volume.list.is_some() && (is_repeated || is_half_empty);
         let seconds = if can_wait { REPEAT_SECONDS } else { RESCUE_SECONDS };
-        let (mut too_few, mut enough) = (0, volume.budget.total / MAX_DELETED_DIVISOR);
+        let mut too_few = 0;
+        let mut enough = volume.budget.total / MAX_DELETED_DIVISOR;
         if lasts(0, &choices, seconds) || !lasts(enough, &choices, DELETION_SECONDS) {
             return None;
         }

@@ -120,7 +120,7 @@ impl Relief {
     }
 
     fn has(&self, remedy: &Remedy) -> bool {
-        let is_harmless = self.harmless.iter().any(|step| matches!(step, Step::Relieve(it) if it.remedy == *remedy));
+        let is_harmless = self.harmless.iter().any(|step| matches!(step, Step::Relieve(change) if change.remedy == *remedy));
         is_harmless || self.losses.iter().any(|change| change.remedy == *remedy)
     }
 }
@@ -345,7 +345,7 @@ impl<'a> Planner<'a> {
         }
         self.layout.apply_moves(moves);
         for ReplicaMove { partition, to } in moves {
-            let destination = self.volumes.get(*to).map(|it| it.budget);
+            let destination = self.volumes.get(*to).map(|volume| volume.budget);
             let Some(to) = destination.and_then(|budget| list.open_dirs.iter().find(|dir| budget.holds(dir))) else {
                 continue;
             };
@@ -380,13 +380,13 @@ impl<'a> Planner<'a> {
         };
         let moves = planned
             .iter()
-            .filter_map(|it| Some(ReplicaMove { partition: it.partition.clone(), to: self.index_of(&it.to)? }));
+            .filter_map(|planned| Some(ReplicaMove { partition: planned.partition.clone(), to: self.index_of(&planned.to)? }));
         let moves: Vec<_> = moves.collect();
         let mut balanced = self.layout.clone();
         balanced.apply_moves(&moves);
         let peaks = balanced.peaks();
         let stays_below = |index: usize, bytes: u64| peaks.get(index).is_some_and(|peak| *peak <= bytes);
-        let fits = |it: &ReplicaMove| stays_below(it.to, move_limit(self.layout.part(it.to, 100)));
+        let fits = |planned: &ReplicaMove| stays_below(planned.to, move_limit(self.layout.part(planned.to, 100)));
         if !stays_below(volume.index, self.enough(volume)) || !moves.iter().all(fits) {
             return false;
         }
@@ -401,12 +401,14 @@ impl<'a> Planner<'a> {
 
     /// A rescue has not ended before its limit, its deletion or its move has freed the space, or while the rates are unknown.
     fn await_rescue(&mut self, volume: Volume<'a>) {
-        let Some(list) = volume.list.filter(|_| volume.pressure.is_tight()) else { return };
-        let (dir, bytes) = (list.dir.clone(), list.pending);
+        if !volume.pressure.is_tight() { return; }
+let Some(list) = volume.list else { return };
+        let dir = list.dir.clone();
+        let bytes = list.pending;
         let excess = self.peak(volume).saturating_sub(self.enough(volume));
         // Retention that only keeps up with the writes has less than this to delete.
         let is_unusual = bytes > volume.budget.headroom().max(2 * self.layout.written_until_check(volume.index));
-        if let Some(seconds) = volume.budget.limit_due_in().filter(|_| bytes > 0 || excess > 0) {
+        if (bytes > 0 || excess > 0) && let Some(seconds) = volume.budget.limit_due_in() {
             self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: seconds * 1000 });
         } else if list.is_moving_away || is_unusual || (1..=bytes).contains(&excess) {
             self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: list.pending_ms });
@@ -442,7 +444,8 @@ impl<'a> Planner<'a> {
         if let Some(roll) = volume.rows().filter(may_shrink).find(|row| !self.relief.has(row)) {
             self.relief.rest.push(Step::Relieve(volume.change(roll.clone())));
         }
-        let (dir, amount) = (list.dir.clone(), list.target);
+        let dir = list.dir.clone();
+        let amount = list.target;
         let step = if list.pending > 0 {
             SpaceStep::AwaitFreeing { dir, bytes: list.pending, within_ms: list.pending_ms }
         } else if let Some(topic) = &list.rolling {

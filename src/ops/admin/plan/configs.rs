@@ -63,10 +63,10 @@ async fn plan(
     let deleted = loss_of(client, &metadata, &values, &changes, clock::now()).await?;
     let settings = Settings { values: &values, changes: &changes };
     let (lowered, commits) = lower_limit(client, &metadata, topic, &settings, &deleted).await?.unzip();
-    let inherited = changes.iter().filter(|it| it.removes_own_value());
-    let inherited = inherited.filter_map(|it| Some(inherited_text(&it.key, values.get(&it.key)?.weaker.as_ref()?)));
+    let inherited = changes.iter().filter(|change| change.removes_own_value());
+    let inherited = inherited.filter_map(|change| Some(inherited_text(&change.key, values.get(&change.key)?.weaker.as_ref()?)));
     let notes = inherited.chain(deleted.notes).collect();
-    let complete = deleted.ranges.as_ref().filter(|_| !deleted.is_partial && !deleted.compacts_sooner);
+    let complete = if deleted.is_partial || deleted.compacts_sooner { None } else { deleted.ranges.as_ref() };
     let mirrors = mirrors_below(client, topic, complete).await?;
     let mut groups = groups_below(client, deleted.ranges.as_ref(), commits).await?;
     if deleted.is_partial && deleted.ranges.is_some() {

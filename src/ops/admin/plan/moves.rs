@@ -31,8 +31,8 @@ pub(super) async fn plan(
     };
     let (from, bytes) = holds(false).ok_or_else(|| {
         let known = metadata.partitions.get(partition);
-        let is_assigned = known.is_some_and(|it| it.replicas.contains(&broker));
-        if let Some(offline) = dirs.iter().find(|it| is_assigned && it.error.is_some()) {
+        let is_assigned = known.is_some_and(|known| known.replicas.contains(&broker));
+        if let Some(offline) = dirs.iter().find(|dir| is_assigned && dir.error.is_some()) {
             return OpError::refused(format!(
                 "broker {broker} cannot move {partition}: its log dir {} is offline, and the replica is in no online one",
                 offline.path.display()
@@ -83,7 +83,7 @@ pub(super) async fn plan(
 pub(super) fn known_dir<'a>(dirs: &'a [LogDirReport], broker: i32, dir: &str) -> Result<&'a LogDirReport, OpError> {
     let known = dirs.iter().find(|known| known.path == Path::new(dir));
     known.ok_or_else(|| {
-        let paths: Vec<_> = dirs.iter().map(|it| it.path.display().to_string()).collect();
+        let paths: Vec<_> = dirs.iter().map(|dir| dir.path.display().to_string()).collect();
         OpError::refused(format!("broker {broker} has no log dir {dir}"))
             .code(ErrorCode::LogDirInvalid)
             .hint(format!("Use one of its log dirs: {}", paths.join(", ")))

@@ -27,7 +27,7 @@ pub(crate) async fn plan_quota(
     let mut saved = saved_changes(context, client_id, cluster_id.as_ref());
     // These levels get their values from before krescue back, as far as the new quota allows.
     let mut levels: BTreeMap<_, _> =
-        saved.iter().rev().flat_map(|it| &it.1).map(|it| (it.level.clone(), it.before)).collect();
+        saved.iter().rev().flat_map(|change| &change.1).map(|quota| (quota.level.clone(), quota.before)).collect();
     let (bytes_per_s, restores) = match cap {
         QuotaLimit::Rate(rate) => {
             let mut original = all.clone();
@@ -45,13 +45,13 @@ pub(crate) async fn plan_quota(
             let Some(LiveAction::ProducerQuota { bytes_per_s, .. }) = kept.plan.inverse() else {
                 return Err(OpError::failed("the saved plan cannot be reversed").code(ErrorCode::CannotUndo));
             };
-            levels = changed.into_iter().map(|it| (it.level, it.before)).collect();
+            levels = changed.into_iter().map(|quota| (quota.level, quota.before)).collect();
             (bytes_per_s, Some(kept.hash))
         }
     };
     let quotas =
         levels.into_iter().map(|(level, bytes_per_s)| QuotaChange { before: all.get(&level), level, bytes_per_s });
-    let quotas: Vec<_> = quotas.filter(|it| it.before != it.bytes_per_s).collect();
+    let quotas: Vec<_> = quotas.filter(|quota| quota.before != quota.bytes_per_s).collect();
     let before = all.get(&QuotaLevel::of_client(client_id));
     let act = LiveAction::ProducerQuota { client_id: client_id.map(str::to_owned), bytes_per_s, before };
     let mut plan = lossless_plan(cluster_id, act, restores);
@@ -81,7 +81,7 @@ pub(super) async fn plan(
     client_id: Option<&str>,
     cap: QuotaLimit,
 ) -> Result<LivePlan, OpError> {
-    plan_quota(context, client, client_id, cap).await?.live().map(|it| LivePlan::clone(it)).ok_or_else(|| {
+    plan_quota(context, client, client_id, cap).await?.live().map(|plan| LivePlan::clone(plan)).ok_or_else(|| {
         OpError::refused("a default quota for users overrides the quota of a client id")
             .code(ErrorCode::RequestRejected)
             .hint("The quota command changes both.")
@@ -104,7 +104,7 @@ fn saved_changes(
         same && kept.plan.cluster_id.as_ref() == cluster_id
     });
     let with_levels = |kept: ActiveChange| {
-        let levels = store.combination(&kept.hash).map(|it| it.quotas);
+        let levels = store.combination(&kept.hash).map(|combination| combination.quotas);
         (kept, levels.unwrap_or_default())
     };
     ours.map(with_levels).collect()

@@ -40,12 +40,12 @@ pub(crate) async fn plan_deletions(client: &Client, requests: &[AdminRequest]) -
     }
     let mut cuts = BTreeMap::new();
     for (leader, mut partitions) in metadata.by_leader() {
-        partitions.retain(|it| wanted.contains_key(it));
+        partitions.retain(|partition| wanted.contains_key(partition));
         if !partitions.is_empty() {
             cuts.extend(cuts_on(client, leader, &partitions, &wanted, readers.as_ref()).await?);
         }
     }
-    let skipped: Vec<_> = wanted.keys().filter(|it| !cuts.contains_key(it)).map(ToString::to_string).collect();
+    let skipped: Vec<_> = wanted.keys().filter(|partition| !cuts.contains_key(partition)).map(ToString::to_string).collect();
     if cuts.is_empty()
         && let Some(partition) = skipped.first()
     {
@@ -76,7 +76,7 @@ fn wanted(metadata: &ClusterMetadata, requests: &[AdminRequest]) -> Result<Wante
                 wanted.insert(partition.clone(), *to);
             }
             AdminRequest::DeleteTopicRecords { topic, to } => {
-                let mut partitions = metadata.partitions.keys().filter(|it| it.topic == *topic).peekable();
+                let mut partitions = metadata.partitions.keys().filter(|partition| partition.topic == *topic).peekable();
                 partitions.peek().ok_or_else(|| unknown_topic(topic))?;
                 wanted.extend(partitions.map(|partition| (partition.clone(), *to)));
             }
@@ -102,15 +102,15 @@ async fn parts(
 ) -> Result<Vec<LivePlan>, OpError> {
     let losing = cuts.iter().filter(|(_, cut)| cut.before > cut.log_start);
     let ranges: DeletedRanges = losing.map(|(of, cut)| (of.clone(), (cut.log_start, cut.before))).collect();
-    let groups = groups_below(client, Some(&ranges), readers.map(|it| it.commits)).await?;
+    let groups = groups_below(client, Some(&ranges), readers.map(|readers| readers.commits)).await?;
     let mut mirrors = None;
     if !ranges.is_empty() {
-        mirrors = Some(Mirrors::read(client, ranges.keys().any(|it| may_be_mirrored(&it.topic))).await?);
+        mirrors = Some(Mirrors::read(client, ranges.keys().any(|partition| may_be_mirrored(&partition.topic))).await?);
     }
     let parts = cuts.into_iter().map(|(partition, cut)| {
         let mut plan = cut.into_plan(&partition, metadata);
         if let (Some(range), Some(mirrors)) = (ranges.get(&partition), &mirrors) {
-            plan.groups = groups.below.iter().filter(|it| it.partition == partition).cloned().collect();
+            plan.groups = groups.below.iter().filter(|group| group.partition == partition).cloned().collect();
             plan.groups_unasked.clone_from(&groups.unchecked);
             plan.mirrors = mirrors.below(&partition.topic, Some(&DeletedRanges::from([(partition.clone(), *range)])));
         }
@@ -189,11 +189,14 @@ async fn cuts_on(
     let future = Timestamp(clock::now().0.saturating_add(USUAL_SKEW_MS));
     let future = client.first_since(leader, future, partitions).await.unwrap_or_default();
     let mut cuts = Vec::new();
-    for (partition, to) in partitions.iter().filter_map(|it| Some((it, *wanted.get(it)?))) {
+    for (partition, to) in partitions.iter().filter_map(|partition| Some((partition, *wanted.get(partition)?))) {
         let missing = || no_offsets(leader, partition);
-        let known = |all: &BTreeMap<_, OffsetResult>| all.get(partition).and_then(|it| it.ok()?).ok_or_else(missing);
-        let (end, local_start, log_start) = (known(&ends)?, known(&local_starts)?, known(&starts)?);
-        let (size, on_disk) = (sizes.get(partition).copied(), records_between(local_start, end));
+        let known = |all: &BTreeMap<_, OffsetResult>| all.get(partition).and_then(|result| result.ok()?).ok_or_else(missing);
+        let end = known(&ends)?;
+        let local_start = known(&local_starts)?;
+        let log_start = known(&starts)?;
+        let size = sizes.get(partition).copied();
+        let on_disk = records_between(local_start, end);
         let found = match to {
             RecordsTo::Offset(offset) if offset > end => return Err(after_end(partition, offset, end)),
             RecordsTo::Offset(offset) => Ok(offset),
@@ -212,9 +215,9 @@ async fn cuts_on(
             RecordsTo::Consumed => readers.ok_or_else(missing)?.consumed(partition, end),
         };
         let before = *found.as_ref().unwrap_or(&log_start);
-        let unblocks = future.get(partition).and_then(|it| it.latest(end)).filter(|it| *it < before && before < end);
+        let unblocks = future.get(partition).and_then(|first| first.latest(end)).filter(|offset| *offset < before && before < end);
         let bytes = size.map(|size| share_of(size, records_between(local_start, before), on_disk));
-        let doubt = found.err().filter(|_| log_start < end);
+        let doubt = if log_start < end { found.err() } else { None };
         cuts.push((partition.clone(), Cut { to, log_start, before, bytes, doubt, unblocks }));
     }
     Ok(cuts)

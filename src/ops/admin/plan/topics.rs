@@ -16,7 +16,8 @@ pub(crate) async fn plan_topics(
     requests: &[AdminRequest],
 ) -> Result<AdminPlan, OpError> {
     let skipped = not_to_restore(context, client, requests).await?;
-    let (mut parts, mut loss) = (Vec::new(), LossAccount::default());
+    let mut parts = Vec::new();
+    let mut loss = LossAccount::default();
     for request in requests {
         if !matches!(request, AdminRequest::Restore { topic } if skipped.contains(topic)) {
             let draft = plan_request(context, client, request).await?;
@@ -36,7 +37,7 @@ pub(crate) async fn plan_topics(
 /// Returns the topics of a restore that have no saved change, or only one from before the plan that is being undone.
 /// That plan never reached them, or an interrupted restore has.
 async fn not_to_restore(context: &Context, client: &Client, requests: &[AdminRequest]) -> Result<Vec<String>, OpError> {
-    let topics = requests.iter().filter_map(|it| match it {
+    let topics = requests.iter().filter_map(|request| match request {
         AdminRequest::Restore { topic } => Some(topic.clone()),
         _ => None,
     });
@@ -47,15 +48,15 @@ async fn not_to_restore(context: &Context, client: &Client, requests: &[AdminReq
     let cluster_id = client.metadata(Some(&[])).await?.cluster_id;
     let store = LiveStore::new(&context.state_dir()?.value);
     let mut newest = BTreeMap::new();
-    for saved in store.active_changes().iter().filter(|it| it.plan.cluster_id == cluster_id) {
-        if let Some(topic) = topics.iter().find(|it| saved.plan.topic() == Some(it.as_str())) {
+    for saved in store.active_changes().iter().filter(|change| change.plan.cluster_id == cluster_id) {
+        if let Some(topic) = topics.iter().find(|topic| saved.plan.topic() == Some(topic.as_str())) {
             newest.insert(topic.clone(), (saved.since, store.combination(&saved.hash)));
         }
     }
     topics.retain(|topic| {
         newest.get(topic).is_none_or(|(since, own)| {
             let mut later = newest.values().filter(|(at, other)| at > since && other != own);
-            later.any(|(_, other)| other.as_ref().is_some_and(|it| it.topics.contains(topic)))
+            later.any(|(_, other)| other.as_ref().is_some_and(|combination| combination.topics.contains(topic)))
         })
     });
     Ok(topics)

@@ -25,22 +25,22 @@ pub(super) fn report(
     found: &mut MissingRecords,
 ) {
     // The scan reports the ends that the files show to be lost.
-    let whole = plan.partitions().filter(|it| {
-        it.verdict.reaches_end() && it.log_end_offset >= it.high_watermark && !it.findings.iter().any(Finding::is_cut)
+    let whole = plan.partitions().filter(|log| {
+        log.verdict.reaches_end() && log.log_end_offset >= log.high_watermark && !log.findings.iter().any(Finding::is_cut)
     });
-    let whole: HashMap<_, _> = whole.map(|it| (&it.dir_name, it)).collect();
+    let whole: HashMap<_, _> = whole.map(|log| (&log.dir_name, log)).collect();
     let exposed = replicas
         .iter()
-        .filter(|it| {
+        .filter(|replica| {
             // A replica outside the ISR may only lag.
-            broker.is_last_in_sync(it) || it.isr.is_empty() && old.contains_key(it.dir.path.as_path())
+            broker.is_last_in_sync(replica) || replica.isr.is_empty() && old.contains_key(replica.dir.path.as_path())
         })
-        .filter_map(|it| {
-            let log = *whole.get(&it.log.dir_name)?;
-            Some((it, log, log.log_end_offset?))
+        .filter_map(|replica| {
+            let log = *whole.get(&replica.log.dir_name)?;
+            Some((replica, log, log.log_end_offset?))
         });
     let exposed: Vec<_> = exposed.collect();
-    let partitions: Vec<_> = exposed.iter().map(|it| it.0.partition.clone()).collect();
+    let partitions: Vec<_> = exposed.iter().map(|(replica, ..)| replica.partition.clone()).collect();
     if partitions.is_empty() {
         return;
     }
@@ -60,7 +60,7 @@ pub(super) fn report(
     for (replica, log, end) in exposed {
         let age = old.get(replica.dir.path.as_path());
         let groups = commits.committed.get(replica.partition).into_iter().flatten();
-        let beyond = groups.filter(|it| *it.1 > end).max_by_key(|it| it.1);
+        let beyond = groups.filter(|(_, offset)| **offset > end).max_by_key(|(_, offset)| *offset);
         let accepted = acceptances.get(&replica.dir.path);
         let mut entry = LossEntry {
             other_copies: holders(replica.partition).copies_of_range(),

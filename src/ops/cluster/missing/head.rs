@@ -38,15 +38,16 @@ struct Head<'a> {
 }
 
 pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
-    let (config, starts) = (broker.config(), broker.checkpoints(LOG_START_CHECKPOINT));
+    let config = broker.config();
+    let starts = broker.checkpoints(LOG_START_CHECKPOINT);
     let is_down = broker.host.presence.is_down();
     let heads = replicas
         .iter()
         // Under a running leader, the other replicas have deleted the records already.
-        .filter(|it| is_down || it.assigned.len() > 1 && it.leader != Some(broker.id))
-        .filter_map(|it| {
-            let start = starts.get(it.dir.path.as_path()).and_then(|all| all.get(it.partition));
-            Head::of(broker, it, start.unwrap_or_default(), &config)
+        .filter(|replica| is_down || replica.assigned.len() > 1 && replica.leader != Some(broker.id))
+        .filter_map(|replica| {
+            let start = starts.get(replica.dir.path.as_path()).and_then(|all| all.get(replica.partition));
+            Head::of(broker, replica, start.unwrap_or_default(), &config)
         });
     let heads: Vec<_> = heads.collect();
     let first_kept = first_kept(broker, &heads).unwrap_or_default();
@@ -60,7 +61,7 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
         if is_kept && (is_down || head.is_removed && broker.image().is_some() && head.is_settled()) {
             found.add_compared_gap(head.replica, head.first);
             found.problems.push(head.problem(broker));
-            found.losses.extend(head.losses().filter(|_| is_down));
+            if is_down { found.losses.extend(head.losses()); }
         }
     }
 }
@@ -73,7 +74,8 @@ fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicP
             requests.entry(key).or_default().push(head.replica.partition.clone());
         }
     }
-    let cluster = broker.host.cluster().filter(|_| !requests.is_empty())?;
+    let cluster = broker.host.cluster()?;
+if requests.is_empty() { return None; }
     cluster.ask_again(|client| async move {
         let ask = async {
             let mut kept = BTreeMap::new();
@@ -96,13 +98,13 @@ impl<'a> Head<'a> {
     ) -> Option<Self> {
         let segment = *replica.log.segments().first()?;
         let end = segment.base_offset;
-        let leader = broker.host.cluster().and_then(|it| it.leaders.get(replica.partition));
-        let recorded = super::epochs(replica.log).first().map(|it| it.start_offset);
-        let first = leader.map(|it| it.local_start).or(recorded)?.max(checkpointed);
+        let leader = broker.host.cluster().and_then(|cluster| cluster.leaders.get(replica.partition));
+        let recorded = super::epochs(replica.log).first().map(|epoch| epoch.start_offset);
+        let first = leader.map(|leader| leader.local_start).or(recorded)?.max(checkpointed);
         if first >= end {
             return None;
         }
-        let is_removed = recorded.is_some_and(|it| it < end);
+        let is_removed = recorded.is_some_and(|start| start < end);
         let (settings, invalid) = config.of(&replica.partition.topic);
         let is_known = invalid.is_none() && config.has_server_properties() && broker.image().is_some();
         let policy = settings.cleanup_policy.value;
@@ -117,29 +119,30 @@ impl<'a> Head<'a> {
         }
         let limit = |value: i64| (is_known && policy.deletes() && value >= 0).then_some(value);
         let is_over_size = limit(settings.retention_bytes.value)
-            .is_some_and(|it| !is_removed || replica.log.bytes() >= it.unsigned_abs());
-        let is_tiered = settings.remote_storage_enable.value || leader.is_some_and(|it| it.log_start < it.local_start);
+            .is_some_and(|bytes| !is_removed || replica.log.bytes() >= bytes.unsigned_abs());
+        let is_tiered = settings.remote_storage_enable.value || leader.is_some_and(|leader| leader.log_start < leader.local_start);
         // Each replica applies its own retention, so a later start alone proves nothing.
         let may_be_kafka = !is_removed && (!is_known || policy.compacts());
         (!is_over_size && !is_tiered && !may_be_kafka).then(|| Self {
             replica,
             first,
             end,
-            leader: leader.map(|it| it.leader),
+            leader: leader.map(|leader| leader.leader),
             is_removed,
-            kept_since: limit(settings.retention_ms.value).map(|it| broker.facts.now.0.saturating_sub(it).max(0)),
+            kept_since: limit(settings.retention_ms.value).map(|millis| broker.facts.now.0.saturating_sub(millis).max(0)),
             written_before: segment.mtime_ns / 1_000_000,
         })
     }
 
     fn is_settled(&self) -> bool {
         let log = self.replica.log;
-        let was_listed = |name: &str| log.entries.iter().any(|it| it.name == name);
+        let was_listed = |name: &str| log.entries.iter().any(|file| file.name == name);
         is_still_removed(&self.replica.dir.path.join(&log.dir_name), self.end, was_listed)
     }
 
     fn problem(&self, broker: &Holder<'_>) -> Problem {
-        let (first, last) = (self.first, self.end.plus(-1));
+        let first = self.first;
+        let last = self.end.plus(-1);
         let holder = self.leader.map_or_else(String::new, |id| format!(", which the leader, broker {id}, has"));
         let (kind, effect, next) = if self.replica.assigned.len() > 1 {
             let effect = "Kafka does not fetch them again. Once this broker leads, the other replicas delete them too";
@@ -179,8 +182,8 @@ fn is_still_removed(dir: &Path, end: Offset, was_listed: impl Fn(&str) -> bool) 
         name.strip_suffix(".tmp") == Some(LEADER_EPOCH_CHECKPOINT)
             || leading_offset(name).is_some_and(|base| base < end) && !was_listed(name)
     };
-    RealStorage.list(dir).is_ok_and(|all| !all.iter().any(|it| is_changing(&it.name)))
-        && read_epochs(&RealStorage, dir).first().is_some_and(|it| it.start_offset < end)
+    RealStorage.list(dir).is_ok_and(|all| !all.iter().any(|file| is_changing(&file.name)))
+        && read_epochs(&RealStorage, dir).first().is_some_and(|epoch| epoch.start_offset < end)
 }
 
 /// Checks whether Kafka was replacing a segment before `end`, or deleting one of `first..end`.
@@ -198,11 +201,12 @@ fn is_kafka_at_work(
     let dir = replica.dir.path.join(&replica.log.dir_name);
     // The log start offset can be in the middle of a segment.
     let reaches_first = |base| base >= first || last_indexed_of_deleted(broker.host.disk(), &dir, base) >= Some(first);
-    let (entries, replaced) = (&replica.log.entries, format!("{end}.deleted"));
-    let is_cleaned = only_compacts && replica.log.segments().len() > 1 && entries.iter().any(|it| it.name == replaced);
-    entries.iter().take_while(|it| it.name < end).any(|it| {
-        it.name.ends_with(".log.swap")
-            || !is_cleaned && it.name.ends_with(".log.deleted") && leading_offset(&it.name).is_some_and(reaches_first)
+    let entries = &replica.log.entries;
+    let replaced = format!("{end}.deleted");
+    let is_cleaned = only_compacts && replica.log.segments().len() > 1 && entries.iter().any(|file| file.name == replaced);
+    entries.iter().take_while(|file| file.name < end).any(|file| {
+        file.name.ends_with(".log.swap")
+            || !is_cleaned && file.name.ends_with(".log.deleted") && leading_offset(&file.name).is_some_and(reaches_first)
     })
 }
 
@@ -210,14 +214,14 @@ fn is_kafka_at_work(
 fn last_indexed_of_deleted(disk: &dyn Storage, dir: &Path, base: Offset) -> Option<Offset> {
     let name = segment_file_name(base, FileKind::TimeIndex);
     let names = [format!("{name}.deleted"), name];
-    let file = names.iter().find_map(|it| disk.open(&dir.join(it)).ok())?;
+    let file = names.iter().find_map(|name| disk.open(&dir.join(name)).ok())?;
     Some(base.plus(last_timed_offset(file.as_ref())?.into()))
 }
 
 /// Checks whether the leader epochs of a topic's log begin before its first segment.
 pub(super) fn is_suspect(log: &PartitionFacts) -> bool {
-    let base = log.segments().first().map(|it| it.base_offset);
-    !log.parsed.is_cluster_metadata() && super::epochs(log).first().is_some_and(|it| Some(it.start_offset) < base)
+    let base = log.segments().first().map(|segment| segment.base_offset);
+    !log.parsed.is_cluster_metadata() && super::epochs(log).first().is_some_and(|epoch| Some(epoch.start_offset) < base)
 }
 
 #[cfg(test)]

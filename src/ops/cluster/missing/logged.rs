@@ -76,7 +76,7 @@ fn all_losses(host: &Host, stored: &[StoredLoss]) -> Vec<LoggedLoss> {
         }
     }
     // The JVM's output repeats the server log. Of several losses at one offset, the newest needs the acceptance.
-    losses.order_by_cached_key(|it| (it.partition.clone(), it.first_offset, Reverse((it.time, it.has_served_since))));
+    losses.order_by_cached_key(|loss| (loss.partition.clone(), loss.first_offset, Reverse((loss.time, loss.has_served_since))));
     losses.dedup_by(|a, b| a.partition == b.partition && a.first_offset == b.first_offset);
     losses
 }
@@ -133,7 +133,7 @@ pub(super) fn report(host: &Host, plan: &RecoveryPlan, found: &mut MissingRecord
             let is_settled = since == Since::Grown && (entry.accepted || entry.other_copies == Copies::Proved);
             // Until the checkpoints are lowered, the scan reports the loss, and can count its records.
             let is_reported = since == Since::Unchanged
-                && log.findings.iter().any(|it| it.code == FindingCode::EndBelowHighWatermark);
+                && log.findings.iter().any(|finding| finding.code == FindingCode::EndBelowHighWatermark);
             if is_settled || is_reported {
                 continue;
             }
@@ -154,7 +154,7 @@ fn since(loss: &LoggedLoss, log: &PartitionPlan) -> Option<Since> {
     if end == Some(loss.first_offset) {
         return Some(Since::Unchanged);
     }
-    let has_segment = log.segments.iter().any(|it| it.base_offset == loss.segment);
+    let has_segment = log.segments.iter().any(|segment| segment.base_offset == loss.segment);
     let may_have_grown = loss.has_served_since && end.is_none_or(|end| end > loss.first_offset);
     (has_segment && may_have_grown).then_some(Since::Grown)
 }

@@ -10,14 +10,15 @@ use crate::log::OffsetGap;
 use crate::ops::cluster::missing::Holder;
 
 pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
-    let (config, cleaned) = (broker.config(), broker.checkpoints(CLEANER_CHECKPOINT));
+    let config = broker.config();
+    let cleaned = broker.checkpoints(CLEANER_CHECKPOINT);
     let mut gaps = Vec::new();
-    for replica in replicas.iter().filter(|it| !it.log.gaps.gaps.is_empty() && !broker.is_last_in_sync(it)) {
-        let cleaned = cleaned.get(replica.dir.path.as_path()).and_then(|it| it.get(replica.partition));
+    for replica in replicas.iter().filter(|replica| !replica.log.gaps.gaps.is_empty() && !broker.is_last_in_sync(replica)) {
+        let cleaned = cleaned.get(replica.dir.path.as_path()).and_then(|checkpoint| checkpoint.get(replica.partition));
         let emptied = replica.log.emptied_segments();
         let inner =
             replica.log.gaps.gaps.iter().filter(|gap| {
-                gap.after < gap.from && cleaned < Some(gap.to) && emptied.iter().all(|it| it.0 != gap.from)
+                gap.after < gap.from && cleaned < Some(gap.to) && emptied.iter().all(|segment| segment.0 != gap.from)
             });
         gaps.extend(inner.map(|gap| (replica, *gap)));
     }
@@ -44,9 +45,11 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
 
 /// Returns for each gap whether the leader has records in it, or `None` without an answer. It fetches one batch for each.
 fn ask_leaders(broker: &Holder<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Vec<Option<bool>>> {
-    let cluster = broker.host.cluster().filter(|_| !gaps.is_empty())?;
+    let cluster = broker.host.cluster()?;
+if gaps.is_empty() { return None; }
     cluster.ask_again(|client| async move {
-        let (deadline, mut answers) = (Instant::now() + TIMEOUT, Vec::new());
+        let deadline = Instant::now() + TIMEOUT;
+        let mut answers = Vec::new();
         for (replica, gap) in gaps {
             let ask = async {
                 let copy = cluster.leaders.get(replica.partition)?;

@@ -76,7 +76,7 @@ impl MissingRecords {
         last_stop: Option<&LastStop>,
     ) -> Self {
         let mut found = Self::for_verdict(context, host, facts, plan, last_stop);
-        if let Some(plan) = plan.filter(|_| std::mem::take(&mut found.awaits_commits)) {
+        if let Some(plan) = plan && std::mem::take(&mut found.awaits_commits) {
             let late = Self::by_commits(context, host, facts, plan);
             found.problems.extend(late.problems);
             found.losses.extend(late.losses);
@@ -116,8 +116,8 @@ impl MissingRecords {
     /// Finds the followers without their oldest segments. It reads the metadata log only on a suspicion.
     fn while_running(context: &Context, host: &Host, facts: &StartupFacts) -> Option<Self> {
         facts.dirs.iter().flat_map(LogDirFacts::logs).find(|log| head::is_suspect(log))?;
-        let search = |it: &Host| {
-            Self::search(context, it, facts, |broker, replicas, found| {
+        let search = |host: &Host| {
+            Self::search(context, host, facts, |broker, replicas, found| {
                 head::report(broker, replicas, found);
             })
         };
@@ -165,7 +165,8 @@ impl MissingRecords {
         report: impl for<'a> FnOnce(&Holder<'a>, &[Replica<'a>], &mut Self),
     ) -> Self {
         let mut found = Self::default();
-        let Some(id) = host.node_id().filter(|_| host.presence.is_down() || host.presence.is_running()) else {
+        if !host.presence.is_down() && !host.presence.is_running() { return found; }
+let Some(id) = host.node_id() else {
             return found;
         };
         let broker = Holder { id, context, host, facts };
@@ -183,14 +184,14 @@ impl<'a> Holder<'a> {
             return None;
         };
         let (topic_id, assigned, isr, leader, leader_epoch) = if let Some(cluster) = self.host.cluster() {
-            let it = cluster.metadata.partitions.get(partition)?;
+            let state = cluster.metadata.partitions.get(partition)?;
             let id = cluster.metadata.topic_ids.get(&partition.topic).copied();
-            (id, &*it.replicas, &*it.isr, it.leader, it.leader_epoch)
+            (id, &*state.replicas, &*state.isr, state.leader, state.leader_epoch)
         } else {
             let image = self.image()?;
-            let it = image.partition(partition)?;
+            let state = image.partition(partition)?;
             let id = image.topic(&partition.topic)?.assigned_id();
-            (id, &*it.replicas, &*it.isr, it.leader, Some(it.leader_epoch))
+            (id, &*state.replicas, &*state.isr, state.leader, Some(state.leader_epoch))
         };
         let ours = log.topic_id();
         let is_same_topic = ours.zip(topic_id).is_none_or(|(ours, id)| ours == id);
@@ -208,7 +209,8 @@ impl<'a> Holder<'a> {
     fn image(&self) -> Option<&'a MetadataImage> {
         let topics = self.host.topics();
         let is_usable = self.host.presence.is_running() && topics.damage.is_none();
-        self.facts.image.as_deref().or(topics.image.as_deref().filter(|_| is_usable))
+        let fallback = if is_usable { topics.image.as_deref() } else { None };
+self.facts.image.as_deref().or(fallback)
     }
 
     fn config(&self) -> EffectiveConfig {
@@ -219,7 +221,7 @@ impl<'a> Holder<'a> {
     /// Returns the checkpoint file `name` of each log dir.
     fn checkpoints(&self, name: &str) -> HashMap<&'a Path, OffsetCheckpoint> {
         let parsed = self.facts.dirs.iter().filter_map(|dir| {
-            let bytes = dir.checkpoints.iter().find(|it| it.name == name)?.file.bytes()?;
+            let bytes = dir.checkpoints.iter().find(|checkpoint| checkpoint.name == name)?.file.bytes()?;
             Some((dir.path.as_path(), OffsetCheckpoint::parse(bytes).ok()?))
         });
         parsed.collect()
@@ -227,7 +229,8 @@ impl<'a> Holder<'a> {
 
     /// Returns how a replica gets back the records that Kafka does not fetch again.
     fn refetch_advice(&self, replica: &Replica<'_>) -> String {
-        let (options, partition) = (repeated_options(self.context), replica.partition);
+        let options = repeated_options(self.context);
+        let partition = replica.partition;
         match self.host.cluster() {
             _ if self.host.presence.is_running() => {
                 format!(
@@ -235,11 +238,11 @@ impl<'a> Holder<'a> {
                     CommandLine::preflight().with(&options)
                 )
             }
-            Some(it) if it.proof(partition).is_some() => format!(
+            Some(cluster) if cluster.proof(partition).is_some() => format!(
                 "Refetch the replica: {}",
                 CommandLine::recover().decide(format!("{partition}=set-aside")).with(&options)
             ),
-            Some(it) if it.leaders.contains_key(partition) => {
+            Some(cluster) if cluster.leaders.contains_key(partition) => {
                 "Check again once this broker is out of the ISR, or copy the missing segments from another replica."
                     .to_owned()
             }

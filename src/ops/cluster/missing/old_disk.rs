@@ -47,7 +47,7 @@ pub(super) fn report<'a>(
     last_stop: Option<&LastStop>,
     found: &mut MissingRecords,
 ) -> OldDirs<'a> {
-    let stored = broker.facts.image.as_ref().and_then(|it| it.broker(broker.id));
+    let stored = broker.facts.image.as_ref().and_then(|image| image.broker(broker.id));
     // This fetches the whole metadata log, so it only confirms a suspicion.
     let current = LazyCell::new(|| {
         broker.host.cluster()?;
@@ -56,21 +56,25 @@ pub(super) fn report<'a>(
     let dirs = broker.facts.dirs.iter().filter(|dir| dir.logs().next().is_some());
     let marked = |dir: &LogDirFacts| dir.is_clean().then(|| read_broker_epoch(broker.host.disk(), &dir.path))?;
     let dirs: Vec<_> = dirs.map(|dir| (dir, marked(dir))).collect();
-    let has_served = |run: &BrokerImage| !run.fenced || dirs.iter().any(|it| it.1 == Some(run.broker_epoch));
+    let has_served = |run: &BrokerImage| !run.fenced || dirs.iter().any(|(_, epoch)| *epoch == Some(run.broker_epoch));
     let mut old = OldDirs::new();
     for &(dir, marked) in &dirs {
-        let held: Vec<_> = replicas.iter().filter(|it| it.dir.path == dir.path).collect();
+        let held: Vec<_> = replicas.iter().filter(|replica| replica.dir.path == dir.path).collect();
         let before = |run: &BrokerImage| {
-            let (on_disk, last) = (marked.or(stored.map(|it| it.broker_epoch))?, run.broker_epoch);
+            let on_disk = marked.or(stored.map(|stored| stored.broker_epoch))?;
+            let last = run.broker_epoch;
             (on_disk < last && was_online(broker, dir, Some(run))).then_some(Age::EarlierRun { on_disk, last })
         };
         let age = if has_led_since(broker, &held, marked.is_some()) {
             stored.and_then(before).or_else(|| before(current.as_ref()?))
         } else {
-            stored.filter(|it| has_served(it)).and_then(before)
+            stored.filter(|run| has_served(run)).and_then(before)
         };
         let by_time =
-            || unwritten(broker, dir, last_stop?).filter(|_| !held.is_empty() && was_online(broker, dir, stored));
+            || {
+let age = unwritten(broker, dir, last_stop?)?;
+(!held.is_empty() && was_online(broker, dir, stored)).then_some(age)
+};
         if let Some(age) = age.or_else(by_time) {
             found.problems.push(problem(broker, dir, &held, age));
             old.insert(&dir.path, age);
@@ -81,8 +85,8 @@ pub(super) fn report<'a>(
 
 /// Checks whether the broker used `dir` until the end of `run`. The controller drops a failed dir from the registration.
 fn was_online(broker: &Holder<'_>, dir: &LogDirFacts, run: Option<&BrokerImage>) -> bool {
-    let id = (dir.meta.bytes()).and_then(|it| MetaProperties::parse(it).ok()?.directory_id);
-    match run.filter(|it| !it.log_dirs.is_empty()).zip(id) {
+    let id = (dir.meta.bytes()).and_then(|bytes| MetaProperties::parse(bytes).ok()?.directory_id);
+    match run.filter(|run| !run.log_dirs.is_empty()).zip(id) {
         Some((run, id)) => run.log_dirs.contains(&id),
         None => broker.host.candidate.has_configured_log_dirs() && broker.facts.exits_on_failure_of(&dir.path),
     }
@@ -91,26 +95,27 @@ fn was_online(broker: &Holder<'_>, dir: &LogDirFacts, run: Option<&BrokerImage>)
 /// Checks whether the partitions that only this broker can lead all had a leader that their files do not show.
 fn has_led_since(broker: &Holder<'_>, held: &[&Replica<'_>], is_marked: bool) -> bool {
     // A recovery drops an epoch without records, so without Kafka's marker the local metadata has to be old too.
-    let image = broker.facts.image.as_ref().filter(|_| !is_marked);
-    let lags = held.iter().filter(|it| broker.is_last_in_sync(it)).filter_map(|it| {
-        let stored = image.and_then(|image| image.partition(it.partition));
+    let image = if is_marked { None } else { broker.facts.image.as_ref() };
+    let lags = held.iter().filter(|replica| broker.is_last_in_sync(replica)).filter_map(|replica| {
+        let stored = image.and_then(|image| image.partition(replica.partition));
         // An epoch without a leader is the one that the stop began.
-        let led = stored.map(|it| it.leader_epoch.0.saturating_sub(it.leader.is_none().into()));
-        let known = super::epochs(it.log).last().map(|last| last.epoch.0).max(led)?;
-        Some(it.leader_epoch?.0.saturating_sub(known))
+        let led = stored.map(|state| state.leader_epoch.0.saturating_sub(state.leader.is_none().into()));
+        let known = super::epochs(replica.log).last().map(|last| last.epoch.0).max(led)?;
+        Some(replica.leader_epoch?.0.saturating_sub(known))
     });
     lags.min() >= Some(EPOCHS_TO_NEXT_STOP)
 }
 
 fn unwritten(broker: &Holder<'_>, dir: &LogDirFacts, stop: &LastStop) -> Option<Age> {
-    let (until, marker) = (stop.served_until?, dir.entry(CLEAN_SHUTDOWN_MARKER));
+    let until = stop.served_until?;
+    let marker = dir.entry(CLEAN_SHUTDOWN_MARKER);
     // A later marker without an epoch can be from a recovery.
-    let marker = marker.filter(|it| it.len > 0 || it.mtime_ns / 1_000_000 < until.0);
+    let marker = marker.filter(|marker| marker.len > 0 || marker.mtime_ns / 1_000_000 < until.0);
     let checkpoint = dir.entry(HIGH_WATERMARK_CHECKPOINT)?;
-    let since = Timestamp(checkpoint.mtime_ns.max(marker.map_or(0, |it| it.mtime_ns)) / 1_000_000);
+    let since = Timestamp(checkpoint.mtime_ns.max(marker.map_or(0, |marker| marker.mtime_ns)) / 1_000_000);
     let properties = &broker.host.candidate.broker.properties;
     let interval = properties.get("replica.high.watermark.checkpoint.interval.ms");
-    let interval = interval.and_then(|it| it.trim().parse().ok()).unwrap_or(0);
+    let interval = interval.and_then(|text| text.trim().parse().ok()).unwrap_or(0);
     // Kafka writes the marker after the signal that stops it.
     let slack = if marker.is_some() && stop.was_asked_for() {
         MTIME_PRECISION_MS
@@ -130,7 +135,7 @@ fn problem(broker: &Holder<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: A
         }
     };
     let cluster = broker.host.cluster();
-    let is_refetched = cluster.is_some_and(|cluster| held.iter().all(|it| cluster.proof(it.partition).is_some()));
+    let is_refetched = cluster.is_some_and(|cluster| held.iter().all(|replica| cluster.proof(replica.partition).is_some()));
     let (effect, next) = if is_refetched {
         ("Kafka will fetch the newer records from the leaders", "")
     } else {

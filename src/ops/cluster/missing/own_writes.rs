@@ -27,21 +27,22 @@ pub(super) fn problem(
     replicas: &[Replica<'_>],
     plan: &RecoveryPlan,
 ) -> Option<Problem> {
-    let (cluster, image) = (broker.host.cluster()?, broker.facts.image.as_ref()?);
+    let cluster = broker.host.cluster()?;
+    let image = broker.facts.image.as_ref()?;
     let exposed = dir.logs().filter(|log| {
         !log.parsed.is_cluster_metadata()
-            && matches!(&log.parsed, DirName::Normal(it) if !cluster.leaders.contains_key(it))
+            && matches!(&log.parsed, DirName::Normal(partition) if !cluster.leaders.contains_key(partition))
     });
-    let exposed: Vec<_> = exposed.map(|it| it.dir_name.clone()).collect();
+    let exposed: Vec<_> = exposed.map(|log| log.dir_name.clone()).collect();
     exposed.first()?;
-    let whole = plan.partitions().filter(|it| it.verdict.reaches_end() && !it.findings.iter().any(Finding::is_cut));
-    let ends: HashMap<_, _> = whole.filter_map(|it| Some((it.topic_partition.as_ref()?, it.log_end_offset?))).collect();
+    let whole = plan.partitions().filter(|log| log.verdict.reaches_end() && !log.findings.iter().any(Finding::is_cut));
+    let ends: HashMap<_, _> = whole.filter_map(|log| Some((log.topic_partition.as_ref()?, log.log_end_offset?))).collect();
     let led =
-        replicas.iter().filter(|it| it.dir.path == dir.path && ends.contains_key(it.partition)).filter_map(|it| {
-            let stored = image.partition(it.partition).filter(|it| it.leader == Some(broker.id))?;
-            let written = it.log.segments().last()?.mtime_ns / 1_000_000;
-            let request = EpochRequest { partition: it.partition.clone(), epoch: stored.leader_epoch };
-            let leader = cluster.leaders.get(it.partition)?.leader;
+        replicas.iter().filter(|replica| replica.dir.path == dir.path && ends.contains_key(replica.partition)).filter_map(|replica| {
+            let stored = image.partition(replica.partition).filter(|state| state.leader == Some(broker.id))?;
+            let written = replica.log.segments().last()?.mtime_ns / 1_000_000;
+            let request = EpochRequest { partition: replica.partition.clone(), epoch: stored.leader_epoch };
+            let leader = cluster.leaders.get(replica.partition)?.leader;
             (written <= image.timestamp.0.saturating_add(LAST_WRITE_MS)).then_some((leader, request))
         });
     let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -58,12 +59,13 @@ pub(super) fn problem(
             let partitions: Vec<_> = answers.keys().cloned().collect();
             let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions);
             let starts = timeout_at(deadline, starts).await.ok()?.unwrap_or_default();
-            let short = asked.iter().find_map(|it| {
-                let start = (*starts.get(&it.partition)?.as_ref().ok()?)?;
-                let answer = answers.get(&it.partition)?.as_ref().ok()?;
-                let (ours, theirs) = (*ends.get(&it.partition)?, answer.end?);
-                (answer.epoch == Some(it.epoch) && ours.max(start) < theirs)
-                    .then(|| (it.partition.clone(), ours, theirs))
+            let short = asked.iter().find_map(|request| {
+                let start = (*starts.get(&request.partition)?.as_ref().ok()?)?;
+                let answer = answers.get(&request.partition)?.as_ref().ok()?;
+                let ours = *ends.get(&request.partition)?;
+                let theirs = answer.end?;
+                (answer.epoch == Some(request.epoch) && ours.max(start) < theirs)
+                    .then(|| (request.partition.clone(), ours, theirs))
             });
             if short.is_some() {
                 return short;
