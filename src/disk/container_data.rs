@@ -32,7 +32,7 @@ impl ContainerData {
     /// `own` are the directories that the broker writes to, and `mounted` those that any container mounts.
     pub(crate) fn new(own: Vec<PathBuf>, mut mounted: Vec<PathBuf>) -> Self {
         // A monitoring agent mounts a whole disk, which does not make the files on it the agent's.
-        mounted.retain(|dir| !own.iter().any(|it| it.starts_with(dir)));
+        mounted.retain(|dir| !own.iter().any(|own_dir| own_dir.starts_with(dir)));
         Self { own, mounted_by_others: mounted, answers: HashMap::new() }
     }
 
@@ -41,11 +41,11 @@ impl ContainerData {
         if let Some(known) = self.answers.get(dir) {
             return *known;
         }
-        let answer = if self.own.iter().any(|it| it == dir) {
+        let answer = if self.own.iter().any(|own_dir| own_dir == dir) {
             false
         } else if is_volume(dir) {
             !self.leads_to_own(dir)
-        } else if self.mounted_by_others.iter().any(|it| it == dir) || is_store(dir) {
+        } else if self.mounted_by_others.iter().any(|mounted| mounted == dir) || is_store(dir) {
             true
         } else {
             dir.parent().is_some_and(|parent| self.is_foreign(parent))
@@ -56,12 +56,12 @@ impl ContainerData {
 
     /// Checks whether one of the broker's directories is at or below `dir`.
     pub(crate) fn leads_to_own(&self, dir: &Path) -> bool {
-        self.own.iter().any(|it| it.starts_with(dir))
+        self.own.iter().any(|own_dir| own_dir.starts_with(dir))
     }
 }
 
 fn name_of(dir: &Path) -> &str {
-    dir.file_name().and_then(|it| it.to_str()).unwrap_or_default()
+    dir.file_name().and_then(|name| name.to_str()).unwrap_or_default()
 }
 
 /// Checks for a volume of Docker or Podman, a volume of a pod, or the directory that a provisioner made for a claim.

@@ -53,25 +53,26 @@ impl DeletedSegment {
     /// Returns the segments of `log_dirs` that exist only because the process `pid` has them open.
     pub(crate) fn open_in(pid: u32, log_dirs: &[PathBuf]) -> Vec<Self> {
         let process = PathBuf::from(format!("/proc/{pid}"));
-        let identity = |dir: &Path| RealStorage.stat(dir).ok().map(|it| (it.device, it.inode));
+        let identity = |dir: &Path| RealStorage.stat(dir).ok().map(|stat| (stat.device, stat.inode));
         let segment = |descriptor: PathBuf| {
             let link = descriptor.read_link().ok()?;
             let path = deleted(&link)?;
-            let (dir, name) = (path.parent()?, path.file_name()?.to_str()?);
+            let dir = path.parent()?;
+            let name = path.file_name()?.to_str()?;
             leading_offset(name)?;
             // In a container, the log dir has another path.
             let theirs = process.join("root").join(dir.parent()?.strip_prefix("/").ok()?);
             let theirs = identity(&theirs).or_else(|| identity(dir.parent()?))?;
-            let log_dir = log_dirs.iter().find(|it| identity(it) == Some(theirs))?;
+            let log_dir = log_dirs.iter().find(|log_dir| identity(log_dir) == Some(theirs))?;
             let found = Self::parse(&log_dir.join(dir.file_name()?), name, RealStorage.stat(&descriptor).ok()?)?;
-            let is_restored = RealStorage.stat(&found.path()).is_ok_and(|it| it.len >= found.stat.len);
+            let is_restored = RealStorage.stat(&found.path()).is_ok_and(|stat| stat.len >= found.stat.len);
             // The process may have given the number to another file meanwhile.
             (!is_restored && is_for_reading(&descriptor) && descriptor.read_link().ok()? == link)
                 .then_some(Self { descriptor: Some(descriptor), ..found })
         };
         let descriptors = process.join("fd").read_dir().into_iter().flatten().flatten();
         let by_path: BTreeMap<_, _> =
-            descriptors.filter_map(|it| segment(it.path())).map(|it| (it.last_path(), it)).collect();
+            descriptors.filter_map(|descriptor| segment(descriptor.path())).map(|segment| (segment.last_path(), segment)).collect();
         by_path.into_values().collect()
     }
 
@@ -79,15 +80,15 @@ impl DeletedSegment {
     ///
     /// Only retention deletes from the start of a log. A later `.deleted` file was replaced by compaction or truncation.
     pub(crate) fn of_dir(dir: &Path, entries: &[Listed], open: &[Self]) -> Vec<Self> {
-        let listed = entries.iter().filter_map(|it| Self::parse(dir, &it.name, it.stat));
-        let mut all: Vec<_> = listed.chain(open.iter().filter(|it| it.dir == dir).cloned()).collect();
-        let swaps = entries.iter().filter_map(|it| leading_offset(it.name.strip_suffix(SWAP_SUFFIX)?));
-        let first = all.iter().filter(|it| !it.is_renamed).map(|it| it.base_offset).chain(swaps).min();
-        all.retain(|it| {
-            if it.is_renamed {
-                return first.is_none_or(|first| it.base_offset < first);
+        let listed = entries.iter().filter_map(|file| Self::parse(dir, &file.name, file.stat));
+        let mut all: Vec<_> = listed.chain(open.iter().filter(|segment| segment.dir == dir).cloned()).collect();
+        let swaps = entries.iter().filter_map(|file| leading_offset(file.name.strip_suffix(SWAP_SUFFIX)?));
+        let first = all.iter().filter(|segment| !segment.is_renamed).map(|segment| segment.base_offset).chain(swaps).min();
+        all.retain(|segment| {
+            if segment.is_renamed {
+                return first.is_none_or(|first| segment.base_offset < first);
             }
-            it.descriptor.is_some() || matches!(it.dir_name(), DirName::Delete(_))
+            segment.descriptor.is_some() || matches!(segment.dir_name(), DirName::Delete(_))
         });
         all
     }
@@ -132,7 +133,7 @@ impl DeletedSegment {
 
 /// Checks whether a descriptor in `/proc` was opened for reading. One with `O_PATH` proves no right to its file.
 fn is_for_reading(descriptor: &Path) -> bool {
-    descriptor.symlink_metadata().is_ok_and(|it| it.mode() & 0o400 != 0)
+    descriptor.symlink_metadata().is_ok_and(|metadata| metadata.mode() & 0o400 != 0)
 }
 
 /// A deleted segment that this process has open, unless that has failed or it has too many files open.
@@ -190,15 +191,15 @@ impl DiskView for HeldSegments {
     }
 
     fn entries(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
-        let held = self.0.range(dir.to_owned()..).map(|(_, it)| &it.segment);
-        let entry = |it: &DeletedSegment| Listed { name: it.name(), is_utf8: true, is_only_name: false, stat: it.stat };
-        let held: Vec<_> = held.take_while(|it| it.dir == dir).map(entry).collect();
+        let held = self.0.range(dir.to_owned()..).map(|(_, held)| &held.segment);
+        let entry = |segment: &DeletedSegment| Listed { name: segment.name(), is_utf8: true, is_only_name: false, stat: segment.stat };
+        let held: Vec<_> = held.take_while(|segment| segment.dir == dir).map(entry).collect();
         let listed = match RealStorage.list(dir) {
             listed if held.is_empty() => return listed,
             Err(error) if error.is_not_found() => Vec::new(),
             listed => listed?,
         };
-        let by_name: BTreeMap<_, _> = listed.into_iter().chain(held).map(|it| (it.name.clone(), it)).collect();
+        let by_name: BTreeMap<_, _> = listed.into_iter().chain(held).map(|file| (file.name.clone(), file)).collect();
         Ok(by_name.into_values().collect())
     }
 }

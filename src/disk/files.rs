@@ -66,7 +66,7 @@ fn create_at(place: &mut Place, mode: u32) -> io::Result<File> {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
         created => return created,
     }
-    if place.stat().is_ok_and(|it| is_symlink(&it) || it.st_nlink > 1) {
+    if place.stat().is_ok_and(|stat| is_symlink(&stat) || stat.st_nlink > 1) {
         place.call(|dir, name| unlinkat(dir, name, UnlinkatFlags::NoRemoveDir))?;
     }
     let file = place.open(flags, mode)?;
@@ -184,11 +184,12 @@ pub(super) fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
 
 /// Makes a call that changes names in two directories.
 fn between(from: &Path, to: &Path, call: fn(&Place, &Place) -> nix::Result<()>) -> io::Result<()> {
-    let (mut from, mut to) = (place_to_change(from, Changed::Name)?, place_to_change(to, Changed::Name)?);
+    let mut from = place_to_change(from, Changed::Name)?;
+    let mut to = place_to_change(to, Changed::Name)?;
     // A user may change every name in their own directory, so root can link a file from there into its quarantine.
-    for place in [&mut from, &mut to].into_iter().filter(|it| it.link.is_some()) {
+    for place in [&mut from, &mut to].into_iter().filter(|place| place.link.is_some()) {
         let owner = place.dir_stat()?.st_uid;
-        place.link.take_if(|it| it.user.uid == owner);
+        place.link.take_if(|link| link.user.uid == owner);
     }
     match (&from.link, &to.link) {
         (Some(one), Some(other)) if one.user.uid != other.user.uid => Err(other.refusal()),
@@ -200,7 +201,8 @@ fn between(from: &Path, to: &Path, call: fn(&Place, &Place) -> nix::Result<()>) 
 /// Creates `to` as a symbolic link with the target and the owner of the link `from`.
 pub(crate) fn copy_link(from: &Path, to: &Path) -> io::Result<()> {
     let old = Place::of(from)?.open(OFlag::O_PATH | OFlag::O_NOFOLLOW, 0)?;
-    let (owner, target) = (fstat(&old)?, nix::fcntl::readlinkat(&old, "")?);
+    let owner = fstat(&old)?;
+    let target = nix::fcntl::readlinkat(&old, "")?;
     let place = place_to_change(to, Changed::Name)?;
     let create = || Ok(symlinkat(target.as_os_str(), place.dir(), &place.name)?);
     if !rustix::process::geteuid().is_root() || owner.st_uid == 0 || place.link.is_some() {
@@ -211,7 +213,8 @@ pub(crate) fn copy_link(from: &Path, to: &Path) -> io::Result<()> {
         return User::owner(owner.st_uid, owner.st_gid).run(create);
     }
     create()?;
-    let (uid, gid) = (Some(owner.st_uid.into()), Some(owner.st_gid.into()));
+    let uid = Some(owner.st_uid.into());
+    let gid = Some(owner.st_gid.into());
     place.call(|dir, name| nix::unistd::fchownat(dir, name, uid, gid, AtFlags::AT_SYMLINK_NOFOLLOW))
 }
 
@@ -244,7 +247,7 @@ pub(crate) fn create_dir(path: &Path, mode: u32) -> io::Result<()> {
 
 /// Creates a directory and its parents where they are missing.
 pub(crate) fn create_dir_all(path: &Path, mode: u32) -> io::Result<()> {
-    let is_missing = |it: &&Path| !it.as_os_str().is_empty() && !it.is_dir();
+    let is_missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.is_dir();
     let missing: Vec<&Path> = path.ancestors().take_while(is_missing).collect();
     for dir in missing.into_iter().rev() {
         match create_dir(dir, mode) {

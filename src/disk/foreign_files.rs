@@ -82,7 +82,8 @@ mod tests {
     #[test]
     fn a_link_leads_out_of_no_root() {
         let dir = tempfile::tempdir().unwrap();
-        let (root, outside) = (dir.path().join("root"), dir.path().join("outside"));
+        let root = dir.path().join("root");
+        let outside = dir.path().join("outside");
         for folder in [&root, &outside] {
             std::fs::create_dir(folder).unwrap();
             std::fs::write(folder.join("key"), "text").unwrap();

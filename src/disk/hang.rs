@@ -85,7 +85,8 @@ fn reporter() -> Option<Reporter> {
 
 /// Reports a call that has waited for `seconds`. `effect` says what krescue does about it.
 pub(super) fn report(log_dir: &Path, action: DiskAction, path: &Path, seconds: u32, effect: &str) {
-    let (log_dir, path) = (log_dir.display(), path.display());
+    let log_dir = log_dir.display();
+    let path = path.display();
     let text = format!(
         "The disk of {log_dir} hangs: an attempt to {action} {path} got no answer within {seconds} s. {effect}"
     );
@@ -110,14 +111,14 @@ pub(crate) fn watch_log_dirs(log_dirs: &[PathBuf]) -> Vec<DiskError> {
     std::thread::scope(|scope| {
         let tests = log_dirs.iter().map(|dir| scope.spawn(move || test(dir)));
         let tests: Vec<_> = tests.collect();
-        let errors = tests.into_iter().filter_map(|it| it.join().ok()?);
+        let errors = tests.into_iter().filter_map(|thread| thread.join().ok()?);
         errors.filter(DiskError::is_hang).collect()
     })
 }
 
 /// Makes the disk answer once, even if everything is cached. Errors are left to the code that needs the files.
 fn probe(log_dir: &Path) {
-    let is_remote = |it: Volume| it.is_network() || it.fs_type.starts_with("fuse");
+    let is_remote = |volume: Volume| volume.is_network() || volume.fs_type.starts_with("fuse");
     if Volume::of(log_dir).is_ok_and(is_remote) {
         take_care(log_dir, Care::Remote);
     }
@@ -146,7 +147,7 @@ fn take_care(log_dir: &Path, care: Care) {
 /// Checks whether `path` is `dir` or is spelled as a path below it.
 pub(super) fn is_inside(path: &Path, dir: &Path) -> bool {
     // Comparing bytes is several times faster than comparing components, and every call on a file gets here.
-    let [path, dir] = [path, dir].map(|it| it.as_os_str().as_encoded_bytes());
+    let [path, dir] = [path, dir].map(|path| path.as_os_str().as_encoded_bytes());
     let rest = path.strip_prefix(dir.strip_suffix(b"/").unwrap_or(dir));
     rest.is_some_and(|rest| matches!(rest.first(), None | Some(b'/')))
 }
@@ -164,7 +165,10 @@ pub(super) fn log_dir_of(path: &Path) -> Option<PathBuf> {
 
 /// Returns which calls on `path` run on a helper thread, or `None` if none does.
 pub(super) fn care_of(path: &Path) -> Option<Care> {
-    let care = with_watched(path, |_, care| care).filter(|_| !IS_HELPER.get())?;
+    let care = with_watched(path, |_, care| care)?;
+if IS_HELPER.get() {
+return None;
+}
     let is_stuck = HAS_STUCK.load(Ordering::Relaxed) && stuck_beside(path) != Ok(0);
     Some(if is_stuck { Care::Remote } else { care })
 }
@@ -204,11 +208,11 @@ pub(crate) fn is_answering_dir(path: &Path) -> bool {
 /// Counts the stuck calls in the log dir of `path`. Fails if one makes a call on `path` pointless.
 fn stuck_beside(path: &Path) -> Result<usize, Hang> {
     let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
-    stuck.retain(|it| it.running.strong_count() > 0);
+    stuck.retain(|call| call.running.strong_count() > 0);
     HAS_STUCK.store(!stuck.is_empty(), Ordering::Relaxed);
-    let mut beside = stuck.iter().filter(|it| path.starts_with(&it.log_dir));
+    let mut beside = stuck.iter().filter(|call| path.starts_with(&call.log_dir));
     let count = beside.clone().count();
-    match beside.find(|it| count >= MAX_STUCK || path.starts_with(&it.path)) {
+    match beside.find(|call| count >= MAX_STUCK || path.starts_with(&call.path)) {
         Some(_) => Err(Hang::Earlier),
         None => Ok(count),
     }
@@ -227,7 +231,8 @@ pub(super) fn on_helper<T: Send + 'static>(
         _ => SHORT_TIMEOUT_TICKS,
     };
     let (answer, answers) = mpsc::sync_channel(1);
-    let (running, owned) = (Arc::new(()), path.to_owned());
+    let running = Arc::new(());
+    let owned = path.to_owned();
     let handle = Arc::downgrade(&running);
     let helper = HELPER.take().map_or_else(start_helper, Ok)?;
     let sent = helper.send(Box::new(move || {
@@ -248,7 +253,7 @@ pub(super) fn on_helper<T: Send + 'static>(
     }
     let log_dir = log_dir_of(path).unwrap_or_else(|| path.to_owned());
     let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
-    let is_first = stuck.iter().all(|it| it.log_dir != log_dir);
+    let is_first = stuck.iter().all(|call| call.log_dir != log_dir);
     stuck.push(Stuck { path: path.to_owned(), log_dir: log_dir.clone(), running: handle });
     HAS_STUCK.store(true, Ordering::Relaxed);
     drop(stuck);
@@ -280,7 +285,7 @@ pub(crate) fn spawn_without_signals(name: &str, run: impl FnOnce() + Send + 'sta
 /// Checks whether a call is stuck. The kernel then keeps this process until the call returns.
 pub(crate) fn has_stuck_call() -> bool {
     let stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
-    stuck.iter().any(|it| it.running.strong_count() > 0)
+    stuck.iter().any(|call| call.running.strong_count() > 0)
 }
 
 impl IoFailure {

@@ -48,22 +48,24 @@ impl HolderSearch {
     ///
     /// The broker that has locked one of the log dirs `served` does not count: it closes a file before it deletes it.
     pub(crate) fn with_open_files(served: &[PathBuf], is_wanted: impl Fn(&str) -> bool) -> Self {
-        let identity = |path: PathBuf| std::fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
-        let locks: Vec<_> = served.iter().filter_map(|it| identity(it.join(LOCK))).collect();
+        let identity = |path: PathBuf| std::fs::metadata(path).ok().map(|metadata| (metadata.dev(), metadata.ino()));
+        let locks: Vec<_> = served.iter().filter_map(|dir| identity(dir.join(LOCK))).collect();
         let entries = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten();
         let program = |process: &Path| std::fs::read_link(process.join("exe")).ok();
-        let (own, mut open) = (program(Path::new("/proc/self")), HashMap::new());
+        let own = program(Path::new("/proc/self"));
+        let mut open = HashMap::new();
         for process in entries(Path::new("/proc")) {
-            let pid = process.file_name().to_str().and_then(|it| it.parse::<u32>().ok());
+            let pid = process.file_name().to_str().and_then(|name| name.parse::<u32>().ok());
+            let Some(pid) = pid else { continue };
             // Another krescue has a file open only while it reads it.
-            let Some(pid) = pid.filter(|_| program(&process.path()) != own) else {
-                continue;
-            };
+if program(&process.path()) == own {
+continue;
+}
             let mut files = Vec::new();
             for fd in entries(&process.path().join("fd")) {
                 let target = std::fs::read_link(fd.path()).unwrap_or_default();
-                let name = target.file_name().and_then(|it| it.to_str());
-                if name == Some(LOCK) && identity(fd.path()).is_some_and(|it| locks.contains(&it)) {
+                let name = target.file_name().and_then(|name| name.to_str());
+                if name == Some(LOCK) && identity(fd.path()).is_some_and(|file| locks.contains(&file)) {
                     files.clear();
                     break;
                 }
@@ -71,7 +73,7 @@ impl HolderSearch {
                     files.extend(identity(fd.path()));
                 }
             }
-            open.extend(files.into_iter().map(|it| (it, pid)));
+            open.extend(files.into_iter().map(|file| (file, pid)));
         }
         Self { open }
     }
@@ -93,7 +95,7 @@ impl HolderSearch {
 
     /// Returns what keeps some of a file's `allocated` bytes in use, and how many.
     pub(crate) fn find(&self, path: &Path, allocated: u64, extents: Extents) -> Option<(SpaceHolder, u64)> {
-        let file = std::fs::symlink_metadata(path).ok().filter(|it| !it.is_dir())?;
+        let file = std::fs::symlink_metadata(path).ok().filter(|metadata| !metadata.is_dir())?;
         let holder = match self.open.get(&(file.dev(), file.ino())) {
             _ if file.is_symlink() => SpaceHolder::SymbolicLink,
             _ if file.nlink() > 1 => SpaceHolder::HardLink,

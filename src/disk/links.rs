@@ -29,12 +29,12 @@ static CONTAINER_DIRS: RwLock<BTreeSet<PathBuf>> = RwLock::new(BTreeSet::new());
 
 /// Keeps root from following a link below `dir`. A container's users and paths are not those of this host, and it may run as root.
 pub(crate) fn refuse_links_below(dir: &Path) {
-    let paths = [dir.to_owned()].into_iter().chain(dir.canonicalize().ok().filter(|it| it.parent().is_some()));
+    let paths = [dir.to_owned()].into_iter().chain(dir.canonicalize().ok().filter(|real| real.parent().is_some()));
     CONTAINER_DIRS.write().unwrap_or_else(PoisonError::into_inner).extend(paths);
 }
 
 fn is_of_container(path: &Path) -> bool {
-    CONTAINER_DIRS.read().unwrap_or_else(PoisonError::into_inner).iter().any(|it| path.starts_with(it))
+    CONTAINER_DIRS.read().unwrap_or_else(PoisonError::into_inner).iter().any(|dir| path.starts_with(dir))
 }
 
 /// Fails if `path` is reached through a container's link. It is for the calls that follow any other link, such as a listing.
@@ -92,7 +92,7 @@ impl Place {
     }
 
     pub(super) fn dir(&self) -> BorrowedFd<'_> {
-        self.dir.as_ref().map_or(CWD, |it| it.as_fd())
+        self.dir.as_ref().map_or(CWD, |dir| dir.as_fd())
     }
 
     /// Runs `call` with the rights that apply here.
@@ -158,7 +158,10 @@ impl Place {
 
     /// Opens a file of the link's user whose mode denied that, such as a read-only snapshot. Its owner may change the mode.
     fn open_users_own(&self, error: &io::Error, flags: OFlag) -> Option<File> {
-        let link = self.link.as_ref().filter(|_| error.kind() == io::ErrorKind::PermissionDenied)?;
+        if error.kind() != io::ErrorKind::PermissionDenied {
+return None;
+}
+let link = self.link.as_ref()?;
         let mode = nix::sys::stat::Mode::empty();
         let pin = flags & OFlag::O_NOFOLLOW | OFlag::O_PATH | OFlag::O_CLOEXEC;
         let pinned = self.call(|dir, name| nix::fcntl::openat(dir, name, pin, mode)).ok()?;
@@ -229,7 +232,7 @@ impl Place {
             return Ok(false);
         }
         // The link may have been removed since the file was opened.
-        let is_only_name = self.stat().is_ok_and(|it| it.st_ino == file.st_ino && it.st_nlink == 1);
+        let is_only_name = self.stat().is_ok_and(|stat| stat.st_ino == file.st_ino && stat.st_nlink == 1);
         if !is_only_name {
             self.limit_to(&dir);
         }
@@ -290,7 +293,7 @@ pub(super) fn open_without_links(path: &Path) -> Option<io::Result<File>> {
 
 /// Whether the kernel lets a user link only the files that the user can read and write anyway.
 static KERNEL_GUARDS_HARD_LINKS: LazyLock<bool> =
-    LazyLock::new(|| std::fs::read("/proc/sys/fs/protected_hardlinks").is_ok_and(|it| it.starts_with(b"1")));
+    LazyLock::new(|| std::fs::read("/proc/sys/fs/protected_hardlinks").is_ok_and(|setting| setting.starts_with(b"1")));
 
 /// Returns a path that leads to an open file, whatever happens to its name.
 pub(super) fn path_of(file: BorrowedFd<'_>) -> PathBuf {

@@ -60,13 +60,15 @@ fn read_once(dir: &Path, spares: fn(&str) -> bool) -> Result<Listing, DiskError>
     let failed = |error: Errno| DiskError::new(DiskAction::List, dir, error.into());
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
     let opened = retry_on_intr(|| rustix::fs::open(dir, flags, Mode::empty())).map_err(failed)?;
-    let modified = || rustix::fs::fstat(&opened).map(|it| file_stat(&it).mtime_ns);
+    let modified = || rustix::fs::fstat(&opened).map(|stat| file_stat(&stat).mtime_ns);
     let before = modified();
     // File times are coarse, so they can hide a change.
     let mut has_lost_entry = false;
     let mut buffer = [MaybeUninit::uninit(); DIR_BUFFER_LEN];
     let mut names = RawDir::new(&opened, &mut buffer);
-    let (mut entries, mut skipped, mut dirs) = (Vec::with_capacity(16), Vec::new(), Vec::new());
+    let mut entries = Vec::with_capacity(16);
+    let mut skipped = Vec::new();
+    let mut dirs = Vec::new();
     let inspect = |name: &CStr| stat_in(&opened, name);
     let mut add = |name: &CStr, kind: FileType, stat: Result<Stat, Errno>| {
         match stat {
@@ -210,7 +212,7 @@ mod tests {
             std::fs::File::open(dir.path()).unwrap().set_modified(std::time::UNIX_EPOCH).unwrap();
             let (listed, _) = list(dir.path(), rename_all).unwrap();
             let expected = (0..count).map(|number| format!("{number:020}.deleted"));
-            assert!(listed.into_iter().map(|it| it.name).eq(expected), "{count}");
+            assert!(listed.into_iter().map(|file| file.name).eq(expected), "{count}");
         }
     }
 

@@ -45,7 +45,7 @@ pub(crate) fn is_log_dir(storage: &dyn Storage, dir: &Path, named_by: NamedBy) -
     }
     if named_by == NamedBy::Operator {
         let listing = LogDirListing::read(storage, dir)?;
-        for partition in listing.sub_dirs().filter(|it| it.parsed.partition().is_some()) {
+        for partition in listing.sub_dirs().filter(|sub_dir| sub_dir.parsed.partition().is_some()) {
             if has_any(storage, &dir.join(partition.name), &PARTITION_NAMES)? {
                 return Ok(true);
             }

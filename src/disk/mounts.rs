@@ -69,7 +69,7 @@ fn mounts_with_roots(dir: &Path) -> Vec<(Mount, PathBuf)> {
 
 fn identity(path: &Path) -> Option<(u64, u64)> {
     use std::os::unix::fs::MetadataExt as _;
-    std::fs::metadata(path).map(|it| (it.dev(), it.ino())).ok()
+    std::fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino())).ok()
 }
 
 /// Returns the directories of the volume at `mount_point` that running containers of any engine have mounted.
@@ -139,9 +139,8 @@ fn unescape(field: &[u8]) -> Vec<u8> {
     let mut plain = Vec::with_capacity(field.len());
     let mut rest = field;
     while let Some((first, tail)) = rest.split_first() {
-        let octal = tail
-            .get(..3)
-            .filter(|_| *first == b'\\')
+        let digits = if *first == b'\\' { tail.get(..3) } else { None };
+let octal = digits
             .and_then(|digits| std::str::from_utf8(digits).ok())
             .and_then(|digits| u8::from_str_radix(digits, 8).ok());
         plain.push(octal.unwrap_or(*first));

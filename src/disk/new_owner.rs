@@ -32,7 +32,7 @@ pub(crate) struct NewOwner(Option<BrokerUser>);
 impl NewOwner {
     /// Only root can give a file to another user, so any other process ignores `user`.
     pub(crate) fn of(user: Option<BrokerUser>) -> Self {
-        Self(user.filter(|_| geteuid().is_root()))
+        Self(if geteuid().is_root() { user } else { None })
     }
 
     /// Returns the owner and mode with which `path` is written. An existing file keeps its own.
@@ -40,8 +40,8 @@ impl NewOwner {
         Ownership::of(path).or_else(|_| {
             let owner = self.of_new_file(log_dir)?;
             // Where root has taken over the top of a log dir, a partition dir still shows the broker's user.
-            let parent = path.parent().filter(|_| owner.uid == 0).and_then(|it| Ownership::of(it).ok());
-            let (uid, gid) = parent.filter(|it| it.uid != 0).map_or((owner.uid, owner.gid), |it| (it.uid, it.gid));
+            let parent = if owner.uid == 0 { path.parent().and_then(|dir| Ownership::of(dir).ok()) } else { None };
+            let (uid, gid) = parent.filter(|parent| parent.uid != 0).map_or((owner.uid, owner.gid), |parent| (parent.uid, parent.gid));
             Ok(Ownership { uid, gid, ..owner })
         })
     }
@@ -53,11 +53,11 @@ impl NewOwner {
         let file = |name| Ownership::of(&log_dir.join(name)).ok();
         let model = match file(META_PROPERTIES) {
             // A broker can write to a dir of root's through its group. Its checkpoints then show its user.
-            meta if dir.uid == 0 && meta.as_ref().is_none_or(|it| it.uid == 0) => {
+            meta if dir.uid == 0 && meta.as_ref().is_none_or(|meta| meta.uid == 0) => {
                 let checkpoints = [RECOVERY_POINT_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT];
-                checkpoints.into_iter().filter_map(file).find(|it| it.uid != 0).or(meta)
+                checkpoints.into_iter().filter_map(file).find(|checkpoint| checkpoint.uid != 0).or(meta)
             }
-            meta => meta.filter(|it| it.uid == dir.uid || dir.uid == 0),
+            meta => meta.filter(|meta| meta.uid == dir.uid || dir.uid == 0),
         };
         let owner = match model {
             Some(file) => {

@@ -145,7 +145,7 @@ fn is_another_file(link: &Path, path: &Path) -> bool {
     };
     // The former path of a deleted or just renamed file proves nothing.
     let is_deleted = path.as_os_str().as_encoded_bytes().ends_with(b" (deleted)");
-    differs && !is_deleted && std::fs::read_link(link).is_ok_and(|it| it == path)
+    differs && !is_deleted && std::fs::read_link(link).is_ok_and(|target| target == path)
 }
 
 fn writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
@@ -153,7 +153,8 @@ fn writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
     let held = || {
         let mut fds = std::fs::read_dir(process.join("fd")).ok()?.flatten();
         fds.find_map(|entry| {
-            file_below(&entry.path(), dirs).filter(|_| is_writable(&process, Path::new(&entry.file_name())))
+            let file = file_below(&entry.path(), dirs)?;
+is_writable(&process, Path::new(&entry.file_name())).then_some(file)
         })
     };
     held()?;

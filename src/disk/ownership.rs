@@ -42,7 +42,7 @@ impl Ownership {
 
     /// Reads what a copy of the directory `dir` must receive, with its ACLs.
     pub(crate) fn of_dir(dir: &Path) -> Result<Self, DiskError> {
-        let read = guarded(Care::Remote, (DiskAction::Stat, dir), |it| Self::read(it, false));
+        let read = guarded(Care::Remote, (DiskAction::Stat, dir), |path| Self::read(path, false));
         Ok(read.flatten().map_err(DiskError::of(DiskAction::Stat, dir))?.0)
     }
 
@@ -67,7 +67,7 @@ impl Ownership {
         let metadata = entry.metadata()?;
         let mut owner =
             Self { uid: metadata.uid(), gid: metadata.gid(), mode: metadata.mode() & 0o7777, attributes: Vec::new() };
-        match place.link.filter(|it| it.user.uid != owner.uid) {
+        match place.link.filter(|link| link.user.uid != owner.uid) {
             // A link must not make root create a file in the name of another user.
             Some(link) => (owner.uid, owner.gid) = (link.user.uid, link.user.gid),
             None => owner.attributes = attributes(&path_of(entry.as_fd())),
@@ -79,7 +79,8 @@ impl Ownership {
     pub fn apply(&self, file: &File) -> io::Result<()> {
         let metadata = file.metadata()?;
         if metadata.uid() != self.uid || metadata.gid() != self.gid {
-            let (uid, gid) = (Uid::from_raw(self.uid), Gid::from_raw(self.gid));
+            let uid = Uid::from_raw(self.uid);
+            let gid = Gid::from_raw(self.gid);
             retry_on_intr(|| rustix::fs::fchown(file.as_fd(), Some(uid), Some(gid)))?;
         }
         // The broker's user chooses the contents, so the file must not become a program that runs as somebody else.

@@ -14,8 +14,9 @@ pub(crate) struct PackedListing {
 
 impl PackedListing {
     pub(crate) fn of(listed: &[Listed]) -> Self {
-        let (mut bytes, mut numbers_before, mut name_before) =
-            (Vec::with_capacity(64 + 40 * listed.len()), [0; 13], "");
+        let mut bytes = Vec::with_capacity(64 + 40 * listed.len());
+        let mut numbers_before = [0; 13];
+        let mut name_before = "";
         for Listed { name, is_utf8, is_only_name, stat } in listed {
             let pairs = name.bytes().zip(name_before.bytes());
             let shared = pairs.take_while(|(a, b)| a == b).count();
@@ -53,7 +54,9 @@ impl PackedListing {
     }
 
     pub(crate) fn unpack(&self) -> Option<Vec<Listed>> {
-        let (mut rest, mut numbers, mut name) = (&*self.bytes, [0_u64; 13], Vec::new());
+        let mut rest = &*self.bytes;
+        let mut numbers = [0_u64; 13];
+        let mut name = Vec::new();
         let mut listed = Vec::with_capacity(self.entries);
         while !rest.is_empty() {
             for number in &mut numbers {
@@ -76,7 +79,7 @@ impl PackedListing {
                 is_utf8: flags & 1 != 0,
                 is_only_name: flags & 2 != 0,
                 stat: FileStat {
-                    kind: kinds.find(|it| *it as u64 == kind)?,
+                    kind: kinds.find(|candidate| *candidate as u64 == kind)?,
                     len,
                     allocated,
                     inode,

@@ -82,7 +82,8 @@ impl PlainFile {
     ///
     /// A read that is abandoned can still write to its buffer, so it has to own it.
     fn reader(&self, mut bytes: Vec<u8>, position: u64) -> impl FnOnce() -> io::Result<Vec<u8>> + Send + use<> {
-        let (file, read) = (Arc::clone(&self.file), self.read);
+        let file = Arc::clone(&self.file);
+        let read = self.read;
         move || {
             let read = read(&file, &mut bytes, position)?;
             bytes.truncate(read);
@@ -161,11 +162,12 @@ impl ReadAt for PlainFile {
 ///
 /// Asking where data ends can take as long as the file is, so data is read in growing pieces instead.
 fn read_sparse(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-    let (mut done, mut piece) = (0, 16_usize << 10);
+    let mut done = 0;
+    let mut piece = 16_usize << 10;
     while let Some(rest) = buffer.get_mut(done..).filter(|rest| !rest.is_empty()) {
         let at = position + done as u64;
         // The length comes first: bytes that a broker appends after the question must not count as a hole.
-        let len = file.metadata().map_or(at, |it| it.len());
+        let len = file.metadata().map_or(at, |metadata| metadata.len());
         let data = match rustix::fs::seek(file, rustix::fs::SeekFrom::Data(at)) {
             Err(Errno::NXIO) => len,
             data => data.unwrap_or(at),
@@ -202,7 +204,7 @@ fn read_full(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize>
             Err(_) if done > 0 => break,
             Err(error) if error.raw_os_error() == Some(nix::libc::EIO) => {
                 let path = format!("/proc/self/fd/{}", file.as_raw_fd());
-                let read = direct::open(Path::new(&path)).and_then(|it| direct::read_pages(&it, rest, position));
+                let read = direct::open(Path::new(&path)).and_then(|file| direct::read_pages(&file, rest, position));
                 return read.map_err(|_| error);
             }
             Err(error) => return Err(error),

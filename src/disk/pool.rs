@@ -20,7 +20,7 @@ pub(crate) fn pool_of(path: &Path) -> Option<u64> {
     let device = std::fs::metadata(path).ok()?.dev();
     // Subvolumes and datasets have anonymous devices. Reading the mount table for others would be wasted.
     let is_pooled = rustix::fs::major(device) == 0
-        && rustix::fs::statfs(path).is_ok_and(|it| matches!(u32::try_from(it.f_type), Ok(BTRFS_MAGIC | ZFS_MAGIC)));
+        && rustix::fs::statfs(path).is_ok_and(|stat| matches!(u32::try_from(stat.f_type), Ok(BTRFS_MAGIC | ZFS_MAGIC)));
     let pool = is_pooled.then(|| pool_device(&path.canonicalize().ok()?));
     Some(pool.flatten().unwrap_or(device))
 }
@@ -40,7 +40,7 @@ fn pool_device(real: &Path) -> Option<u64> {
     let mounts = read_mounts();
     let mut mount = mount_of(&mounts, real)?;
     if mount.fs_type == "zfs" {
-        let free = |it: &Mount| Some(VolumeSpace::of(&it.mount_point).ok()?.free_user);
+        let free = |mount: &Mount| Some(VolumeSpace::of(&mount.mount_point).ok()?.free_user);
         mount = first_dataset(&mounts, mount, free)?;
     }
     let (major, minor) = mount.device.split_once(':')?;
@@ -50,10 +50,10 @@ fn pool_device(real: &Path) -> Option<u64> {
 /// Returns the first dataset of the same pool that has the same free space. A quota gives a dataset a space of its own.
 fn first_dataset<'a>(mounts: &'a [Mount], own: &Mount, free: impl Fn(&Mount) -> Option<u64>) -> Option<&'a Mount> {
     let ours = free(own)?;
-    mounts.iter().find(|it| {
-        it.fs_type == own.fs_type
-            && it.source.split('/').next() == own.source.split('/').next()
-            && free(it).is_some_and(|theirs| theirs.abs_diff(ours) <= DRIFT + ours / 100)
+    mounts.iter().find(|mount| {
+        mount.fs_type == own.fs_type
+            && mount.source.split('/').next() == own.source.split('/').next()
+            && free(mount).is_some_and(|theirs| theirs.abs_diff(ours) <= DRIFT + ours / 100)
     })
 }
 
@@ -70,9 +70,9 @@ mod tests {
             "92 22 0:52 / /c rw - zfs tank/quota rw",
             "93 22 0:53 / /d rw - zfs tanker/d rw",
         ]
-        .map(|it| parse_mount(it.as_bytes()).unwrap());
-        let free = |it: &Mount| Some(if it.source == "tank/quota" { 0 } else { 1 << 30 });
-        let firsts = mounts.each_ref().map(|it| first_dataset(&mounts, it, free).unwrap().device.as_str());
+        .map(|line| parse_mount(line.as_bytes()).unwrap());
+        let free = |mount: &Mount| Some(if mount.source == "tank/quota" { 0 } else { 1 << 30 });
+        let firsts = mounts.each_ref().map(|mount| first_dataset(&mounts, mount, free).unwrap().device.as_str());
         assert_eq!(firsts, ["0:50", "0:50", "0:52", "0:53"]);
     }
 }

@@ -59,7 +59,7 @@ impl PrivateDir {
 
     /// Checks that the owner and the mode still keep other users from writing.
     pub(crate) fn is_private(&self) -> bool {
-        self.dir.metadata().is_ok_and(|it| is_private(&it, self.owner, self.group))
+        self.dir.metadata().is_ok_and(|metadata| is_private(&metadata, self.owner, self.group))
     }
 
     /// Creates a file that must not exist yet.

@@ -50,10 +50,11 @@ pub(crate) fn remount_read_only(dir: &Path) -> io::Result<()> {
 pub(crate) fn enter_user_namespace() -> io::Result<()> {
     // Ubuntu lets a process enter the namespace, but then denies it the mapping.
     let restriction = std::fs::read_to_string("/proc/sys/kernel/apparmor_restrict_unprivileged_userns");
-    if restriction.is_ok_and(|it| it.trim() == "1") {
+    if restriction.is_ok_and(|setting| setting.trim() == "1") {
         return Err(io::ErrorKind::PermissionDenied.into());
     }
-    let (user, group) = (nix::unistd::geteuid(), nix::unistd::getegid());
+    let user = nix::unistd::geteuid();
+    let group = nix::unistd::getegid();
     unshare(CloneFlags::CLONE_NEWUSER)?;
     std::fs::write("/proc/self/setgroups", "deny")?;
     std::fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;

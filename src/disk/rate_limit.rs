@@ -62,7 +62,7 @@ impl ReadRateLimiter {
 
     /// Checks whether the flag of [`Self::until`] is set.
     pub(crate) fn is_stopped(&self) -> bool {
-        self.stop.as_ref().is_some_and(|it| it.load(Ordering::Relaxed))
+        self.stop.as_ref().is_some_and(|stop| stop.load(Ordering::Relaxed))
     }
 
     /// Accounts for `bytes`, and sleeps until the rate allows them.

@@ -52,7 +52,7 @@ impl Drop for ReadTally {
     fn drop(&mut self) {
         let mut tallies = TALLIES.write().unwrap_or_else(PoisonError::into_inner);
         let others = tallies.entry(self.file).or_default();
-        others.retain(|it| it.strong_count() > 0);
+        others.retain(|tally| tally.strong_count() > 0);
         if others.is_empty() {
             tallies.remove(&self.file);
         }

@@ -36,7 +36,7 @@ pub(crate) fn deletable_files(
     mut containers: ContainerData,
 ) -> Vec<OtherFile> {
     let mut files = other_files(mount, log_dirs, &mut |dir| {
-        !excluded.iter().any(|it| it == dir) && (containers.leads_to_own(dir) || !containers.is_foreign(dir))
+        !excluded.iter().any(|excluded_dir| excluded_dir == dir) && (containers.leads_to_own(dir) || !containers.is_foreign(dir))
     });
     // A container can also mount a single file.
     files.retain(|file| !containers.is_foreign(&file.dir.join(&file.name)));
@@ -50,7 +50,8 @@ pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], enters: &mut dyn F
     let Ok(device) = std::fs::metadata(mount).map(|metadata| metadata.dev()) else {
         return Vec::new();
     };
-    let (pool, mut found) = (pool_of(mount), Vec::new());
+    let pool = pool_of(mount);
+    let mut found = Vec::new();
     let mut dirs = std::collections::VecDeque::from([(mount.to_owned(), 0)]);
     let mut names = 0;
     while let Some((dir, depth)) = dirs.pop_front() {
@@ -58,7 +59,7 @@ pub(crate) fn other_files(mount: &Path, log_dirs: &[PathBuf], enters: &mut dyn F
         let entries = std::fs::read_dir(&dir).into_iter().flatten().flatten();
         for entry in entries.take(MAX_NAMES.saturating_sub(names)) {
             // A log dir has thousands of partitions, and none of them is entered.
-            if is_log_dir && entry.file_type().is_ok_and(|it| it.is_dir()) {
+            if is_log_dir && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 continue;
             }
             names += 1;

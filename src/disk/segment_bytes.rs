@@ -155,7 +155,7 @@ impl<'a> SegmentBytes<'a> {
     /// Returns the end of the hole at `position`, or `position` if no hole is known there.
     pub(crate) fn hole_end(&self, position: u64) -> u64 {
         let data = self.file.next_data(position);
-        let end = data.and_then(|it| it.map_or_else(|| self.file.file_len(), Ok));
+        let end = data.and_then(|start| start.map_or_else(|| self.file.file_len(), Ok));
         end.unwrap_or(position).min(self.len)
     }
 
@@ -325,9 +325,11 @@ mod tests {
     #[test]
     fn growing_windows_begin_with_a_page_and_keep_what_was_not_used() {
         let len = 4 * WINDOW as u64;
-        let (counter, pace) = (AtomicU64::new(0), ReadRateLimiter::unlimited());
+        let counter = AtomicU64::new(0);
+        let pace = ReadRateLimiter::unlimited();
         let manner = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
-        let (file, mut buffer) = (Box::new(fake(len, None)), WindowBuffer::default());
+        let file = Box::new(fake(len, None));
+        let mut buffer = WindowBuffer::default();
         let mut bytes = SegmentBytes::new(file, Path::new("f"), len, &mut buffer, manner).growing();
         let mut position = 7;
         for kib in [4, 8, 16, 32, 64, 128, 256, 256] {

@@ -92,7 +92,7 @@ mod tests {
             ("demo-2", [false, false]),
         ] {
             let allowed =
-                [Changed::Name, Changed::Target].map(|it| check_inside(&folder, &root.join(path), it).is_ok());
+                [Changed::Name, Changed::Target].map(|changed| check_inside(&folder, &root.join(path), changed).is_ok());
             assert_eq!(allowed, expected, "{path}");
         }
     }

@@ -33,7 +33,7 @@ impl SimulatedVolume {
     pub(super) fn of(path: &Path) -> Option<&'static Self> {
         let volumes = VOLUMES.get()?;
         let real = path.canonicalize().ok()?;
-        volumes.iter().find(|it| real.starts_with(&it.dir)).filter(|it| it.capacity > 0)
+        volumes.iter().find(|volume| real.starts_with(&volume.dir)).filter(|volume| volume.capacity > 0)
     }
 
     pub(super) fn volume(&self) -> Volume {
@@ -50,9 +50,9 @@ impl SimulatedVolume {
     }
 
     pub(super) fn space(&self) -> VolumeSpace {
-        let inner = VOLUMES.get().into_iter().flatten().filter(|it| it.capacity > 0);
-        let inner = inner.filter(|it| it.dir != self.dir && it.dir.starts_with(&self.dir));
-        let elsewhere: u64 = inner.map(|it| tree_usage(&it.dir).allocated).sum();
+        let inner = VOLUMES.get().into_iter().flatten().filter(|volume| volume.capacity > 0);
+        let inner = inner.filter(|volume| volume.dir != self.dir && volume.dir.starts_with(&self.dir));
+        let elsewhere: u64 = inner.map(|volume| tree_usage(&volume.dir).allocated).sum();
         let free = self.capacity.saturating_sub(tree_usage(&self.dir).allocated.saturating_sub(elsewhere));
         VolumeSpace {
             total: self.capacity,

@@ -146,12 +146,12 @@ impl SmallFile {
                 lock(&memory.files).insert(self.path.clone().into(), Arc::clone(bytes));
             }
         }
-        Ok(self.bytes.get().map_or(&[], |it| it))
+        Ok(self.bytes.get().map_or(&[], |bytes| bytes))
     }
 
     /// Checks whether the page may be a hole, which only the file system knows.
     fn may_be_hole(&self, position: u64) -> bool {
-        position >= self.len || !self.bytes().is_ok_and(|it| it.iter().any(|byte| *byte != 0))
+        position >= self.len || !self.bytes().is_ok_and(|bytes| bytes.iter().any(|byte| *byte != 0))
     }
 }
 
@@ -182,16 +182,18 @@ mod tests {
 
     #[test]
     fn listings_and_small_files_are_remembered_unless_the_view_is_live() {
-        let (dir, disk) = (tempfile::tempdir().unwrap(), Snapshot::remembering());
+        let dir = tempfile::tempdir().unwrap();
+        let disk = Snapshot::remembering();
         let live = Snapshot::default();
-        let files = ["small", "large"].map(|it| dir.path().join(it));
+        let files = ["small", "large"].map(|name| dir.path().join(name));
         let write_and_read = |disk: &Snapshot, byte| {
             for (path, len) in files.iter().zip([4096, 4097]) {
                 fs::write(path, vec![byte; len]).unwrap();
             }
             fs::write(dir.path().join(format!("new-{byte}")), "").unwrap();
             let last = |path: &PathBuf| {
-                let (file, mut bytes) = (disk.open(path).unwrap(), [0; 2]);
+                let file = disk.open(path).unwrap();
+                let mut bytes = [0; 2];
                 let position = file.file_len().unwrap() - 1;
                 assert_eq!(file.fill(&mut bytes, position).unwrap(), 1);
                 bytes[0]

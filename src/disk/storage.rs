@@ -345,7 +345,8 @@ mod tests {
     #[test]
     fn a_range_is_copied_and_time_and_owner_are_set() {
         let dir = tempfile::tempdir().unwrap();
-        let (from, to) = (dir.path().join("from"), dir.path().join("to"));
+        let from = dir.path().join("from");
+        let to = dir.path().join("to");
         std::fs::write(&from, b"0123456789").unwrap();
         std::fs::write(&to, b"abc").unwrap();
         let piece = Piece { from: 4, len: 3, to: 2 };

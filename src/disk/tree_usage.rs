@@ -98,7 +98,7 @@ mod tests {
         let usage = tree_usage(&root);
         assert_eq!(usage.files, 2);
         #[cfg(feature = "tui")]
-        assert_eq!(["below", "two"].map(|it| TreeUsage::with_shares(&root.join(it)).len), [2500; 2]);
+        assert_eq!(["below", "two"].map(|name| TreeUsage::with_shares(&root.join(name)).len), [2500; 2]);
         assert!((8192..40960).contains(&usage.allocated));
         assert!(!usage.is_partial);
         assert!(tree_usage(&dir.path().join("none")).is_partial);

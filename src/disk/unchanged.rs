@@ -77,8 +77,8 @@ impl IdentifiedFile {
         let stat = super::listing::file_stat(&rustix::fs::fstat(&*plain.file)?);
         let birth = statx(&*plain.file, "", AtFlags::EMPTY_PATH, StatxFlags::BTIME)
             .ok()
-            .filter(|it| it.stx_mask & StatxFlags::BTIME.bits() != 0)
-            .map(|it| (it.stx_btime.tv_sec, it.stx_btime.tv_nsec));
+            .filter(|stat| stat.stx_mask & StatxFlags::BTIME.bits() != 0)
+            .map(|stat| (stat.stx_btime.tv_sec, stat.stx_btime.tv_nsec));
         let marks = (generation(&plain.file), birth);
         Ok(Self {
             identity: (marks != (None, None)).then(|| format!("{} {marks:?}", stat.inode)),
@@ -117,7 +117,7 @@ pub(crate) fn mount_identity(dir: &Path) -> Option<String> {
 /// Returns words that change only if the volume of `dir` has lost its page cache: the boot id, and the mount if it is known.
 pub(crate) fn cache_identity(dir: &Path) -> String {
     let boot = read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-    let mount = Volume::of(dir).ok().and_then(|it| sysfs_id(&it.fs_type, &it));
+    let mount = Volume::of(dir).ok().and_then(|volume| sysfs_id(&volume.fs_type, &volume));
     format!("{} {}", boot.trim(), mount.unwrap_or_default())
 }
 
@@ -125,7 +125,7 @@ pub(crate) fn cache_identity(dir: &Path) -> String {
 /// container. Linux before 4.14 reuses its number.
 fn sysfs_id(driver: &str, volume: &Volume) -> Option<String> {
     let release = read_to_string("/proc/sys/kernel/osrelease").ok()?;
-    let numbers = release.split('.').map_while(|it| it.parse::<u32>().ok());
+    let numbers = release.split('.').map_while(|part| part.parse::<u32>().ok());
     let path = Path::new("/sys/fs").join(driver).join(volume.device_name()?);
     let inode = path.metadata().ok()?.ino();
     numbers.ge([4, 14]).then(|| format!("sysfs {inode}"))

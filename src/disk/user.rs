@@ -48,7 +48,8 @@ impl User {
 
     /// Runs `call` with this user's rights. It fails if the process cannot give up its own.
     pub(super) fn run<T>(&self, call: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
-        let (uid, gid) = (Uid::from_raw(self.uid), Gid::from_raw(self.gid));
+        let uid = Uid::from_raw(self.uid);
+        let gid = Gid::from_raw(self.gid);
         let groups = getgroups()?.into_iter().map(Gid::as_raw).collect();
         set_thread_groups(&self.groups)?;
         let _restore = Restore(Self { gid: setfsgid(gid).as_raw(), uid: setfsuid(uid).as_raw(), groups });
@@ -85,5 +86,5 @@ pub(super) fn is_unprivileged(uid: u32) -> bool {
         let numbers: Vec<u64> = line.split_whitespace().flat_map(str::parse).collect();
         matches!(numbers[..], [first, _, count] if (first..first + count).contains(&uid.into()))
     };
-    uid != 0 && MAP.as_ref().is_none_or(|it| it.lines().any(maps))
+    uid != 0 && MAP.as_ref().is_none_or(|map| map.lines().any(maps))
 }

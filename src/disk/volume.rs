@@ -79,7 +79,8 @@ impl Volume {
     /// Returns the mount point that `/etc/fstab` lists for `dir` if nothing is mounted there.
     pub(crate) fn missing_mount(dir: &Path) -> Option<PathBuf> {
         let real = std::fs::canonicalize(dir).ok().or_else(|| through_link(dir)).unwrap_or_else(|| dir.to_owned());
-        missing_mount(&read_mounts(), &real).filter(|_| SimulatedVolume::of(dir).is_none())
+        let mount_point = missing_mount(&read_mounts(), &real)?;
+SimulatedVolume::of(dir).is_none().then_some(mount_point)
     }
 
     /// Returns a key that is equal for volumes that share free space, such as subvolumes of one device.
@@ -175,11 +176,11 @@ impl VolumeSpace {
 ///
 /// ext4 keeps some blocks for its own metadata and counts them as free. A full ext4 shows up to 16 MiB that no user can write to.
 fn free_for_root(path: &Path, free: u64, available: u64) -> u64 {
-    let is_ext4 = rustix::fs::statfs(path).is_ok_and(|it| it.f_type == 0xEF53);
+    let is_ext4 = rustix::fs::statfs(path).is_ok_and(|stat| stat.f_type == 0xEF53);
     if !is_ext4 {
         return free;
     }
-    let device = std::fs::metadata(path).map_or(0, |it| it.dev());
+    let device = std::fs::metadata(path).map_or(0, |metadata| metadata.dev());
     let reserve = ext4_reserve(Path::new("/sys"), &device_numbers(device));
     free.saturating_sub(reserve).max(available)
 }
@@ -239,7 +240,8 @@ fn is_virtual(device: &Path) -> bool {
 }
 
 fn device_numbers(device: u64) -> String {
-    let (major, minor) = (rustix::fs::major(device), rustix::fs::minor(device));
+    let major = rustix::fs::major(device);
+    let minor = rustix::fs::minor(device);
     format!("{major}:{minor}")
 }
 

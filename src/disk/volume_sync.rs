@@ -44,7 +44,7 @@ impl VolumeSync {
     pub(crate) fn outdated_kernel() -> Option<String> {
         let release = read_to_string("/proc/sys/kernel/osrelease");
         let release = release.as_deref().map_or("an unknown release", str::trim);
-        let numbers = release.split(['.', '-']).map_while(|it| it.parse::<u32>().ok());
+        let numbers = release.split(['.', '-']).map_while(|part| part.parse::<u32>().ok());
         numbers.lt([5, 8]).then(|| release.to_owned())
     }
 }

@@ -70,7 +70,7 @@ fn watch() {
         let tasks = fs::read_dir("/proc/self/task").into_iter().flatten();
         let waits = tasks.flatten().filter_map(|task| wait_of(&task.path()));
         let counted = waits.map(|wait| {
-            let count = ticks.get(&wait).map_or(0, |it| it.saturating_add(1));
+            let count = ticks.get(&wait).map_or(0, |count| count.saturating_add(1));
             (wait, count)
         });
         ticks = counted.collect();
@@ -89,7 +89,7 @@ fn wait_of(task: &Path) -> Option<Wait> {
     let line = fs::read_to_string(task.join("syscall")).ok()?;
     let mut words = line.split(' ');
     let number: libc::c_long = words.next()?.parse().ok()?;
-    let (_, action, named) = *CALLS.iter().find(|(it, ..)| *it == number)?;
+    let (_, action, named) = *CALLS.iter().find(|(call, ..)| *call == number)?;
     let mut argument = || u64::from_str_radix(words.next()?.strip_prefix("0x")?, 16).ok();
     let opened = |descriptor: u64| fs::read_link(format!("/proc/self/fd/{descriptor}")).ok();
     let path = match named {
@@ -99,7 +99,7 @@ fn wait_of(task: &Path) -> Option<Wait> {
     };
     let name = fs::read_to_string(task.join("comm")).ok()?;
     let status = fs::read_to_string(task.join("status")).ok()?;
-    let switches = status.lines().filter(|it| it.contains("ctxt_switches"));
+    let switches = status.lines().filter(|line| line.contains("ctxt_switches"));
     (name.trim_end() != HELPER_NAME).then(|| Wait { action, path, task: task.to_owned(), switches: switches.collect() })
 }
 
@@ -126,7 +126,7 @@ mod tests {
             let find = || {
                 let tasks = fs::read_dir("/proc/self/task").unwrap().flatten();
                 let mut waits = tasks.filter_map(|task| wait_of(&task.path()));
-                waits.find(|it| it.path == fifo)
+                waits.find(|wait| wait.path == fifo)
             };
             let wait = std::iter::repeat_with(find).take(100_000).flatten().next();
             fs::File::create(&fifo).unwrap();

@@ -39,10 +39,10 @@ struct Usage {
 
 impl Usage {
     fn now() -> Self {
-        let usage = getrusage(UsageWho::RUSAGE_SELF).map(|it| Self {
-            blocks_read: it.block_reads(),
-            waits: it.voluntary_context_switches(),
-            cpu: Duration::from_micros((it.user_time() + it.system_time()).num_microseconds().unsigned_abs()),
+        let usage = getrusage(UsageWho::RUSAGE_SELF).map(|usage| Self {
+            blocks_read: usage.block_reads(),
+            waits: usage.voluntary_context_switches(),
+            cpu: Duration::from_micros((usage.user_time() + usage.system_time()).num_microseconds().unsigned_abs()),
         });
         usage.unwrap_or_default()
     }
@@ -64,13 +64,14 @@ pub(crate) fn run_workers(first: usize, max: usize, work: &(dyn Fn() + Sync)) ->
                 let _ = end.send(());
             })
         };
-        let (mut before, mut pause) = (Usage::now(), FIRST_PAUSE);
+        let mut before = Usage::now();
+        let mut pause = FIRST_PAUSE;
         let mut workers: Vec<_> = (0..first.min(max)).map_while(|_| spawn(end.clone()).ok()).collect();
         if workers.is_empty() {
             work();
         }
         while workers.len() < max
-            && workers.iter().any(|it| !it.is_finished())
+            && workers.iter().any(|worker| !worker.is_finished())
             && ended.recv_timeout(pause) == Err(RecvTimeoutError::Timeout)
         {
             let now = Usage::now();
@@ -87,7 +88,8 @@ pub(crate) fn run_workers(first: usize, max: usize, work: &(dyn Fn() + Sync)) ->
 
 /// Applies `work`, which makes only small reads, to each item in parallel. Returns the results in order.
 pub(crate) fn map_while_waiting<T: Sync, R: Send + Sync>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
-    let (results, next): (Vec<_>, _) = (items.iter().map(|_| OnceLock::new()).collect(), AtomicUsize::new(0));
+    let results: Vec<_> = items.iter().map(|_| OnceLock::new()).collect();
+    let next = AtomicUsize::new(0);
     let take = || {
         let at = next.fetch_add(1, Ordering::Relaxed);
         items.get(at).zip(results.get(at))

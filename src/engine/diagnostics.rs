@@ -28,14 +28,14 @@ pub(super) fn log_partition_plan(plan: &PartitionPlan) {
     tracing::trace!(
         target: "engine",
         verdict = verdict_name(&plan.verdict), steps = plan.steps.len(), segments = plan.segments.len(),
-        recovery_point = plan.recovery_point.map(|it| it.0), log_end_offset = plan.log_end_offset.map(|it| it.0),
+        recovery_point = plan.recovery_point.map(|offset| offset.0), log_end_offset = plan.log_end_offset.map(|offset| offset.0),
         "Planned a partition"
     );
-    for finding in plan.findings.iter().filter(|it| it.severity > Severity::Routine) {
+    for finding in plan.findings.iter().filter(|finding| finding.severity > Severity::Routine) {
         tracing::trace!(
             target: "engine",
             code = ?finding.code, severity = ?finding.severity, file = finding.file.as_deref(),
-            position = finding.position.map(|it| it.0), offset = finding.offset.map(|it| it.0),
+            position = finding.position.map(|position| position.0), offset = finding.offset.map(|offset| offset.0),
             "Found a problem"
         );
     }
@@ -55,7 +55,8 @@ pub(super) fn log_planning_end(spec: &PlanSpec, plan: &RecoveryPlan, bytes_read:
             _ => scanned += 1,
         }
     }
-    let (partitions, size) = (counted(scanned, "partition"), size_text(bytes_read));
+    let partitions = counted(scanned, "partition");
+    let size = size_text(bytes_read);
     tracing::info!(target: "engine", "The scan checked {partitions} ({size}).");
     if let Some(cause) = unreadable.first() {
         let partitions = counted(unreadable.len(), "partition");

@@ -76,7 +76,8 @@ impl CutSearch {
     /// Returns the result. Call this once `feed` has returned [`Feed::Done`].
     pub fn finish(mut self) -> CutFound {
         if let Some(last) = self.pending.take() {
-            let (from, target) = (self.from, self.target);
+            let from = self.from;
+            let target = self.target;
             // Kafka reads nothing after the match, except that 4.1 and later read the next batch.
             let is_last = self.found.fatal.is_none() || self.search != OffsetSearch::BaseOffset;
             let holds =

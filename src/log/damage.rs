@@ -113,11 +113,11 @@ pub(crate) struct Surroundings {
 impl SegmentScan {
     /// Returns the damaged places. A torn or zeroed tail of the active segment is not damage: every crash can leave one.
     pub(crate) fn damaged_places(&self, around: Surroundings) -> Vec<DamagedPlace> {
-        let misplaced = self.signs.order.misplaced.iter().map(|it| {
-            let ends_log = it.next.is_none() && around.next_base.is_none();
-            let is_last = it.jump.position + it.jump.size == self.file_len;
-            let next = it.next.or(around.next_base.filter(|_| is_last));
-            misplaced_place(it.jump, next, ends_log)
+        let misplaced = self.signs.order.misplaced.iter().map(|batch| {
+            let ends_log = batch.next.is_none() && around.next_base.is_none();
+            let is_last = batch.jump.position + batch.jump.size == self.file_len;
+            let next = if is_last { batch.next.or(around.next_base) } else { batch.next };
+            misplaced_place(batch.jump, next, ends_log)
         });
         let ranges = self.signs.ranges.iter();
         misplaced
@@ -140,7 +140,7 @@ impl SegmentScan {
 
     /// Returns the aborts if the producer events are only a summary, and so do not show them all.
     pub(crate) fn summarized_aborts(&self) -> Option<&[ScannedAbort]> {
-        self.signs.aborts.as_deref().filter(|_| self.signs.has_summary && self.producers.is_some())
+        if self.signs.has_summary && self.producers.is_some() { self.signs.aborts.as_deref() } else { None }
     }
 
     /// Returns the memory that the producer events and the aborts take.
@@ -168,7 +168,7 @@ impl SegmentScan {
         }
         let checkpoints = || around.checkpoints.into_iter().flatten();
         let is_confirmed = checkpoints().any(|offset| offset == jump.expected_end());
-        let is_real_gap = checkpoints().any(|it| jump.stored < it && it <= jump.stored_end());
+        let is_real_gap = checkpoints().any(|offset| jump.stored < offset && offset <= jump.stored_end());
         if !jump.is_one_bit() || !is_confirmed && (is_real_gap || !around.is_gapless) {
             return None;
         }

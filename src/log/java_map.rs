@@ -41,7 +41,8 @@ impl Bin {
             return (Self { keys: low, tree: None }, Self { keys: high, tree: None });
         };
         let is_whole = |part: &Vec<i64>| part.len() == low.len() + high.len();
-        let (low_whole, high_whole) = (is_whole(&low), is_whole(&high));
+        let low_whole = is_whole(&low);
+        let high_whole = is_whole(&high);
         let part = |keys: Vec<i64>, whole: bool| {
             let mut bin = Self { keys, tree: None };
             match (bin.keys.len() > UNTREEIFY_UP_TO, whole) {

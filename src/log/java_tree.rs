@@ -54,7 +54,9 @@ impl JavaTree {
     /// Links a key into the tree; returns its parent's key at that moment, before the tree is balanced.
     fn link(&mut self, key: i64) -> Option<i64> {
         let order = (spread(key).cast_signed(), key);
-        let (mut parent, mut at, mut goes_left) = (NIL, self.root, false);
+        let mut parent = NIL;
+        let mut at = self.root;
+        let mut goes_left = false;
         while let Some(node) = self.nodes.get(at) {
             parent = at;
             goes_left = order < (spread(node.key).cast_signed(), node.key);

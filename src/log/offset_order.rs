@@ -70,7 +70,7 @@ impl OffsetOrder {
     #[cold]
     pub(super) fn on_jump(&mut self, mut jump: Jump) {
         let previous = self.last_jump.take();
-        match previous.filter(|it| it.position + it.size == jump.position) {
+        match previous.filter(|earlier| earlier.position + earlier.size == jump.position) {
             Some(raised) if raised.is_gap() => {
                 if !jump.is_gap() && raised.fits_before(jump.stored) {
                     self.gaps = self.gaps.saturating_sub(1);
@@ -78,7 +78,7 @@ impl OffsetOrder {
                 }
             }
             Some(lowered) if jump.stored >= lowered.expected_end() => {
-                if let Some(last) = self.misplaced.last_mut().filter(|it| it.jump == lowered) {
+                if let Some(last) = self.misplaced.last_mut().filter(|batch| batch.jump == lowered) {
                     last.next = Some(jump.stored);
                 }
                 jump.expected = lowered.expected_end();
@@ -117,7 +117,7 @@ mod tests {
             }
             expected = stored.plus(10);
         }
-        order.misplaced.iter().map(|it| it.jump.position).collect()
+        order.misplaced.iter().map(|batch| batch.jump.position).collect()
     }
 
     #[test]

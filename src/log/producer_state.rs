@@ -194,7 +194,7 @@ impl ProducerState {
         let mut aborted = Vec::with_capacity(aborts.len());
         for event in events {
             for abort in ScannedAbort::take_up_to(&mut aborts, event) {
-                let own = self.producers.get(abort.producer_id.0).and_then(|it| it.txn_first_offset);
+                let own = self.producers.get(abort.producer_id.0).and_then(|producer| producer.txn_first_offset);
                 aborted.extend(abort.after(own, &self.open_txns).index_entry());
             }
             self.apply(event, &mut Vec::new())?;

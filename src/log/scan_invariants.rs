@@ -35,7 +35,7 @@ impl SegmentScanner {
     fn has_consistent_offsets(&self) -> bool {
         let span = self.next_offset.0.saturating_sub(self.base_offset.0);
         let counts = [self.batches, self.records, self.wrappers, self.signs.order.gaps];
-        u32::try_from(span).is_ok_and(|span| counts.iter().all(|it| *it <= span.into()))
+        u32::try_from(span).is_ok_and(|span| counts.iter().all(|count| *count <= span.into()))
             && self.next_offset == self.largest_next_offset
             && (self.batches == 0) == (self.position == 0)
     }
@@ -44,52 +44,53 @@ impl SegmentScanner {
         let order = &self.signs.order;
         order.misplaced.is_empty()
             && order.last_jump.is_some() == (order.gaps > 0)
-            && order.last_jump.is_none_or(|it| {
-                let place = it.position.saturating_add(it.size).cmp(&self.position);
-                it.is_gap()
-                    && it.span > 0
-                    && self.has_scanned(it.expected)
+            && order.last_jump.is_none_or(|jump| {
+                let place = jump.position.saturating_add(jump.size).cmp(&self.position);
+                jump.is_gap()
+                    && jump.span > 0
+                    && self.has_scanned(jump.expected)
                     && place.is_le()
-                    && place == it.stored_end().cmp(&self.next_offset)
+                    && place == jump.stored_end().cmp(&self.next_offset)
             })
     }
 
     fn has_consistent_offset_index(&self) -> bool {
         let index = &self.index;
-        let mut entries = offset_index::decode(&index.offset_entries).map(|it| {
-            let position = u64::try_from(it.position).unwrap_or(u64::MAX);
-            (position, self.base_offset.plus(it.relative_offset.into()))
+        let mut entries = offset_index::decode(&index.offset_entries).map(|entry| {
+            let position = u64::try_from(entry.position).unwrap_or(u64::MAX);
+            (position, self.base_offset.plus(entry.relative_offset.into()))
         });
         let last = entries.clone().next_back();
-        index.last_offset == last.map(|it| it.1)
-            && index.last_indexed_position == last.map_or(0, |it| it.0)
+        index.last_offset == last.map(|entry| entry.1)
+            && index.last_indexed_position == last.map_or(0, |entry| entry.0)
             && entries.clone().is_sorted_by(|a, b| a.0 < b.0 && a.1 < b.1)
-            && entries.all(|it| it.0 < self.position && self.has_scanned(it.1))
+            && entries.all(|entry| entry.0 < self.position && self.has_scanned(entry.1))
     }
 
     fn has_consistent_time_index(&self) -> bool {
         let index = &self.index;
         let entries = time_index::decode(&index.time_entries)
-            .map(|it| (it.timestamp, self.base_offset.plus(it.relative_offset.into())));
+            .map(|entry| (entry.timestamp, self.base_offset.plus(entry.relative_offset.into())));
         let last = entries.clone().next_back();
-        let mut all = entries.chain(index.largest().filter(|it| Some(*it) != last));
+        let mut all = entries.chain(index.largest().filter(|largest| Some(*largest) != last));
         index.last_time == last
             && index.largest() >= last
             && all.clone().is_sorted_by(|a, b| a.0 < b.0 && a.1 < b.1)
-            && all.all(|it| self.has_scanned(it.1))
+            && all.all(|entry| self.has_scanned(entry.1))
     }
 
     fn has_consistent_epochs(&self) -> bool {
-        let (epochs, before) = (&self.epochs, &self.signs.before_epochs);
+        let epochs = &self.epochs;
+        let before = &self.signs.before_epochs;
         !self.signs.has_odd_header
-            && self.highest_epoch == epochs.last().map_or(LeaderEpoch(-1), |it| it.epoch)
+            && self.highest_epoch == epochs.last().map_or(LeaderEpoch(-1), |entry| entry.epoch)
             && epochs.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset < b.start_offset)
             && epochs.len() == before.len()
-            && epochs.iter().zip(before).all(|(it, before)| {
-                it.epoch.0 >= 0
-                    && self.has_scanned(it.start_offset)
-                    && (self.base_offset..=it.start_offset).contains(before)
-                    && (*before == it.start_offset || self.signs.order.gaps > 0)
+            && epochs.iter().zip(before).all(|(entry, before)| {
+                entry.epoch.0 >= 0
+                    && self.has_scanned(entry.start_offset)
+                    && (self.base_offset..=entry.start_offset).contains(before)
+                    && (*before == entry.start_offset || self.signs.order.gaps > 0)
             })
     }
 
@@ -101,10 +102,10 @@ impl SegmentScanner {
             ProducerEvent::Emptied(_) => None,
         });
         let aborts = &self.producers.transactions.aborts;
-        let mut named = aborts.iter().flat_map(|it| [Some(it.offset), it.first, it.oldest_other]).flatten();
+        let mut named = aborts.iter().flat_map(|abort| [Some(abort.offset), abort.first, abort.oldest_other]).flatten();
         (self.base_offset..=self.next_offset).contains(&end)
             && aborts.is_sorted_by(|a, b| a.offset < b.offset)
-            && named.all(|it| self.has_scanned(it))
+            && named.all(|offset| self.has_scanned(offset))
             && spans.clone().is_sorted_by(|a, b| a.0 < b.0)
             && spans.all(|(first, last)| self.has_scanned(first) && (first..end).contains(&last))
     }

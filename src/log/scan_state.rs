@@ -105,7 +105,8 @@ impl SegmentScanner {
     pub(crate) fn increment_since(&self, mark: &SavedMark) -> Vec<u8> {
         let mut out = Vec::new();
         self.put_whole(&mut out);
-        let (offsets, times) = (&self.index.offset_entries, &self.index.time_entries);
+        let offsets = &self.index.offset_entries;
+        let times = &self.index.time_entries;
         put_entries::<OFFSET_WORDS>(offsets, mark.offset_bytes, &mut out);
         put_entries::<TIME_WORDS>(times, mark.time_bytes, &mut out);
         put_from(&self.epochs, mark.epochs, &mut out);
@@ -128,7 +129,7 @@ impl SegmentScanner {
             self.epochs.append(&mut Field::read(from)?);
             self.signs.before_epochs.append(&mut Field::read(from)?);
             let events = Field::read(from)?;
-            usize::read(from).filter(|it| *it == END_OF_EVENTS)?;
+            usize::read(from).filter(|marker| *marker == END_OF_EVENTS)?;
             self.producers.restore(events, &read_aborts(from)?)?;
         }
         self.is_consistent().then_some(self)
@@ -137,7 +138,7 @@ impl SegmentScanner {
     /// Returns a scanner that continues after the valid batches, in a file that now has `len` bytes. It holds none of the
     /// entries and events so far, so it is only good for further increments.
     pub(crate) fn continued(&self, len: u64) -> Option<Self> {
-        self.resumable_position().filter(|it| *it <= len)?;
+        self.resumable_position().filter(|position| *position <= len)?;
         let mut next = Self::summarizing(self.base_offset, len, SegmentLimits::NONE);
         next.index = self.index.with_space_left();
         let mut whole = Vec::new();
@@ -153,7 +154,7 @@ impl SegmentScanner {
 
     /// Checks whether the scan has stopped at a batch that was written in full, in a file of `file_len` bytes.
     pub(crate) fn has_rejected_whole_batch(&self, file_len: u64) -> bool {
-        let ends_file = self.signs.rejected.is_some_and(|it| self.position + it.size() == file_len);
+        let ends_file = self.signs.rejected.is_some_and(|header| self.position + header.size() == file_len);
         ends_file || self.resumable_position().is_none()
     }
 }
@@ -185,19 +186,22 @@ fn read_entries<const WORDS: usize>(from: &mut Cursor<'_>, entries: &mut Vec<u8>
 
 /// Encodes each abort as its differences from the one before, and its distances to the two offsets or 0.
 fn put_aborts(aborts: &[ScannedAbort], out: &mut Vec<u8>) {
-    let (mut id, mut offset) = (0, 0);
+    let mut id = 0;
+    let mut offset = 0;
     for abort in aborts {
         abort.producer_id.0.wrapping_sub(id).put(out);
         abort.offset.0.wrapping_sub(offset).put(out);
         (id, offset) = (abort.producer_id.0, abort.offset.0);
         for earlier in [abort.first, abort.oldest_other] {
-            earlier.map_or(0, |it| offset.wrapping_sub(it.0)).put(out);
+            earlier.map_or(0, |earlier| offset.wrapping_sub(earlier.0)).put(out);
         }
     }
 }
 
 fn read_aborts(from: &mut Cursor<'_>) -> Option<Vec<ScannedAbort>> {
-    let (mut aborts, mut id, mut offset) = (Vec::new(), 0_i64, 0_i64);
+    let mut aborts = Vec::new();
+    let mut id = 0_i64;
+    let mut offset = 0_i64;
     while !from.is_empty() && aborts.len() < ABORTS_PER_EVENT * MAX_EVENTS {
         (id, offset) = (id.wrapping_add(i64::read(from)?), offset.wrapping_add(i64::read(from)?));
         let mut earlier = || match i64::read(from)? {
@@ -205,7 +209,8 @@ fn read_aborts(from: &mut Cursor<'_>) -> Option<Vec<ScannedAbort>> {
             0 => Some(None),
             distance => Some(Some(Offset(offset.checked_sub(distance)?))),
         };
-        let (first, oldest_other) = (earlier()?, earlier()?);
+        let first = earlier()?;
+        let oldest_other = earlier()?;
         aborts.push(ScannedAbort { producer_id: ProducerId(id), offset: Offset(offset), first, oldest_other });
     }
     from.is_empty().then_some(aborts)
@@ -305,7 +310,7 @@ impl<T: Field> Field for Vec<T> {
     }
 
     fn read(from: &mut Cursor<'_>) -> Option<Self> {
-        let len = usize::read(from).filter(|it| *it <= MAX_EVENTS)?;
+        let len = usize::read(from).filter(|len| *len <= MAX_EVENTS)?;
         (0..len).map(|_| T::read(from)).collect()
     }
 }

@@ -46,7 +46,7 @@ impl ScannedAbort {
 
     /// Removes and returns the first of `aborts`, which do not come after `event`.
     pub(super) fn take_up_to<'a>(aborts: &mut &'a [Self], event: &ProducerEvent) -> &'a [Self] {
-        let count = aborts.iter().take_while(|it| Some(it.offset) <= event.offset()).count();
+        let count = aborts.iter().take_while(|abort| Some(abort.offset) <= event.offset()).count();
         aborts.split_off(..count).unwrap_or_default()
     }
 }
@@ -75,7 +75,7 @@ impl TransactionSummary {
                 self.open.insert(*self.first_offsets.entry(producer_id).or_insert(offset), producer_id);
             }
             ProducerEvent::Marker(marker) => {
-                let is_restored = !goes_back && self.aborts.last().is_some_and(|it| it.offset == offset);
+                let is_restored = !goes_back && self.aborts.last().is_some_and(|abort| abort.offset == offset);
                 if marker.aborts && !is_restored {
                     self.add_abort(ScannedAbort::of_marker(producer_id, offset));
                 }
@@ -123,7 +123,7 @@ pub(super) fn without_inner_transactions(events: &[ProducerEvent]) -> Vec<Produc
     }
     let is_inner = |at: usize, event: &ProducerEvent| {
         let places = producers.get(&event.producer_id());
-        places.is_some_and(|it| it.first_end.is_some_and(|first| first < at) && at < it.before_last_data)
+        places.is_some_and(|places| places.first_end.is_some_and(|first| first < at) && at < places.before_last_data)
     };
     events.iter().enumerate().filter(|(at, event)| !is_inner(*at, event)).map(|(_, event)| *event).collect()
 }
@@ -140,8 +140,10 @@ mod tests {
     use crate::terms::{ProducerEpoch, Timestamp};
 
     fn event(at: i32, (id, kind, epoch): (i64, u8, i16)) -> ProducerEvent {
-        let (producer_id, producer_epoch) = (ProducerId(id), ProducerEpoch(epoch));
-        let (offset, timestamp) = (Offset(at.into()), Timestamp(at.into()));
+        let producer_id = ProducerId(id);
+        let producer_epoch = ProducerEpoch(epoch);
+        let offset = Offset(at.into());
+        let timestamp = Timestamp(at.into());
         match kind {
             0 => ProducerEvent::Emptied(producer_id),
             1..=4 => ProducerEvent::Marker(Marker {
@@ -177,7 +179,7 @@ mod tests {
             let (mut scanned, mut restored, mut next) = (new(), new(), 0);
             for piece in pieces {
                 let from = Offset(next.into());
-                let events: Vec<_> = (next..).zip(piece).map(|(at, it)| event(at, it)).collect();
+                let events: Vec<_> = (next..).zip(piece).map(|(at, choice)| event(at, choice)).collect();
                 next += 100;
                 for event in &events {
                     expected.apply(event, &mut aborted).unwrap();

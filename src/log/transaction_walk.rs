@@ -43,7 +43,7 @@ impl HeaderWalk for TransactionWalk<'_> {
 
     fn on_batch(&mut self, _: &Frame, header: Option<&BatchHeader>, _: &[u8]) -> Result<(), Parsed> {
         let open = &mut *self.open;
-        let Some(header) = header.filter(|it| it.attributes.is_transactional()) else {
+        let Some(header) = header.filter(|header| header.attributes.is_transactional()) else {
             return Ok(());
         };
         if header.base_offset < open.since {

@@ -40,7 +40,7 @@ pub(super) fn split_whole(window: &[u8], remaining: u64, limit: u64) -> Option<&
     let length: &[u8; 4] = length;
     let size = u64::try_from(i32::from_be_bytes(*length)).ok()? + LOG_OVERHEAD as u64;
     let fits = magic.cast_signed() >= 2 && size >= HEADER_LEN as u64 && size <= limit && size <= remaining;
-    window.get(..usize::try_from(size).ok()?).filter(|_| fits)
+    if fits { window.get(..usize::try_from(size).ok()?) } else { None }
 }
 
 /// Returns the part of a batch that its checksum covers.

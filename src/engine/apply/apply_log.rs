@@ -355,7 +355,9 @@ impl<'a> PartitionApply<'a> {
 
     /// Renames a step's temporary file to its final name.
     fn put_in_place(&mut self, shared: &ApplyShared<'_>, step: &Step) -> Result<(), ApplyFailure> {
-        let (storage, path, temp) = (shared.storage, self.dir.join(&step.file), self.temp_path(step));
+        let storage = shared.storage;
+        let path = self.dir.join(&step.file);
+        let temp = self.temp_path(step);
         match storage.rename(&temp, &path) {
             // A bind mount or project quota separates the staging directory from the partition. Only a rename reveals
             // that.

@@ -79,10 +79,10 @@ pub(in crate::engine) fn check_and_lock(
     check_not_in_use(&all)?;
     let places = JobPlaces { state_dir, quarantine: quarantine.as_deref(), is_started: true };
     if let Some(evacuation) = plan.evacuation() {
-        let journal = JournalContents::read(state_dir, &stored.hash).map_err(|it| it.sentence())?;
-        let is_resumed = journal.is_some_and(|it| it.is_interrupted());
-        check_space(storage, plan, places, &Devices::new()).map_err(|it| it.text)?;
-        check_targets(storage, evacuation).map_err(|it| it.text)?;
+        let journal = JournalContents::read(state_dir, &stored.hash).map_err(|error| error.sentence())?;
+        let is_resumed = journal.is_some_and(|journal| journal.is_interrupted());
+        check_space(storage, plan, places, &Devices::new()).map_err(|obstacle| obstacle.text)?;
+        check_targets(storage, evacuation).map_err(|obstacle| obstacle.text)?;
         return Ok(CheckedPlan {
             _locks: lock_targets(storage, evacuation, &all, is_resumed, owner)?,
             notes,
@@ -133,9 +133,9 @@ pub(in crate::engine) fn check_and_lock(
         }
         Ok::<(), String>(())
     })?;
-    check_scan(state_dir, stored, interrupted.is_some()).map_err(|it| with_replan_hint(&it))?;
+    check_scan(state_dir, stored, interrupted.is_some()).map_err(|problem| with_replan_hint(&problem))?;
     let devices = devices.into_inner().unwrap_or_else(PoisonError::into_inner);
-    check_space(storage, plan, places, &devices).map_err(|it| it.text)?;
+    check_space(storage, plan, places, &devices).map_err(|obstacle| obstacle.text)?;
     let sync_paths = sync_paths(storage, plan, &devices, &volumes, quarantine.as_deref())?;
     let quarantine = quarantine.map(|root| plan_folder(&root, &stored.hash));
     Ok(CheckedPlan {
@@ -206,7 +206,7 @@ fn all_dirs(plan: &RecoveryPlan, also_locked: &[PathBuf]) -> Vec<PathBuf> {
     let planned = plan.log_dirs.iter().map(|dir| &dir.path);
     for dir in planned.chain(also_locked) {
         // Lock a directory with two names only once: the second attempt would fail on our own lock.
-        if all.iter().all(|it| real_path(it) != real_path(dir)) {
+        if all.iter().all(|known_dir| real_path(known_dir) != real_path(dir)) {
             all.push(dir.clone());
         }
     }
@@ -233,8 +233,8 @@ fn check_outside_log_dirs(path: &Path, what: &str, log_dirs: &[PathBuf]) -> Resu
 
 /// Refuses if a process uses a file in `locked`, or one of the other files that the plan deletes.
 fn check_closed(plan: &RecoveryPlan, locked: &[PathBuf]) -> Result<(), String> {
-    let outside = plan.partitions().filter(|it| it.is_outside());
-    let files = outside.flat_map(|dir| dir.steps.iter().map(|it| Path::new(&dir.dir_name).join(&it.file)));
+    let outside = plan.partitions().filter(|log| log.is_outside());
+    let files = outside.flat_map(|dir| dir.steps.iter().map(|step| Path::new(&dir.dir_name).join(&step.file)));
     let paths: Vec<PathBuf> = files.chain(locked.iter().cloned()).collect();
     let what = if locked.is_empty() { "a file" } else { "the log dir" };
     users_in(&paths).first().map_or(Ok(()), |user| {
@@ -427,7 +427,7 @@ fn sync_paths(
 ) -> Result<BTreeMap<u64, PathBuf>, String> {
     let mut paths = BTreeMap::new();
     for (dir, volume) in plan.log_dirs.iter().zip(volumes) {
-        if let Some(volume) = volume.as_ref().filter(|_| is_changed(dir)) {
+        if let Some(volume) = volume && is_changed(dir) {
             // A simulated volume has another number than its files.
             let device = super::space::device_of(&dir.path).unwrap_or(volume.device);
             paths.insert(device, dir.path.clone());
@@ -441,7 +441,7 @@ fn sync_paths(
         }
         // The recovery points and the marker also vouch for partitions that need no step.
         let is_handed_over =
-            |it: &&PartitionPlan| dir.hand_over != HandOver::None && it.verdict.reaches_end() && it.steps.is_empty();
+            |log: &&PartitionPlan| dir.hand_over != HandOver::None && log.verdict.reaches_end() && log.steps.is_empty();
         for plan in dir.partitions.iter().filter(is_handed_over) {
             let path = dir.path.join(&plan.dir_name);
             let stat = match storage.stat(&path) {
@@ -451,7 +451,7 @@ fn sync_paths(
             paths.entry(stat.device).or_insert(path);
         }
     }
-    if let Some(quarantine) = quarantine.filter(|_| plan.log_dirs.iter().any(is_changed)) {
+    if let Some(quarantine) = quarantine && plan.log_dirs.iter().any(is_changed) {
         let changed = ChangedFiles::new(storage, false);
         let created = changed.create_dir(quarantine).and_then(|()| changed.sync(std::iter::empty()));
         created.map_err(|error| error.message())?;

@@ -106,7 +106,7 @@ impl<'a> PartitionCompaction<'a> {
     /// Returns the size of the segments whose keys are read.
     fn bytes_to_read(&self) -> u64 {
         let end = self.plan.compaction_end();
-        self.plan.segments.iter().filter(|it| Some(it.base_offset) < end).map(|it| it.bytes).sum()
+        self.plan.segments.iter().filter(|segment| Some(segment.base_offset) < end).map(|segment| segment.bytes).sum()
     }
 
     /// Brings back a segment that an interrupted job has staged, and deletes the stale files.
@@ -204,7 +204,7 @@ fn unplanned(path: &Path) -> ApplyFailure {
 /// segment, and leaves the other files as they are, apart from the indexes and the stale files.
 pub(super) fn check_resumed(storage: &dyn Storage, dir: &Path, plan: &PartitionPlan) -> Result<(), StampError> {
     let listed = storage.list(dir).map_err(StampError::Disk)?;
-    let rewrites: BTreeMap<_, _> = plan.rewrites().into_iter().map(|it| (it.base_offset, it)).collect();
+    let rewrites: BTreeMap<_, _> = plan.rewrites().into_iter().map(|rewrite| (rewrite.base_offset, rewrite)).collect();
     let is_guarded = |base_offset| listed.iter().any(|file| guarded_segment(&file.name) == Some(base_offset));
     let is_disposable = |name: &str| match PartitionFile::parse(name) {
         PartitionFile::Segment { kind: FileKind::Index | FileKind::TimeIndex, .. }
@@ -215,7 +215,7 @@ pub(super) fn check_resumed(storage: &dyn Storage, dir: &Path, plan: &PartitionP
     let mut stamps: BTreeMap<_, _> = plan.stamps.iter().map(|stamp| (stamp.name.as_str(), stamp)).collect();
     for file in listed.iter().filter(|file| !is_disposable(&file.name)) {
         let stamp = stamps.remove(file.name.as_str()).ok_or_else(|| changed(dir, &file.name, "was created"))?;
-        let base_offset = leading_offset(&file.name).filter(|_| PartitionFile::parse(&file.name).is_log());
+        let base_offset = if PartitionFile::parse(&file.name).is_log() { leading_offset(&file.name) } else { None };
         let is_rewritten = base_offset.is_some_and(|base_offset| {
             let is_finished = plan.compaction_end().is_none() || rewrites.contains_key(&base_offset);
             is_guarded(base_offset) || is_finished && (file.stat.mtime_ns == stamp.mtime_ns || file.stat.len == 0)
@@ -247,7 +247,7 @@ pub(super) fn check_room(plan: &RecoveryPlan, state_dir: &Path) -> Result<(), St
     }
     let compacted = |log: &PartitionPlan| {
         let rewrites = log.rewrites().into_iter();
-        rewrites.map(|it| it.allocated.saturating_sub(it.new_allocated())).sum::<u64>().min(freed(log))
+        rewrites.map(|rewrite| rewrite.allocated.saturating_sub(rewrite.new_allocated())).sum::<u64>().min(freed(log))
     };
     let mut gained: BTreeMap<Option<u64>, u64> = BTreeMap::new();
     for dir in &plan.log_dirs {

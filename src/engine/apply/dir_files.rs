@@ -99,7 +99,7 @@ fn moved_checkpoints(moved: &MovedCheckpoints) -> impl Iterator<Item = (String, 
 /// Returns the name and final content of each checkpoint that the apply writes.
 fn checkpoints(plan: &LogDirPlan) -> Vec<(String, Content)> {
     let lowered = plan.lowered.as_ref();
-    let handed_over = plan.recovery_points.as_ref().filter(|_| plan.hand_over != HandOver::None);
+    let handed_over = if plan.hand_over == HandOver::None { None } else { plan.recovery_points.as_ref() };
     let points = handed_over.or_else(|| lowered?.recovery_points.as_ref());
     [
         (RECOVERY_POINT_CHECKPOINT, points),
@@ -150,7 +150,8 @@ pub(in crate::engine) fn empty_marker(storage: &dyn Storage, plan: &LogDirPlan) 
 
 /// Writes a log dir's final checkpoints, repairs and marker. All partition steps must already be durable.
 pub(in crate::engine) fn finish_log_dir(shared: &ApplyShared<'_>, plan: &LogDirPlan) -> Result<(), EngineError> {
-    let (storage, journal) = (shared.storage, shared.journal);
+    let storage = shared.storage;
+    let journal = shared.journal;
     remove_temp_checkpoints(storage, plan)?;
     if plan.removes_marker
         && plan.undo.is_none()
@@ -298,7 +299,7 @@ fn edit_checkpoint(shared: &ApplyShared<'_>, plan: &LogDirPlan, name: &str, byte
     let is_edit = plan.lowered.is_some() || plan.arrival.is_some() || plan.departure.is_some();
     let before = is_edit.then(|| shared.storage.stat(&path).ok()).flatten();
     let owner = shared.owner.of_file(&plan.path, &path)?;
-    replace(shared.storage, &plan.path, name, (bytes, &owner), before.map(|it| edited_at(it.mtime_ns)))
+    replace(shared.storage, &plan.path, name, (bytes, &owner), before.map(|stat| edited_at(stat.mtime_ns)))
 }
 
 /// Durably creates or replaces a file at the top of a log dir.

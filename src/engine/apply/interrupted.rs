@@ -33,7 +33,7 @@ impl StoredPlan {
     pub(crate) fn stalled(state_dir: &Path, log_dirs: &[PathBuf]) -> Option<Self> {
         let stored = Self::interrupted(state_dir, log_dirs)?;
         let mut jobs = list_jobs(state_dir).ok()?.into_iter();
-        let job = jobs.rfind(|it| it.spec.plan == stored.hash && is_interrupted(&it.state))?;
+        let job = jobs.rfind(|job| job.spec.plan == stored.hash && is_interrupted(&job.state))?;
         let is_stalled = JobDir::open(state_dir, &job.id).ok()?.file("stalled").exists();
         (is_stalled && stored.half_applied(state_dir).is_some()).then_some(stored)
     }

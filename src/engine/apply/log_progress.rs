@@ -117,7 +117,7 @@ impl<'a> StepMatcher<'a> {
         let final_stamps = self.final_stamps.unwrap_or_default().iter();
         let now = CurrentFiles {
             stats,
-            final_times: final_stamps.map(|it| ((it.name.as_str(), it.len), it.mtime_ns)).collect(),
+            final_times: final_stamps.map(|stamp| ((stamp.name.as_str(), stamp.len), stamp.mtime_ns)).collect(),
             appends: self.appends(),
         };
         match self.prefix(&now)? {

@@ -90,7 +90,8 @@ impl<'a> MetadataLog<'a> {
             if entry.stat.kind != EntryKind::File || is_own_file(&entry.name) {
                 continue;
             }
-            let (from, to) = (self.dir.join(&entry.name), unfinished.join(&entry.name));
+            let from = self.dir.join(&entry.name);
+            let to = unfinished.join(&entry.name);
             // Kafka writes to the files that stay, so only the others can share an inode with their backup.
             if !removed.contains(entry.name.as_str()) || from.is_symlink() || self.storage.link(&from, &to).is_err() {
                 self.copy(&from, &to)?;

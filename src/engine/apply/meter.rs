@@ -39,8 +39,11 @@ impl SpaceMeter {
     /// Takes the first reading. Returns `None` if the volume reports no size, or gets the backup too.
     pub(super) fn start(path: &Path, quarantine: Option<&Path>) -> Option<Self> {
         let volume = Volume::of(path).ok()?;
-        let backup_pool = quarantine.and_then(|it| it.ancestors().find_map(pool_of));
-        let free = free_bytes(path).filter(|_| backup_pool != Some(volume.pool()))?;
+        let backup_pool = quarantine.and_then(|dir| dir.ancestors().find_map(pool_of));
+        let free = free_bytes(path)?;
+if backup_pool == Some(volume.pool()) {
+return None;
+}
         Some(Self {
             path: path.to_owned(),
             releases_late: volume.is_network() || matches!(volume.fs_type.as_str(), "btrfs" | "zfs" | "bcachefs"),

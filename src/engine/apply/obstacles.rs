@@ -62,7 +62,11 @@ pub(crate) fn check_obstacles(
                 log.verdict == Verdict::Recover && log.stamps.is_empty()
                     || check_partition(&RealStorage, &path, &log.stamps).is_ok()
             };
-            Some((log.dir_name.as_str(), device, permitted.err().filter(|_| is_unchanged())))
+            let refusal = match permitted {
+Err(refusal) if is_unchanged() => Some(refusal),
+_ => None,
+};
+Some((log.dir_name.as_str(), device, refusal))
         });
         for (dir_name, device, refusal) in checked.into_iter().flatten() {
             refusal.map_or(Ok(()), Err)?;

@@ -109,7 +109,7 @@ fn check_new_file_owner(log_dir: &Path, path: &Path) -> Result<(), String> {
         return Ok(());
     }
     let owner = NewOwner::default().of_file(log_dir, path).map_err(|error| error.message())?;
-    check_chown(path.ancestors().find(|it| it.exists()).unwrap_or(path), owner.uid, owner.gid)
+    check_chown(path.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(path), owner.uid, owner.gid)
 }
 
 /// Checks that the current user can give a file to `uid` and `gid`.
@@ -136,7 +136,7 @@ pub(in crate::engine) fn check_set_owner(path: &Path, to: &FileOwner) -> Result<
     check_not_immutable(path)?;
     files::check_attributes(path).map_err(|error| refusal(path, &error))?;
     check_chown(path, to.uid, to.gid)?;
-    match std::fs::metadata(path).map(|it| it.uid()) {
+    match std::fs::metadata(path).map(|metadata| metadata.uid()) {
         Ok(owner) if ![0, owner].contains(&geteuid().as_raw()) => Err(format!(
             "only root can change {}, which belongs to user {owner}: run as root, or in a rescue pod with --user 0",
             path.display()

@@ -47,7 +47,8 @@ impl<'s, 'a> Pieces<'s, 'a> {
     /// Sizes the stages, and takes the first reading of each volume.
     pub(super) fn new(job: &ApplyJob<'a>, slots: &'s [LogSlot<'a>]) -> Self {
         let quarantine = job.shared.quarantine.root;
-        let (mut waiting, mut meters) = (Vec::new(), BTreeMap::new());
+        let mut waiting = Vec::new();
+        let mut meters = BTreeMap::new();
         for slot in slots {
             let mut log = lock(&slot.2);
             let of_log_dir = pool_of(log.log_dir).unwrap_or_default();
@@ -60,7 +61,7 @@ impl<'s, 'a> Pieces<'s, 'a> {
             let stages = log.stage_sizes();
             waiting.push(Waiting { slot, pool, stages });
         }
-        waiting.order_by_key(|it| deletion(it.slot.1).map(|it| it.cost));
+        waiting.order_by_key(|log| deletion(log.slot.1).map(|deletion| deletion.cost));
         Self { waiting, meters }
     }
 
@@ -70,14 +71,16 @@ impl<'s, 'a> Pieces<'s, 'a> {
         let has_backup = shared.quarantine.root.is_some();
         let mut limit = MIN_MEASURED;
         while !self.waiting.is_empty() {
-            let needs_space = |it: &Waiting<'_, '_>| it.stages.last().is_some_and(|it| it.needs_space);
+            let needs_space = |log: &Waiting<'_, '_>| log.stages.last().is_some_and(|stage| stage.needs_space);
             let may_write = self.waiting.iter().all(needs_space);
-            let (mut slots, mut promises, mut bytes) = (Vec::new(), Vec::new(), 0);
+            let mut slots = Vec::new();
+            let mut promises = Vec::new();
+            let mut bytes = 0;
             for log in &mut self.waiting {
                 if bytes < limit && (may_write || !needs_space(log)) {
                     let stage = log.stages.pop();
-                    bytes += stage.map_or(0, |it| it.allocated);
-                    promises.extend(stage.map(|it| (log.pool, it.promised)));
+                    bytes += stage.map_or(0, |stage| stage.allocated);
+                    promises.extend(stage.map(|stage| (log.pool, stage.promised)));
                     slots.push(log.slot);
                 }
             }
@@ -93,19 +96,19 @@ impl<'s, 'a> Pieces<'s, 'a> {
             }
             job.run_stage(&slots, ready)?;
             job.sync(ready)?;
-            self.waiting.retain(|it| !lock(&it.slot.2).is_done());
-            let loses_records = self.waiting.iter().filter_map(|it| deletion(it.slot.1)).any(|it| it.lost_bytes > 0);
-            if self.waiting.iter().flat_map(|it| &it.stages).any(|it| it.allocated > 0) {
-                self.meters.values_mut().flatten().try_for_each(|it| it.confirm(shared, loses_records))?;
+            self.waiting.retain(|log| !lock(&log.slot.2).is_done());
+            let loses_records = self.waiting.iter().filter_map(|log| deletion(log.slot.1)).any(|deletion| deletion.lost_bytes > 0);
+            if self.waiting.iter().flat_map(|log| &log.stages).any(|stage| stage.allocated > 0) {
+                self.meters.values_mut().flatten().try_for_each(|meter| meter.confirm(shared, loses_records))?;
             }
             limit = limit.max(2 * bytes).min(if has_backup { MAX_COPIED } else { u64::MAX });
         }
-        self.meters.values_mut().flatten().try_for_each(|it| it.settle(shared))
+        self.meters.values_mut().flatten().try_for_each(|meter| meter.settle(shared))
     }
 
     /// Returns the bytes that the volumes have gained; `None` if one of them cannot be measured.
     pub(super) fn freed(&self) -> Option<u64> {
-        self.meters.values().map(|it| it.as_ref().map(SpaceMeter::gain)).sum()
+        self.meters.values().map(|meter| meter.as_ref().map(SpaceMeter::gain)).sum()
     }
 }
 
@@ -121,7 +124,8 @@ impl PartitionApply<'_> {
     fn split_stages(&mut self, mut splits: usize) {
         let mut stages = Vec::new();
         for stage in self.stages.drain(..).rev() {
-            let (mut part, mut has_large) = (Vec::new(), false);
+            let mut part = Vec::new();
+            let mut has_large = false;
             for (number, step) in stage {
                 let is_large = step.removed_bytes() >= MIN_MEASURED && !step.file.contains("index");
                 if is_large && has_large && splits > 0 {
@@ -139,23 +143,23 @@ impl PartitionApply<'_> {
 
     /// The plan has only the total that a partition frees. Where that is less than its files, the last stages get it.
     fn stage_sizes(&self) -> Vec<StageSize> {
-        let Some(mut left) = deletion(self.plan).map(|it| it.freed) else {
+        let Some(mut left) = deletion(self.plan).map(|deletion| deletion.freed) else {
             return Vec::new();
         };
         let allocated = |(_, step): &(usize, &Step)| match step.action {
             StepAction::Remove { .. } => {
                 let file = self.dir.join(&step.file).symlink_metadata();
-                file.map_or(0, |it| it.blocks().saturating_mul(512))
+                file.map_or(0, |metadata| metadata.blocks().saturating_mul(512))
             }
             _ => 0,
         };
         let sizes = self.stages.iter().map(|stage| {
             let files: Vec<u64> = stage.iter().map(allocated).collect();
             let allocated: u64 = files.iter().sum();
-            let inline: u64 = files.iter().filter(|it| **it <= MAX_INLINE).sum();
+            let inline: u64 = files.iter().filter(|size| **size <= MAX_INLINE).sum();
             let promised = allocated.min(left).saturating_sub(inline);
             left = left.saturating_sub(allocated);
-            let needs_space = stage.iter().any(|(_, it)| matches!(it.action, StepAction::Write { .. }));
+            let needs_space = stage.iter().any(|(_, step)| matches!(step.action, StepAction::Write { .. }));
             StageSize { allocated, promised, needs_space }
         });
         sizes.collect()

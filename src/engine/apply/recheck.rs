@@ -79,7 +79,8 @@ fn valid_batch_at(log: &dyn ReadAt, position: u64) -> std::io::Result<bool> {
     let mut stored = [0; 4];
     log.fill(&mut stored, position + crc_offset as u64)?;
     let mut window = vec![0; WINDOW];
-    let (mut at, mut crc) = (checked_from as u64, 0);
+    let mut at = checked_from as u64;
+    let mut crc = 0;
     while at < frame.size {
         let len = usize::try_from(frame.size - at).map_or(WINDOW, |rest| rest.min(WINDOW));
         let window = window.get_mut(..len).unwrap_or_default();

@@ -224,7 +224,7 @@ impl<'a> ApplyJob<'a> {
             purge_planned(self.state_dir, self.plan(), by)?;
             self.execute(&slots, pieces.as_mut(), ready).map_err(ApplyFailure::after_changes)
         });
-        let mut freed = pieces.map(|it| it.freed());
+        let mut freed = pieces.map(|pieces| pieces.freed());
         let done = done.and_then(|()| compactions.apply(self));
         if !compactions.is_empty() {
             freed = Some(freed.unwrap_or(Some(0)).zip(compactions.freed()).map(|(before, more)| before + more));
@@ -246,7 +246,8 @@ impl<'a> ApplyJob<'a> {
         context.enter(Phase::Syncing);
         // The broker must come back even if the state dir is full.
         if let Err(error) = SkippedStore::add(self.state_dir, self.plan()) {
-            let (cause, verify) = (error.message(), CommandLine::verify());
+            let cause = error.message();
+            let verify = CommandLine::verify();
             let text =
                 format!("krescue cannot record which batches it has skipped: {cause}. After the start, run {verify}.");
             context.emit(JobEvent::Note { text });
@@ -270,7 +271,8 @@ impl<'a> ApplyJob<'a> {
 
     /// Writes and syncs the backups and the temporary files. Kafka's files do not change.
     fn prepare(&self, slots: &[LogSlot<'a>], ready: &CheckedPlan) -> Result<(), ApplyFailure> {
-        let (storage, journal) = (self.shared.storage, self.shared.journal);
+        let storage = self.shared.storage;
+        let journal = self.shared.journal;
         for dir in &self.plan().log_dirs {
             check_dir_undo(storage, dir)?;
             back_up_dir_files(storage, self.shared.quarantine, journal, dir)?;
@@ -476,7 +478,8 @@ mod tests {
     #[test]
     fn a_job_that_is_asked_to_stop_before_its_first_step_changes_nothing() {
         let dir = tempfile::tempdir().unwrap();
-        let (state, log_dir) = (dir.path().join("state"), dir.path().join("d1"));
+        let state = dir.path().join("state");
+        let log_dir = dir.path().join("d1");
         let partition = log_dir.join("t-0");
         std::fs::create_dir_all(&partition).unwrap();
         std::fs::write(partition.join("00000000000000000000.log"), b"junk").unwrap();

@@ -28,7 +28,7 @@ pub(super) fn rewrite_of<'a>(plan: &'a PartitionPlan, file: &str) -> Option<&'a 
 /// Returns the modification time that `file` has once the plan has salvaged it.
 pub(super) fn repaired_mtime(plan: &PartitionPlan, file: &str) -> Option<i64> {
     rewrite_of(plan, file)?;
-    let at = plan.stamps.binary_search_by(|it| it.name.as_str().cmp(file));
+    let at = plan.stamps.binary_search_by(|stamp| stamp.name.as_str().cmp(file));
     Some(plan.stamps.get(at.ok()?)?.mtime_ns.saturating_add(LATER_NS))
 }
 
@@ -39,8 +39,8 @@ fn without_bad_sectors<'a>(
     path: &Path,
     len: u64,
 ) -> PatchedStorage<'a> {
-    let damaged = rewrite.filter(|it| !it.unreadable.is_empty());
-    let file = damaged.map(|it| (path.to_owned(), Part::keeping(0..len, &it.unreadable)));
+    let damaged = rewrite.filter(|rewrite| !rewrite.unreadable.is_empty());
+    let file = damaged.map(|rewrite| (path.to_owned(), Part::keeping(0..len, &rewrite.unreadable)));
     PatchedStorage { inner: storage, files: file.into_iter().collect(), contents: None }
 }
 
@@ -102,8 +102,8 @@ fn recheck_damage(
     path: &Path,
     len: u64,
 ) -> Result<(), ApplyFailure> {
-    let ranges = plan.verdict.salvage().into_iter().flat_map(|it| &it.ranges);
-    let ranges = ranges.filter(|it| it.file == rewrite.file);
+    let ranges = plan.verdict.salvage().into_iter().flat_map(|salvage| &salvage.ranges);
+    let ranges = ranges.filter(|range| range.file == rewrite.file);
     let checked = |range: &SalvagedRange| range.len.min(SalvagedRange::CHECKED_BYTES);
     let disk = storage.open(path)?;
     for range in ranges.clone() {

@@ -186,7 +186,8 @@ impl SegmentSwap<'_> {
     }
 
     fn set_guard(&self) -> Result<(), DiskError> {
-        let (index, guard) = (self.path(FileKind::Index), self.guard());
+        let index = self.path(FileKind::Index);
+        let guard = self.guard();
         let set = || {
             if self.exists(&index) {
                 return self.storage.rename(&index, &guard);

@@ -91,7 +91,7 @@ pub(super) fn check_space(
         on_state.names += NAMES_IN_JOB + if places.is_started { 0 } else { NAMES_AT_START };
         if let Some(scans) = ScanFolder::open(places.state_dir)
             && let Err(obstacle) = check(on_state)
-            && obstacle.shortage.is_none_or(|it| it.bytes <= scans.used_bytes())
+            && obstacle.shortage.is_none_or(|shortage| shortage.bytes <= scans.used_bytes())
         {
             scans.clear();
         }
@@ -356,7 +356,7 @@ fn dir_backup_sizes(dir: &LogDirPlan, is_same: bool, own: &[(String, Content)]) 
         found.ok().map(|found| found.len())
     };
     // `HandOver::Clean` empties the marker in place, so a hard link would not preserve it.
-    let marker = len(CLEAN_SHUTDOWN_MARKER).filter(|_| dir.removes_marker || dir.empties_marker());
+    let marker = if dir.removes_marker || dir.empties_marker() { len(CLEAN_SHUTDOWN_MARKER) } else { None };
     let replaced = own.iter().filter_map(|(name, _)| len(name));
     let replaced = replaced.map(|len| if is_same { 0 } else { len });
     marker.into_iter().chain(replaced).collect()
@@ -373,7 +373,8 @@ fn backup_sizes(storage: &dyn Storage, dir: &Path, plan: &PartitionPlan, is_same
         StepAction::Remove { .. } if matches!(plan.verdict, Verdict::Move(_)) => None,
         StepAction::Remove { len } => Some(whole(step, *len)),
         StepAction::SetLen { from, to } => {
-            let (path, probed) = (dir.join(&step.file), (to + INDEX_PROBE).min(*from));
+            let path = dir.join(&step.file);
+            let probed = (to + INDEX_PROBE).min(*from);
             let is_unused =
                 step.quarantine == Quarantine::Regenerable && is_zeros(storage, &path, *to, probed).unwrap_or(true);
             (!is_unused).then(|| copy_size(storage, &path, *to, *from))
@@ -410,7 +411,7 @@ fn whole_copy_sizes(
 /// Returns the space that a copy of the range `from..until` takes. A copy keeps holes.
 fn copy_size(storage: &dyn Storage, path: &Path, from: u64, until: u64) -> u64 {
     data_ranges(storage, path, from, until)
-        .map_or(until.saturating_sub(from), |ranges| ranges.iter().map(|it| it.end.saturating_sub(it.start)).sum())
+        .map_or(until.saturating_sub(from), |ranges| ranges.iter().map(|range| range.end.saturating_sub(range.start)).sum())
 }
 
 pub(super) fn device_of(path: &Path) -> std::io::Result<u64> {

@@ -295,19 +295,19 @@ fn file_name(state_dir: &Path, number: u32) -> PathBuf {
 /// Reads all audit files of a state dir. Missing files count as empty.
 pub(crate) fn read_audit(state_dir: &Path) -> Result<AuditContents, EngineError> {
     let (records, damaged) = read_audit_records(state_dir)?;
-    let entries = records.into_iter().map(|it| it.entry).collect();
+    let entries = records.into_iter().map(|record| record.entry).collect();
     Ok(AuditContents { entries, damaged })
 }
 
 /// Returns the entries of this host and of `cluster`, without the undos and the plans that they undid.
 pub(crate) fn read_standing_records(state_dir: &Path, cluster: Option<&str>) -> Result<Vec<AuditRecord>, EngineError> {
     let mut records = read_audit_records(state_dir)?.0;
-    let undone = records.iter().filter_map(|it| it.entry.undoes.clone());
+    let undone = records.iter().filter_map(|record| record.entry.undoes.clone());
     let undone: BTreeSet<String> = undone.collect();
     records.retain(|record| {
         let entry = &record.entry;
         let is_foreign = matches!(&entry.act, AuditAction::Live { cluster_id, .. } if cluster_id.as_deref() != cluster);
-        let is_undone = entry.plan.as_ref().is_some_and(|it| undone.contains(it));
+        let is_undone = entry.plan.as_ref().is_some_and(|plan| undone.contains(plan));
         !is_foreign && !is_undone && entry.undoes.is_none()
     });
     Ok(records)
@@ -315,7 +315,8 @@ pub(crate) fn read_standing_records(state_dir: &Path, cluster: Option<&str>) -> 
 
 /// Returns the entries with their loss accounts, oldest first, and the number of lines that do not parse.
 pub(crate) fn read_audit_records(state_dir: &Path) -> Result<(Vec<AuditRecord>, u64), EngineError> {
-    let (mut records, mut damaged) = (Vec::new(), 0);
+    let mut records = Vec::new();
+    let mut damaged = 0;
     for number in (0..MAX_FILES).rev() {
         let path = file_name(state_dir, number);
         let bytes = match std::fs::read(&path) {

@@ -71,7 +71,7 @@ impl<'a> Audit<'a> {
             log_start_offset: act.plan.log_start_offset.map(|offset| offset.0),
             log_end_offset: act.plan.log_end_offset.map(|offset| offset.0),
             steps: act.steps.iter().map(AppliedStep::entry).collect(),
-            lost_offsets: lost.into_iter().map(|run| run.map(|it| it.0)).collect(),
+            lost_offsets: lost.into_iter().map(|run| run.map(|offset| offset.0)).collect(),
         })
     }
 

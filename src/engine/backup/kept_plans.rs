@@ -119,7 +119,7 @@ pub(crate) fn purge_backup(
     if let Some(cause) = policy.forbids_changes() {
         return Err(refused(cause));
     }
-    if let Some(save) = Save::list(state_dir).iter().find(|it| it.id == kept.plan) {
+    if let Some(save) = Save::list(state_dir).iter().find(|save| save.id == kept.plan) {
         return save.purge(state_dir, (who, at), kept.bytes);
     }
     let runs = list_jobs(state_dir)?.into_iter().find(|job| {
@@ -171,12 +171,12 @@ pub(in crate::engine) fn purge_planned(
     plan: &RecoveryPlan,
     (who, at): (&Who, Timestamp),
 ) -> Result<(), EngineError> {
-    let hashes: Vec<&str> = plan.partitions().filter_map(|it| it.purged_plan()).collect();
+    let hashes: Vec<&str> = plan.partitions().filter_map(|log| log.purged_plan()).collect();
     if hashes.is_empty() {
         return Ok(());
     }
     let mut backups = list_backups(state_dir, at)?;
-    backups.retain(|it| hashes.contains(&it.plan.as_str()));
+    backups.retain(|backup| hashes.contains(&backup.plan.as_str()));
     // The host's policy has allowed the whole plan.
     let purge = |kept| purge_backup(state_dir, kept, (who, at), &Policy::default());
     backups.iter().try_for_each(purge)
@@ -184,7 +184,8 @@ pub(in crate::engine) fn purge_planned(
 
 /// Returns the total size and the number of files under `dir`; zeros if it does not exist.
 pub(super) fn size_of(dir: &Path, size: fn(&str, &Metadata) -> u64) -> Result<(u64, u64), EngineError> {
-    let (mut bytes, mut files) = (0, 0);
+    let mut bytes = 0;
+    let mut files = 0;
     let mut dirs = vec![dir.to_owned()];
     while let Some(dir) = dirs.pop() {
         let list = |error| DiskError::new(DiskAction::List, &dir, error);

@@ -14,8 +14,8 @@ const PREFIX: &str = ".krescue-original-";
 
 /// Checks whether `path` is the second name of a file with bad sectors.
 pub(in crate::engine) fn is_original(path: &Path) -> bool {
-    let name = path.file_name().and_then(|it| it.to_str());
-    name.is_some_and(|it| it.starts_with(PREFIX))
+    let name = path.file_name().and_then(|name| name.to_str());
+    name.is_some_and(|name| name.starts_with(PREFIX))
 }
 
 impl QuarantineDir<'_> {
@@ -33,16 +33,16 @@ impl QuarantineDir<'_> {
 
     /// Checks whether `error` is a bad sector of `path` that a second read finds too.
     fn is_lasting(&self, error: &DiskError, path: &Path) -> bool {
-        let position = error.position.map_or(0, |it| it.0);
+        let position = error.position.map_or(0, |position| position.0);
         error.is_bad_sector()
             && error.path == path
-            && (self.storage.open(path)).is_ok_and(|it| it.fill(&mut vec![0; 1 << 20], position).is_err())
+            && (self.storage.open(path)).is_ok_and(|file| file.fill(&mut vec![0; 1 << 20], position).is_err())
     }
 
     fn keep(&self, cut: RemovedRange<'_>, log_dir: &Path) -> Result<RangeBackup, DiskError> {
         let stamp = cut.stamp;
         let path: PathBuf = log_dir.join(format!("{PREFIX}{}-{}", stamp.inode, stamp.name));
-        if !self.storage.stat(&path).is_ok_and(|it| it.inode == stamp.inode) {
+        if !self.storage.stat(&path).is_ok_and(|stat| stat.inode == stamp.inode) {
             self.storage.link(cut.path, &path)?;
         }
         let owner = Ownership::of(cut.path).map_err(DiskError::of(DiskAction::Stat, cut.path))?;

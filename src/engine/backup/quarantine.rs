@@ -110,7 +110,7 @@ impl QuarantineDir<'_> {
                 path: (!is_zeros).then(|| target.clone()),
                 len,
                 hole,
-                sha256: sha256.clone().filter(|_| !is_zeros),
+                sha256: if is_zeros { None } else { sha256.clone() },
                 mtime_ns: cut.stamp.mtime_ns,
                 owner: file_owner(&owner),
             }),
@@ -126,7 +126,7 @@ impl QuarantineDir<'_> {
     /// Keeps a link that is deleted or replaced. Its target stays where it is, and is not read.
     fn back_up_link(&self, cut: RemovedRange<'_>) -> Result<RangeBackup, DiskError> {
         let path = self.root.map(|root| backup_path(root, cut));
-        if let Some(target) = path.as_ref().filter(|it| !it.is_symlink()) {
+        if let Some(target) = path.as_ref().filter(|target| !target.is_symlink()) {
             self.storage.create_dir(target.parent().unwrap_or(target))?;
             files::copy_link(cut.path, target).map_err(DiskError::of(DiskAction::Copy, cut.path))?;
         }
@@ -234,12 +234,15 @@ pub(in crate::engine) fn restore_to_temp(
 
 /// Checks whether the backup is of a symbolic link.
 fn is_link(kept: &SavedFile) -> bool {
-    kept.sha256.is_none() && kept.path.as_ref().is_some_and(|it| it.is_symlink())
+    kept.sha256.is_none() && kept.path.as_ref().is_some_and(|path| path.is_symlink())
 }
 
 /// Verifies the length and the hash of a backup.
 pub(in crate::engine) fn verify_backup(storage: &dyn Storage, kept: &SavedFile) -> Result<(), EngineError> {
-    let Some(path) = kept.path.as_ref().filter(|_| !is_link(kept)) else {
+    if is_link(kept) {
+return Ok(());
+}
+let Some(path) = &kept.path else {
         return Ok(());
     };
     let len = storage.stat(path)?.len;

@@ -66,9 +66,9 @@ impl Save {
             names,
             removed: held
                 .iter()
-                .map(|it| &it.segment)
-                .filter(|it| it.is_served())
-                .map(|it| (it.dir.clone(), it.base_offset.0))
+                .map(|held| &held.segment)
+                .filter(|segment| segment.is_served())
+                .map(|segment| (segment.dir.clone(), segment.base_offset.0))
                 .collect(),
             is_complete: false,
         }
@@ -92,10 +92,10 @@ impl Save {
     pub(crate) fn copy_for(&self, dir: &Path, is_missed: impl Fn(Offset) -> bool) -> Option<(Timestamp, PathBuf)> {
         let copy = self.dir.join(self.names.get(dir)?);
         let is_recreated =
-            RealStorage.stat(&dir.join(PARTITION_METADATA)).is_ok_and(|it| it.mtime_ns / 1_000_000 > self.at.0);
-        let missed = self.removed.iter().filter(|it| it.0 == dir && is_missed(Offset(it.1)));
-        let mut names = missed.map(|it| segment_file_name(Offset(it.1), FileKind::Log));
-        (!is_recreated && names.any(|it| copy.join(&it).exists() && !dir.join(&it).exists())).then_some((self.at, copy))
+            RealStorage.stat(&dir.join(PARTITION_METADATA)).is_ok_and(|stat| stat.mtime_ns / 1_000_000 > self.at.0);
+        let missed = self.removed.iter().filter(|segment| segment.0 == dir && is_missed(Offset(segment.1)));
+        let mut names = missed.map(|segment| segment_file_name(Offset(segment.1), FileKind::Log));
+        (!is_recreated && names.any(|name| copy.join(&name).exists() && !dir.join(&name).exists())).then_some((self.at, copy))
     }
 
     /// Returns whether the copy of `segment` is up to date, or `None` if there is no copy.
@@ -105,7 +105,7 @@ impl Save {
     }
 
     pub(crate) fn create_dirs(&self) -> Result<(), DiskError> {
-        self.names.values().try_for_each(|it| RealStorage.create_dir(&self.dir.join(it)))
+        self.names.values().try_for_each(|name| RealStorage.create_dir(&self.dir.join(name)))
     }
 
     /// Saves `segment` without using space, as a link to its file or to an `earlier` copy. Returns whether that worked.
@@ -113,11 +113,11 @@ impl Save {
         let Some(to) = self.path_of(segment) else {
             return false;
         };
-        let current = earlier.iter().filter(|it| it.is_current(segment) == Some(true));
-        if current.filter_map(|it| it.path_of(segment)).any(|it| RealStorage.link(&it, &to).is_ok()) {
+        let current = earlier.iter().filter(|save| save.is_current(segment) == Some(true));
+        if current.filter_map(|save| save.path_of(segment)).any(|path| RealStorage.link(&path, &to).is_ok()) {
             return true;
         }
-        let is_same = |it: std::fs::Metadata| (it.dev(), it.ino()) == (segment.stat.device, segment.stat.inode);
+        let is_same = |metadata: std::fs::Metadata| (metadata.dev(), metadata.ino()) == (segment.stat.device, segment.stat.inode);
         let is_linked = RealStorage.link(&segment.last_path(), &to).is_ok() && to.symlink_metadata().is_ok_and(is_same);
         if !is_linked {
             let _ = RealStorage.remove(&to);
@@ -132,7 +132,7 @@ impl Save {
         held.read(|from| {
             let stat = RealStorage.stat(from)?;
             RealStorage.copy_range(from, 0, 0, &part)?;
-            for position in (0..stat.len.div_ceil(STEP)).map(|it| it * STEP) {
+            for position in (0..stat.len.div_ceil(STEP)).map(|chunk| chunk * STEP) {
                 let len = STEP.min(stat.len - position);
                 RealStorage.copy_into(from, Piece { from: position, len, to: position }, &part)?;
                 limiter.acquire(len);
@@ -146,7 +146,7 @@ impl Save {
 
     /// Saves the markers of the transactions that end in segments which are not deleted. Returns the failures.
     pub(crate) fn keep_markers(&self, held: &HeldSegments, limiter: &ReadRateLimiter) -> Vec<DiskError> {
-        let saved: BTreeSet<_> = held.iter().map(|it| (it.segment.dir.as_path(), it.segment.base_offset)).collect();
+        let saved: BTreeSet<_> = held.iter().map(|held| (held.segment.dir.as_path(), held.segment.base_offset)).collect();
         let keep = |dir: &Path, name: &str| {
             let source = ExportSource::list(held, dir, TopicPartition::new("", 0), &ExportCheckpoints::default())?;
             let found = source.later_markers(held, limiter, |base| saved.contains(&(dir, base)));
@@ -168,7 +168,7 @@ impl Save {
 
     /// Makes the names durable, and records the outcome of `command`.
     pub(crate) fn finish(&mut self, state_dir: &Path, command: String, is_complete: bool) -> Result<(), EngineError> {
-        let dirs = self.names.values().map(|it| self.dir.join(it));
+        let dirs = self.names.values().map(|name| self.dir.join(name));
         for dir in dirs.chain(self.dir.ancestors().take(2).map(Path::to_owned)) {
             RealStorage.sync_dir(&dir)?;
         }

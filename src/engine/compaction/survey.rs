@@ -247,7 +247,8 @@ impl Surveyor<'_> {
         let mut has_other_bytes = false;
         let mut newest: Option<NewestBatches> = None;
         let mut log_end = file.base_offset;
-        let (mut marks, mut next_mark) = (Vec::new(), MARK_INTERVAL);
+        let mut marks = Vec::new();
+        let mut next_mark = MARK_INTERVAL;
         let valid_len = self.reader.walk(&file, 0, |position, batch| {
             let header = batch.header();
             let records = data_records(header);
@@ -368,7 +369,8 @@ mod tests {
             std::fs::write(dir.path().join(segment_file_name(Offset(base), FileKind::Log)), segment).unwrap();
         }
         for (max_keys, passes) in [(70, 1..=1), (35, 2..=4), (8, 5..=18)] {
-            let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
+            let pace = ReadRateLimiter::unlimited();
+            let counter = AtomicU64::new(0);
             let options = ReadOptions { pace: &pace, keeps_cache: false, counter: &counter };
             let reader = LogReader { storage: &RealStorage, dir: dir.path(), options, is_wanted: &|| true };
             let keys = NewestKeys::with_max_keys(max_keys);

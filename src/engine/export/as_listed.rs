@@ -37,17 +37,17 @@ impl DiskView for AsListed<'_> {
             return opened;
         };
         let now = self.storage.stat(path).ok();
-        if now.is_some_and(|it| it.inode == inode) {
+        if now.is_some_and(|stat| stat.inode == inode) {
             return opened;
         }
         // Kafka adds `.deleted` to a name, and removes `.swap` from one.
         for renamed in [with_suffix(path, ".deleted"), path.with_extension("")] {
-            if self.storage.stat(&renamed).is_ok_and(|it| it.inode == inode) {
+            if self.storage.stat(&renamed).is_ok_and(|stat| stat.inode == inode) {
                 return self.storage.open(&renamed);
             }
         }
         // Some file systems have no stable inode numbers.
-        let is_replaced = now.is_some_and(|it| it.len != len);
+        let is_replaced = now.is_some_and(|stat| stat.len != len);
         if is_replaced || opened.as_ref().is_err_and(DiskError::is_not_found) {
             self.is_outdated.store(true, Ordering::Relaxed);
         }

@@ -22,11 +22,11 @@ pub(super) fn entry_before(
     file: &mut impl SegmentSource,
     offset: Offset,
 ) -> Option<(u64, Offset)> {
-    let offset_of = |it: &OffsetEntry| segment.base_offset.plus(it.relative_offset.into());
-    let count = segment.index.partition_point(|it| offset_of(it) < offset);
+    let offset_of = |entry: &OffsetEntry| segment.base_offset.plus(entry.relative_offset.into());
+    let count = segment.index.partition_point(|entry| offset_of(entry) < offset);
     let entries = segment.index.get(..count)?;
     let limit = entries.last()?.position.saturating_sub(LEAD);
-    let mut earlier = entries.iter().rev().skip_while(|it| it.position > limit);
+    let mut earlier = entries.iter().rev().skip_while(|entry| entry.position > limit);
     earlier.find_map(|entry| {
         let position = u64::try_from(entry.position).ok()?;
         let header = valid_at(file, position, segment.len)?;
@@ -43,7 +43,7 @@ impl ExportSource {
 
     /// Returns the index of the segment that holds `offset`, or of the nearest one.
     pub(crate) fn segment_of(&self, offset: Offset) -> usize {
-        let after = self.pieces.partition_point(|it| it.base_offset <= offset);
+        let after = self.pieces.partition_point(|piece| piece.base_offset <= offset);
         after.saturating_sub(1)
     }
 
@@ -60,9 +60,9 @@ impl ExportSource {
         reader.seek = Some(offset);
         loop {
             let piece = self.pieces.get(reader.next).or(self.pieces.last());
-            let segment = piece.map_or(Offset::ZERO, |it| it.base_offset);
+            let segment = piece.map_or(Offset::ZERO, |piece| piece.base_offset);
             let flow = reader.read_next(&mut |part| Ok(visit(segment, part)));
-            if !flow.is_ok_and(|it| it.is_continue()) {
+            if !flow.is_ok_and(|flow| flow.is_continue()) {
                 return;
             }
         }
@@ -78,9 +78,9 @@ impl ExportSource {
         let mut offset = Offset::ZERO;
         for (index, piece) in self.pieces.iter().enumerate() {
             let bytes = self.index_of(storage, piece, FileKind::TimeIndex);
-            let entries = time_index::decode(&bytes).take_while(|it| it.timestamp.0 > 0);
-            let earlier = entries.clone().take_while(|it| it.timestamp < time).last();
-            offset = (piece.base_offset).plus(earlier.map_or(0, |it| it.relative_offset.into()));
+            let entries = time_index::decode(&bytes).take_while(|entry| entry.timestamp.0 > 0);
+            let earlier = entries.clone().take_while(|entry| entry.timestamp < time).last();
+            offset = (piece.base_offset).plus(earlier.map_or(0, |entry| entry.relative_offset.into()));
             // After a crash, an index that was not flushed can lack its segment's largest timestamp.
             let next = self.next_base(index);
             let is_complete = next.is_some() && next <= self.recovery_point;

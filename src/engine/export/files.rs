@@ -73,7 +73,7 @@ impl ExportCheckpoints {
         let [log_start, high_watermark, recovery_point, cleaner] =
             [LOG_START_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT, CLEANER_CHECKPOINT].map(read);
         let superseded = LogDirListing::read(storage, log_dir)
-            .map_or_default(|it| superseded_watermarks(storage, &it, &recovery_point, &BTreeMap::new()));
+            .map_or_default(|listing| superseded_watermarks(storage, &listing, &recovery_point, &BTreeMap::new()));
         Self { log_start, high_watermark, recovery_point, cleaner, superseded }
     }
 }
@@ -104,13 +104,13 @@ impl ExportSource {
     pub(crate) fn entries(storage: &dyn Storage, dir: &Path) -> Result<Vec<Entry>, DiskError> {
         match storage.list(dir) {
             Ok(listed) => {
-                let named = listed.into_iter().filter(|it| it.is_utf8);
-                Ok(named.map(|it| (it.name, Ok(it.stat))).collect())
+                let named = listed.into_iter().filter(|file| file.is_utf8);
+                Ok(named.map(|file| (file.name, Ok(file.stat))).collect())
             }
             Err(error) if error.action == DiskAction::Stat => {
                 let found: Vec<_> = dir.read_dir().and_then(Iterator::collect).map_err(|_| error)?;
                 let entry =
-                    |it: &std::fs::DirEntry| Some((it.file_name().into_string().ok()?, storage.stat(&it.path())));
+                    |file: &std::fs::DirEntry| Some((file.file_name().into_string().ok()?, storage.stat(&file.path())));
                 Ok(found.iter().filter_map(entry).collect())
             }
             Err(error) => Err(error),
@@ -126,7 +126,7 @@ impl ExportSource {
         let mut pieces = Vec::new();
         let mut first_cleaned = Offset(i64::MAX);
         let listed = Self::entries(storage, dir)?;
-        let len = |stat: &Result<FileStat, _>| stat.as_ref().map_or(0, |it| it.len);
+        let len = |stat: &Result<FileStat, _>| stat.as_ref().map_or(0, |stat| stat.len);
         for (file, stat) in &listed {
             // A backup is named `FILE~STATE`, or `FILE~STATE~FROM-TO` if it is a part of the file.
             let mut parts = file.split('~');
@@ -151,13 +151,13 @@ impl ExportSource {
                 }
                 _ => continue,
             };
-            if !stat.as_ref().is_ok_and(|it| it.kind == EntryKind::Dir) {
+            if !stat.as_ref().is_ok_and(|stat| stat.kind == EntryKind::Dir) {
                 pieces.push(Piece {
                     base_offset,
                     kind,
                     path: dir.join(file),
                     len: len(stat),
-                    failure: stat.as_ref().err().map(|it| it.source.to_string()),
+                    failure: stat.as_ref().err().map(|error| error.source.to_string()),
                 });
             }
         }
@@ -169,16 +169,14 @@ impl ExportSource {
             let stat = leading_offset(file).and(stat.as_ref().ok())?;
             Some((dir.join(file), (stat.inode, stat.len)))
         });
-        Ok(Self {
-            files: files.collect(),
+        let is_superseded = checkpoints.superseded.contains(&partition);
+Ok(Self {
+files: files.collect(),
             dir: dir.to_owned(),
             pieces,
             keeps_ambiguous: false,
             log_start: checkpoints.log_start.get(&partition),
-            high_watermark: checkpoints
-                .high_watermark
-                .get(&partition)
-                .filter(|_| !checkpoints.superseded.contains(&partition)),
+            high_watermark: if is_superseded { None } else { checkpoints.high_watermark.get(&partition) },
             recovery_point: checkpoints.recovery_point.get(&partition),
             dirty_from: checkpoints.cleaner.get(&partition).or(is_internal.then_some(Offset::ZERO)),
             leftovers: leftovers(listed.iter().map(|(file, stat)| (file.as_str(), len(stat)))),
@@ -205,9 +203,9 @@ impl ExportSource {
 
     /// Returns the base offset of the segment after a piece. It is unknown for a `.swap`, which spans several.
     pub(super) fn next_base(&self, index: usize) -> Option<Offset> {
-        let piece = self.pieces.get(index).filter(|it| it.kind != PieceKind::Swap)?;
+        let piece = self.pieces.get(index).filter(|piece| piece.kind != PieceKind::Swap)?;
         let mut later = self.pieces.iter().skip(index + 1);
-        let next = later.find(|it| it.base_offset > piece.base_offset && it.kind != PieceKind::Swap);
-        next.map(|it| it.base_offset)
+        let next = later.find(|other| other.base_offset > piece.base_offset && other.kind != PieceKind::Swap);
+        next.map(|piece| piece.base_offset)
     }
 }

@@ -111,7 +111,7 @@ impl Skipped {
     pub(crate) fn unreadable(error: &DiskError) -> Self {
         Self {
             file: Some(error.path.clone()),
-            position: error.position.map(|it| it.0),
+            position: error.position.map(|position| position.0),
             cause: Some(error.source.to_string()),
             ..Self::offsets(SkipReason::Unreadable, None, None)
         }
@@ -155,8 +155,8 @@ pub(crate) trait ExportSink {
 impl ExportSource {
     /// Returns the indexes of the pieces that can hold the wanted offsets.
     fn wanted_pieces(&self, filter: &ExportFilter) -> Range<usize> {
-        let ends_before = |index: &usize| self.next_base(*index).is_some_and(|it| it <= filter.offsets.start);
-        let end = self.pieces.partition_point(|it| it.base_offset < filter.offsets.end);
+        let ends_before = |index: &usize| self.next_base(*index).is_some_and(|next_base| next_base <= filter.offsets.start);
+        let end = self.pieces.partition_point(|piece| piece.base_offset < filter.offsets.end);
         (0..end).take_while(ends_before).count()..end
     }
 
@@ -199,7 +199,7 @@ impl ExportSource {
         let listed = &AsListed::new(storage, &self.files);
         let first = self.wanted_pieces(filter).start;
         let mut reader = Reader::new(listed, limiter, self, first);
-        let log_start = self.log_start.filter(|_| !filter.below_log_start);
+        let log_start = if filter.below_log_start { None } else { self.log_start };
         let mut export = Export {
             source: self,
             listed,
@@ -254,7 +254,7 @@ impl Export<'_> {
             Part::Batch { header, position, bytes } => (self.batch(piece, header, bytes)?, position, bytes),
             Part::Legacy { header, position, bytes } => (self.message(header, bytes)?, position, bytes),
             Part::Lost { skipped, .. } => {
-                if skipped.reason == SkipReason::Unreadable && skipped.first_offset.is_some_and(|it| self.moves_on(it))
+                if skipped.reason == SkipReason::Unreadable && skipped.first_offset.is_some_and(|offset| self.moves_on(offset))
                 {
                     return Ok(ControlFlow::Break(()));
                 }
@@ -269,7 +269,7 @@ impl Export<'_> {
         };
         if let Some(skipped) = undecodable {
             self.skip(&Skipped {
-                file: self.source.pieces.get(piece).map(|it| it.path.clone()),
+                file: self.source.pieces.get(piece).map(|piece| piece.path.clone()),
                 position: Some(position),
                 bytes: Some(bytes.len() as u64),
                 ..skipped
@@ -285,7 +285,7 @@ impl Export<'_> {
             return false;
         }
         let again = self.source.listed_again(self.listed.base());
-        let again = again.filter(|source| source.pieces.first().is_some_and(|it| it.base_offset <= start));
+        let again = again.filter(|source| source.pieces.first().is_some_and(|piece| piece.base_offset <= start));
         let offsets = start.max(self.filter.offsets.start)..self.filter.offsets.end;
         self.rest = again.map(|source| Rest { source, filter: ExportFilter { offsets, ..self.filter.clone() } });
         self.rest.is_some()
@@ -327,7 +327,7 @@ impl Export<'_> {
         } else {
             None
         };
-        if excluded.as_ref().is_some_and(|it| it.why == Uncommitted::Unknown) && self.moves_on(header.base_offset) {
+        if excluded.as_ref().is_some_and(|excluded| excluded.why == Uncommitted::Unknown) && self.moves_on(header.base_offset) {
             return Ok(None);
         }
         for record in Records::new(header, &plain).flatten() {

@@ -114,7 +114,7 @@ impl<'a> Reader<'a> {
             next: first,
             next_offset: None,
             is_dense: source.dirty_from.is_none(),
-            overlapping: source.pieces.iter().filter(|it| it.kind != PieceKind::Segment).count(),
+            overlapping: source.pieces.iter().filter(|piece| piece.kind != PieceKind::Segment).count(),
             seek: None,
             misfits: None,
         }
@@ -171,7 +171,7 @@ impl<'a> Reader<'a> {
         let end = if source.has_segments() { self.next_offset? } else { start.unwrap_or_default() };
         let checkpointed = source.high_watermark.max(source.recovery_point);
         self.log.continued_after(end).then(|| Part::Lost {
-            skipped: Skipped::offsets(SkipReason::Missing, Some(end), checkpointed.filter(|it| *it > end)),
+            skipped: Skipped::offsets(SkipReason::Missing, Some(end), checkpointed.filter(|offset| *offset > end)),
             may_hide_marker: true,
         })
     }
@@ -181,7 +181,7 @@ impl<'a> Reader<'a> {
         let missing = self.missing_before(piece.base_offset);
         if missing.is_some() && self.is_dense && self.overlapping == 0 {
             let ExportSource { dir, pieces, .. } = self.source;
-            let segments: Vec<_> = pieces.iter().map(|it| (it.base_offset, it.len)).collect();
+            let segments: Vec<_> = pieces.iter().map(|piece| (piece.base_offset, piece.len)).collect();
             self.is_dense = !was_compacted(self.storage, dir, &segments, piece.base_offset);
         }
         match missing {
@@ -224,8 +224,8 @@ impl<'a> Reader<'a> {
 
     fn read(&mut self, piece: &Piece, next_base: Option<Offset>, visit: &mut Visit<'_>) -> Result<(), Stop> {
         let seek = self.seek.take();
-        let already_read = self.next_offset.filter(|_| self.overlapping > 0);
-        let is_new = |last_offset: Offset| already_read.is_none_or(|it| last_offset >= it);
+        let already_read = if self.overlapping > 0 { self.next_offset } else { None };
+        let is_new = |last_offset: Offset| already_read.is_none_or(|next| last_offset >= next);
         self.start_piece(piece, visit)?;
         if piece.has_start() {
             self.next_offset = already_read.max(Some(piece.base_offset));
@@ -243,7 +243,7 @@ impl<'a> Reader<'a> {
         let mut file = SegmentFile::open(self.storage, &piece.path, piece.len)?;
         let mut walk = BatchWalk::new(&segment);
         let mut reported = 0;
-        if let Some((position, base)) = seek.and_then(|it| entry_before(&segment, &mut file, it)) {
+        if let Some((position, base)) = seek.and_then(|offset| entry_before(&segment, &mut file, offset)) {
             walk.resume(position, base);
             (reported, self.next_offset) = (position, Some(base));
             pass(visit, Part::Gap)?;
@@ -262,7 +262,7 @@ impl<'a> Reader<'a> {
                 }
                 Found::Legacy { position, size } => {
                     let bytes = file.read(position, size);
-                    if let Some(header) = &LegacyHeader::decode(bytes).filter(|it| is_new(it.offset)) {
+                    if let Some(header) = &LegacyHeader::decode(bytes).filter(|header| is_new(header.offset)) {
                         // The header of a compressed message does not show how many offsets it covers.
                         self.next_offset = Some(header.offset.plus(1));
                         pass(visit, Part::Legacy { header, position, bytes })?;
@@ -289,8 +289,8 @@ impl<'a> Reader<'a> {
 
     /// Reports the offsets that were lost between the segment of a finished walk and the next one.
     fn end_piece(&mut self, walk: &BatchWalk<'_>, file: &mut SegmentFile, visit: &mut Visit<'_>) -> Result<(), Stop> {
-        let next = self.source.pieces.get(self.next);
-        if let Some(next) = next.filter(|_| self.overlapping == 0)
+        if self.overlapping == 0
+&& let Some(next) = self.source.pieces.get(self.next)
             && walk.lacks_end(file)
             && let Some(lost) = self.missing_before(next.base_offset)
         {
@@ -307,7 +307,7 @@ impl<'a> Reader<'a> {
             return None;
         }
         let log_start = source.log_start.unwrap_or_default();
-        let names = source.files.keys().filter_map(|it| it.file_name()?.to_str());
+        let names = source.files.keys().filter_map(|path| path.file_name()?.to_str());
         let epochs_may_lag = is_deleting_before(names, piece.base_offset);
         let gap = missing_start(&self.log, piece.base_offset, log_start, epochs_may_lag)?;
         // Kafka checkpoints the log start offset of every tiered partition.
@@ -340,13 +340,13 @@ impl<'a> Reader<'a> {
         if range.end() == piece.len && (is_torn || loses_no_offset) && is_readable && is_zeros(file, range) {
             return None;
         }
-        let is_one_data_batch = BatchHeader::decode(file.read(range.position, HEADER_LEN as u64)).is_some_and(|it| {
-            it.size() == range.len
+        let is_one_data_batch = BatchHeader::decode(file.read(range.position, HEADER_LEN as u64)).is_some_and(|header| {
+            header.size() == range.len
                 && range.len != MARKER_LEN
-                && !it.attributes.is_control()
-                && it.base_offset == range.first_offset
+                && !header.attributes.is_control()
+                && header.base_offset == range.first_offset
                 && !range.starts_foreign()
-                && (!range.is_dense || range.resume_offset.is_none_or(|at| at == it.next_offset()))
+                && (!range.is_dense || range.resume_offset.is_none_or(|at| at == header.next_offset()))
         });
         let first_offset = (piece.has_start() || range.position > 0).then_some(range.first_offset);
         self.next_offset = range.resume_offset;

@@ -83,7 +83,7 @@ impl Producers {
         let losses = self.losses;
         let producer = self.by_id.entry(header.producer_id).or_default();
         if is_marker(header) {
-            let why = match decode_end_txn_marker(bytes).ok().flatten().map(|it| it.control_type) {
+            let why = match decode_end_txn_marker(bytes).ok().flatten().map(|marker| marker.control_type) {
                 Some(ControlType::Commit) => None,
                 Some(ControlType::Abort) => Some(Uncommitted::Aborted),
                 _ => Some(Uncommitted::Unknown),
@@ -135,13 +135,14 @@ impl<'a> Lookahead<'a> {
         let offset = header.base_offset;
         loop {
             let producer = self.producers.by_id.get_mut(&header.producer_id);
-            if let Some(Producer { excluded, .. }) = producer.filter(|it| it.decided > offset) {
-                while excluded.pop_front_if(|it| it.offsets.end <= offset).is_some() {}
-                return Ok(excluded.front().filter(|it| it.offsets.contains(&offset)).cloned());
+            if let Some(Producer { excluded, .. }) = producer.filter(|producer| producer.decided > offset) {
+                while excluded.pop_front_if(|transaction| transaction.offsets.end <= offset).is_some() {}
+                return Ok(excluded.front().filter(|transaction| transaction.offsets.contains(&offset)).cloned());
             }
             if self.has_ended {
                 // The second read did not find this batch, so the file has changed.
-                let (offsets, why) = (offset..header.next_offset(), Uncommitted::Unknown);
+                let offsets = offset..header.next_offset();
+                let why = Uncommitted::Unknown;
                 return Ok(Some(Excluded { offsets, why }));
             }
             self.read_next(&mut || sink.progress(0))?;
@@ -166,7 +167,7 @@ impl<'a> Lookahead<'a> {
             self.has_ended = true;
             // The backup of a plan does not show whether the log went on after it.
             producers.losses +=
-                u64::from(source.pieces.last().is_some_and(|it| matches!(it.kind, PieceKind::Backup(_))));
+                u64::from(source.pieces.last().is_some_and(|piece| matches!(piece.kind, PieceKind::Backup(_))));
             for producer in producers.by_id.values_mut() {
                 producer.settle(Some(Uncommitted::Open), producers.losses);
             }

@@ -179,7 +179,8 @@ impl JobHandle {
         file.seek(SeekFrom::Start(self.events_read))
             .and_then(|_| file.read_to_end(&mut bytes))
             .map_err(DiskError::of(DiskAction::Read, &path))?;
-        let (mut events, mut whole) = (Vec::new(), 0);
+        let mut events = Vec::new();
+        let mut whole = 0;
         for end in memchr::memchr_iter(b'\n', &bytes) {
             if let Some(line) = bytes.get(whole..end).filter(|line| !line.is_empty()) {
                 events.push(decode(line).map_err(|error| EngineError::damaged(&path, &error))?);
@@ -226,7 +227,7 @@ pub(crate) fn start_job_for(
 fn wait_until_detached(child: &mut Child) {
     let pid = nix::unistd::Pid::from_raw(child.id().cast_signed());
     let deadline = Instant::now() + Duration::from_secs(5);
-    while nix::unistd::getsid(Some(pid)).is_ok_and(|it| it != pid)
+    while nix::unistd::getsid(Some(pid)).is_ok_and(|session| session != pid)
         && matches!(child.try_wait(), Ok(None))
         && Instant::now() < deadline
     {
@@ -338,7 +339,7 @@ fn state_of(dir: &JobDir) -> JobState {
 fn journal_outcome(dir: &JobDir) -> Option<JobOutcome> {
     let spec = dir.spec().ok()?;
     let journal = JournalContents::read(dir.state_dir()?, &spec.plan).ok()??;
-    journal.ended.filter(|_| journal.begin.at == spec.started_at)
+    if journal.begin.at == spec.started_at { journal.ended } else { None }
 }
 
 #[cfg(test)]
@@ -403,7 +404,8 @@ mod tests {
         let state = tempfile::tempdir().unwrap();
         let (id, dir) = JobDir::create(state.path(), &spec("7f3a91c2"), None).unwrap();
         let mut handle = JobHandle::open(state.path(), &id).unwrap();
-        let (log_dir, dir_name) = (PathBuf::from("/data1"), "t-0".to_owned());
+        let log_dir = PathBuf::from("/data1");
+        let dir_name = "t-0".to_owned();
         let events = [
             JobEvent::Note { text: "a \"line\"".to_owned() },
             JobEvent::Log {

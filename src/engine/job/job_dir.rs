@@ -63,7 +63,7 @@ impl JobDir {
                     return Err(DiskError::new(DiskAction::Create, &dir, error).into());
                 }
                 Ok(()) => {
-                    let lock = File::open(&dir).ok().filter(|it| it.try_lock().is_ok());
+                    let lock = File::open(&dir).ok().filter(|file| file.try_lock().is_ok());
                     let this = Self { dir, _lock: lock.map(Arc::new) };
                     let path = this.file("spec.json");
                     let text = serde_json::to_vec(&file).map_err(|error| EngineError::damaged(&path, &error))?;
@@ -117,7 +117,7 @@ impl JobDir {
 
     /// Checks whether the folder's creator is still about to record the job's process.
     pub(in crate::engine) fn is_starting(&self) -> bool {
-        let is_locked = |it: File| matches!(it.try_lock_shared(), Err(TryLockError::WouldBlock));
+        let is_locked = |file: File| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock));
         !self.file("pid").exists() && File::open(&self.dir).is_ok_and(is_locked)
     }
 

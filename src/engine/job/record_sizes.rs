@@ -26,7 +26,7 @@ const STAMP: usize = 110;
 /// Returns the size of the records of one partition.
 pub(in crate::engine) fn partition_bytes(log_dir: &Path, log: &PartitionPlan, quarantine: Option<&Path>) -> u64 {
     let place = log_dir.as_os_str().len() + log.dir_name.len();
-    let verdict = serde_json::to_vec(&log.verdict).map_or(0, |it| it.len());
+    let verdict = serde_json::to_vec(&log.verdict).map_or(0, |json| json.len());
     let state_event = EVENT + place + verdict;
     if !log.verdict.is_applied() || log.steps.is_empty() {
         return state_event as u64;
@@ -39,7 +39,7 @@ pub(in crate::engine) fn partition_bytes(log_dir: &Path, log: &PartitionPlan, qu
         EVENT + AUDIT_STEP + place + 2 * step.file.len() + step.reason.len() + backup
     };
     // A cleanup begins a journal line for each stage.
-    let stages = log.steps.iter().filter(|it| it.after_sync || it.quarantine == Quarantine::Keep);
+    let stages = log.steps.iter().filter(|step| step.after_sync || step.quarantine == Quarantine::Keep);
     let lines = match (&log.verdict, quarantine) {
         (Verdict::Delete(_), Some(_)) => stages.count() * (EVENT + place),
         _ => 0,
@@ -48,6 +48,6 @@ pub(in crate::engine) fn partition_bytes(log_dir: &Path, log: &PartitionPlan, qu
     // A trial plan has no stamps. A segment has up to four files.
     let files = log.stamps.len().max(4 * log.segments.len());
     let stamps = quarantine.map_or(0, |_| files * STAMP);
-    let losses = 1 + log.verdict.salvage().map_or(0, |it| it.lost_offsets().len());
+    let losses = 1 + log.verdict.salvage().map_or(0, |salvage| salvage.lost_offsets().len());
     (2 * state_event + PARTITION + 4 * place + steps + lines + stamps + losses * LOSS_ENTRY) as u64
 }

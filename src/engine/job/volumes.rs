@@ -135,7 +135,7 @@ mod tests {
         {
             let volume = Volume { rotational: Some(rotational), ..here.clone() };
             let volumes = Volumes::of([Some(&volume); 2].into_iter(), NonZeroUsize::new(threads));
-            let permits = |reads| volumes.worker_pool::<()>((0..100).map(|it| (it % 2, reads))).permits();
+            let permits = |reads| volumes.worker_pool::<()>((0..100).map(|task| (task % 2, reads))).permits();
             assert_eq!([Reads::Long, Reads::Small].map(permits), expected);
         }
     }

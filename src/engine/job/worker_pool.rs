@@ -200,7 +200,8 @@ mod tests {
     #[test]
     fn readers_never_exceed_the_permits_and_all_partitions_are_processed() {
         let crew: WorkerPool<usize, usize> = WorkerPool::new([(1, (0..20).collect()), (3, (100..150).collect())]);
-        let (reading, most) = ([AtomicUsize::new(0), AtomicUsize::new(0)], AtomicUsize::new(0));
+        let reading = [AtomicUsize::new(0), AtomicUsize::new(0)];
+        let most = AtomicUsize::new(0);
         let driven = AtomicUsize::new(0);
         std::thread::scope(|scope| {
             for _ in 0..6 {

@@ -85,7 +85,7 @@ pub(super) fn each_batch_from(
             if framed.size <= limits::WHOLE_BATCH.bytes() && rest.len() < size && !is_asked_for {
                 break size;
             }
-            let whole = rest.get(..size).filter(|_| framed.size <= limits::WHOLE_BATCH.bytes());
+            let whole = if framed.size <= limits::WHOLE_BATCH.bytes() { rest.get(..size) } else { None };
             let taken = match whole {
                 None => Err(format!("a batch of {} bytes exceeds the limit of {}", framed.size, limits::WHOLE_BATCH)),
                 Some(batch) => on_batch(framed, batch),

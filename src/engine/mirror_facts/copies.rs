@@ -69,7 +69,7 @@ fn read_copy(
         from: segments.first().map_or(Offset(i64::MAX), |(base, _)| *base),
         ..CopyFact::default()
     };
-    let source = source.filter(|_| look.comparable.is_some());
+    let source = if look.comparable.is_some() { source } else { None };
     let mut records = RecordHashes { wanted: source.is_some() || !look.excesses.is_empty(), ..RecordHashes::default() };
     // With `LogAppendTime`, the timestamps differ from the source's and records cannot be compared.
     let mut restamped = false;
@@ -79,7 +79,8 @@ fn read_copy(
         records.add_batch(header, batch)
     })?;
     for (before, after) in &look.excesses {
-        let (first, second) = (before.downstream, after.downstream);
+        let first = before.downstream;
+        let second = after.downstream;
         if first >= second {
             continue;
         }

@@ -44,7 +44,8 @@ impl CommitReach {
 
 /// Returns the number and the bytes of the local partitions of `__consumer_offsets`.
 fn topic_size(storage: &dyn Storage, log_dirs: &[PathBuf]) -> Option<(u64, u64)> {
-    let (mut partitions, mut bytes) = (0, 0_u64);
+    let mut partitions = 0;
+    let mut bytes = 0_u64;
     for dir in log_dirs {
         for sub in LogDirListing::read(storage, dir).ok()?.sub_dirs().filter(has_groups) {
             let segments = segments_in(storage, &dir.join(sub.name)).unwrap_or_default();

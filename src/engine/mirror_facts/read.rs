@@ -208,7 +208,7 @@ impl Dir<'_> {
             host: self.request.host.to_owned(),
             dir: path.display().to_string(),
             leader_epoch: self.last_epoch(path),
-            log_start_offset: self.log_starts.get(partition).map_or(*first, |it| it.max(*first)),
+            log_start_offset: self.log_starts.get(partition).map_or(*first, |start| start.max(*first)),
             log_end_offset: *first,
             newest_timestamp: None,
             content: None,
@@ -293,10 +293,12 @@ impl Dir<'_> {
 fn metadata(image: &MetadataImage) -> ClusterMetadata {
     let topics = image.topics().map(|(name, topic)| {
         let replicas =
-            topic.partitions.numbered().iter().map(|(partition, it)| (*partition, it.replicas.to_vec())).collect();
-        let is_read = InternalTopic::of(name).is_some();
-        let read = topic.partitions.numbered().iter().filter(|_| is_read);
-        let directories = read.map(|(partition, it)| (*partition, directories(it)));
+            topic.partitions.numbered().iter().map(|(partition, state)| (*partition, state.replicas.to_vec())).collect();
+        let directories = if InternalTopic::of(name).is_some() {
+topic.partitions.numbered().iter().map(|(partition, state)| (*partition, directories(state))).collect()
+} else {
+BTreeMap::new()
+};
         let configs: BTreeMap<String, String> =
             image.topic_configs(name).map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
         (
@@ -304,7 +306,7 @@ fn metadata(image: &MetadataImage) -> ClusterMetadata {
             TopicMetadata {
                 replicas,
                 configs,
-                directories: directories.collect(),
+                directories,
                 in_force: dynamic_retention(image, topic),
             },
         )
@@ -327,7 +329,7 @@ fn directories(partition: &PartitionImage) -> BTreeMap<i32, String> {
 fn dynamic_retention(image: &MetadataImage, topic: &TopicImage) -> BTreeMap<String, String> {
     let find = |key: ConfigKey| {
         let (name, _) = key.broker.first()?;
-        let brokers = topic.partitions.values().flat_map(|it| &it.replicas);
+        let brokers = topic.partitions.values().flat_map(|partition| &partition.replicas);
         let mut levels = brokers.copied().map(Some).chain([None]);
         let value = levels.find_map(|broker| image.broker_config(broker, name))?;
         Some((key.topic.to_owned(), value.trim().to_owned()))

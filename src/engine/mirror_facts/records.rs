@@ -67,8 +67,8 @@ impl RecordReader<'_> {
             let len = self.storage.stat(&path).ok()?.len;
             if let Some(limit) = len.checked_sub(bytes) {
                 let index = self.storage.open(&path.with_extension("index")).ok();
-                let found = index.and_then(|it| last_position_before(&*it, it.file_len().ok()?, limit).ok());
-                return Some((number, found.map_or(0, |it| it.0)));
+                let found = index.and_then(|file| last_position_before(&*file, file.file_len().ok()?, limit).ok());
+                return Some((number, found.map_or(0, |position| position.0)));
             }
             bytes -= len;
         }

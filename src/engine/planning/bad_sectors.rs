@@ -29,16 +29,16 @@ pub(crate) fn is_unreadable_index(finding: &Finding) -> bool {
 
 /// Reads the indexes and snapshots of a partition, and gives each one with a bad sector a finding.
 pub(super) fn check_indexes(storage: &dyn Storage, target: &LogTarget, plan: &mut PartitionPlan) {
-    let names = target.entries.iter().map(|it| &it.stamp.name);
-    for name in names.filter(|it| is_rebuildable(it)) {
+    let names = target.entries.iter().map(|file| &file.stamp.name);
+    for name in names.filter(|name| is_rebuildable(name)) {
         let path = target.path().join(name);
         let Some(error) = read_through(storage, &path).err().filter(DiskError::is_bad_sector) else {
             continue;
         };
         let error = error.file_error();
-        plan.findings.retain(|it| {
-            let is_same = it.file.as_ref().map_or(it.text == error.message, |file| file == name);
-            !is_same || !matches!(it.code, FindingCode::Unreadable | FindingCode::IndexCorrupt)
+        plan.findings.retain(|finding| {
+            let is_same = finding.file.as_ref().map_or(finding.text == error.message, |file| file == name);
+            !is_same || !matches!(finding.code, FindingCode::Unreadable | FindingCode::IndexCorrupt)
         });
         let partition = &target.dir_name;
         let next =
@@ -61,10 +61,10 @@ pub(super) fn salvage_with_gaps(
     }
     let mut spec = spec.clone();
     // The donor of several partitions is a log dir, which need not have them all.
-    if let Some(log_dir) = spec.from.take_if(|it| it.join(META_PROPERTIES).exists()) {
-        spec.from = Some(log_dir.join(&target.dir_name)).filter(|it| it.is_dir());
+    if let Some(log_dir) = spec.from.take_if(|dir| dir.join(META_PROPERTIES).exists()) {
+        spec.from = Some(log_dir.join(&target.dir_name)).filter(|dir| dir.is_dir());
     }
-    let files: Vec<_> = target.entries.iter().map(|it| it.stamp.clone()).collect();
+    let files: Vec<_> = target.entries.iter().map(|file| file.stamp.clone()).collect();
     let storage = match WithGaps::of(driver.reader.storage, &target.path(), &files) {
         Ok(Some(storage)) => storage,
         Ok(None) => return plan_salvage(driver, &spec, damage, buffer),

@@ -50,8 +50,8 @@ impl HeldSpace {
     pub(crate) fn of_moves(storage: &dyn Storage, plan: &RecoveryPlan) -> Self {
         let mut held = Self::new(&[]);
         for dir in &plan.log_dirs {
-            let moved = dir.partitions.iter().filter(|it| matches!(it.verdict, Verdict::Move(_)));
-            held.check(storage, &dir.path, moved.map(|it| &it.dir_name));
+            let moved = dir.partitions.iter().filter(|log| matches!(log.verdict, Verdict::Move(_)));
+            held.check(storage, &dir.path, moved.map(|log| &log.dir_name));
         }
         held
     }
@@ -66,8 +66,8 @@ impl HeldSpace {
     pub(crate) fn of_served(storage: &dyn Storage, on: &[PathBuf], logs: &mut [RetainedLog]) -> Self {
         let mut held = Self::new(on);
         for dir in on {
-            let here = logs.iter().filter(|it| it.facts.log_dir == *dir);
-            held.check(storage, dir, here.map(|it| &it.facts.dir_name));
+            let here = logs.iter().filter(|log| log.facts.log_dir == *dir);
+            held.check(storage, dir, here.map(|log| &log.facts.dir_name));
         }
         held.discount_facts(logs);
         held
@@ -89,7 +89,7 @@ impl HeldSpace {
     pub(crate) fn of_oldest(&self, log: &LogFacts, count: usize) -> u64 {
         self.dirs
             .get(&log.log_dir.join(&log.dir_name))
-            .map_or(0, |dir| log.segments.iter().take(count).map(|it| dir.of_segment(it.base_offset).0).sum())
+            .map_or(0, |dir| log.segments.iter().take(count).map(|segment| dir.of_segment(segment.base_offset).0).sum())
     }
 
     /// Lowers the allocated size of each file in a log dir to what its deletion frees.
@@ -97,7 +97,7 @@ impl HeldSpace {
         let visible = HolderSearch::visible_extents(log_dir);
         let opened = MAX_OPENED.div_ceil(logs.len().max(1));
         let takes_segments = matches!(goal, CleanupGoal::Free(_) | CleanupGoal::PastRetention);
-        for log in logs.iter_mut().filter(|it| !it.parsed.is_cluster_metadata()) {
+        for log in logs.iter_mut().filter(|log| !log.parsed.is_cluster_metadata()) {
             let dir = log_dir.join(&log.name);
             let find = |file: &Listed, extents: Extents| {
                 self.search.find_listed(&dir, file, extents.min(visible)).filter(|(_, bytes)| *bytes > 0)
@@ -137,13 +137,13 @@ impl HeldSpace {
         let Some(dir) = self.dirs.get(&log.log_dir.join(&log.dir_name)) else {
             return log;
         };
-        let held = |it: &FreeableSegment| dir.of_segment(it.base_offset);
+        let held = |segment: &FreeableSegment| dir.of_segment(segment.base_offset);
         for segment in &mut log.segments {
             segment.freed = segment.freed.saturating_sub(held(segment).0);
         }
         if let CleanupGoal::Free(_) = goal {
-            let reachable = log.segments.iter().take_while(|it| it.past_retention || !held(it).1);
-            let useful = (1..).zip(reachable).filter(|(_, it)| !held(it).1);
+            let reachable = log.segments.iter().take_while(|segment| segment.past_retention || !held(segment).1);
+            let useful = (1..).zip(reachable).filter(|(_, segment)| !held(segment).1);
             let count = useful.last().map_or(0, |(count, _)| count);
             log.segments.truncate(count);
         }
@@ -154,8 +154,8 @@ impl HeldSpace {
     pub(crate) fn discount_moves(&self, plan: &mut RecoveryPlan) {
         for dir in &mut plan.log_dirs {
             for log in &mut dir.partitions {
-                if let Verdict::Move(it) = &mut log.verdict {
-                    it.freed = it.freed.saturating_sub(self.bytes_in(&dir.path.join(&log.dir_name)));
+                if let Verdict::Move(relocation) = &mut log.verdict {
+                    relocation.freed = relocation.freed.saturating_sub(self.bytes_in(&dir.path.join(&log.dir_name)));
                 }
             }
         }
@@ -163,12 +163,12 @@ impl HeldSpace {
 
     /// Returns the held bytes of a partition directory.
     pub(super) fn bytes_in(&self, dir: &Path) -> u64 {
-        self.dirs.get(dir).map_or(0, |it| it.bytes)
+        self.dirs.get(dir).map_or(0, |held| held.bytes)
     }
 
     /// Checks whether any file of a segment of a partition directory is held.
     pub(super) fn holds_segments_of(&self, dir: &Path) -> bool {
-        self.dirs.get(dir).is_some_and(|it| !it.segments.is_empty())
+        self.dirs.get(dir).is_some_and(|held| !held.segments.is_empty())
     }
 
     /// Returns a sentence for each holder, with the way to release its space.

@@ -196,7 +196,7 @@ impl CleanupFiles {
     pub(crate) fn partitions<'a>(&'a self, on: &'a [PathBuf]) -> impl Iterator<Item = PartitionOnDisk<'a>> {
         let dirs = self.dirs.iter().filter(|dir| on.contains(&dir.facts.path));
         dirs.flat_map(|dir| dir.partitions(&self.elsewhere))
-            .filter(|it| it.allocated >= self.held.bytes_in(&it.log_dir.join(it.partition.to_string())))
+            .filter(|log| log.allocated >= self.held.bytes_in(&log.log_dir.join(log.partition.to_string())))
     }
 
     /// Makes the plan that deletes what `selection` marks. It leaves out the moves.
@@ -239,7 +239,7 @@ impl CleanupFiles {
         };
         let partitions = self
             .partitions(&spec.on)
-            .map(|it| PartitionBytes { partition: it.partition.clone(), allocated: it.allocated });
+            .map(|log| PartitionBytes { partition: log.partition.clone(), allocated: log.allocated });
         Ok(CleanupDraft {
             made: DraftPlan { plan, staging: None },
             chosen,
@@ -287,10 +287,10 @@ impl CleanupDir {
     /// Returns the active segments among the `logs` of this log dir. It removes one that ends before a checkpoint says,
     /// because damage may hide its later records.
     fn check_active_segments(&self, logs: &mut [FreeableLog]) -> Vec<(TopicPartition, Offset)> {
-        let listed: BTreeMap<&String, &CleanupLog> = self.logs.iter().map(|it| (&it.name, it)).collect();
-        let checked = logs.iter_mut().filter(|it| it.log_dir == self.facts.path).filter_map(|log| {
+        let listed: BTreeMap<&String, &CleanupLog> = self.logs.iter().map(|log| (&log.name, log)).collect();
+        let checked = logs.iter_mut().filter(|log| log.log_dir == self.facts.path).filter_map(|log| {
             let (base_offset, _) = *listed.get(&log.dir_name)?.segments.last()?;
-            let end = log.segments.last().filter(|it| it.base_offset == base_offset)?.next_offset;
+            let end = log.segments.last().filter(|segment| segment.base_offset == base_offset)?.next_offset;
             let partition = &log.topic_partition;
             if Some(end) < self.facts.high_watermarks.get(partition).max(self.facts.recovery_points.get(partition)) {
                 log.segments.pop();
@@ -392,7 +392,7 @@ impl CleanupDir {
     fn plan(&self, storage: &dyn Storage, spec: &CleanupSpec, choice: &Choice<'_>) -> LogDirPlan {
         let path = self.facts.path.clone();
         let new_start = |plan: &PartitionPlan| match &plan.verdict {
-            Verdict::Delete(it) if it.deleted_segments > 0 => plan.topic_partition.clone().zip(plan.log_start_offset),
+            Verdict::Delete(deletion) if deletion.deleted_segments > 0 => plan.topic_partition.clone().zip(plan.log_start_offset),
             _ => None,
         };
         let has_plan = |log: &&CleanupLog| {

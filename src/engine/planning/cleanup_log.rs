@@ -107,10 +107,10 @@ impl CleanupLog {
         let files = self.files();
         self.delete_leftovers(&mut plan, spec, &files, choice.leftovers(path, &self.name));
         if let Some((log, count, cost)) = choice.segments(path, &self.name) {
-            let active = plan.segments.last().map(|it| it.base_offset);
-            let active = log.segments.iter().take(count).find(|it| Some(it.base_offset) == active);
+            let active = plan.segments.last().map(|segment| segment.base_offset);
+            let active = log.segments.iter().take(count).find(|segment| Some(segment.base_offset) == active);
             let checkpointed = plan.high_watermark.max(plan.recovery_point).max(Some(log.log_start_offset));
-            let roll = active.map(|it| Roll::read(storage, &path.join(&self.name), it, checkpointed));
+            let roll = active.map(|segment| Roll::read(storage, &path.join(&self.name), segment, checkpointed));
             delete_segments(&mut plan, spec, &files, choice.groups, (log, count, cost), roll);
         }
         let is_meant = |log: &FreeableLog| log.dir_name == self.name && log.log_dir == path;
@@ -207,7 +207,7 @@ fn delete_segments(
         return;
     };
     // The log start offset may already be inside the first remaining segment. Deleted records must not reappear.
-    let start = roll.map_or(last.next_offset, |it| it.end).max(log.log_start_offset);
+    let start = roll.map_or(last.next_offset, |roll| roll.end).max(log.log_start_offset);
     let evidence = (spec.replicas)(&log.topic_partition);
     let loses = gone.iter().filter(|segment| !segment.past_retention);
     let lost_bytes: u64 = loses.clone().map(|segment| segment.bytes).sum();
@@ -215,7 +215,7 @@ fn delete_segments(
     let mut by_base = files_by_segment(listing);
     for segment in gone {
         let mut files = by_base.remove(&segment.base_offset).unwrap_or_default();
-        if let Some(roll) = roll.filter(|it| it.base_offset == segment.base_offset) {
+        if let Some(roll) = roll.filter(|roll| roll.base_offset == segment.base_offset) {
             plan.steps.extend(roll.steps(&mut files));
         }
         files.order_by_key(|file| !PartitionFile::parse(&file.name).is_log());
@@ -227,7 +227,7 @@ fn delete_segments(
             plan.steps.push(remove(file, quarantine, is_log, cost.label()));
         }
     }
-    plan.steps.extend(roll.iter().flat_map(|it| it.index_steps(listing)));
+    plan.steps.extend(roll.iter().flat_map(|roll| roll.index_steps(listing)));
     for (summary, gone) in plan.segments.iter_mut().zip(gone) {
         summary.next_offset = Some(gone.next_offset);
         summary.largest_timestamp = Some(gone.largest_timestamp);
@@ -237,7 +237,7 @@ fn delete_segments(
         return add(plan, deletion);
     }
     plan.log_start_offset = Some(start);
-    plan.log_end_offset = roll.map(|it| it.end).or(log.log_end_offset);
+    plan.log_end_offset = roll.map(|roll| roll.end).or(log.log_end_offset);
     let emptied = if roll.is_some() { ", which leaves the partition empty" } else { "" };
     let youngest = gone.iter().map(|of| of.largest_timestamp).max();
     plan.findings.push(

@@ -47,12 +47,12 @@ impl Roll {
         let options = ReadOptions::unlimited(true);
         // The headers also count a batch that a crash left half written, which Kafka would trim.
         let valid = log_end(storage, &path(FileKind::Log), base_offset, options, &mut WindowBuffer::default());
-        let end = valid.ok().map(|it| it.next_offset.max(checkpointed.unwrap_or_default()));
+        let end = valid.ok().map(|end| end.next_offset.max(checkpointed.unwrap_or_default()));
         Self {
             base_offset,
-            end: end.filter(|it| *it > base_offset).unwrap_or(active.next_offset),
-            is_dir_inline: dir.metadata().is_ok_and(|it| it.len() < MIN_BLOCK),
-            owns_index: path(FileKind::Index).symlink_metadata().is_ok_and(|it| it.is_file() && it.nlink() == 1),
+            end: end.filter(|end| *end > base_offset).unwrap_or(active.next_offset),
+            is_dir_inline: dir.metadata().is_ok_and(|metadata| metadata.len() < MIN_BLOCK),
+            owns_index: path(FileKind::Index).symlink_metadata().is_ok_and(|metadata| metadata.is_file() && metadata.nlink() == 1),
         }
     }
 
@@ -61,7 +61,7 @@ impl Roll {
         let to = segment_file_name(self.end, FileKind::Log);
         let mut take = |kind| {
             let name = segment_file_name(self.base_offset, kind);
-            let at = files.iter().position(|it| it.name == name)?;
+            let at = files.iter().position(|file| file.name == name)?;
             Some((name, files.remove(at).stat.len))
         };
         let makes_room = self.is_dir_inline.then(|| take(FileKind::TimeIndex)).flatten();
@@ -79,7 +79,7 @@ impl Roll {
     /// Returns the steps that give the new segment its indexes, once there is space. A failed roll may have left some.
     pub(super) fn index_steps(&self, listed: &[Listed]) -> Vec<Step> {
         let names = [FileKind::TimeIndex, FileKind::Index].map(|kind| segment_file_name(self.end, kind));
-        names.into_iter().filter(|name| listed.iter().all(|it| it.name != *name)).map(create).collect()
+        names.into_iter().filter(|name| listed.iter().all(|file| file.name != *name)).map(create).collect()
     }
 }
 

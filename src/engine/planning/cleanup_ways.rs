@@ -30,15 +30,15 @@ pub(super) fn add_ways(
         match &way.action {
             RemedyAction::Replica { partition, log_dir, leader, .. } if *log_dir == plan.path => {
                 let name = partition.to_string();
-                let planned = plan.partitions.iter_mut().find(|it| it.dir_name == name);
-                if let Some((planned, log)) = planned.zip(logs.iter().find(|it| it.name == name)) {
+                let planned = plan.partitions.iter_mut().find(|log| log.dir_name == name);
+                if let Some((planned, log)) = planned.zip(logs.iter().find(|log| log.name == name)) {
                     drop_replica(spec, planned, log, *leader);
                 }
             }
             RemedyAction::Compact { partition, log_dir, compaction, .. } if *log_dir == plan.path => {
                 let name = partition.to_string();
-                let planned = plan.partitions.iter_mut().find(|it| it.dir_name == name);
-                if let Some((planned, log)) = planned.zip(logs.iter().find(|it| it.name == name)) {
+                let planned = plan.partitions.iter_mut().find(|log| log.dir_name == name);
+                if let Some((planned, log)) = planned.zip(logs.iter().find(|log| log.name == name)) {
                     add_compaction(planned, log, compaction);
                 }
             }
@@ -103,7 +103,7 @@ pub(super) fn deletion(cost: DeletionCost, freed: u64) -> Deletion {
 /// Returns the plan of a directory outside the partitions, with `freed` added to what it frees.
 fn outside<'a>(plan: &'a mut LogDirPlan, dir: &Path, kind: UsageKind, freed: u64) -> &'a mut PartitionPlan {
     let name = outside_name(dir);
-    let known = plan.partitions.iter().position(|it| it.dir_name == name);
+    let known = plan.partitions.iter().position(|log| log.dir_name == name);
     let mut planned = if let Some(at) = known {
         plan.partitions.remove(at)
     } else {
@@ -135,9 +135,9 @@ impl PartitionOnDisk<'_> {
 }
 
 fn removable_bytes(log: &CleanupLog) -> Option<u64> {
-    let removed: BTreeSet<String> = replica_steps(log)?.into_iter().map(|it| it.file).collect();
-    let files = log.files().into_iter().filter(|it| removed.contains(&it.name));
-    Some(files.map(|it| it.stat.allocated).sum())
+    let removed: BTreeSet<String> = replica_steps(log)?.into_iter().map(|step| step.file).collect();
+    let files = log.files().into_iter().filter(|file| removed.contains(&file.name));
+    Some(files.map(|file| file.stat.allocated).sum())
 }
 
 fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &CleanupLog, leader: i32) {
@@ -167,19 +167,19 @@ fn drop_replica(spec: &CleanupSpec, plan: &mut PartitionPlan, log: &CleanupLog, 
 /// Adds the moves of a plan for the same log dirs to a cleanup.
 pub(crate) fn add_moves(cleanup: &mut RecoveryPlan, moves: RecoveryPlan) {
     for moved in moves.log_dirs {
-        let Some(dir) = cleanup.log_dirs.iter_mut().find(|it| it.path == moved.path) else {
+        let Some(dir) = cleanup.log_dirs.iter_mut().find(|dir| dir.path == moved.path) else {
             continue;
         };
         let logs = moved.partitions.into_iter();
-        let logs = logs.filter(|it| !matches!(it.verdict, Verdict::Skipped { .. }));
+        let logs = logs.filter(|log| !matches!(log.verdict, Verdict::Skipped { .. }));
         let mut departure = moved.departure;
         for log in logs {
             // Both plans rewrite the log start offsets, so one file gets both changes.
             if let (Some(starts), Some(departure)) = (&mut dir.log_starts, &mut departure) {
-                starts.retain(|it| log.topic_partition.as_ref() != Some(&it.topic_partition));
+                starts.retain(|start| log.topic_partition.as_ref() != Some(&start.topic_partition));
                 departure.log_starts = None;
             }
-            let found = (dir.partitions).binary_search_by(|it| it.dir_name.cmp(&log.dir_name));
+            let found = (dir.partitions).binary_search_by(|other| other.dir_name.cmp(&log.dir_name));
             if let Some(planned) = found.ok().and_then(|at| dir.partitions.get_mut(at)) {
                 *planned = log;
             }

@@ -154,7 +154,7 @@ fn plan_rebuild(
     for (base, len) in &target.segments {
         let of_it = [FileKind::Index, FileKind::TimeIndex].map(|kind| {
             let name = segment_file_name(*base, kind);
-            let can_write = target.entry(&name).map_or(kind == FileKind::TimeIndex, |it| it.kind == EntryKind::File);
+            let can_write = target.entry(&name).map_or(kind == FileKind::TimeIndex, |file| file.kind == EntryKind::File);
             (can_write && files.contains(&name)).then_some(name)
         });
         let has_wrong_txn_index = files.contains(&segment_file_name(*base, FileKind::TxnIndex));
@@ -166,10 +166,10 @@ fn plan_rebuild(
         let is_bad = |kind| {
             let name = segment_file_name(*base, kind);
             files.contains(&name)
-                && read_through(reader.storage, &target.path().join(name)).is_err_and(|it| it.is_bad_sector())
+                && read_through(reader.storage, &target.path().join(name)).is_err_and(|error| error.is_bad_sector())
         };
         if !matches!(scanned, Ok(Some(_))) && INDEXES.into_iter().any(is_bad) {
-            let kinds = INDEXES.into_iter().filter(|it| *it != FileKind::TxnIndex || has_wrong_txn_index);
+            let kinds = INDEXES.into_iter().filter(|kind| *kind != FileKind::TxnIndex || has_wrong_txn_index);
             plan.steps.extend(removal_steps(target, *base, kinds));
             continue;
         }
@@ -195,7 +195,7 @@ fn plan_rebuild(
             continue;
         };
         if has_wrong_txn_index {
-            let kinds = INDEXES.into_iter().filter(|it| *it != FileKind::TimeIndex || is_bad(*it));
+            let kinds = INDEXES.into_iter().filter(|kind| *kind != FileKind::TimeIndex || is_bad(*kind));
             plan.steps.extend(removal_steps(target, *base, kinds));
             continue;
         }

@@ -39,22 +39,22 @@ pub(super) fn changed_segments(target: &LogTarget) -> BTreeSet<Offset> {
         PartitionFile::Segment { offset, .. } | PartitionFile::Swap { offset, .. } => Some(offset),
         _ => None,
     };
-    let mut now: BTreeMap<_, _> = listed.iter().map(|it| (it.name.as_str(), &it.stat)).collect();
+    let mut now: BTreeMap<_, _> = listed.iter().map(|file| (file.name.as_str(), &file.stat)).collect();
     let active = target.segments.last().map(|(base, _)| *base);
     let mut changed = BTreeSet::new();
-    for then in target.entries.iter().map(|it| &it.stamp) {
+    for then in target.entries.iter().map(|file| &file.stamp) {
         let base = base_of(&then.name);
         // The active segment grows, and a roll trims its indexes.
         let fits = |len: u64| {
             len == then.len || base == active && (len > then.len || !PartitionFile::parse(&then.name).is_log())
         };
-        if !now.remove(then.name.as_str()).is_some_and(|it| it.inode == then.inode && fits(it.len)) {
+        if !now.remove(then.name.as_str()).is_some_and(|stat| stat.inode == then.inode && fits(stat.len)) {
             changed.extend(base);
         }
     }
     // A listing can miss a file under both names while it is renamed.
     let added = now.into_keys().filter_map(base_of);
-    changed.extend(added.filter(|base| active.is_none_or(|it| *base <= it)));
+    changed.extend(added.filter(|base| active.is_none_or(|active| *base <= active)));
     changed
 }
 
@@ -73,16 +73,16 @@ pub(super) fn drop_outdated(
     }
     let count = plan.findings.len();
     let earlier = std::mem::replace(earlier, plan.findings.clone());
-    plan.findings.retain(|it| {
+    plan.findings.retain(|finding| {
         let needs_others = matches!(
-            it.code,
+            finding.code,
             FindingCode::SegmentDropped | FindingCode::SegmentMissing | FindingCode::LeaderEpochsChanged
         );
-        let base = it.file.as_deref().and_then(leading_offset);
+        let base = finding.file.as_deref().and_then(leading_offset);
         match base {
             Some(base) if changed.contains(&base) => false,
             Some(_) if !needs_others => true,
-            _ => earlier.contains(it),
+            _ => earlier.contains(finding),
         }
     });
     for segment in &mut plan.segments {
@@ -90,7 +90,7 @@ pub(super) fn drop_outdated(
             (segment.next_offset, segment.valid_bytes) = (None, None);
         }
     }
-    let is_unlisted = |base: &Offset| target.segments.binary_search_by_key(base, |it| it.0).is_err();
+    let is_unlisted = |base: &Offset| target.segments.binary_search_by_key(base, |segment| segment.0).is_err();
     let is_outdated =
         damage.forget(&changed) || damage.is_outdated || plan.findings.len() < count || changed.iter().any(is_unlisted);
     if is_outdated {

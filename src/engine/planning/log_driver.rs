@@ -42,7 +42,8 @@ impl LogDriver<'_> {
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, EngineError> {
         let dir = self.target.path();
-        let (unknown, wanted) = (AtomicU64::new(0), AtomicBool::new(false));
+        let unknown = AtomicU64::new(0);
+        let wanted = AtomicBool::new(false);
         let counters = self.reader.context.dir(self.target.dir_index);
         let source =
             Source { dir: &dir, counter: counters.map_or(&unknown, |dir| &dir.bytes_done), abandoned: &wanted };
@@ -77,7 +78,10 @@ impl LogDriver<'_> {
         let is_suspect = inputs.is_clean()
             && inputs.truncation.is_none()
             && ends.is_some_and(|(end, flushed)| end.0.abs_diff(flushed.0).is_power_of_two());
-        let Some(&(base, len)) = self.target.segments.last().filter(|_| is_suspect) else {
+        if !is_suspect {
+return Ok(());
+}
+let Some(&(base, len)) = self.target.segments.last() else {
             return Ok(());
         };
         let request = self.target.scan_of(base, len);
@@ -132,10 +136,11 @@ impl LogDriver<'_> {
         request: &ReplayRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<Replayed, ReadFailure> {
-        if self.salvaged.is_some_and(|it| it.rewrite_of(&request.log.file).is_some()) {
+        if self.salvaged.is_some_and(|salvaged| salvaged.rewrite_of(&request.log.file).is_some()) {
             return self.reader.replay(source, request, buffer);
         }
-        let (replays, start) = (&self.cache.replays, request.from.offset);
+        let replays = &self.cache.replays;
+        let start = request.from.offset;
         if let Some(known) = replays.get(start, request) {
             return Ok(known);
         }
@@ -161,20 +166,20 @@ impl LogDriver<'_> {
         if !is_whole || self.reading != Reading::AsBoot {
             return Ok(None);
         }
-        let is_intact = |it: &SegmentScan| {
-            it.stop == ScanStop::EndOfFile
-                && it.wrappers == 0
-                && !it.goes_back
-                && !it.signs.has_odd_header
-                && request.to.is_none_or(|to| to.offset >= it.next_offset)
+        let is_intact = |scan: &SegmentScan| {
+            scan.stop == ScanStop::EndOfFile
+                && scan.wrappers == 0
+                && !scan.goes_back
+                && !scan.signs.has_odd_header
+                && request.to.is_none_or(|to| to.offset >= scan.next_offset)
         };
         let scan = self.reader.scan_if_storable(source, &whole, buffer)?;
-        let Some(events) = scan.filter(is_intact).and_then(|it| it.producers) else {
+        let Some(events) = scan.filter(is_intact).and_then(|scan| scan.producers) else {
             return Ok(None);
         };
         // Kafka looks for the end through the index, and fails if that is wrong.
         let search = |from| self.reader.replay(source, &ReplayRequest { from, ..request.clone() }, buffer);
-        let fatal = request.to.map(search).transpose()?.and_then(|it| it.fatal);
+        let fatal = request.to.map(search).transpose()?.and_then(|replay| replay.fatal);
         Ok(Some(Replayed { events, fatal }))
     }
 
@@ -206,18 +211,19 @@ impl LogDriver<'_> {
         request: &ScanRequest,
         scan: &SegmentScan,
     ) -> Result<bool, ReadFailure> {
-        let (target, end) = (self.target, scan.next_offset);
-        let mut other_ends = target.inputs.replicas.iter().flat_map(|it| &it.ends);
+        let target = self.target;
+        let end = scan.next_offset;
+        let mut other_ends = target.inputs.replicas.iter().flat_map(|replicas| &replicas.ends);
         let would_ask = target.protects_acknowledged
             && !target.has_named_repair
             && Some(end) < target.inputs.high_watermark
             && other_ends.all(|(_, other)| *other <= end);
-        let has_no_batch = scan.tail.as_ref().is_some_and(|it| !it.may_hold_good_batches());
+        let has_no_batch = scan.tail.as_ref().is_some_and(|tail| !tail.may_hold_good_batches());
         let follows_legacy = scan.batches > 0 && scan.producer_end != Some(end);
         if !would_ask || !has_no_batch || follows_legacy || request.log.start > 0 || self.reader.is_live {
             return Ok(false);
         }
-        if scan.tail.as_ref().is_some_and(|it| it.all_zero) {
+        if scan.tail.as_ref().is_some_and(|tail| tail.all_zero) {
             return Ok(true);
         }
         let path = source.dir.join(&request.log.file);
@@ -272,7 +278,7 @@ impl LogDriver<'_> {
                     recovery.supply_file(&file, bytes);
                 }
                 Need::Scan(requests) => {
-                    let base = requests.first().map(|it| it.base_offset);
+                    let base = requests.first().map(|request| request.base_offset);
                     let scan = ahead.scan(&requests, source, buffer);
                     let scan = scan.inspect_err(|_| damage.suspect(base))?;
                     damage.has_signs |=

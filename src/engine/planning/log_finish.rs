@@ -48,8 +48,11 @@ pub(in crate::engine) fn finish(
 fn note_accepted_end(target: &LogTarget, plan: &mut PartitionPlan) {
     let is_accepted =
         target.accepted_end.is_some() && target.accepted_end == plan.log_end_offset && !plan.verdict.is_unresolved();
-    let tails = plan.findings.iter_mut().filter(|it| has_lost_tail(it));
-    tails.filter(|_| is_accepted).for_each(|tail| *tail = tail.accepted());
+    if is_accepted {
+for tail in plan.findings.iter_mut().filter(|finding| has_lost_tail(finding)) {
+*tail = tail.accepted();
+}
+}
 }
 
 /// Reports segment names that are not regular files. Kafka ignores them at startup.
@@ -75,8 +78,12 @@ fn note_gaps(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &
     let gaps = plan.segments.windows(2).filter_map(|pair| {
         let [before, next] = pair else { return None };
         let is_whole = before.valid_bytes == Some(before.bytes);
-        let from = before.next_offset.filter(|_| is_whole)?;
-        let (after, to) = (before.base_offset, next.base_offset);
+        if !is_whole {
+return None;
+}
+let from = before.next_offset?;
+        let after = before.base_offset;
+        let to = next.base_offset;
         (from < to && !target.may_have_compacted(storage, from)).then_some(OffsetGap { after, from, to })
     });
     plan.findings.extend(gaps.map(OffsetGap::finding));

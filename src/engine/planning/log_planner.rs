@@ -56,7 +56,8 @@ impl LogPlanner<'_> {
         self.emit_state(target, LogState::Scanning, None);
         let may_change = self.reader.is_live && failure.is_none();
         let reads_batches = self.spec.reading != Reading::Structure;
-        let (mut reads, mut earlier) = (0, Vec::new());
+        let mut reads = 0;
+        let mut earlier = Vec::new();
         loop {
             // Reading the partitions before this one can have taken hours.
             if may_change && (reads_batches || reads > 0) {
@@ -87,7 +88,7 @@ impl LogPlanner<'_> {
             }
             // A wrong producer in a stored scan can contradict the batches of any later segment.
             if matches!(plan.verdict, Verdict::Refused { .. })
-                && self.reader.scans.is_some_and(|it| it.distrust(&target.path()))
+                && self.reader.scans.is_some_and(|scans| scans.distrust(&target.path()))
             {
                 continue;
             }
@@ -155,9 +156,9 @@ impl LogPlanner<'_> {
         }
         if self.spec.verify {
             let mut odd = verify_segments(&plan, self.spec.now);
-            odd.retain(|it| {
-                let gap = it.offset.filter(|_| it.code == FindingCode::SegmentDropped);
-                let is_overlap = it.code == FindingCode::OffsetsGoBack;
+            odd.retain(|finding| {
+                let gap = if finding.code == FindingCode::SegmentDropped { finding.offset } else { None };
+                let is_overlap = finding.code == FindingCode::OffsetsGoBack;
                 !(is_overlap && target.has_swap()
                     || gap.is_some_and(|from| target.may_have_compacted(self.reader.storage, from)))
             });

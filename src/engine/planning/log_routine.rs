@@ -26,11 +26,11 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
         _ if matches!(target.parsed, DirName::Delete(_)) => true,
         FindingCode::IndexMissing | FindingCode::TimeIndexMissing => {
             // Kafka creates the time index just after a segment's first write.
-            let is_active = target.segments.last().is_some_and(|it| Some(it.0) == base);
+            let is_active = target.segments.last().is_some_and(|segment| Some(segment.0) == base);
             let may_follow = finding.code == FindingCode::TimeIndexMissing && is_active && !target.inputs.is_clean();
             let segment = target
                 .segments
-                .binary_search_by_key(&base, |it| Some(it.0))
+                .binary_search_by_key(&base, |segment| Some(segment.0))
                 .ok()
                 .and_then(|at| target.segments.get(at));
             may_follow
@@ -39,11 +39,11 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
         // A roll creates the snapshot before it writes it.
         FindingCode::SnapshotCorrupt => {
             !target.inputs.is_clean()
-                && base >= target.segments.last().map(|it| it.0)
-                && target.entry(file).is_some_and(|it| it.stamp.len == 0)
+                && base >= target.segments.last().map(|segment| segment.0)
+                && target.entry(file).is_some_and(|listed| listed.stamp.len == 0)
         }
         // Kafka renames the `.log` before its indexes.
-        FindingCode::IndexOrphaned => base.is_some_and(|it| has(&segment_file_name(it, FileKind::Log), ".deleted")),
+        FindingCode::IndexOrphaned => base.is_some_and(|base| has(&segment_file_name(base, FileKind::Log), ".deleted")),
         // Kafka writes this file last when it creates a partition, but before any record.
         FindingCode::PartitionMetadata => {
             matches!(target.parsed, DirName::Stray(_))

@@ -115,7 +115,7 @@ impl<'a> ScansAhead<'a> {
         };
         self.queue_later(later);
         let driver = self.driver;
-        if let Some(rewrite) = driver.salvaged.and_then(|it| it.rewrite_of(&first.log.file)) {
+        if let Some(rewrite) = driver.salvaged.and_then(|salvaged| salvaged.rewrite_of(&first.log.file)) {
             if self.depth == Depth::Batches {
                 return self.read(first, source, buffer);
             }
@@ -147,8 +147,9 @@ impl<'a> ScansAhead<'a> {
 
     /// Checks whether an earlier scan answers a request. A verification reads the disk again.
     fn is_cached(&self, request: &ScanRequest) -> bool {
-        let (contents, scans) = (self.driver.reader.contents, &self.driver.cache.scans);
-        let is_usable = |it: &SegmentScan| contents.accepts(&it.offset_index) && contents.accepts(&it.time_index);
+        let contents = self.driver.reader.contents;
+        let scans = &self.driver.cache.scans;
+        let is_usable = |scan: &SegmentScan| contents.accepts(&scan.offset_index) && contents.accepts(&scan.time_index);
         self.driver.reading == Reading::AsBoot
             && scans.view(request.base_offset, &self.key(request), is_usable) == Some(true)
     }
@@ -166,7 +167,8 @@ impl<'a> ScansAhead<'a> {
         let Some(task) = task.filter(|task| task.request == *first) else {
             return self.depth.scan(self.driver.reader, source, first, shortcut, buffer);
         };
-        let (pool, volume) = (self.driver.pool, self.driver.volume);
+        let pool = self.driver.pool;
+        let volume = self.driver.volume;
         if pool.dequeue_scan(volume, |other| Arc::ptr_eq(other, &task)).is_some() {
             return self.depth.scan(self.driver.reader, source, first, shortcut, buffer);
         }
@@ -211,7 +213,8 @@ impl Drop for ScansAhead<'_> {
     /// Cancels the scans that are no longer needed, such as those after a truncation point.
     fn drop(&mut self) {
         self.abandoned.store(true, Ordering::Relaxed);
-        let (pool, volume) = (self.driver.pool, self.driver.volume);
+        let pool = self.driver.pool;
+        let volume = self.driver.volume;
         while pool.dequeue_scan(volume, |other| self.is_ours(other)).is_some() {}
     }
 }

@@ -109,8 +109,8 @@ impl LogTarget {
 
     /// Checks whether a swap is unfinished. The segments can then overlap or have gaps.
     pub(in crate::engine) fn has_swap(&self) -> bool {
-        let mut files = self.entries.iter().map(|it| PartitionFile::parse(&it.stamp.name));
-        files.any(|it| matches!(it, PartitionFile::Swap { .. }))
+        let mut files = self.entries.iter().map(|file| PartitionFile::parse(&file.stamp.name));
+        files.any(|file| matches!(file, PartitionFile::Swap { .. }))
     }
 
     /// Reads the producer snapshot at an offset; `None` if it is missing, unreadable or corrupt.
@@ -123,7 +123,7 @@ impl LogTarget {
 
     /// Returns what is known about all its segments.
     pub(in crate::engine) fn log_context(&self, storage: &dyn Storage) -> SegmentContext {
-        let files = self.entries.iter().map(|it| (&*it.stamp.name, it.stamp.len));
+        let files = self.entries.iter().map(|file| (&*file.stamp.name, file.stamp.len));
         SegmentContext {
             epochs: read_epochs(storage, &self.path()),
             is_gapless: self.is_gapless,
@@ -136,7 +136,7 @@ impl LogTarget {
 
     /// Checks whether compaction, now or earlier, can have left the gap between two segments that starts at `from`.
     pub(in crate::engine) fn may_have_compacted(&self, storage: &dyn Storage, from: Offset) -> bool {
-        let files = self.entries.iter().map(|it| (&*it.stamp.name, it.stamp.len));
+        let files = self.entries.iter().map(|file| (&*file.stamp.name, file.stamp.len));
         !self.is_gapless || is_compaction_gap(storage, &self.path(), &self.segments, &leftovers(files), from)
     }
 
@@ -153,7 +153,7 @@ impl LogTarget {
 
     /// Fills in the fields that depend on the directory listing.
     pub(in crate::engine) fn take_listing(&mut self, dir: Option<&FileStat>, listed: Vec<Listed>) {
-        let files = listed.iter().filter(|it| it.stat.kind == EntryKind::File).map(|it| (it.name.as_str(), &it.stat));
+        let files = listed.iter().filter(|file| file.stat.kind == EntryKind::File).map(|file| (file.name.as_str(), &file.stat));
         let mut all = dir.map(|stat| (".", stat)).into_iter().chain(files);
         self.is_denied = self
             .broker_user
@@ -184,8 +184,8 @@ impl LogTarget {
     /// newer copy leaves no holes in the heap.
     pub(super) fn give_listing_to(&mut self, plan: &mut PartitionPlan) {
         let entries = std::mem::take(&mut self.entries);
-        if entries.iter().map(|it| &it.stamp).eq(&plan.stamps) {
-            plan.stamps = entries.into_iter().map(|it| it.stamp).collect();
+        if entries.iter().map(|file| &file.stamp).eq(&plan.stamps) {
+            plan.stamps = entries.into_iter().map(|file| file.stamp).collect();
         }
         self.segments = Vec::new();
     }
@@ -245,9 +245,11 @@ impl LogTarget {
     /// Estimates how much its recovery reads. Of the batches that `prescan` has checked, that is only the indexes.
     pub(super) fn startup_reads(&self, scans: Option<&ScanStore>) -> Reads {
         const BYTES_PER_INDEX_BYTE: u64 = 400;
-        let Some(scans) = scans.filter(|_| Reads::of(self.scan_estimate) == Reads::Long) else {
-            return Reads::of(self.scan_estimate);
-        };
+        let reads = Reads::of(self.scan_estimate);
+if reads != Reads::Long {
+return reads;
+}
+let Some(scans) = scans else { return reads };
         let paths =
             self.scanned_at_startup().map(|(base, _)| self.path().join(segment_file_name(*base, FileKind::Log)));
         let covered: u64 = paths.map(|path| scans.covered_bytes(&path)).sum();

@@ -65,11 +65,11 @@ pub(in crate::engine) fn take_scan(
     let mut last_time = None;
     let mut of_indexes: Vec<_> = index_findings(reader, target, scan, &mut last_time).collect();
     if let Some(finding) = age_finding(target, scan, last_time)
-        && of_indexes.iter().all(|it| it.file != finding.file)
+        && of_indexes.iter().all(|other| other.file != finding.file)
     {
         of_indexes.push(finding);
     }
-    of_indexes.retain(|new| !plan.findings.iter().any(|it| it.code == new.code && it.file == new.file));
+    of_indexes.retain(|new| !plan.findings.iter().any(|known| known.code == new.code && known.file == new.file));
     plan.findings.append(&mut of_indexes);
     plan.findings.extend(epochs.and_then(|known| epoch_finding(known, target, scan)));
     // Kafka ends the time index with the largest timestamp when it closes a segment.
@@ -93,7 +93,7 @@ fn age_finding(target: &LogTarget, scan: &SegmentScan, last_time: Option<Timesta
         return None;
     }
     let (newest, _) = scan.largest_timestamp?;
-    let wrong = if let Some(indexed) = last_time.filter(|it| it.0 >= 0) {
+    let wrong = if let Some(indexed) = last_time.filter(|time| time.0 >= 0) {
         WrongAge::of(indexed, TimeSource::TimeIndex, newest)
     } else {
         let mtime_ns = target.entry(&segment_file_name(base, FileKind::Log))?.stamp.mtime_ns;
@@ -117,9 +117,9 @@ pub(super) fn is_contradicted(reader: &LogReader<'_>, target: &LogTarget, scan: 
     });
     let ends: BTreeMap<_, _> = runs.collect();
     let snapshot = target.snapshot(reader.storage, scan.next_offset);
-    let mut producers = snapshot.iter().flatten().filter(|it| it.last_offset >= base);
-    producers.any(|it| ends.get(&it.producer_id) != Some(&(it.last_offset, it.last_sequence)))
-        || read_epochs(reader, target).is_some_and(|it| epoch_finding(&it, target, scan).is_some())
+    let mut producers = snapshot.iter().flatten().filter(|producer| producer.last_offset >= base);
+    producers.any(|producer| ends.get(&producer.producer_id) != Some(&(producer.last_offset, producer.last_sequence)))
+        || read_epochs(reader, target).is_some_and(|epochs| epoch_finding(&epochs, target, scan).is_some())
 }
 
 /// Checks whether the `.txnindex` has exactly one entry for each ABORT marker.
@@ -193,8 +193,8 @@ fn epoch_finding(known: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -
     let mut runs = scan.epochs.iter().zip(later.chain([scan.next_offset]));
     let (differs, _) = runs.find(|(start, end)| {
         // Kafka drops the epochs below the log start offset at once, and a crash can lose that offset's checkpoint.
-        let first = known.first().filter(|it| start.epoch <= it.epoch);
-        let from = first.map_or(log_start, |it| it.start_offset.max(log_start));
+        let first = known.first().filter(|entry| start.epoch <= entry.epoch);
+        let from = first.map_or(log_start, |entry| entry.start_offset.max(log_start));
         let from = from.max(start.start_offset);
         let at = known.partition_point(|entry| entry.start_offset <= from);
         let entry = at.checked_sub(1).and_then(|at| known.get(at));
@@ -248,7 +248,7 @@ fn index_findings(
                 })
             }
             Ok(bytes) => {
-                *last_time = time_index::decode(&bytes).next_back().map(|it| it.timestamp);
+                *last_time = time_index::decode(&bytes).next_back().map(|entry| entry.timestamp);
                 time_index_problem(entries(&bytes, is_active, time_index::ENTRY_LEN), scan)
             }
             Err(error) if error.is_not_found() => return None,

@@ -30,18 +30,18 @@ pub(super) fn find_obstacles(
 ) -> Vec<(PathBuf, Finding)> {
     let listed = || facts_of(dirs).map(|(_, facts)| facts);
     // The log dirs can share a volume, so each is compared with the needs of all.
-    let logs = listed().map(|it| it.listing.sub_dirs().count() as u64).sum();
-    let segments = targets.iter().map(|it| it.segments.len() as u64).sum::<u64>().max(logs);
-    let scanned = targets.iter().map(|it| it.scan_estimate).fold(0, u64::saturating_add);
+    let logs = listed().map(|dir| dir.listing.sub_dirs().count() as u64).sum();
+    let segments = targets.iter().map(|target| target.segments.len() as u64).sum::<u64>().max(logs);
+    let scanned = targets.iter().map(|target| target.scan_estimate).fold(0, u64::saturating_add);
     let may_be_short = |space: VolumeSpace| {
         let (bytes, inodes) = most_needed(space.block, logs, segments, scanned);
         space.free_user < bytes || space.free_inodes.is_some_and(|free| free < inodes)
     };
-    if !targets.iter().any(|it| it.is_denied) && !listed().any(|it| VolumeSpace::of(&it.path).is_ok_and(may_be_short)) {
+    if !targets.iter().any(|target| target.is_denied) && !listed().any(|dir| VolumeSpace::of(&dir.path).is_ok_and(may_be_short)) {
         return Vec::new();
     }
     // As if every topic were compacted, so that no gap between segments is examined.
     let reader = StartupReader { storage, reading: Reading::Structure, is_compacted: &|_| true };
-    let paths: Vec<_> = listed().map(|it| it.path.clone()).collect();
-    startup_obstacles(reader.read(&paths, None), listed().find_map(|it| it.broker_user.clone()), spec.kafka_version)
+    let paths: Vec<_> = listed().map(|dir| dir.path.clone()).collect();
+    startup_obstacles(reader.read(&paths, None), listed().find_map(|dir| dir.broker_user.clone()), spec.kafka_version)
 }

@@ -116,7 +116,7 @@ pub fn start_plan(spec: PlanSpec) -> Result<PlanHandle, EngineError> {
 /// Starts to plan, and reads only what `sources` do not have yet.
 pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Result<PlanHandle, EngineError> {
     if spec.beside != BrokerActivity::Nobody || sources.stored.is_none() {
-        let state_dir = spec.damage_state_dir.as_deref().filter(|_| spec.records_damage);
+        let state_dir = if spec.records_damage { spec.damage_state_dir.as_deref() } else { None };
         sources.stored = state_dir.map(ScanStore::bypassed).map(Arc::new);
     }
     // A running broker replaces files during a long read, so remembered bytes would not match later listings.
@@ -140,7 +140,7 @@ pub(crate) fn start_plan_from(spec: PlanSpec, mut sources: PlanSources) -> Resul
                 scope.spawn(move || forward_events(&buffered, &sender, &ended));
                 let _end = end;
                 let made = scan_job::run(&*sources.storage, &spec, &shared, &sources)?;
-                if !sources.stored.as_ref().is_some_and(|it| it.check_disk(&made.plan)) {
+                if !sources.stored.as_ref().is_some_and(|stored| stored.check_disk(&made.plan)) {
                     return Ok(made);
                 }
                 drop(made);

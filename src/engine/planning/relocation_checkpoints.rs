@@ -16,7 +16,7 @@ pub(super) fn moved_checkpoints(
 ) -> Option<MovedCheckpoints> {
     let updated = |file: fn(&DirFacts) -> &OffsetCheckpoint| {
         let entries =
-            partitions.iter().map(|&(partition, source)| (partition, source.and_then(|it| file(it).get(partition))));
+            partitions.iter().map(|&(partition, source)| (partition, source.and_then(|dir| file(dir).get(partition))));
         let differing = entries.filter(|(partition, offset)| *offset != file(dir).get(partition));
         let changes: BTreeMap<_, _> = differing.collect();
         (!changes.is_empty()).then(|| with_changes(file(dir), &changes))

@@ -78,7 +78,8 @@ pub(crate) fn make_relocations(
         };
         let planner = MovePlanner { storage, spec, source: &source.facts, target: &target.facts, name: &name };
         let more = sources.next().map(|more| {
-            let (one, other) = (source.facts.path.display(), more.facts.path.display());
+            let one = source.facts.path.display();
+            let other = more.facts.path.display();
             format!("{name} is in both {one} and {other}: run {} to compare them", CommandLine::preflight())
         });
         let future = dirs.iter().find(|dir| dir.futures.contains(&spec.partition));
@@ -121,7 +122,8 @@ struct MoveDir {
 
 impl MoveDir {
     fn new(facts: DirFacts) -> Self {
-        let (mut names, mut futures) = (BTreeSet::new(), BTreeSet::new());
+        let mut names = BTreeSet::new();
+        let mut futures = BTreeSet::new();
         for sub_dir in facts.listing.sub_dirs() {
             if let DirName::Future(partition) = sub_dir.parsed {
                 futures.insert(partition);
@@ -195,10 +197,10 @@ impl MovePlanner<'_> {
             now: self.spec.now,
         };
         let mut decided = plan_relocation(&inputs);
-        if let Verdict::Move(it) = &mut decided.verdict
+        if let Verdict::Move(relocation) = &mut decided.verdict
             && source.pool == target.pool
         {
-            it.freed = 0;
+            relocation.freed = 0;
         }
         if !decided.steps.is_empty() {
             decided.findings.extend(self.source.acceptance_left_behind(self.name));
@@ -261,7 +263,8 @@ impl MovePlanner<'_> {
         }
         let here = self.source.path.join(self.name);
         for (name, len) in ours {
-            let (a, b) = (here.join(&name), there.join(&name));
+            let a = here.join(&name);
+            let b = there.join(&name);
             if !same_bytes(self.storage, &a, 0, &b, 0, len)? {
                 return Ok(TargetCopy::Other);
             }
@@ -303,7 +306,7 @@ fn source_file(file: &Listed) -> SourceFile {
 type Mount = (u64, PathBuf);
 
 fn mount_of(path: &Path) -> Option<Mount> {
-    Volume::of(path).ok().map(|it| (it.device, it.mount_point))
+    Volume::of(path).ok().map(|volume| (volume.device, volume.mount_point))
 }
 
 /// Returns the space that the broker's user can use on the volume of `to`, excluding blocks reserved for root.
@@ -316,16 +319,16 @@ fn free_space(to: &Path) -> FreeCapacity {
 }
 
 fn dir_plan(dir: &DirFacts, moves: &[Moved<'_>]) -> LogDirPlan {
-    let own = moves.iter().filter(|it| it.from.path == dir.path);
+    let own = moves.iter().filter(|moved| moved.from.path == dir.path);
     let own: BTreeMap<&str, &PartitionPlan> =
-        own.map(|it| (it.planned.plan.dir_name.as_str(), &it.planned.plan)).collect();
+        own.map(|moved| (moved.planned.plan.dir_name.as_str(), &moved.planned.plan)).collect();
     // A move manages its own temporary directory, also on a rerun.
-    let temporary: BTreeSet<&str> = moves.iter().map(|it| it.planned.aside.as_str()).collect();
-    let moving = moves.iter().filter(|it| matches!(it.planned.plan.verdict, Verdict::Move(_)));
-    let mut arriving = moving.clone().filter(|it| it.to == dir.path);
-    let arrivals: Vec<_> = arriving.clone().map(|it| (it.partition, Some(it.from))).collect();
-    let leaving = moving.filter(|it| it.from.path == dir.path);
-    let departures: Vec<_> = leaving.map(|it| (it.partition, None)).collect();
+    let temporary: BTreeSet<&str> = moves.iter().map(|moved| moved.planned.aside.as_str()).collect();
+    let moving = moves.iter().filter(|moved| matches!(moved.planned.plan.verdict, Verdict::Move(_)));
+    let mut arriving = moving.clone().filter(|moved| moved.to == dir.path);
+    let arrivals: Vec<_> = arriving.clone().map(|moved| (moved.partition, Some(moved.from))).collect();
+    let leaving = moving.filter(|moved| moved.from.path == dir.path);
+    let departures: Vec<_> = leaving.map(|moved| (moved.partition, None)).collect();
     let mut partitions: Vec<PartitionPlan> = dir
         .listing
         .sub_dirs()
@@ -341,7 +344,7 @@ fn dir_plan(dir: &DirFacts, moves: &[Moved<'_>]) -> LogDirPlan {
         stop: dir.stop,
         arrival: moved_checkpoints(dir, &arrivals),
         departure: moved_checkpoints(dir, &departures),
-        removes_marker: arriving.any(|it| it.planned.removes_target_marker),
+        removes_marker: arriving.any(|moved| moved.planned.removes_target_marker),
         partitions,
         stamps: dir.stamps.clone(),
         ..LogDirPlan::empty(dir.path.clone())

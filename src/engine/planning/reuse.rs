@@ -40,7 +40,10 @@ impl<'a> Reusable<'a> {
             && spec.reading == Reading::AsBoot
             && spec.beside == BrokerActivity::Nobody;
         let mut plans = HashMap::new();
-        for (index, dir) in dirs.iter().enumerate().filter(|_| is_same_kind) {
+        if !is_same_kind {
+return Self { plans, is_for_gate: earlier.is_for_gate };
+}
+for (index, dir) in dirs.iter().enumerate() {
             let DirReading::Facts(facts) = dir else {
                 continue;
             };
@@ -87,7 +90,7 @@ impl<'a> Reusable<'a> {
 /// Checks whether a repair option or a later plan may need the segments of this partition.
 pub(super) fn may_be_planned_again(plan: &PartitionPlan) -> bool {
     let is_skipped = matches!(plan.verdict, Verdict::Skipped { .. });
-    !is_skipped && (!is_independent(plan) || plan.findings.iter().any(|it| !it.is_quiet()))
+    !is_skipped && (!is_independent(plan) || plan.findings.iter().any(|finding| !finding.is_quiet()))
 }
 
 fn has_same_files(target: &LogTarget, plan: &PartitionPlan) -> bool {
@@ -113,7 +116,7 @@ fn is_independent(plan: &PartitionPlan) -> bool {
     matches!(plan.verdict, Verdict::Nothing | Verdict::Recover)
         && !plan.steps.iter().any(|step| allocates(&step.action))
         // What happens below the high watermark depends on the other replicas and on accepted losses.
-        && (plan.findings.iter()).all(|it| it.code != FindingCode::EndBelowHighWatermark)
+        && (plan.findings.iter()).all(|finding| finding.code != FindingCode::EndBelowHighWatermark)
 }
 
 #[cfg(test)]

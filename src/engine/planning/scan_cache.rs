@@ -32,12 +32,13 @@ impl ScanCache {
     /// Returns the readings of a partition. They are empty if its files have changed.
     pub(super) fn of(&self, target: &LogTarget) -> Arc<PartitionCache> {
         let mut hasher = DefaultHasher::new();
-        for it in target.entries.iter().map(|it| &it.stamp) {
-            (&it.name, it.inode, it.len, it.mtime_ns).hash(&mut hasher);
+        for stamp in target.entries.iter().map(|file| &file.stamp) {
+            (&stamp.name, stamp.inode, stamp.len, stamp.mtime_ns).hash(&mut hasher);
         }
-        let (files, path) = (hasher.finish(), target.path());
+        let files = hasher.finish();
+        let path = target.path();
         let mut partitions = lock(&self.partitions);
-        if let Some(known) = partitions.get(&path).filter(|it| it.files == files) {
+        if let Some(known) = partitions.get(&path).filter(|cache| cache.files == files) {
             return Arc::clone(known);
         }
         partitions.remove(&path);
@@ -119,7 +120,7 @@ impl<K: PartialEq, V: Clone> Memo<K, V> {
 
     pub(super) fn view<R>(&self, start: Offset, key: &K, view: impl FnOnce(&V) -> R) -> Option<R> {
         let entries = lock(&self.entries);
-        let (_, value) = entries.get(&start)?.iter().rfind(|(it, _)| it == key)?;
+        let (_, value) = entries.get(&start)?.iter().rfind(|(stored_key, _)| stored_key == key)?;
         Some(view(value))
     }
 
@@ -155,7 +156,8 @@ mod tests {
     #[test]
     fn the_budget_is_shared_and_a_dropped_partition_frees_its_part() {
         let held = Arc::default();
-        let (first, second) = (Memo::new(&held), Memo::new(&held));
+        let first = Memo::new(&held);
+        let second = Memo::new(&held);
         first.insert(Offset(0), (), &1, 40 << 20);
         second.insert(Offset(0), (), &2, 40 << 20);
         assert_eq!(first.get(Offset(0), &()), Some(1));

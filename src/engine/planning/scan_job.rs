@@ -60,7 +60,8 @@ pub(crate) fn estimate_crash_reads(
     let read_dir = |path: &PathBuf| Some(DirReading::Facts(Box::new(DirFacts::read(storage, path).ok()?)));
     let dirs: Vec<_> = spec.log_dirs.iter().map(read_dir).collect::<Option<_>>()?;
     let proof = CrashProof::new(witness);
-    let (mut unflushed, mut skippable) = (0, 0);
+    let mut unflushed = 0;
+    let mut skippable = 0;
     for mut target in discover_partitions(spec, &dirs).targets {
         target.take_listing(None, storage.list(&target.path()).ok()?);
         unflushed += target.scan_estimate;
@@ -90,7 +91,8 @@ impl ScanJob<'_> {
         let Discovered { mut targets, settled } = discover_partitions(self.spec, &dirs);
         // The rate limit, and not the disk, is what a scan of a running broker waits for.
         let is_limited = self.is_live() && self.spec.reading != Reading::Structure;
-        let threads = self.spec.threads.or(NonZeroUsize::new(cores()).filter(|_| is_limited));
+        let default_threads = if is_limited { NonZeroUsize::new(cores()) } else { None };
+let threads = self.spec.threads.or(default_threads);
         let volumes = Volumes::of(
             dirs.iter().map(|dir| match dir {
                 DirReading::Facts(facts) => facts.volume.as_ref(),
@@ -103,7 +105,7 @@ impl ScanJob<'_> {
         let reusable = reusable.unwrap_or_default();
         let failures = self.list(&mut targets, &volumes, &reusable)?;
         self.set_totals(&targets, &settled, &reusable);
-        let unread = targets.iter().filter(|it| reusable.find(it).is_none());
+        let unread = targets.iter().filter(|target| reusable.find(target).is_none());
         let unread = unread.count();
         if !matches!(self.spec.reading, Reading::Structure) && unread > 0 && !self.context.is_trial {
             let partitions = counted(unread, "partition");
@@ -175,7 +177,7 @@ impl ScanJob<'_> {
                 }
                 tracing::trace!(
                     target: "engine",
-                    log_dir = ?path, shutdown = ?facts.stop, volume = ?facts.volume.as_ref().map(|it| &it.fs_type),
+                    log_dir = ?path, shutdown = ?facts.stop, volume = ?facts.volume.as_ref().map(|volume| &volume.fs_type),
                     "Read a log dir"
                 );
                 DirReading::Facts(Box::new(facts))
@@ -196,7 +198,7 @@ impl ScanJob<'_> {
         reusable: &Reusable<'_>,
     ) -> Result<Vec<Option<FileError>>, EngineError> {
         let may_skip = self.spec.reading == Reading::AsBoot && !self.is_live() && self.spec.truncation.is_none();
-        let proof = self.sources.crash_witness.clone().filter(|_| may_skip).map(CrashProof::new);
+        let proof = if may_skip { self.sources.crash_witness.clone().map(CrashProof::new) } else { None };
         let slots: Vec<Mutex<(&mut LogTarget, Option<FileError>)>> =
             targets.iter_mut().map(|target| Mutex::new((target, None))).collect();
         let pool = volumes.worker_pool::<()>(slots.iter().map(|slot| (lock(slot).0.dir_index, Reads::Small)));
@@ -219,7 +221,7 @@ impl ScanJob<'_> {
                             let dir = user.and_then(|_| self.storage.stat(&path).ok());
                             slot.0.take_listing(dir.as_ref(), listed);
                             slot.0.reads = self.expected_reads(slot.0);
-                            if let Some(proof) = proof.as_ref().filter(|_| !slot.0.has_named_repair) {
+                            if !slot.0.has_named_repair && let Some(proof) = &proof {
                                 slot.0.shortcuts = proof.shortcuts(self.storage, slot.0);
                             }
                         }
@@ -285,7 +287,7 @@ impl ScanJob<'_> {
         // A pass over names and sizes finds no new damage, so it records nothing.
         let writes = self.spec.records_damage && self.spec.reading != Reading::Structure;
         let store = state_dir.map(|dir| DamageStore::open(dir, writes));
-        let skipped = state_dir.filter(|_| writes).map(SkippedStore::open);
+        let skipped = if writes { state_dir.map(SkippedStore::open) } else { None };
         let planned = Mutex::new(vec![Vec::new(); self.spec.log_dirs.len()]);
         let targets: Vec<_> = targets.iter_mut().map(Mutex::new).collect();
         self.with_workers(volumes, &pool, |buffer| {

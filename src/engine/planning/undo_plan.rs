@@ -132,7 +132,7 @@ impl Undo<'_> {
 
     fn log_dir(&self, dir: &LogDirPlan) -> Result<LogDirPlan, EngineError> {
         if self.plan.is_outside_only() {
-            let partitions = dir.partitions.iter().map(|it| self.log(dir, it)).collect::<Result<_, _>>()?;
+            let partitions = dir.partitions.iter().map(|log| self.log(dir, log)).collect::<Result<_, _>>()?;
             return Ok(LogDirPlan { partitions, ..dir.clone() });
         }
         let listing = LogDirListing::read(self.storage, &dir.path)?;
@@ -205,14 +205,14 @@ impl Undo<'_> {
     fn is_shortened_since(&self, log_dir: &Path) -> Result<bool, EngineError> {
         let shortens = |hash: &String| -> Result<bool, EngineError> {
             let journal = JournalContents::read(self.state_dir, hash)?;
-            if journal.is_none_or(|it| it.undone.is_some() || it.begin.at < self.journal.begin.at) {
+            if journal.is_none_or(|journal| journal.undone.is_some() || journal.begin.at < self.journal.begin.at) {
                 return Ok(false);
             }
             let dirs = PlanStore::new(self.state_dir).find(hash)?.plan.log_dirs;
-            Ok(dirs.iter().any(|it| it.path == log_dir && it.shortens_replica()))
+            Ok(dirs.iter().any(|dir| dir.path == log_dir && dir.shortens_replica()))
         };
         let hashes = journal_hashes(self.state_dir)?;
-        Ok(hashes.iter().any(|it| it != self.hash && shortens(it).unwrap_or(true)))
+        Ok(hashes.iter().any(|hash| hash != self.hash && shortens(hash).unwrap_or(true)))
     }
 
     /// Returns the step that restores a checkpoint; `None` if it is unchanged.
@@ -254,7 +254,8 @@ impl Undo<'_> {
     fn log(&self, dir: &LogDirPlan, log: &PartitionPlan) -> Result<PartitionPlan, EngineError> {
         let path = dir.path.join(&log.dir_name);
         let notes = self.journal.log(&dir.path, &log.dir_name);
-        let (mut steps, mut now) = (Vec::new(), log.stamps.clone());
+        let mut steps = Vec::new();
+        let mut now = log.stamps.clone();
         if log.verdict.reaches_end() {
             let kept = notes.map(|notes| &notes.backups);
             let applied_steps = StepMatcher {
@@ -262,7 +263,7 @@ impl Undo<'_> {
                 dir: path.clone(),
                 plan: log,
                 // Unless an undo has already started, bytes after the truncation point were written by another process.
-                backups: kept.filter(|_| self.journal.undoing),
+                backups: if self.journal.undoing { kept } else { None },
                 final_stamps: notes.and_then(|notes| notes.final_stamps.as_deref()),
                 identity: Identity::OrCopy,
             };
@@ -303,9 +304,10 @@ impl Undo<'_> {
     /// Returns the inverse of a step; `None` if it needs none, such as the removal of a temporary file.
     fn inverse(&self, step: &Step, kept: Option<&SavedFile>) -> Result<Option<Step>, EngineError> {
         let needed = || {
-            let original = kept.and_then(|it| it.path.as_deref()).filter(|it| is_original(it));
-            if let Some(path) = original.filter(|it| self.storage.stat(it).is_err()) {
-                let (file, path) = (&step.file, path.display());
+            let original = kept.and_then(|file| file.path.as_deref()).filter(|path| is_original(path));
+            if let Some(path) = original.filter(|path| self.storage.stat(path).is_err()) {
+                let file = &step.file;
+                let path = path.display();
                 return Err(self.refused(format!("{file} had bad sectors, and its only backup {path} is gone")));
             }
             let kept = kept.cloned().map(Box::new);
@@ -356,7 +358,7 @@ fn unrestorable(log: &PartitionPlan, steps: &[Step]) -> Vec<Finding> {
             return None;
         };
         let rewrite = log.verdict.salvage()?.rewrite_of(&step.file)?;
-        let bytes: u64 = rewrite.unreadable.iter().map(|it| it.end - it.start).sum();
+        let bytes: u64 = rewrite.unreadable.iter().map(|range| range.end - range.start).sum();
         let size = size_text(bytes);
         let text = match kept.sha256 {
             Some(_) => format!(

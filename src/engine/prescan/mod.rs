@@ -79,16 +79,16 @@ impl PassDir {
             Ok(DirFacts { unreadable: Some(cause), .. }) => dir.failure = Some(PassFailure::Unreadable(cause.message)),
             Ok(facts)
                 if !facts.listing.has_meta_properties()
-                    && facts.listing.sub_dirs().all(|it| it.parsed.partition().is_none()) =>
+                    && facts.listing.sub_dirs().all(|sub_dir| sub_dir.parsed.partition().is_none()) =>
             {
                 let cause = "it has no meta.properties and no partition, so its volume may not be mounted";
                 dir.failure = Some(PassFailure::Unreadable(cause.to_owned()));
             }
             Ok(facts) => {
-                for it in facts.listing.sub_dirs().filter(|it| !it.parsed.is_cluster_metadata()) {
-                    if let DirName::Normal(partition) | DirName::Future(partition) = it.parsed {
+                for sub_dir in facts.listing.sub_dirs().filter(|sub_dir| !sub_dir.parsed.is_cluster_metadata()) {
+                    if let DirName::Normal(partition) | DirName::Future(partition) = sub_dir.parsed {
                         dir.partitions.push(PassPartition {
-                            dir_name: it.name,
+                            dir_name: sub_dir.name,
                             recovery_point: facts.recovery_points.get(&partition).unwrap_or(Offset(0)),
                             high_watermark: facts.high_watermarks.get(&partition).unwrap_or(Offset(0)),
                             topic: partition.topic,
@@ -102,7 +102,7 @@ impl PassDir {
 
     /// Returns the topic of each partition.
     pub(crate) fn topics(&self) -> impl Iterator<Item = &str> {
-        self.partitions.iter().map(|it| it.topic.as_str())
+        self.partitions.iter().map(|partition| partition.topic.as_str())
     }
 }
 
@@ -140,7 +140,7 @@ impl Prescanner {
         let mut outcome = PassOutcome::default();
         let mut saved_at = Instant::now();
         // A start script may have formatted the mount point while its volume was missing.
-        let mut unread: Vec<_> = dirs.iter().filter(|it| it.partitions.is_empty()).map(|it| it.path.clone()).collect();
+        let mut unread: Vec<_> = dirs.iter().filter(|dir| dir.partitions.is_empty()).map(|dir| dir.path.clone()).collect();
         for index in 0..dirs.len() {
             for partition in self.begin(dirs.get_mut(index)?) {
                 let dir = dirs.get_mut(index)?;
@@ -171,16 +171,16 @@ impl Prescanner {
         if self.rate_limit.is_stopped() {
             return None;
         }
-        unread.extend(dirs.iter().filter(|it| it.device.is_none()).map(|it| it.path.clone()));
+        unread.extend(dirs.iter().filter(|dir| dir.device.is_none()).map(|dir| dir.path.clone()));
         self.scans.end_pass(&unread);
         let unscanned = dirs.iter().map(|dir| {
             matches!(dir.failure, None | Some(PassFailure::StateFull | PassFailure::StateUnwritable(_)))
                 .then(|| self.scans.unscanned_bytes(&dir.path))
         });
         outcome.unscanned_bytes = unscanned.sum();
-        outcome.failures = dirs.into_iter().filter_map(|it| Some((it.path, it.failure?))).collect();
+        outcome.failures = dirs.into_iter().filter_map(|dir| Some((dir.path, dir.failure?))).collect();
         let corrupt = self.scans.corrupt_partitions().into_iter();
-        outcome.failures.extend(corrupt.filter_map(|it| Some((it.parent()?.to_owned(), PassFailure::Corrupt(it)))));
+        outcome.failures.extend(corrupt.filter_map(|path| Some((path.parent()?.to_owned(), PassFailure::Corrupt(path)))));
         Some(outcome)
     }
 
@@ -208,7 +208,7 @@ impl Prescanner {
 
     /// Returns the device of a log dir if it is open and has had no error.
     fn healthy_device(&self, dir: &PassDir) -> Option<u64> {
-        dir.device.filter(|it| self.volumes.error_of(*it).is_none())
+        dir.device.filter(|device| self.volumes.error_of(*device).is_none())
     }
 
     /// Returns the newly scanned bytes of a partition; `None` if the rest of its log dir is skipped.
@@ -239,13 +239,13 @@ impl Prescanner {
     /// Syncs each volume that was read, and saves the scans. Returns the time that those syncs took.
     fn save(&mut self, dirs: &mut [PassDir]) -> Duration {
         let started = Instant::now();
-        let devices: BTreeSet<u64> = dirs.iter().filter_map(|it| self.healthy_device(it)).collect();
+        let devices: BTreeSet<u64> = dirs.iter().filter_map(|dir| self.healthy_device(dir)).collect();
         for device in devices {
             self.sync(device, dirs);
         }
         let sync_time = started.elapsed();
         let mut has_changed = self.scans.pending_bytes() > 0;
-        for dir in dirs.iter_mut().filter(|it| it.device.is_some()) {
+        for dir in dirs.iter_mut().filter(|dir| dir.device.is_some()) {
             if self.discard_after_error(dir) {
                 has_changed = true;
             } else if let Err(error) = self.scans.commit(&dir.path) {
@@ -266,14 +266,14 @@ impl Prescanner {
     /// Syncs a volume, and deletes its saved scans at once if that fails.
     fn sync(&mut self, device: u64, dirs: &mut [PassDir]) {
         self.volumes.sync(device);
-        for dir in dirs.iter_mut().filter(|it| it.device == Some(device)) {
+        for dir in dirs.iter_mut().filter(|dir| dir.device == Some(device)) {
             self.discard_after_error(dir);
         }
     }
 
     /// Deletes the saved scans of a log dir if its volume has had an error, and returns whether it did.
     fn discard_after_error(&mut self, dir: &mut PassDir) -> bool {
-        let Some(cause) = dir.device.and_then(|it| self.volumes.error_of(it)) else {
+        let Some(cause) = dir.device.and_then(|device| self.volumes.error_of(device)) else {
             return false;
         };
         dir.failure = Some(PassFailure::Disk(cause.to_owned()));

@@ -45,7 +45,7 @@ impl SyncedVolumes {
     /// Syncs an open volume, and records an error.
     pub(super) fn sync(&mut self, device: u64) {
         let volume = self.by_device.get(&device);
-        if let Some(error) = volume.and_then(|it| it.handle.sync().err()) {
+        if let Some(error) = volume.and_then(|volume| volume.handle.sync().err()) {
             self.fail(device, error.message());
         }
     }
@@ -61,7 +61,8 @@ impl SyncedVolumes {
     /// Writes the missing markers. Each pass calls this, in case the state dir was not writable before.
     pub(super) fn store_errors(&self) {
         for volume in self.by_device.values() {
-            if let Some(cause) = volume.error.as_ref().filter(|_| !volume.marker.exists())
+            if let Some(cause) = &volume.error
+&& !volume.marker.exists()
                 && let Err(error) = files::write(&volume.marker, format!("{cause}\n"))
             {
                 tracing::warn!(target: "engine", path = ?volume.marker, %error, "Cannot record a disk error");

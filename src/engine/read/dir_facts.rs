@@ -73,13 +73,13 @@ impl DirFacts {
     pub(in crate::engine) fn high_watermark_of(&self, dir: &DirName) -> Option<Offset> {
         let partition = dir.partition()?;
         let is_own = !matches!(dir, DirName::Stray(_)) && !self.superseded.contains(partition);
-        self.high_watermarks.get(partition).filter(|_| is_own)
+        if is_own { self.high_watermarks.get(partition) } else { None }
     }
 
     /// Returns the log end offset that was accepted for a partition since the broker last ran.
     pub(in crate::engine) fn accepted_end(&self, dir_name: &str) -> Option<Offset> {
         let mut stamps = self.stamps.iter();
-        let checkpoint = stamps.find(|it| it.name == HIGH_WATERMARK_CHECKPOINT)?;
+        let checkpoint = stamps.find(|stamp| stamp.name == HIGH_WATERMARK_CHECKPOINT)?;
         self.accepted.end_of(dir_name, checkpoint.mtime_ns)
     }
 
@@ -327,11 +327,14 @@ pub(in crate::engine) fn read_start(
     let file = storage.open(path)?;
     let error = |source| DiskError::new(Read, path, source);
     let len = file.opened_len().map_err(error)?;
-    let size = usize::try_from(wanted(&*file, len)).ok().filter(|_| len <= limit).ok_or_else(|| {
+    let size = match usize::try_from(wanted(&*file, len)) {
+Ok(size) if len <= limit => size,
+_ => {
         let limit = limits::Limit(usize::try_from(limit).unwrap_or(usize::MAX));
         let text = format!("{len} bytes exceed the limit of {limit} for this kind of file");
-        DiskError::new(Read, path, std::io::Error::other(text))
-    })?;
+        return Err(DiskError::new(Read, path, std::io::Error::other(text)));
+}
+};
     let mut bytes = vec![0; size];
     let read = file.fill(&mut bytes, 0).map_err(error)?;
     bytes.truncate(read);

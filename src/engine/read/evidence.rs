@@ -29,20 +29,20 @@ pub(super) fn read_witnesses(storage: &dyn Storage, dir: &Path, base: Offset, en
         read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes()).unwrap_or_default()
     };
     let mut before = (0, 0);
-    let rises = |it: &TimeEntry| {
-        let (time, offset) = std::mem::replace(&mut before, (it.timestamp.0, it.relative_offset));
-        time < it.timestamp.0 && offset <= it.relative_offset
+    let rises = |entry: &TimeEntry| {
+        let (time, offset) = std::mem::replace(&mut before, (entry.timestamp.0, entry.relative_offset));
+        time < entry.timestamp.0 && offset <= entry.relative_offset
     };
     let times = read_index(storage, &dir.join(segment_file_name(base, FileKind::TimeIndex))).unwrap_or_default();
     let mut lowest = base;
-    let is_valid = |it: &AbortedTxn| {
-        std::mem::replace(&mut lowest, it.last_offset) <= it.last_offset && it.version == txn_index::VERSION
+    let is_valid = |abort: &AbortedTxn| {
+        std::mem::replace(&mut lowest, abort.last_offset) <= abort.last_offset && abort.version == txn_index::VERSION
     };
     let aborts = read(base, FileKind::TxnIndex);
     let snapshot = end.map(|end| read(end, FileKind::Snapshot));
-    let mut producers = snapshot.and_then(|it| producer_snapshot::decode(&it).ok());
+    let mut producers = snapshot.and_then(|bytes| producer_snapshot::decode(&bytes).ok());
     if let Some(entries) = &mut producers {
-        entries.order_by_key(|it| it.last_offset);
+        entries.order_by_key(|producer| producer.last_offset);
     }
     Witnesses {
         times: time_index::decode(&times).take_while(rises).collect(),
@@ -56,7 +56,8 @@ pub(super) fn read_witnesses(storage: &dyn Storage, dir: &Path, base: Offset, en
 ///
 /// Kafka renames the indexes with a segment that it deletes or replaces, so an interruption leaves a renamed file.
 pub(in crate::engine) fn leftovers<'a>(files: impl Iterator<Item = (&'a str, u64)>) -> Arc<[Offset]> {
-    let (mut indexed, mut explained) = (BTreeSet::new(), BTreeSet::new());
+    let mut indexed = BTreeSet::new();
+    let mut explained = BTreeSet::new();
     for (name, len) in files {
         match PartitionFile::parse(name) {
             PartitionFile::Segment { offset, kind } if kind.is_index() => {
@@ -71,7 +72,7 @@ pub(in crate::engine) fn leftovers<'a>(files: impl Iterator<Item = (&'a str, u64
 
 /// Checks whether Kafka has just deleted segments before `first`. It trims the leader epochs only afterward.
 pub(in crate::engine) fn is_deleting_before<'a>(mut names: impl Iterator<Item = &'a str>, first: Offset) -> bool {
-    names.any(|it| it.ends_with(".log.deleted") && leading_offset(it).is_some_and(|base| base < first))
+    names.any(|name| name.ends_with(".log.deleted") && leading_offset(name).is_some_and(|base| base < first))
 }
 
 /// Returns the offsets that are missing before the `first` segment.
@@ -83,9 +84,9 @@ pub(in crate::engine) fn missing_start(
     log_start: Offset,
     epochs_may_lag: bool,
 ) -> Option<OffsetGap> {
-    let listed = log.epochs.first().filter(|_| !epochs_may_lag);
+    let listed = if epochs_may_lag { None } else { log.epochs.first() };
     let known = log.leftovers.first().copied().into_iter();
-    let from = known.chain(listed.map(|it| it.start_offset)).min()?;
+    let from = known.chain(listed.map(|entry| entry.start_offset)).min()?;
     let from = from.max(log_start);
     (from < first).then_some(OffsetGap { after: from, from, to: first })
 }
@@ -103,9 +104,9 @@ pub(in crate::engine) fn was_compacted(
     let near = segments.iter().enumerate().take(at + SAMPLED_SEGMENTS);
     near.skip(at.saturating_sub(SAMPLED_SEGMENTS)).any(|(number, &(base, len))| {
         let path = dir.join(segment_file_name(base, FileKind::Log));
-        let next_base = segments.get(number + 1).map(|it| it.0);
+        let next_base = segments.get(number + 1).map(|segment| segment.0);
         let file = SegmentFile::open(storage, &path, len);
-        file.is_ok_and(|mut it| has_compacted_batch(&mut it, (base, len), next_base))
+        file.is_ok_and(|mut file| has_compacted_batch(&mut file, (base, len), next_base))
     })
 }
 
@@ -142,7 +143,9 @@ pub(in crate::engine) fn is_gap_named(
 
 /// Checks the start of a segment. A wrong base offset leaves a gap too, but also an overlap.
 fn has_compacted_batch(file: &mut SegmentFile, (base, len): (Offset, u64), next_base: Option<Offset>) -> bool {
-    let (mut position, mut end, mut has_sign) = (0, None, false);
+    let mut position = 0;
+    let mut end = None;
+    let mut has_sign = false;
     while position < DENSITY_SAMPLE
         && let Some(header) = valid_at(file, position, len)
         && header.base_offset >= end.unwrap_or(base)

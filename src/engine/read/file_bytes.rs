@@ -66,7 +66,7 @@ pub(in crate::engine) fn is_zeros(
 /// systems that do not report holes.
 pub(in crate::engine) fn hole_at_end(storage: &dyn Storage, path: &Path, len: u64) -> Result<u64, DiskError> {
     let data = data_ranges(storage, path, 0, len)?;
-    Ok(len - data.last().map_or(0, |it| it.end))
+    Ok(len - data.last().map_or(0, |range| range.end))
 }
 
 /// Returns the parts of the range `from..until` that are not holes. A range of one block counts as data.
@@ -80,10 +80,11 @@ pub(in crate::engine) fn data_ranges(
         return Ok(std::iter::once(from..until).collect());
     }
     let file = storage.open(path)?;
-    let (mut ranges, mut end) = (Vec::new(), from);
+    let mut ranges = Vec::new();
+    let mut end = from;
     while end < until {
         let failed = |error| DiskError::new(DiskAction::Read, path, error).at(end);
-        let Some(data) = file.next_data(end).map_err(failed)?.filter(|it| *it < until) else {
+        let Some(data) = file.next_data(end).map_err(failed)?.filter(|start| *start < until) else {
             break;
         };
         end = file.data_end(data).map_err(failed)?.clamp(data + 1, until);
@@ -101,8 +102,10 @@ pub(in crate::engine) fn same_bytes(
     from_b: u64,
     len: u64,
 ) -> Result<bool, DiskError> {
-    let (file_a, file_b) = (storage.open(a)?, storage.open(b)?);
-    let (mut buffer_a, mut buffer_b) = (vec![0; WINDOW], vec![0; WINDOW]);
+    let file_a = storage.open(a)?;
+    let file_b = storage.open(b)?;
+    let mut buffer_a = vec![0; WINDOW];
+    let mut buffer_b = vec![0; WINDOW];
     let mut done = 0;
     let mut compare = |done: &mut u64| -> Result<ControlFlow<bool>, DiskError> {
         let ours = read(&*file_a, a, &mut buffer_a, from_a + *done, from_a + len)?;
@@ -150,7 +153,8 @@ mod tests {
     #[test]
     fn ranges_are_hashed_compared_and_checked_for_zeros() {
         let dir = tempfile::tempdir().unwrap();
-        let (a, b) = (dir.path().join("a"), dir.path().join("b"));
+        let a = dir.path().join("a");
+        let b = dir.path().join("b");
         let mut bytes = vec![7; 5000];
         bytes.resize(1_000_000, 0);
         std::fs::write(&a, &bytes).unwrap();

@@ -81,10 +81,13 @@ pub(crate) fn read_histories(
         let distinct = (log_dirs.iter().enumerate()).filter(|(at, _)| !same.contains_key(at));
         let dirs = distinct.map(|(_, dir)| dir.join(partition.to_string()));
         let mut dirs = dirs.filter(|dir| storage.stat(dir).is_ok());
-        let dir = dirs.next().filter(|_| dirs.next().is_none())?;
+        let dir = dirs.next()?;
+if dirs.next().is_some() {
+return None;
+}
         let epochs = epochs(storage, &dir)?;
         let is_empty = epochs.latest().is_none()
-            && (storage.list(&dir).ok()?.iter()).all(|it| it.stat.len == 0 || !PartitionFile::parse(&it.name).is_log());
+            && (storage.list(&dir).ok()?.iter()).all(|file| file.stat.len == 0 || !PartitionFile::parse(&file.name).is_log());
         Some(ReplicaHistory { topic_id: topic_id(storage, &dir), epochs, is_empty })
     }
 }
@@ -92,7 +95,7 @@ pub(crate) fn read_histories(
 /// Reads the broker epoch in the clean shutdown marker of `log_dir`.
 pub(crate) fn read_broker_epoch(storage: &dyn Storage, log_dir: &Path) -> Option<i64> {
     let bytes = read_whole(storage, &log_dir.join(CLEAN_SHUTDOWN_MARKER), limits::SMALL_FILE.bytes());
-    parse_broker_epoch(&bytes.ok()?).filter(|it| *it >= 0)
+    parse_broker_epoch(&bytes.ok()?).filter(|epoch| *epoch >= 0)
 }
 
 /// Reads the leader epoch checkpoint; `None` if it is unreadable or malformed.

@@ -38,8 +38,8 @@ pub(in crate::engine) fn reads_again(storage: &dyn Storage, path: &Path, map: &G
     let Ok(file) = storage.open(path) else {
         return false;
     };
-    let starts = map.gaps().iter().map(|it| it.range.start);
-    let rest = map.gaps().iter().flat_map(|it| pages(&it.range).skip(1));
+    let starts = map.gaps().iter().map(|gap| gap.range.start);
+    let rest = map.gaps().iter().flat_map(|gap| pages(&gap.range).skip(1));
     let mut attempts = starts.chain(rest).take(MAX_ATTEMPTS);
     attempts.any(|position| file.read_at(&mut [0], position).is_ok())
 }
@@ -95,7 +95,7 @@ impl<'a> WithGaps<'a> {
                 0..=MAX_SHOWN_BYTES => range.clone(),
                 _ => range.start.max((range.end - 1) / PAGE_BYTES * PAGE_BYTES)..range.end,
             };
-            all.push((path, map.gaps().iter().map(|it| shown(&it.range)).collect()));
+            all.push((path, map.gaps().iter().map(|gap| shown(&gap.range)).collect()));
         }
         Ok((!all.is_empty()).then_some(Self { inner, files: all }))
     }
@@ -108,7 +108,7 @@ struct FileWithGaps {
 
 impl ReadAt for FileWithGaps {
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-        let next = self.gaps.partition_point(|it| it.end <= position);
+        let next = self.gaps.partition_point(|gap| gap.end <= position);
         let readable = match self.gaps.get(next) {
             Some(gap) if gap.start <= position => return Err(nix::errno::Errno::EIO.into()),
             Some(gap) => usize::try_from(gap.start - position).unwrap_or(usize::MAX),
@@ -130,7 +130,7 @@ impl DiskView for WithGaps<'_> {
 
     fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
         let file = self.inner.open(path)?;
-        Ok(match self.files.iter().find(|(it, _)| it == path) {
+        Ok(match self.files.iter().find(|(known_path, _)| known_path == path) {
             Some((_, gaps)) => Box::new(FileWithGaps { file, gaps: gaps.clone() }),
             None => file,
         })

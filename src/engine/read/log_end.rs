@@ -224,7 +224,8 @@ mod tests {
         let path = dir.path().join("00000000000000000100.log");
         std::fs::write(&path, segment).unwrap();
         std::fs::write(path.with_extension("index"), index).unwrap();
-        let (pace, counter) = (ReadRateLimiter::unlimited(), AtomicU64::new(0));
+        let pace = ReadRateLimiter::unlimited();
+        let counter = AtomicU64::new(0);
         let options = ReadOptions { pace: &pace, keeps_cache: true, counter: &counter };
         let end = log_end(&RealStorage, &path, Offset(100), options, &mut WindowBuffer::default()).unwrap();
         (end.next_offset.0, counter.into_inner())

@@ -81,10 +81,11 @@ impl LogReader<'_> {
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
         let mut scanner = SegmentScanner::summarizing(request.base_offset, request.log.len, request.limits);
-        let writer = self.scans.and_then(|it| it.resume(source.dir, request, &mut scanner));
+        let writer = self.scans.and_then(|scans| scans.resume(source.dir, request, &mut scanner));
         let stored_bytes = scanner.position().0;
         source.counter.fetch_add(stored_bytes, Ordering::Relaxed);
-        let tried = match shortcut.filter(|_| stored_bytes == 0) {
+        let shortcut = if stored_bytes == 0 { shortcut } else { None };
+let tried = match shortcut {
             Some(Ok(segment)) => Some(self.scan_skipping(source, request, segment, buffer)),
             Some(Err(reason)) => Some(Err(*reason)),
             None => None,
@@ -131,8 +132,8 @@ impl LogReader<'_> {
         buffer: &mut WindowBuffer,
     ) -> Result<Option<SegmentScan>, ReadFailure> {
         let mut scanner = SegmentScanner::summarizing(request.base_offset, request.log.len, request.limits);
-        let writer = self.scans.and_then(|it| it.resume(source.dir, request, &mut scanner));
-        writer.map(|it| self.run_scanner(source, &request.log, scanner, Some(it), buffer)).transpose()
+        let writer = self.scans.and_then(|scans| scans.resume(source.dir, request, &mut scanner));
+        writer.map(|writer| self.run_scanner(source, &request.log, scanner, Some(writer), buffer)).transpose()
     }
 
     /// Replaces the rebuilt indexes of a scan that equal those on disk, and stores the others.
@@ -213,7 +214,7 @@ impl LogReader<'_> {
         fed?;
         let scan = scanner.finish();
         let is_suspect = scan.is_irregular() || scan.signs.has_odd_header;
-        if let Some(scans) = self.scans.filter(|_| is_suspect && is_whole) {
+        if is_suspect && is_whole && let Some(scans) = self.scans {
             scans.forget(&source.dir.join(&log.file), &scan, writer.is_some());
         }
         Ok(scan)
@@ -226,7 +227,8 @@ impl LogReader<'_> {
         request: &ReplayRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<Replayed, ReadFailure> {
-        let (log, search) = (&request.log, request.search);
+        let log = &request.log;
+        let search = request.search;
         let mut replay = ProducerReplay::new(request.from, request.to, log.len, search);
         self.feed(source, &request.log, &mut replay, buffer, |_, _| ())?;
         Ok(replay.finish())

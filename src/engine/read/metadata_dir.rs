@@ -88,9 +88,9 @@ pub(crate) fn read_current_files(
     dir: &Path,
     log: &LogInspection,
 ) -> Result<Vec<(String, Vec<u8>)>, DiskError> {
-    let first = log.segments.iter().rposition(|it| it.base_offset <= log.snapshot_end());
-    let segments = log.segments.iter().skip(first.unwrap_or(0)).map(|it| &it.name);
-    let names = log.snapshots.last().map(|it| &it.name).into_iter().chain(segments);
+    let first = log.segments.iter().rposition(|segment| segment.base_offset <= log.snapshot_end());
+    let segments = log.segments.iter().skip(first.unwrap_or(0)).map(|segment| &segment.name);
+    let names = log.snapshots.last().map(|snapshot| &snapshot.name).into_iter().chain(segments);
     names
         .map(|name| Ok((name.clone(), read_whole(storage, &dir.join(name), limits::COPIED_METADATA.bytes())?)))
         .collect()

@@ -28,12 +28,13 @@ pub(crate) fn obsolete_strays(
     }
     let created = |dir: &Path| Some(storage.stat(&dir.join(PARTITION_METADATA)).ok()?.mtime_ns);
     let is_known = |id: Uuid| records.image.topic_name(id).is_some();
-    let (mut strays, mut live) = (Vec::new(), BTreeSet::new());
+    let mut strays = Vec::new();
+    let mut live = BTreeSet::new();
     for log_dir in log_dirs {
         for entry in storage.list(log_dir).into_iter().flatten() {
             let dir = log_dir.join(&entry.name);
             match DirName::parse(&entry.name) {
-                DirName::Stray(it) => strays.push((entry.name, it.partition, dir)),
+                DirName::Stray(stray) => strays.push((entry.name, stray.partition, dir)),
                 DirName::Normal(_) => live.extend(created(&dir).map(|time| (time, dir))),
                 _ => {}
             }
@@ -42,19 +43,20 @@ pub(crate) fn obsolete_strays(
     let oldest_known = live.iter().find(|(_, dir)| topic_id(storage, dir).is_some_and(is_known));
     let name_if_obsolete = |(name, partition, dir): (String, i32, PathBuf)| {
         let id = topic_id(storage, &dir)?;
-        let (began, files) = (created(&dir)?, storage.list(&dir).ok()?);
-        let segments = files.iter().filter(|it| it.stat.len > 0 && PartitionFile::parse(&it.name).is_log());
-        let last_write = segments.map(|it| it.stat.mtime_ns).fold(began, i64::max);
+        let began = created(&dir)?;
+        let files = storage.list(&dir).ok()?;
+        let segments = files.iter().filter(|file| file.stat.len > 0 && PartitionFile::parse(&file.name).is_log());
+        let last_write = segments.map(|file| file.stat.mtime_ns).fold(began, i64::max);
         let is_obsolete = if let Some(topic) = records.image.topic_name(id) {
             let current = records.image.partition(&TopicPartition::new(topic, partition))?.leader_epoch.0;
             // A startup that trims a segment changes its time, but adds no epoch.
             let epoch = last_epoch(storage, &dir);
             let written = if epoch.is_some() { began } else { last_write };
             let mut changes = records.reassignments.get(&(id, partition))?.iter();
-            changes.any(|it| {
-                !it.replicas.contains(&broker)
-                    && written / 1_000_000 < it.time.0
-                    && epoch.is_none_or(|last| last < current.saturating_sub(it.later_epochs))
+            changes.any(|change| {
+                !change.replicas.contains(&broker)
+                    && written / 1_000_000 < change.time.0
+                    && epoch.is_none_or(|last| last < current.saturating_sub(change.later_epochs))
             })
         } else {
             began / 1_000_000 < records.expired_until?.0 && oldest_known?.0 <= last_write

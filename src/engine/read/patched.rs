@@ -60,7 +60,7 @@ impl ReadAt for PatchedFile {
             return Ok(0);
         };
         let skip = position - start;
-        let len = usize::try_from(part.size() - skip).map_or(buffer.len(), |it| it.min(buffer.len()));
+        let len = usize::try_from(part.size() - skip).map_or(buffer.len(), |left| left.min(buffer.len()));
         let buffer = buffer.get_mut(..len).unwrap_or_default();
         match part {
             Part::Kept { position, .. } => {
@@ -91,10 +91,10 @@ impl DiskView for PatchedStorage<'_> {
         let Some(parts) = self.files.get(path) else {
             return self.inner.open(path);
         };
-        let keeps = parts.iter().any(|it| matches!(it, Part::Kept { .. }));
+        let keeps = parts.iter().any(|part| matches!(part, Part::Kept { .. }));
         Ok(Box::new(PatchedFile {
             old: keeps.then(|| self.inner.open(path)).transpose()?,
-            parts: positioned(parts).map(|(at, it)| (at, it.clone())).collect(),
+            parts: positioned(parts).map(|(at, part)| (at, part.clone())).collect(),
             contents: self.contents.clone(),
             loaded: Mutex::new(None),
         }))

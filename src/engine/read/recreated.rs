@@ -22,8 +22,8 @@ pub(in crate::engine) fn superseded_watermarks(
     recreated: &BTreeMap<String, Timestamp>,
 ) -> BTreeSet<TopicPartition> {
     let [written, flushed] =
-        [HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT].map(|name| log_dir.file(name).map(|it| it.mtime_ns));
-    let deleted = log_dir.sub_dirs().filter_map(|it| match it.parsed {
+        [HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT].map(|name| log_dir.file(name).map(|file| file.mtime_ns));
+    let deleted = log_dir.sub_dirs().filter_map(|sub_dir| match sub_dir.parsed {
         DirName::Delete(partition) => Some(partition),
         _ => None,
     });
@@ -32,20 +32,20 @@ pub(in crate::engine) fn superseded_watermarks(
         let bytes = read_whole(storage, &log_dir.path.join(META_PROPERTIES), MAX_META_BYTES).ok()?;
         has_times_of_copy(&bytes, log_dir.file(META_PROPERTIES)?.mtime_ns, written?)
     });
-    let newer = log_dir.sub_dirs().filter_map(|it| {
-        let is_moving_in = matches!(it.parsed, DirName::Future(_));
-        let (DirName::Normal(partition) | DirName::Future(partition)) = it.parsed else {
+    let newer = log_dir.sub_dirs().filter_map(|sub_dir| {
+        let is_moving_in = matches!(sub_dir.parsed, DirName::Future(_));
+        let (DirName::Normal(partition) | DirName::Future(partition)) = sub_dir.parsed else {
             return None;
         };
         let past = PartitionPast {
             checkpointed_at: written,
-            dropped_at: flushed.filter(|_| recovery_points.get(&partition).is_none()),
+            dropped_at: if recovery_points.get(&partition).is_none() { flushed } else { None },
             has_deleted_dir: deleted.contains(&partition),
             is_moving_in,
             recreated_at: recreated.get(&*partition.topic).copied(),
         };
         let current = || {
-            let dir = log_dir.path.join(it.name);
+            let dir = log_dir.path.join(sub_dir.name);
             let created = storage.stat(&dir.join(PARTITION_METADATA)).or_else(|_| storage.stat(&dir));
             Some(CurrentDir::CreatedAt(created.ok()?.mtime_ns))
         };

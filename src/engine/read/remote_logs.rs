@@ -111,7 +111,7 @@ impl MetadataPartition<'_> {
             let is_torn_tail = !has_bad_batch
                 && number + 1 == segments.len()
                 && self.next_offset.unwrap_or(*base_offset) >= self.high_watermark;
-            if let Some(why) = skipped.first().filter(|_| !is_torn_tail) {
+            if !is_torn_tail && let Some(why) = skipped.first() {
                 return Err(format!("{name}: {why}"));
             }
         }

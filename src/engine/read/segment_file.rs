@@ -118,8 +118,8 @@ impl SegmentFile {
         while self.held.end < end {
             let at = self.held.end;
             let bad = self.next_unreadable(at);
-            let is_bad = bad.as_ref().is_some_and(|it| it.start <= at);
-            let limit = bad.map_or(end, |it| if is_bad { it.end } else { it.start });
+            let is_bad = bad.as_ref().is_some_and(|range| range.start <= at);
+            let limit = bad.map_or(end, |range| if is_bad { range.end } else { range.start });
             let until = limit.min(end).min(at + step - at % PAGE);
             let space = self.buffer.get_mut(index(at - start)..index(until - start));
             let space = space.unwrap_or_default();
@@ -143,17 +143,17 @@ impl SegmentFile {
 
     /// Returns the first unreadable range that ends after `position`.
     fn next_unreadable(&self, position: u64) -> Option<Range<u64>> {
-        let at = self.unreadable.partition_point(|it| it.end <= position);
+        let at = self.unreadable.partition_point(|range| range.end <= position);
         self.unreadable.get(at).cloned()
     }
 
     fn add_unreadable(&mut self, range: Range<u64>) -> io::Result<()> {
-        let at = self.unreadable.partition_point(|it| it.end < range.start);
+        let at = self.unreadable.partition_point(|known| known.end < range.start);
         match self.unreadable.get_mut(at) {
             Some(before) if before.end == range.start => before.end = range.end,
             _ => self.unreadable.insert(at, range),
         }
-        let total: u64 = self.unreadable.iter().map(|it| it.end - it.start).sum();
+        let total: u64 = self.unreadable.iter().map(|range| range.end - range.start).sum();
         if total > MAX_UNREADABLE {
             return Err(io::Error::other(format!(
                 "more than {} are unreadable, so copy the log dir to another disk with {} first",
@@ -200,7 +200,7 @@ impl SegmentSource for SegmentFile {
 
     fn is_readable(&self, range: Range<u64>) -> bool {
         let next = self.next_unreadable(range.start);
-        next.is_none_or(|it| it.start >= range.end)
+        next.is_none_or(|bad| bad.start >= range.end)
     }
 }
 
@@ -231,17 +231,17 @@ pub(in crate::engine) fn segment_context(
         let file = storage.open(&dir.join(segment_file_name(base, FileKind::Log)));
         let mut bytes = [0; HEADER_LEN];
         file.ok()?.fill(&mut bytes, 0).ok()?;
-        BatchHeader::decode(&bytes).filter(|it| it.magic == MAGIC && it.base_offset >= base)
+        BatchHeader::decode(&bytes).filter(|header| header.magic == MAGIC && header.base_offset >= base)
     });
     let path = dir.join(segment_file_name(base_offset, FileKind::Index));
     let bytes = read_index(storage, &path).unwrap_or_default();
     let mut previous = 0;
-    let rises = |it: &OffsetEntry| std::mem::replace(&mut previous, it.position) < it.position;
+    let rises = |entry: &OffsetEntry| std::mem::replace(&mut previous, entry.position) < entry.position;
     SegmentContext {
         base_offset,
         len,
         next_base,
-        next_epoch: next_header.map(|it| it.partition_leader_epoch),
+        next_epoch: next_header.map(|header| header.partition_leader_epoch),
         index: offset_index::decode(&bytes).take_while(rises).collect(),
         witnesses: read_witnesses(storage, dir, base_offset, next_base.or(log.checkpoints[0])),
         ..log.clone()

@@ -122,7 +122,7 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
     };
     // Logs that a broker is writing are not read.
     let is_still = matches!(facts.lock, LockFacts::Free | LockFacts::Absent);
-    let cleaned = cleaned.filter(|_| is_still);
+    let cleaned = if is_still { cleaned } else { None };
     let mut logs = Vec::new();
     for entry in &listed {
         let mut facts_of_it = entry_facts(entry);
@@ -137,9 +137,9 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
         }
         facts.entries.push(facts_of_it);
     }
-    let long_reads = Volume::of(path).is_ok_and(|it| it.rotational == Some(true)).then(|| Mutex::new(()));
+    let long_reads = Volume::of(path).is_ok_and(|volume| volume.rotational == Some(true)).then(|| Mutex::new(()));
     let read_log = |(entry, parsed): &(&Listed, DirName)| {
-        let point = parsed.partition().and_then(|it| points.get(it));
+        let point = parsed.partition().and_then(|partition| points.get(partition));
         let point = point.unwrap_or(Offset::ZERO);
         let gaps = Gaps::of(reader, parsed, cleaned.as_ref());
         let mut log = read_partition(reader, path, entry, parsed.clone(), point, gaps);
@@ -204,7 +204,8 @@ fn read_partition(
     recovery_point: Offset,
     gaps: Gaps,
 ) -> PartitionFacts {
-    let (storage, reads_batches) = (reader.storage, reader.reading != Reading::Structure);
+    let storage = reader.storage;
+    let reads_batches = reader.reading != Reading::Structure;
     let path = log_dir.join(&entry.name);
     let mut facts = PartitionFacts {
         dir_name: entry.name.clone(),
@@ -233,7 +234,7 @@ fn read_partition(
             if facts.is_gapless
                 && let Some(&(_, next)) = facts.emptied_segments().first()
             {
-                let segments: Vec<_> = facts.segments().iter().map(|it| (it.base_offset, it.bytes)).collect();
+                let segments: Vec<_> = facts.segments().iter().map(|segment| (segment.base_offset, segment.bytes)).collect();
                 facts.is_gapless = !was_compacted(storage, &path, &segments, next);
             }
         }

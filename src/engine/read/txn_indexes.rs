@@ -108,8 +108,8 @@ pub(crate) fn check_txn_indexes(
     let memory = load_memory(scan, state_dir);
     let mut suspects = find_suspects(storage, scan, &memory, may_have_transactions);
     skip_recovered(storage, scan, applied, &mut suspects);
-    let mut unknown: Vec<_> = suspects.iter_mut().filter(|it| it.suspicion < Suspicion::NoSign).collect();
-    unknown.retain(|it| !matches!(it.remembered(storage), Some(Outcome::Right | Outcome::Wrong)));
+    let mut unknown: Vec<_> = suspects.iter_mut().filter(|suspect| suspect.suspicion < Suspicion::NoSign).collect();
+    unknown.retain(|suspect| !matches!(suspect.remembered(storage), Some(Outcome::Right | Outcome::Wrong)));
     spend_budget(&mut unknown);
     let unlimited = ReadRateLimiter::unlimited();
     let outcomes = map_while_waiting(&suspects, |suspect| suspect.compare(storage, &unlimited));
@@ -124,8 +124,8 @@ impl IndexCheck {
         memory.retain(|_, notes| !notes.0.is_empty());
         let logs = served_logs(listing).filter(|(log_dir, _)| memory.contains_key(log_dir));
         let segments = logs.flat_map(|(log_dir, log)| flushed_segments(log_dir, log, &memory));
-        let wrong = segments.filter(|it| it.remembered(storage) == Some(Outcome::Wrong));
-        Self { problems: wrong.map(|it| it.wrong()).collect(), unread_segments: 0 }
+        let wrong = segments.filter(|suspect| suspect.remembered(storage) == Some(Outcome::Wrong));
+        Self { problems: wrong.map(|suspect| suspect.wrong()).collect(), unread_segments: 0 }
     }
 
     /// Checks whether an earlier check has found a wrong index in `log_dir`. It may have been rebuilt since.
@@ -157,7 +157,7 @@ impl IndexCheck {
         let with = |wanted| suspects.iter().zip(&outcomes).filter(move |(_, outcome)| **outcome == wanted);
         Self {
             problems: with(Outcome::Wrong).map(|(suspect, _)| suspect.wrong()).collect(),
-            unread_segments: with(Outcome::Incomplete).filter(|(it, _)| it.extent == Extent::Nothing).count() as u64,
+            unread_segments: with(Outcome::Incomplete).filter(|(suspect, _)| suspect.extent == Extent::Nothing).count() as u64,
         }
     }
 }
@@ -172,7 +172,7 @@ fn save_memory(before: &Memory<'_>, state_dir: Option<&Path>, suspects: &[Suspec
     let Some(state_dir) = state_dir else { return };
     for (log_dir, old) in before {
         let mut notes = AbortNotes::default();
-        for (suspect, &outcome) in suspects.iter().zip(outcomes).filter(|(it, _)| it.log_dir == *log_dir) {
+        for (suspect, &outcome) in suspects.iter().zip(outcomes).filter(|(suspect, _)| suspect.log_dir == *log_dir) {
             let mut note = suspect.note;
             if suspect.extent != Extent::Nothing && outcome != Outcome::Incomplete {
                 note.compared = Some((suspect.txn_index, outcome));
@@ -220,7 +220,7 @@ fn conclude(suspects: &[Suspect<'_>], outcomes: Vec<Outcome>) -> IndexCheck {
 /// rest goes to whole segments again.
 fn spend_budget(suspects: &mut [&mut Suspect<'_>]) {
     let (malformed, others) =
-        suspects.split_at_mut(suspects.partition_point(|it| it.suspicion == Suspicion::Malformed));
+        suspects.split_at_mut(suspects.partition_point(|suspect| suspect.suspicion == Suspicion::Malformed));
     for suspect in malformed {
         suspect.extent = Extent::Whole;
     }
@@ -230,7 +230,7 @@ fn spend_budget(suspects: &mut [&mut Suspect<'_>]) {
         (Extent::End, BUDGET_BYTES, MAX_SAMPLES),
         (Extent::Whole, BUDGET_BYTES, usize::MAX),
     ] {
-        for suspect in others.iter_mut().filter(|it| it.extent != Extent::Whole).take(count) {
+        for suspect in others.iter_mut().filter(|suspect| suspect.extent != Extent::Whole).take(count) {
             let total = spent - suspect.cost(suspect.extent) + suspect.cost(extent);
             if total <= budget {
                 suspect.extent = extent;
@@ -270,10 +270,10 @@ fn skip_recovered(
                 return;
             }
             let rebuilt = rebuilt_segments(then);
-            suspects.retain(|it| {
+            suspects.retain(|suspect| {
                 let was_rebuilt =
-                    it.log_dir == now.path && rebuilt.contains(&(it.log.dir_name.as_str(), it.offsets.start));
-                !was_rebuilt || it.suspicion == Suspicion::Malformed || it.has_changed(storage, marked_at)
+                    suspect.log_dir == now.path && rebuilt.contains(&(suspect.log.dir_name.as_str(), suspect.offsets.start));
+                !was_rebuilt || suspect.suspicion == Suspicion::Malformed || suspect.has_changed(storage, marked_at)
             });
         }
     }
@@ -281,7 +281,7 @@ fn skip_recovered(
 
 /// Returns the modification time of a top-level file, in ns.
 fn written_at(dir: &LogDirPlan, name: &str) -> Option<i64> {
-    Some(dir.stamps.iter().find(|it| it.name == name)?.mtime_ns)
+    Some(dir.stamps.iter().find(|stamp| stamp.name == name)?.mtime_ns)
 }
 
 /// Returns the partition dir and the base offset of each segment that an applied recovery has read.
@@ -300,14 +300,14 @@ fn served_logs(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPl
     logs.filter(|(_, log)| {
         matches!(DirName::parse(&log.dir_name), DirName::Normal(_))
             && (log.verdict.reaches_end() || matches!(log.verdict, Verdict::Skipped { .. }))
-            && log.findings.iter().all(|it| it.damage.is_none())
+            && log.findings.iter().all(|finding| finding.damage.is_none())
     })
 }
 
 /// Returns the files of one kind, by their offsets.
 fn files_of(log: &PartitionPlan, kind: FileKind) -> BTreeMap<Offset, &FileStamp> {
-    let files = log.stamps.iter().filter(|it| it.name.ends_with(kind.suffix()));
-    files.filter_map(|it| Some((leading_offset(&it.name)?, it))).collect()
+    let files = log.stamps.iter().filter(|stamp| stamp.name.ends_with(kind.suffix()));
+    files.filter_map(|stamp| Some((leading_offset(&stamp.name)?, stamp))).collect()
 }
 
 /// Returns the segments that startup does not read, with their notes. It reads no file.
@@ -323,7 +323,7 @@ fn flushed_segments<'a>(log_dir: &'a Path, log: &'a PartitionPlan, memory: &Memo
         if segment.scanned || segment.bytes == 0 {
             continue;
         }
-        let txn_index = txn_indexes.get(&base).map(|it| (it.len, it.mtime_ns));
+        let txn_index = txn_indexes.get(&base).map(|stamp| (stamp.len, stamp.mtime_ns));
         let neighbor = number.checked_sub(1).and_then(txn_index_len).max(txn_index_len(number + 1));
         let mut suspect = Suspect {
             log_dir,
@@ -357,7 +357,7 @@ fn find_suspects<'a>(
         let lacks_snapshots = log.segments.len() > 1 && files_of(log, FileKind::Snapshot).is_empty();
         let has_sign = !files_of(log, FileKind::TxnIndex).is_empty()
             || may_have_transactions && lacks_snapshots
-            || suspects.iter().any(|it| it.note.last_abort.is_some())
+            || suspects.iter().any(|suspect| suspect.note.last_abort.is_some())
             || !suspects.is_empty() && has_transactional_producer(storage, log_dir, log) == Some(true);
         if !has_sign && !may_have_transactions {
             return Vec::new();
@@ -372,7 +372,7 @@ fn find_suspects<'a>(
         suspects
     });
     let mut suspects: Vec<_> = of_logs.into_iter().flatten().collect();
-    suspects.order_by_key(|it| it.suspicion);
+    suspects.order_by_key(|suspect| suspect.suspicion);
     suspects
 }
 
@@ -384,7 +384,7 @@ fn has_transactional_producer(storage: &dyn Storage, log_dir: &Path, log: &Parti
     }
     let path = log_dir.join(&log.dir_name).join(segment_file_name(offset, FileKind::Snapshot));
     let producers = producer_snapshot::decode(&read_whole(storage, &path, SAMPLE_BYTES).ok()?).ok()?;
-    Some(producers.iter().any(|it| it.coordinator_epoch >= 0))
+    Some(producers.iter().any(|producer| producer.coordinator_epoch >= 0))
 }
 
 /// Kafka creates the file with its first entry, and appends in the order of the markers.
@@ -392,7 +392,7 @@ fn is_malformed(bytes: &[u8], offsets: &Range<Offset>) -> bool {
     bytes.is_empty()
         || !bytes.len().is_multiple_of(txn_index::ENTRY_LEN)
         || !txn_index::decode(bytes).is_sorted_by(|a, b| a.last_offset < b.last_offset)
-        || txn_index::decode(bytes).any(|it| it.first_offset >= it.last_offset || !offsets.contains(&it.last_offset))
+        || txn_index::decode(bytes).any(|abort| abort.first_offset >= abort.last_offset || !offsets.contains(&abort.last_offset))
 }
 
 impl Suspect<'_> {
@@ -417,7 +417,7 @@ impl Suspect<'_> {
     /// Returns the key of its note. It changes if the segment does, or if a recovery rebuilds its indexes.
     fn key(&self) -> String {
         let FileStamp { inode, len, mtime_ns, .. } = self.segment;
-        format!("{inode} {len} {mtime_ns} {}", self.offset_index.map_or(0, |it| it.mtime_ns))
+        format!("{inode} {len} {mtime_ns} {}", self.offset_index.map_or(0, |stamp| stamp.mtime_ns))
     }
 
     /// Notes the last abort of an index that was not compared yet, or that the index is malformed.
@@ -430,7 +430,7 @@ impl Suspect<'_> {
         if is_malformed(&bytes, &self.offsets) {
             self.suspicion = Suspicion::Malformed;
         } else {
-            self.note.last_abort = txn_index::decode(&bytes).map(|it| it.last_offset).max();
+            self.note.last_abort = txn_index::decode(&bytes).map(|abort| abort.last_offset).max();
         }
     }
 
@@ -450,14 +450,14 @@ impl Suspect<'_> {
 
     /// Checks that a running broker has not replaced or deleted the files, which it does one by one.
     fn is_as_listed(&self) -> bool {
-        let txn_index = RealStorage.stat(&self.path(FileKind::TxnIndex)).ok().map(|it| (it.len, it.mtime_ns));
+        let txn_index = RealStorage.stat(&self.path(FileKind::TxnIndex)).ok().map(|stat| (stat.len, stat.mtime_ns));
         txn_index == self.txn_index
-            && RealStorage.stat(&self.path(FileKind::Log)).is_ok_and(|it| it.inode == self.segment.inode)
+            && RealStorage.stat(&self.path(FileKind::Log)).is_ok_and(|stat| stat.inode == self.segment.inode)
     }
 
     /// The cleaner drops the entries before the log start offset, which the leader epochs show first.
     fn log_start(&self, storage: &dyn Storage) -> Offset {
-        let first_epoch = read_epochs(storage, &self.dir()).first().map(|it| it.start_offset);
+        let first_epoch = read_epochs(storage, &self.dir()).first().map(|entry| entry.start_offset);
         first_epoch.max(self.log.log_start_offset).unwrap_or_default()
     }
 
@@ -522,8 +522,8 @@ impl Suspect<'_> {
         let (aborts, read) = self.read_aborts(storage, start, rate_limit)?;
         let compared = read.start.max(self.log_start(storage))..read.end;
         let bytes = self.read_index(storage).ok_or(Outcome::Unreadable)?;
-        let stored: Vec<_> = txn_index::decode(&bytes).filter(|it| compared.contains(&it.last_offset)).collect();
-        let listed = stored.iter().map(|it| (it.last_offset, *it)).collect();
+        let stored: Vec<_> = txn_index::decode(&bytes).filter(|abort| compared.contains(&abort.last_offset)).collect();
+        let listed = stored.iter().map(|abort| (abort.last_offset, *abort)).collect();
         Ok(aborts.entries(compared, &listed, &[]) != stored)
     }
 
@@ -536,11 +536,14 @@ impl Suspect<'_> {
     ) -> Result<(Aborts, Range<Offset>), Outcome> {
         let len = self.segment.len;
         let file = SegmentFile::open(storage, &self.path(FileKind::Log), len).or(Err(Outcome::Unreadable))?.strict();
-        let header_bytes = self.header_bytes().filter(|_| self.extent == Extent::Whole);
+        let header_bytes = if self.extent == Extent::Whole { self.header_bytes() } else { None };
         let mut file = if header_bytes.is_some() { file.by_pages() } else { file };
         let mut aborts = Aborts::default();
-        let (mut first, mut end) = (None, self.offsets.start);
-        let (mut position, mut bytes_read, mut bytes_paced) = (start, 0, 0);
+        let mut first = None;
+        let mut end = self.offsets.start;
+        let mut position = start;
+        let mut bytes_read = 0;
+        let mut bytes_paced = 0;
         while position < len {
             let header = header_at(&mut file, position).ok_or(Outcome::Unreadable)?;
             let skips_records = header_bytes.is_some() && !header.attributes.is_control();

@@ -46,23 +46,23 @@ impl ValidBatches {
         if position >= self.end {
             return None;
         }
-        let at = self.runs.partition_point(|it| it.place.end <= position);
+        let at = self.runs.partition_point(|run| run.place.end <= position);
         let headers = match self.runs.get(at) {
             None => &self.newest,
             Some(run) if position < run.place.start => return None,
             Some(run) => {
-                if self.unpacked.first().is_none_or(|it| it.0 != run.place.start) {
+                if self.unpacked.first().is_none_or(|batch| batch.0 != run.place.start) {
                     self.unpacked = run.unpack()?;
                 }
                 &self.unpacked
             }
         };
-        let at = headers.binary_search_by_key(&position, |it| it.0).ok()?;
-        headers.get(at).map(|it| it.1)
+        let at = headers.binary_search_by_key(&position, |batch| batch.0).ok()?;
+        headers.get(at).map(|batch| batch.1)
     }
 
     pub(in crate::engine) fn heap_bytes(&self) -> usize {
-        let packed: usize = self.runs.iter().map(|it| it.bytes()).sum();
+        let packed: usize = self.runs.iter().map(|run| run.bytes()).sum();
         packed + size_of_val(self.newest.as_slice()) + size_of_val(self.unpacked.as_slice())
     }
 }
@@ -75,7 +75,10 @@ struct PackedRun {
 
 impl PackedRun {
     fn of(headers: &[(u64, BatchHeader)], end: u64) -> Option<Self> {
-        let (start, _) = headers.first().filter(|_| HELD_BYTES.load(Ordering::Relaxed) < MAX_BYTES)?;
+        if HELD_BYTES.load(Ordering::Relaxed) >= MAX_BYTES {
+return None;
+}
+let (start, _) = headers.first()?;
         let mut columns = vec![0; headers.len() * HEADER_LEN];
         let mut previous = [0; HEADER_LEN];
         for (mut at, (_, header)) in headers.iter().enumerate() {
@@ -95,7 +98,8 @@ impl PackedRun {
     fn unpack(&self) -> Option<Headers> {
         let columns = lz4_flex::block::decompress_size_prepended(&self.packed).ok()?;
         let count = columns.len() / HEADER_LEN;
-        let (mut bytes, mut position) = ([0_u8; HEADER_LEN], self.place.start);
+        let mut bytes = [0_u8; HEADER_LEN];
+        let mut position = self.place.start;
         let mut headers = Vec::with_capacity(count);
         for mut at in 0..count {
             for byte in &mut bytes {

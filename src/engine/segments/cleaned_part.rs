@@ -71,7 +71,7 @@ pub(crate) fn read_kept_share(
     let files = SegmentFiles { storage, dir };
 
     let middle = Offset(start.0.midpoint(end.0));
-    let (before, after) = cleaned.split_at_checked(cleaned.partition_point(|it| it.base_offset <= middle))?;
+    let (before, after) = cleaned.split_at_checked(cleaned.partition_point(|segment| segment.base_offset <= middle))?;
     let (divided, before) = before.split_last()?;
     let position = files.position_before(*divided, middle)?;
     let older = [before, &[Piece { bytes: position, ..*divided }]].concat();
@@ -212,7 +212,8 @@ impl SegmentFiles<'_> {
     ///
     /// Places at even distances could all miss or all meet the keys of a producer that writes them in turn.
     fn keys(&self, segments: &[Piece], bytes: u64, pace: &ReadRateLimiter) -> Vec<SampledRecord> {
-        let (mut records, mut read) = (Vec::new(), 0);
+        let mut records = Vec::new();
+        let mut read = 0;
         // The end of each range that was read, by its segment and its start.
         let mut taken: BTreeMap<(Offset, u64), u64> = BTreeMap::new();
         for place in 0..KEY_PLACES.min(bytes.div_ceil(KEY_BLOCK_LEN)) {

@@ -48,8 +48,9 @@ impl Frontier<'_> {
     /// Returns the result of the scan if that found the whole segment valid, or where the log ends. After a power cut,
     /// the index of a torn segment may lead to no batch.
     fn scan_of(&self, group: &Files, is_active: bool) -> Option<HeaderTimes> {
-        let at = self.scanned.binary_search_by_key(&group.base_offset, |it| it.base_offset);
-        let (scan, len) = (self.scanned.get(at.ok()?)?, group.log?.len);
+        let at = self.scanned.binary_search_by_key(&group.base_offset, |segment| segment.base_offset);
+        let scan = self.scanned.get(at.ok()?)?;
+        let len = group.log?.len;
         let end = scan.valid_bytes.filter(|valid| *valid == len || is_active && scan.bytes == len)?;
         scan.scanned.then_some(HeaderTimes {
             first_timestamp: None,
@@ -61,8 +62,8 @@ impl Frontier<'_> {
 
     /// Checks whether the scan has found that startup rebuilds the indexes of a segment.
     pub(super) fn is_recovered(&self, group: &Files) -> bool {
-        let at = self.scanned.binary_search_by_key(&group.base_offset, |it| it.base_offset);
-        at.ok().and_then(|at| self.scanned.get(at)).is_some_and(|it| it.scanned)
+        let at = self.scanned.binary_search_by_key(&group.base_offset, |segment| segment.base_offset);
+        at.ok().and_then(|at| self.scanned.get(at)).is_some_and(|segment| segment.scanned)
     }
 
     fn is_over_size(&self, bytes: u128) -> bool {
@@ -82,8 +83,8 @@ impl Frontier<'_> {
 fn unread(group: &Files) -> SegmentFacts {
     SegmentFacts {
         base_offset: group.base_offset,
-        bytes: group.log.map_or(0, |it| it.len),
-        allocated: group.log.map_or(0, |it| it.allocated),
+        bytes: group.log.map_or(0, |stat| stat.len),
+        allocated: group.log.map_or(0, |stat| stat.allocated),
         freed: group.allocated,
         largest_timestamp: UNREAD,
         time_source: TimeSource::FileTime,
@@ -99,14 +100,16 @@ impl LogRead<'_> {
         recovered_from: Option<Offset>,
     ) -> (Vec<SegmentFacts>, Option<HeaderTimes>) {
         let mut segments: Vec<_> = groups.iter().map(unread).collect();
-        let mut bytes_after: u128 = segments.iter().map(|it| u128::from(it.bytes)).sum();
+        let mut bytes_after: u128 = segments.iter().map(|segment| u128::from(segment.bytes)).sum();
         // Startup trims the segments that it recovers, and the size limit applies to what is left.
         let needs_sizes = frontier.is_over_size(bytes_after);
-        let (mut is_reached, mut needs_end, mut end) = (true, frontier.end == EndNeed::Now, None);
+        let mut is_reached = true;
+        let mut needs_end = frontier.end == EndNeed::Now;
+        let mut end = None;
         for (number, (group, segment)) in groups.iter().zip(&mut segments).enumerate() {
             let next = groups.get(number + 1).map(|next| next.base_offset);
             let way = TimestampMethod::of(group, next, recovered_from);
-            let scan = frontier.scan_of(group, next.is_none()).filter(|_| way != TimestampMethod::TimeIndex);
+            let scan = if way == TimestampMethod::TimeIndex { None } else { frontier.scan_of(group, next.is_none()) };
             bytes_after -= u128::from(segment.bytes);
             let is_given_up = frontier.deletes_at_any_age(bytes_after, next);
             let mut tail = scan;
@@ -138,7 +141,7 @@ impl LogRead<'_> {
     fn may_have_expired(&mut self, frontier: Frontier<'_>, group: &Files, way: TimestampMethod) -> bool {
         frontier.expired_before.is_some()
             && (way != TimestampMethod::Headers
-                || self.first_timestamp(group).is_none_or(|it| frontier.has_expired(it)))
+                || self.first_timestamp(group).is_none_or(|time| frontier.has_expired(time)))
     }
 
     fn files_of(&self, segment: &SegmentFacts) -> Option<Files> {
@@ -171,7 +174,8 @@ pub(crate) fn read_segment_time(
     if segment.largest_timestamp != UNREAD {
         return Some(*segment);
     }
-    let (dir, unlimited) = (log.log_dir.join(&log.dir_name), ReadRateLimiter::unlimited());
+    let dir = log.log_dir.join(&log.dir_name);
+    let unlimited = ReadRateLimiter::unlimited();
     let files =
         LogFiles { storage, pace: live_pace.unwrap_or(&unlimited), is_live: live_pace.is_some(), is_wanted: &|| true };
     let mut reader = LogRead::new(&files, &dir);

@@ -64,7 +64,10 @@ fn last_position_where(file: &dyn ReadAt, len: u64, is_before: impl Fn(&OffsetEn
     let last = last_written(slots, |slot| {
         let mut bytes = [0; offset_index::ENTRY_LEN];
         file.fill(&mut bytes, slot * offset_index::ENTRY_LEN as u64)?;
-        let entry = offset_index::decode(&bytes).next().filter(|_| bytes != [0; offset_index::ENTRY_LEN]);
+        if bytes == [0; offset_index::ENTRY_LEN] {
+return Ok(None);
+}
+let entry = offset_index::decode(&bytes).next();
         Ok(entry.filter(&is_before).map(|entry| entry.position))
     })?;
     Ok(Position(last.and_then(|position| u64::try_from(position).ok()).unwrap_or(0)))
@@ -93,7 +96,9 @@ fn time_entry(file: &dyn ReadAt, slot: u64) -> io::Result<Option<(Timestamp, i32
 
 /// Finds the entry in the last used slot by binary search. The used slots precede all unused ones.
 fn last_written<T>(slots: u64, entry: impl Fn(u64) -> io::Result<Option<T>>) -> io::Result<Option<T>> {
-    let (mut low, mut high, mut last) = (0, slots, None);
+    let mut low = 0;
+    let mut high = slots;
+    let mut last = None;
     while low < high {
         // The last slot is tried first, because a trimmed index then takes one read.
         let slot = if high == slots { high - 1 } else { low + (high - low) / 2 };

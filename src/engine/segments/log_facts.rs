@@ -98,14 +98,14 @@ pub(in crate::engine) fn log_facts(
     let (groups, leftovers) = group(listed);
     let first_base = groups.first().map_or(Offset::ZERO, |group| group.base_offset);
     let log_start_offset = context.log_start_offset.unwrap_or(first_base).max(first_base);
-    let limits = frontier.map(|it| Frontier { log_start: it.log_start.max(log_start_offset), ..it });
-    let frontier = limits.filter(|it| !it.needs_all);
+    let limits = frontier.map(|frontier| Frontier { log_start: frontier.log_start.max(log_start_offset), ..frontier });
+    let frontier = limits.filter(|limits| !limits.needs_all);
     let (mut segments, end) = if let Some(frontier) = frontier {
         reader.segments_up_to(frontier, &groups, context.recovered_from)
     } else {
         // Only a new read would repeat the findings.
-        let closed = earlier.filter(|it| it.findings.is_empty()).and_then(|it| it.segments.split_last());
-        let read = reader.segments(&groups, context.recovered_from, closed.map_or(&[], |it| it.1));
+        let closed = earlier.filter(|log| log.findings.is_empty()).and_then(|log| log.segments.split_last());
+        let read = reader.segments(&groups, context.recovered_from, closed.map_or(&[], |(_, segments)| segments));
         let gaps = reader.gaps(listed, &groups, context.gaps);
         let gaps = without_compaction_gaps(files.storage, &dir, listed, gaps);
         reader.findings.extend(gaps.findings());
@@ -128,10 +128,11 @@ pub(in crate::engine) fn log_facts(
         (_, Some(offset), Some(end)) => HighWatermark::Checkpoint(offset.min(end).max(log_start_offset)),
         _ => HighWatermark::Unknown,
     };
-    let active_since = end
-        .filter(|_| frontier.is_none())
-        .and_then(|_| groups.last())
-        .and_then(|active| reader.first_timestamp(active));
+    let active_since = if end.is_some() && frontier.is_none() {
+groups.last().and_then(|active| reader.first_timestamp(active))
+} else {
+None
+};
     let open_transaction = match frontier {
         Some(_) => None,
         None => reader.open_transaction(listed, &groups, log_end_offset, &context, earlier),
@@ -285,10 +286,8 @@ impl<'a> LogRead<'a> {
             TimestampMethod::Tail => self.time_index(group, last_written_time),
             TimestampMethod::Headers => None,
         };
-        let by_headers = tail
-            .filter(|_| way != TimestampMethod::TimeIndex)
-            .map(|tail| tail.largest_timestamp)
-            .filter(|timestamp| timestamp.0 >= 0);
+        let by_headers = if way == TimestampMethod::TimeIndex { None } else { tail.map(|tail| tail.largest_timestamp) };
+let by_headers = by_headers.filter(|timestamp| timestamp.0 >= 0);
         let by_index = by_index.filter(|timestamp| timestamp.0 >= 0);
         let (largest_timestamp, time_source) = match (by_index, by_headers) {
             (Some(index), Some(headers)) if headers > index => (headers, TimeSource::Batches),

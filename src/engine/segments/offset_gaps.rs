@@ -33,30 +33,34 @@ pub(super) fn without_compaction_gaps(
     mut search: GapSearch,
 ) -> GapSearch {
     if !search.gaps.is_empty() {
-        let with_len = |it: &Files| (it.base_offset, it.log.map_or(0, |stat| stat.len));
+        let with_len = |files: &Files| (files.base_offset, files.log.map_or(0, |stat| stat.len));
         let segments: Vec<_> = group(listed).0.iter().map(with_len).collect();
-        let left = leftovers(listed.iter().map(|it| (&*it.name, it.stat.len)));
-        search.gaps.retain(|it| !is_compaction_gap(storage, dir, &segments, &left, it.from));
+        let left = leftovers(listed.iter().map(|file| (&*file.name, file.stat.len)));
+        search.gaps.retain(|gap| !is_compaction_gap(storage, dir, &segments, &left, gap.from));
     }
     search
 }
 
 /// Returns the gap that names and sizes prove. Any other takes the end of a segment to prove.
 pub(in crate::engine) fn listed_gaps(listed: &[Listed]) -> GapSearch {
-    let gap = gap_at_start(listed).filter(|_| !listed.iter().any(is_swap));
-    GapSearch { gaps: gap.into_iter().collect(), unread: 0 }
+    let gaps = match gap_at_start(listed) {
+Some(gap) if !listed.iter().any(is_swap) => vec![gap],
+_ => Vec::new(),
+};
+GapSearch { gaps, unread: 0 }
 }
 
 /// Checks, without reading a batch, whether the indexes of a suspect segment end too far before the next segment.
 pub(in crate::engine) fn indexes_end_early(storage: &dyn Storage, dir: &Path, listed: &[Listed]) -> bool {
     let (groups, _) = group(listed);
     let sizes: Vec<(Offset, u64)> =
-        groups.iter().map(|it| (it.base_offset, it.log.map_or(0, |stat| stat.len))).collect();
+        groups.iter().map(|files| (files.base_offset, files.log.map_or(0, |stat| stat.len))).collect();
     let reaches_next = |number: usize| -> Option<bool> {
-        let ((base, len), (next, _)) = (*sizes.get(number)?, *sizes.get(number + 1)?);
+        let (base, len) = *sizes.get(number)?;
+        let (next, _) = *sizes.get(number + 1)?;
         let open = |kind| storage.open(&dir.join(segment_file_name(base, kind))).ok();
         let last = i128::from(next.0) - i128::from(base.0) - 1;
-        let timed = open(FileKind::TimeIndex).and_then(|it| last_timed_offset(it.as_ref()));
+        let timed = open(FileKind::TimeIndex).and_then(|file| last_timed_offset(file.as_ref()));
         if timed.map(i128::from) == Some(last) {
             return Some(true);
         }
@@ -65,7 +69,8 @@ pub(in crate::engine) fn indexes_end_early(storage: &dyn Storage, dir: &Path, li
         let slot = index.opened_len().ok()?.checked_sub(bytes.len() as u64)?;
         index.fill(&mut bytes, slot).ok()?;
         let entry = offset_index::decode(&bytes).next()?;
-        let (offset, position) = (i128::from(entry.relative_offset), i128::from(entry.position));
+        let offset = i128::from(entry.relative_offset);
+        let position = i128::from(entry.position);
         // The bytes after the entry may hold twice as many offsets as the same number of bytes before it.
         Some(position > 0 && (last - offset) * position <= 2 * (i128::from(len) - position) * offset)
     };
@@ -100,14 +105,14 @@ pub(in crate::engine) fn compacted_gaps(
 ) -> GapSearch {
     let log = SegmentContext {
         dirty_from: Some(dirty_from),
-        leftovers: leftovers(listed.iter().map(|it| (&*it.name, it.stat.len))),
+        leftovers: leftovers(listed.iter().map(|file| (&*file.name, file.stat.len))),
         ..SegmentContext::default()
     };
     let (groups, _) = group(listed);
     let with_len = |base: Offset| {
-        let at = groups.binary_search_by_key(&base, |it| it.base_offset);
+        let at = groups.binary_search_by_key(&base, |files| files.base_offset);
         let log = at.ok().and_then(|at| groups.get(at)?.log);
-        (base, log.map_or(0, |it| it.len))
+        (base, log.map_or(0, |stat| stat.len))
     };
     if listed.iter().any(is_swap) {
         return GapSearch::default();
@@ -129,15 +134,16 @@ fn with_orphans(listed: &[Listed], groups: &[Files]) -> impl Iterator<Item = usi
         let PartitionFile::Segment { offset, .. } = PartitionFile::parse(&entry.name) else {
             return None;
         };
-        let next = groups.binary_search_by_key(&offset, |it| it.base_offset);
-        next.err().filter(|it| *it < groups.len())?.checked_sub(1)
+        let next = groups.binary_search_by_key(&offset, |files| files.base_offset);
+        next.err().filter(|index| *index < groups.len())?.checked_sub(1)
     })
 }
 
 /// Returns the gap before the first segment, if an index with entries is all that is left of an earlier one. When Kafka
 /// deletes a segment, it renames the indexes with it, and an interrupted deletion leaves a renamed file.
 fn gap_at_start(listed: &[Listed]) -> Option<OffsetGap> {
-    let (mut first_log, mut first_index) = (None, Offset(i64::MAX));
+    let mut first_log = None;
+    let mut first_index = Offset(i64::MAX);
     for entry in listed {
         match PartitionFile::parse(&entry.name) {
             PartitionFile::Segment { offset, kind: FileKind::Log }
@@ -149,9 +155,9 @@ fn gap_at_start(listed: &[Listed]) -> Option<OffsetGap> {
             _ => {}
         }
     }
-    let to = first_log.filter(|it| first_index < *it)?;
-    let left = leftovers(listed.iter().map(|it| (&*it.name, it.stat.len)));
-    let from = *left.first().filter(|it| **it < to)?;
+    let to = first_log.filter(|base| first_index < *base)?;
+    let left = leftovers(listed.iter().map(|file| (&*file.name, file.stat.len)));
+    let from = *left.first().filter(|offset| **offset < to)?;
     Some(OffsetGap { after: from, from, to })
 }
 

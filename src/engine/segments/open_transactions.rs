@@ -70,7 +70,7 @@ impl LogRead<'_> {
             self.at_newest_snapshot(listed, log_end, groups.last()?.base_offset, context.is_compacted)?;
         open.adds_new = context.finds_new_transactions;
         let is_idle = |latest: Timestamp| written.0.saturating_sub(latest.0) > OpenTransaction::DEFAULT_MAX_TIMEOUT_MS;
-        let idle = oldest(&open).filter(|it| is_idle(it.timestamp));
+        let idle = oldest(&open).filter(|transaction| is_idle(transaction.timestamp));
         // On a running broker, a healthy transaction can stay open for most of a segment.
         let is_limited = self.files.is_live && !context.is_selected && idle.is_none();
         let mut budget = if is_limited { MAX_WALK_BYTES } else { u64::MAX };

@@ -95,7 +95,8 @@ pub(crate) fn read_retention_with_times<'a>(
     earlier: &[&LogFacts],
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<(RetentionReading, Vec<Vec<Timestamp>>), EngineError> {
-    let (mut reading, mut write_times) = (RetentionReading::default(), Vec::new());
+    let mut reading = RetentionReading::default();
+    let mut write_times = Vec::new();
     let same = same_dirs(&spec.log_dirs);
     let mut dirs = Vec::new();
     for (index, path) in spec.log_dirs.iter().enumerate() {
@@ -134,7 +135,7 @@ pub(crate) fn read_retention_with_times<'a>(
         BrokerActivity::LiveBroker { bytes_per_second } => ReadRateLimiter::limited(bytes_per_second),
     };
     let files = LogFiles { storage, pace: &pace, is_live, is_wanted };
-    let earlier: HashMap<_, _> = earlier.iter().map(|it| ((&it.log_dir, &it.dir_name), *it)).collect();
+    let earlier: HashMap<_, _> = earlier.iter().map(|log| ((&log.log_dir, &log.dir_name), *log)).collect();
     let done = Mutex::new(Vec::with_capacity(targets.len()));
     let numbers: Vec<usize> = targets.iter().map(|target| target.dir_index).collect();
     let read = |number: usize| -> Result<(), EngineError> {
@@ -149,7 +150,8 @@ pub(crate) fn read_retention_with_times<'a>(
             Ok(listed) => {
                 let newest = listed.iter().map(|entry| entry.stat.mtime_ns).max();
                 let context = target.context.clone();
-                let (dir, name) = (&target.log_dir, &target.dir_name);
+                let dir = &target.log_dir;
+                let name = &target.dir_name;
                 let frontier = frontier(&context.topic_partition, name);
                 let log = log_facts(&files, dir, name, &listed, context, frontier, earlier.get(&(dir, name)).copied());
                 Ok((log, newest.map(of_ns)))

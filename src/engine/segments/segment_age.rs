@@ -79,7 +79,7 @@ impl LogRead<'_> {
         segments: &mut [SegmentFacts],
         recovered_from: Option<Offset>,
     ) {
-        let mut bytes_after: u128 = segments.iter().map(|it| u128::from(it.bytes)).sum();
+        let mut bytes_after: u128 = segments.iter().map(|segment| u128::from(segment.bytes)).sum();
         let mut is_deleted = true;
         for (number, (group, segment)) in groups.iter().zip(segments).enumerate() {
             let next = groups.get(number + 1).map(|next| next.base_offset);
@@ -128,7 +128,7 @@ impl LogRead<'_> {
         // The last headers clear a healthy segment. Only an alarm needs the checksums, and so the whole batches.
         if segment.bytes > SMALL_SEGMENT {
             let tail = self.tail(group, TimestampMethod::Tail);
-            if tail.is_none_or(|it| it.end.0 == segment.bytes && it.largest_timestamp <= segment.largest_timestamp) {
+            if tail.is_none_or(|tail| tail.end.0 == segment.bytes && tail.largest_timestamp <= segment.largest_timestamp) {
                 return Ok(None);
             }
         }
@@ -152,7 +152,7 @@ impl LogRead<'_> {
         let path = self.path(segment.base_offset, FileKind::Index);
         let index = self.files.storage.open(&path)?;
         let position = index.opened_len().and_then(|len| last_position_before(index.as_ref(), len, segment.bytes));
-        position.map(|it| it.0).map_err(|error| DiskError::new(DiskAction::Read, &path, error))
+        position.map(|position| position.0).map_err(|error| DiskError::new(DiskAction::Read, &path, error))
     }
 
     /// Returns the largest timestamp of the valid batches from the position `start` on.

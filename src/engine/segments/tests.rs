@@ -143,6 +143,6 @@ fn a_hanging_transaction_is_followed_once() {
     let (first, _) = partition.look(&partition.list(), None);
     partition.grow_to((BATCHES + 5) * BATCH);
     let (second, read) = partition.look(&partition.list(), Some(&first));
-    assert_eq!([first, second].map(|it| it.open_transaction.map(|open| open.first_offset)), [Some(Offset(50)); 2]);
+    assert_eq!([first, second].map(|log| log.open_transaction.map(|open| open.first_offset)), [Some(Offset(50)); 2]);
     assert!(read < ENDS, "{read}");
 }

@@ -19,7 +19,7 @@ pub(crate) fn remember_backup_dir(state_dir: &Path, dir: PathBuf) -> Result<(), 
     if dirs.first() == Some(&dir) {
         return Ok(());
     }
-    dirs.retain(|it| *it != dir);
+    dirs.retain(|known_dir| *known_dir != dir);
     dirs.insert(0, dir);
     dirs.truncate(MAX_DIRS);
     write(state_dir, NAME, &dirs)

@@ -86,7 +86,7 @@ impl ContentPack {
         }
         let mut entry = Vec::with_capacity(ENTRY_HEADER_LEN + bytes.len());
         let digits = content.sha256.as_bytes().chunks(2);
-        entry.extend(digits.filter_map(|it| u8::from_str_radix(str::from_utf8(it).ok()?, 16).ok()));
+        entry.extend(digits.filter_map(|pair| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok()));
         entry.resize(HASH_LEN, 0);
         entry.extend_from_slice(&(bytes.len() as u64).to_be_bytes());
         entry.extend_from_slice(&bytes);

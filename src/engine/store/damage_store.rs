@@ -57,7 +57,7 @@ impl DamageStore {
             .into_iter()
             .flatten()
             .filter_map(|entry| Some(entry.ok()?.path()))
-            .filter(|path| path.extension().is_some_and(|it| it == "json"))
+            .filter(|path| path.extension().is_some_and(|extension| extension == "json"))
             .collect();
         paths.sort();
         let mut partitions: HashMap<_, Vec<_>> = HashMap::new();
@@ -82,7 +82,7 @@ impl DamageStore {
     /// Returns the records that the next scan of this partition dir replaces.
     pub(in crate::engine) fn records_in(&self, log_dir: &Path, dir_name: &str) -> &[DamageRecord] {
         let mut files = self.partitions.get(dir_name).into_iter().flatten();
-        let stored = files.find(|(it, _)| *it == self.path(log_dir, dir_name));
+        let stored = files.find(|(path, _)| *path == self.path(log_dir, dir_name));
         stored.map_or(&[][..], |(_, records)| records)
     }
 
@@ -118,7 +118,7 @@ impl DamageStore {
 /// Returns the partitions in which a scan has recorded damage.
 pub(crate) fn damaged_partitions(state_dir: &Path) -> BTreeSet<TopicPartition> {
     let names = DamageStore::open(state_dir, false).partitions.into_keys();
-    let partitions = names.filter_map(|it| DirName::parse(&it).partition().cloned());
+    let partitions = names.filter_map(|name| DirName::parse(&name).partition().cloned());
     partitions.collect()
 }
 

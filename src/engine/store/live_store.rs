@@ -139,13 +139,13 @@ impl LiveStore {
     pub(crate) fn by_plan(&self, changes: &[ActiveChange]) -> Vec<Vec<LivePlan>> {
         let mut groups: Vec<(String, Vec<LivePlan>)> = Vec::new();
         for change in changes {
-            let hash = self.combination(&change.hash).map_or_else(|| change.hash.clone(), |it| it.plan);
-            match groups.iter_mut().find(|it| it.0 == hash) {
+            let hash = self.combination(&change.hash).map_or_else(|| change.hash.clone(), |combination| combination.plan);
+            match groups.iter_mut().find(|group| group.0 == hash) {
                 Some((_, parts)) => parts.push(change.plan.clone()),
                 None => groups.push((hash, vec![change.plan.clone()])),
             }
         }
-        groups.into_iter().map(|it| it.1).collect()
+        groups.into_iter().map(|group| group.1).collect()
     }
 
     /// Deletes the old values of a change that is not active.
@@ -190,7 +190,7 @@ impl LiveStore {
     /// Returns the active changes that the operator has yet to restore or keep, oldest first.
     pub(crate) fn temporary_changes(&self) -> Vec<ActiveChange> {
         let mut all = self.active_changes();
-        all.retain(|it| !it.plan.only_keeps_more() && !self.is_lasting(&it.hash));
+        all.retain(|change| !change.plan.only_keeps_more() && !self.is_lasting(&change.hash));
         all
     }
 
@@ -203,7 +203,7 @@ impl LiveStore {
     }
 
     pub(crate) fn is_lasting(&self, hash: &str) -> bool {
-        read::<SavedChange>(&self.active_dir().join(format!("{hash}.json"))).is_ok_and(|it| it.lasting)
+        read::<SavedChange>(&self.active_dir().join(format!("{hash}.json"))).is_ok_and(|change| change.lasting)
     }
 
     /// Returns a message for each record that [`Self::active_changes`] leaves out because it cannot be read.

@@ -44,7 +44,8 @@ pub(super) fn log_row(log: &PartitionPlan) -> impl Serialize {
 /// Returns steps as rows.
 pub(super) fn step_rows(steps: &[Step]) -> Vec<StepRow<&str, &StepAction>> {
     let rows = steps.iter().map(|step| {
-        let (file, reason) = (step.file.as_str(), step.reason.as_str());
+        let file = step.file.as_str();
+        let reason = step.reason.as_str();
         (file, &step.action, step.quarantine, step.after_sync, reason)
     });
     rows.collect()

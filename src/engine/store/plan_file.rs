@@ -161,7 +161,8 @@ mod tests {
     #[test]
     fn a_truncated_file_never_matches_the_plan() {
         let mut plan = plan_of(&[LOGS_PER_PIECE + 1, 1]);
-        let (packed, hash) = (pack(&mut plan).unwrap(), plan_hash(&plan));
+        let packed = pack(&mut plan).unwrap();
+        let hash = plan_hash(&plan);
         for len in (0..packed.len()).rev().take(400) {
             if let Ok(read) = unpack(&packed[..len]) {
                 assert_eq!(plan_hash(&read) == hash, read == plan, "{len} bytes");

@@ -45,7 +45,7 @@ impl PlanStore {
     pub(crate) fn save_outline(&self, stored: &StoredPlan) {
         let outline = if stored.plan.is_recovery() { outline_of(&stored.plan) } else { Vec::new() };
         let (routine, others) =
-            outline.iter().fold((0, 0), |sum, it| (sum.0 + it.routine.len(), sum.1 + it.others.len()));
+            outline.iter().fold((0, 0), |sum, dir| (sum.0 + dir.routine.len(), sum.1 + dir.others.len()));
         if routine >= MIN_ROUTINE.max(others) {
             let _ = live_store::write(&self.plans.join(&stored.hash), OUTLINE, &outline);
         }

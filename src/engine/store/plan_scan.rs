@@ -37,8 +37,8 @@ impl PlanStore {
             let dir = log_dir.join(&log.dir_name);
             // The job refuses a partition that cannot be listed.
             let files = listed.list(&dir).into_iter().flatten();
-            let files = files.filter(|it| names.contains(&it.name));
-            segments.extend(files.map(|it| (dir.join(&it.name), it.stat.changed_ns)));
+            let files = files.filter(|file| names.contains(&file.name));
+            segments.extend(files.map(|file| (dir.join(&file.name), file.stat.changed_ns)));
         }
         if segments.is_empty() {
             return Ok(());
@@ -68,7 +68,7 @@ pub(in crate::engine) fn check_scan(state_dir: &Path, stored: &StoredPlan, is_re
     let damage = DamageStore::open(state_dir, false);
     for (log_dir, log) in recovered(&stored.plan) {
         let mut records = damage.records_in(log_dir, &log.dir_name).iter();
-        if let Some(record) = records.find(|it| contradicts(it, log)) {
+        if let Some(record) = records.find(|record| contradicts(record, log)) {
             let path = log_dir.join(&log.dir_name).join(&record.file.name);
             return Err(stale(&path, "was found damaged"));
         }
@@ -84,12 +84,13 @@ fn contradicts(record: &DamageRecord, log: &PartitionPlan) -> bool {
     let DamageSubject::Place { place, .. } = &record.subject else {
         return false;
     };
-    let (name, position) = (&record.file.name, place.position.0);
-    let mut findings = log.findings.iter().filter(|it| it.file.as_ref() == Some(name));
+    let name = &record.file.name;
+    let position = place.position.0;
+    let mut findings = log.findings.iter().filter(|finding| finding.file.as_ref() == Some(name));
     log.verdict.salvage().is_none()
         && log.stamps.contains(&record.file)
-        && scanned(log).any(|(it, valid)| it == *name && position < valid)
-        && !findings.any(|it| it.position.is_some_and(|at| at.0 <= position))
+        && scanned(log).any(|(file, valid)| file == *name && position < valid)
+        && !findings.any(|finding| finding.position.is_some_and(|at| at.0 <= position))
 }
 
 /// Returns the partitions that a plan recovers in Kafka's place, each with its log dir.
@@ -102,12 +103,12 @@ fn recovered(plan: &RecoveryPlan) -> impl Iterator<Item = (&Path, &PartitionPlan
 
 /// Returns the name and the valid bytes of each segment in which the scan found any.
 fn scanned(log: &PartitionPlan) -> impl Iterator<Item = (String, u64)> {
-    log.segments.iter().filter_map(|it| {
-        let valid = it.valid_bytes.filter(|bytes| it.scanned && *bytes > 0)?;
-        Some((segment_file_name(it.base_offset, FileKind::Log), valid))
+    log.segments.iter().filter_map(|segment| {
+        let valid = segment.valid_bytes.filter(|bytes| segment.scanned && *bytes > 0)?;
+        Some((segment_file_name(segment.base_offset, FileKind::Log), valid))
     })
 }
 
 fn change_time(path: &Path) -> Option<i64> {
-    FileVersion::of(path).map(|it| it.changed_ns)
+    FileVersion::of(path).map(|version| version.changed_ns)
 }

@@ -317,7 +317,7 @@ pub(super) fn is_plan_hash(name: &str) -> bool {
 
 /// Takes the shared lock that keeps a plan's folder from being pruned, if the file system has locks.
 fn mark_in_use(folder: &Path) -> Option<File> {
-    File::open(folder).ok().filter(|it| it.lock_shared().is_ok())
+    File::open(folder).ok().filter(|file| file.lock_shared().is_ok())
 }
 
 fn write_plan(path: &Path, plan: &mut RecoveryPlan) -> Result<(), EngineError> {

@@ -24,8 +24,10 @@ const MAX_ADMIN_PLANS: usize = 2000;
 
 /// Deletes the old jobs, and the old offline plans with their journals.
 pub(crate) fn prune_history(state_dir: &Path) {
-    let (plans, jobs) = (state_dir.join("plans"), jobs_dir(state_dir));
-    let (old_plans, old_jobs) = (old_folders(&plans), old_folders(&jobs));
+    let plans = state_dir.join("plans");
+    let jobs = jobs_dir(state_dir);
+    let old_plans = old_folders(&plans);
+    let old_jobs = old_folders(&jobs);
     if old_plans.is_empty() && old_jobs.is_empty() {
         return;
     }
@@ -35,7 +37,8 @@ pub(crate) fn prune_history(state_dir: &Path) {
     let needed = needed_jobs(state_dir, &all);
     let readable: BTreeSet<&String> = all.iter().map(|job| &job.id.0).collect();
     for id in old_jobs {
-        let (dir, is_needed) = (jobs.join(&id), needed.iter().any(|job| job.id.0 == id));
+        let dir = jobs.join(&id);
+        let is_needed = needed.iter().any(|job| job.id.0 == id);
         let spec = dir.join("spec.json");
         // Without its spec, the rest of a job is not taken for one that was killed.
         if !is_needed && (readable.contains(&id) || is_missing(&spec) && dir.join("pid").exists()) {
@@ -59,7 +62,8 @@ pub(super) fn prune_admin_plans(dir: &Path) {
 /// Returns the jobs that are running or can be resumed, and the last one that changed each set of log dirs. That one
 /// shows whether an earlier interruption still matters.
 fn needed_jobs<'a>(state_dir: &Path, jobs: &'a [JobSummary]) -> Vec<&'a JobSummary> {
-    let (mut log_dirs, mut plans) = (BTreeSet::new(), BTreeSet::new());
+    let mut log_dirs = BTreeSet::new();
+    let mut plans = BTreeSet::new();
     let is_needed = |job: &&'a JobSummary| {
         let is_finished = match job.state {
             JobState::Running => return true,
@@ -82,7 +86,7 @@ fn remove_unused_plan(state_dir: &Path, plans: &Path, hash: &str) -> Result<(), 
     };
     let is_needed = |journal: &JournalContents| {
         let backup = journal.begin.quarantine.as_ref();
-        journal.is_interrupted() || backup.is_some_and(|it| journal.purged.is_none() || !is_missing(it))
+        journal.is_interrupted() || backup.is_some_and(|dir| journal.purged.is_none() || !is_missing(dir))
     };
     if matches!(lock.try_lock(), Err(TryLockError::WouldBlock)) || journal_may(state_dir, hash, is_needed) {
         return Ok(());
@@ -96,12 +100,13 @@ fn remove_unused_plan(state_dir: &Path, plans: &Path, hash: &str) -> Result<(), 
 
 /// Checks whether a plan has a journal that passes `test` or cannot be read.
 fn journal_may(state_dir: &Path, hash: &str, test: impl Fn(&JournalContents) -> bool) -> bool {
-    JournalContents::read(state_dir, hash).map_or(true, |it| it.as_ref().is_some_and(test))
+    JournalContents::read(state_dir, hash).map_or(true, |journal| journal.as_ref().is_some_and(test))
 }
 
 /// Returns the names of the folders in `dir` that exceed the limits.
 fn old_folders(dir: &Path) -> Vec<String> {
-    let (mut old, mut bytes) = (Vec::new(), 0);
+    let mut old = Vec::new();
+    let mut bytes = 0;
     let folders = newest_first(dir);
     if folders.len() <= MIN_FOLDERS {
         return old;
@@ -109,7 +114,7 @@ fn old_folders(dir: &Path) -> Vec<String> {
     for (index, folder) in folders.into_iter().enumerate() {
         let path = dir.join(&folder.name);
         if index < MIN_FOLDERS || index < MAX_FOLDERS && bytes <= MAX_BYTES {
-            bytes += newest_first(&path).iter().map(|it| it.stat.len).sum::<u64>();
+            bytes += newest_first(&path).iter().map(|file| file.stat.len).sum::<u64>();
         } else if !path.is_symlink() {
             old.push(folder.name);
         }
@@ -120,7 +125,7 @@ fn old_folders(dir: &Path) -> Vec<String> {
 fn newest_first(dir: &Path) -> Vec<Listed> {
     // `list` may return a listing that this command has cached.
     let (mut entries, _) = RealStorage.list_sparing(dir, |_| false).unwrap_or_default();
-    entries.order_by_key(|it| it.stat.mtime_ns);
+    entries.order_by_key(|file| file.stat.mtime_ns);
     entries.reverse();
     entries
 }
@@ -137,7 +142,7 @@ fn remove_file(path: &Path) -> Result<(), DiskError> {
 }
 
 fn is_missing(path: &Path) -> bool {
-    RealStorage.stat(path).is_err_and(|it| it.is_not_found())
+    RealStorage.stat(path).is_err_and(|error| error.is_not_found())
 }
 
 fn log_failure(result: Result<(), DiskError>) {

@@ -197,7 +197,8 @@ fn measure_dir(
     is_wanted: &(dyn Fn() -> bool + Sync),
     now: Timestamp,
 ) -> LogUsage {
-    let (path, mut log) = (log_dir.join(&entry.name), empty_usage(log_dir, entry, device));
+    let path = log_dir.join(&entry.name);
+    let mut log = empty_usage(log_dir, entry, device);
     match storage.list(&path) {
         Ok(files) => {
             let partition = DirName::parse(&entry.name);
@@ -329,7 +330,7 @@ pub(crate) fn log_files(storage: &dyn Storage, log_dir: &Path, name: &str) -> Re
         };
         FileUsage {
             kind: in_kind,
-            base_offset: base_offset.filter(|_| !is_orphan),
+            base_offset: if is_orphan { None } else { base_offset },
             is_log,
             usage: of_file(&file),
             written_at: Timestamp(file.stat.mtime_ns.div_euclid(1_000_000)),

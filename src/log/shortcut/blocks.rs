@@ -59,7 +59,8 @@ impl<'a> Blocks<'a> {
             return Err(FullReadReason::Mismatch);
         }
         let mut blocks = Vec::new();
-        let (mut start, mut first_entry) = (0, 0);
+        let mut start = 0;
+        let mut first_entry = 0;
         for (number, entry) in entries.iter().enumerate().take(entries.len() + 1 - LAST_BLOCK_ENTRIES) {
             let position = position_of(*entry);
             if position - start >= MIN_BLOCK_BYTES {

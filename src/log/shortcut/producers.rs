@@ -60,7 +60,8 @@ impl ProducerSearch {
     pub(super) fn run(mut self, blocks: &mut Blocks<'_>) -> Result<(usize, FullReadReason), FullReadReason> {
         let end = blocks.last() + 1;
         let mut tail_start = blocks.last();
-        let (mut probes, mut probed_blocks) = (0, 2);
+        let mut probes = 0;
+        let mut probed_blocks = 2;
         self.advance(blocks)?;
         while self.next_block < end && !self.has_transaction && probes < MAX_PROBES && !blocks.is_sample_full() {
             let tail_blocks = end - tail_start;
@@ -108,7 +109,8 @@ impl ProducerSearch {
     /// Moves past each block at whose end the sequence numbers account for all unread offsets.
     fn advance(&mut self, blocks: &Blocks<'_>) -> Result<(), FullReadReason> {
         let mut seen: HashMap<ProducerId, LastSequence> = HashMap::default();
-        let (mut expected_block, mut expected_offset) = (self.next_block, self.next_offset);
+        let mut expected_block = self.next_block;
+        let mut expected_offset = self.next_offset;
         // The unread offsets that no producer accounts for; `None` while nothing is unread.
         let mut debt: Option<i64> = None;
         for (number, batches) in blocks.read_from(self.next_block) {

@@ -29,7 +29,7 @@ struct Broker {
 impl Broker {
     /// Appends a batch of `count` records, after the producer has skipped `skip` sequence numbers.
     fn append(&mut self, id: i64, count: i32, timestamp: i64, skip: i32) -> &mut Self {
-        let base_sequence = self.producers.get(&id).map_or(0, |it| it.last_sequence + 1) + skip;
+        let base_sequence = self.producers.get(&id).map_or(0, |producer| producer.last_sequence + 1) + skip;
         let header = BatchHeader {
             base_offset: Offset(BASE + i64::from(self.records)),
             partition_leader_epoch: LeaderEpoch(3),
@@ -43,11 +43,11 @@ impl Broker {
         };
         self.records += count;
         let relative_offset = self.records - 1;
-        if self.newest.is_none_or(|it| it.timestamp.0 < timestamp) {
+        if self.newest.is_none_or(|newest| newest.timestamp.0 < timestamp) {
             self.newest = Some(TimeEntry { timestamp: Timestamp(timestamp), relative_offset });
         }
         let position = i32::try_from(self.log.len()).unwrap();
-        if position - self.offsets.last().map_or(0, |it| it.position) > LIMITS.index_interval_bytes {
+        if position - self.offsets.last().map_or(0, |entry| entry.position) > LIMITS.index_interval_bytes {
             self.offsets.push(OffsetEntry { relative_offset, position });
             if self.times.last() != self.newest.as_ref() {
                 self.times.extend(self.newest);
@@ -113,10 +113,10 @@ impl Broker {
         assert_eq!(scan.next_offset, Offset(BASE + i64::from(self.records)));
         let mut state = ProducerState::default();
         state.apply_summary(scan.producers.as_ref().unwrap(), &[]).unwrap();
-        let found: BTreeMap<_, _> = state.snapshot().into_iter().map(|it| (it.producer_id.0, it)).collect();
+        let found: BTreeMap<_, _> = state.snapshot().into_iter().map(|producer| (producer.producer_id.0, producer)).collect();
         assert_eq!(found, self.producers);
         let mut times = self.times.clone();
-        times.extend(self.newest.filter(|it| self.times.last() != Some(it)));
+        times.extend(self.newest.filter(|newest| self.times.last() != Some(newest)));
         assert!(scan.offset_index == crate::log::RebuiltIndex::Bytes(offset_index::encode(&self.offsets)));
         assert!(scan.time_index == crate::log::RebuiltIndex::Bytes(time_index::encode(&times)));
     }
@@ -168,13 +168,13 @@ fn plain_producers_are_skipped_only_on_the_word_of_the_leader() {
 #[test]
 fn files_that_contradict_each_other_are_read_in_full() {
     let faults: [fn(&mut Broker); 7] = [
-        |it| it.log[100] ^= 1,
-        |it| it.log.truncate(it.log.len() - 30_000),
-        |it| it.offsets.swap(500, 501),
-        |it| it.offsets.last_mut().unwrap().position -= 1,
-        |it| it.times.truncate(400),
-        |it| it.times.iter_mut().for_each(|entry| entry.timestamp.0 += 1),
-        |it| it.snapshot.0 = 4003,
+        |broker| broker.log[100] ^= 1,
+        |broker| broker.log.truncate(broker.log.len() - 30_000),
+        |broker| broker.offsets.swap(500, 501),
+        |broker| broker.offsets.last_mut().unwrap().position -= 1,
+        |broker| broker.times.truncate(400),
+        |broker| broker.times.iter_mut().for_each(|entry| entry.timestamp.0 += 1),
+        |broker| broker.snapshot.0 = 4003,
     ];
     for (number, fault) in faults.into_iter().enumerate() {
         let mut broker = Broker::default();

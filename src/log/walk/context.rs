@@ -44,46 +44,46 @@ impl SegmentContext {
     /// A gap there is still no evidence of damage. A follower copies its leader's gaps, and the cleaner writes its
     /// checkpoint only after it has replaced the segments.
     pub(crate) fn is_dense_at(&self, offset: Offset) -> bool {
-        self.is_gapless || self.dirty_from.is_some_and(|it| it <= offset)
+        self.is_gapless || self.dirty_from.is_some_and(|dirty_from| dirty_from <= offset)
     }
 
     /// Checks whether a checkpoint or the index of a lost segment shows that the log went on after `end`.
     pub(crate) fn continued_after(&self, end: Offset) -> bool {
-        self.checkpoints.iter().any(|it| *it > Some(end)) || self.leftovers.last() >= Some(&end)
+        self.checkpoints.iter().any(|checkpoint| *checkpoint > Some(end)) || self.leftovers.last() >= Some(&end)
     }
 
     /// Returns the checkpoint's entry for the epoch that contains `offset`.
     pub(crate) fn epoch_at(&self, offset: Offset) -> Option<EpochEntry> {
-        let after = self.epochs.partition_point(|it| it.start_offset <= offset);
+        let after = self.epochs.partition_point(|entry| entry.start_offset <= offset);
         self.epochs.get(after.checked_sub(1)?).copied()
     }
 
     /// Checks whether a batch has the segment's base offset, and no other epoch is listed for that.
     pub(super) fn starts_with(&self, header: &BatchHeader) -> bool {
         let listed = self.epoch_at(self.base_offset);
-        header.base_offset == self.base_offset && listed.is_none_or(|it| it.epoch == header.partition_leader_epoch)
+        header.base_offset == self.base_offset && listed.is_none_or(|entry| entry.epoch == header.partition_leader_epoch)
     }
 
     pub(super) fn lists_epoch(&self, epoch: LeaderEpoch) -> bool {
-        let found = self.epochs.binary_search_by_key(&epoch, |it| it.epoch);
+        let found = self.epochs.binary_search_by_key(&epoch, |entry| entry.epoch);
         found.is_ok()
     }
 
     /// Checks whether the index has an entry for this batch.
     pub(super) fn indexes(&self, position: u64, header: &BatchHeader) -> bool {
         let found = i32::try_from(position).ok().and_then(|position| {
-            let at = self.index.binary_search_by_key(&position, |it| it.position);
+            let at = self.index.binary_search_by_key(&position, |entry| entry.position);
             self.index.get(at.ok()?)
         });
         // An entry can name the last offset of several batches that were appended together.
-        found.is_some_and(|it| self.base_offset.plus(i64::from(it.relative_offset)) >= header.base_offset)
+        found.is_some_and(|entry| self.base_offset.plus(i64::from(entry.relative_offset)) >= header.base_offset)
     }
 
     /// Checks whether this segment can hold the offsets of a batch.
     pub(super) fn can_hold(&self, header: &BatchHeader) -> bool {
         let relative = header.base_offset.0.checked_sub(self.base_offset.0);
-        let last = relative.and_then(|it| it.checked_add(i64::from(header.last_offset_delta)));
-        last.is_some_and(|it| (0..=i64::from(i32::MAX)).contains(&it))
-            && self.next_base.is_none_or(|it| header.last_offset() < it)
+        let last = relative.and_then(|first| first.checked_add(i64::from(header.last_offset_delta)));
+        last.is_some_and(|last| (0..=i64::from(i32::MAX)).contains(&last))
+            && self.next_base.is_none_or(|next_base| header.last_offset() < next_base)
     }
 }

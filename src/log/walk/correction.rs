@@ -86,7 +86,7 @@ pub(crate) fn correct(
     header.partition_leader_epoch = epoch(segment, range, &header)?;
     corrections.extend(changed_fields(&stored, &header));
     let unchecked = bytes.iter_mut().take(HEADER_UP_TO_MAGIC);
-    unchecked.zip(header.encode()).for_each(|(to, it)| *to = it);
+    unchecked.zip(header.encode()).for_each(|(to, byte)| *to = byte);
     has_valid_records(&header, &bytes).then_some(Corrected { header, bytes, corrections })
 }
 
@@ -122,7 +122,8 @@ pub(super) fn checked_size(source: &mut impl SegmentSource, header: &BatchHeader
     let mut sizes: Vec<u64> = flipped.chain([header.size(), all]).collect();
     sizes.retain(|size| (HEADER_LEN as u64..=all).contains(size));
     sizes.sort_unstable();
-    let (mut crc, mut done) = (0, CHECKED_FROM as u64);
+    let mut crc = 0;
+    let mut done = CHECKED_FROM as u64;
     sizes.into_iter().find(|&size| {
         crc = crc_of(source, crc, range.start + done..range.start + size);
         done = size;
@@ -139,7 +140,8 @@ pub(super) fn flipped_bit(
     if !fits(header, range.start, range.end) {
         return None;
     }
-    let (size, end) = (header.size(), range.start + header.size());
+    let size = header.size();
+    let end = range.start + header.size();
     let mut register = header.crc ^ crc_of(source, 0, range.start + CHECKED_FROM as u64..end);
     if !source.is_readable(range.start..end) {
         return None;
@@ -165,16 +167,17 @@ fn base_offset(
     range: &DamagedRange,
     header: &BatchHeader,
 ) -> Option<Offset> {
-    let (stored, first) = (header.base_offset, range.first_offset);
+    let stored = header.base_offset;
+    let first = range.first_offset;
     if let Defect::Moved(right) = range.defect {
         return Some(right);
     }
     let end = range.position + header.size();
     let following =
-        if end == range.end() { range.resume_offset } else { header_at(source, end).map(|it| it.base_offset) };
+        if end == range.end() { range.resume_offset } else { header_at(source, end).map(|next| next.base_offset) };
     let expected_end = first.plus(span(header));
     if following == Some(expected_end) {
-        let is_inside = range.resume_offset.is_none_or(|it| expected_end <= it);
+        let is_inside = range.resume_offset.is_none_or(|resume| expected_end <= resume);
         return is_inside.then_some(first);
     }
     let placed = Placed { segment, position: range.position, header, lowest: first, shift_before: range.shift_before };
@@ -183,7 +186,7 @@ fn base_offset(
         return Some(right);
     }
     let is_gapless = range.is_dense && segment.is_gapless;
-    let has_room = |base: &Offset| (range.resume_offset).is_none_or(|it| base.plus(span(header)) <= it);
+    let has_room = |base: &Offset| (range.resume_offset).is_none_or(|resume| base.plus(span(header)) <= resume);
     let mut others = placed.alternatives(source);
     others.retain(has_room);
     let is_one_bit = is_one_bit_from(stored, first.0, first.0) && has_room(&first);
@@ -202,8 +205,8 @@ fn base_offset(
         return None;
     }
     // Where the leader epoch disagrees too, either field can be the wrong one.
-    let listed = segment.epoch_at(stored).map(|it| it.epoch);
-    let has_its_epoch = |it| segment.epoch_at(it).map(|it| it.epoch) == Some(header.partition_leader_epoch);
+    let listed = segment.epoch_at(stored).map(|entry| entry.epoch);
+    let has_its_epoch = |offset| segment.epoch_at(offset).map(|entry| entry.epoch) == Some(header.partition_leader_epoch);
     let may_have_moved = !(is_gapless && stored == first)
         && range.defect == Defect::Invalid
         && listed != Some(header.partition_leader_epoch)
@@ -216,10 +219,10 @@ fn epoch(segment: &SegmentContext, range: &DamagedRange, header: &BatchHeader) -
     if let Defect::Epoch(right) = range.defect {
         return Some(right);
     }
-    let after = range.after.map(|it| it.partition_leader_epoch);
+    let after = range.after.map(|next| next.partition_leader_epoch);
     let fits =
-        |epoch: &LeaderEpoch| range.epoch_before.is_none_or(|it| it <= *epoch) && after.is_none_or(|it| *epoch <= it);
-    let listed = segment.epoch_at(header.base_offset).map(|it| it.epoch);
+        |epoch: &LeaderEpoch| range.epoch_before.is_none_or(|before| before <= *epoch) && after.is_none_or(|after| *epoch <= after);
+    let listed = segment.epoch_at(header.base_offset).map(|entry| entry.epoch);
     let stored = Some(header.partition_leader_epoch).filter(fits);
     let is_confirmed = stored.is_some() && [listed, range.epoch_before, after].contains(&stored);
     if is_confirmed {
@@ -230,13 +233,16 @@ fn epoch(segment: &SegmentContext, range: &DamagedRange, header: &BatchHeader) -
 
 fn changed_fields(stored: &BatchHeader, right: &BatchHeader) -> Vec<Correction> {
     let mut changes = Vec::new();
-    let (from, to) = (stored.base_offset.0, right.base_offset.0);
+    let from = stored.base_offset.0;
+    let to = right.base_offset.0;
     changes.extend((from != to).then_some(Correction::BaseOffset { from, to }));
-    let (from, to) = (stored.batch_length, right.batch_length);
+    let from = stored.batch_length;
+    let to = right.batch_length;
     changes.extend((from != to).then_some(Correction::Length { from, to }));
-    let [from, to] = [stored, right].map(|it| it.partition_leader_epoch.0);
+    let [from, to] = [stored, right].map(|header| header.partition_leader_epoch.0);
     changes.extend((from != to).then_some(Correction::LeaderEpoch { from, to }));
-    let (from, to) = (stored.magic, right.magic);
+    let from = stored.magic;
+    let to = right.magic;
     changes.extend((from != to).then_some(Correction::Magic { from, to }));
     changes
 }

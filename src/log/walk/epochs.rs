@@ -19,17 +19,18 @@ pub(super) fn right_epoch(
     header: &BatchHeader,
     end: u64,
 ) -> Option<Result<LeaderEpoch, [LeaderEpoch; 2]>> {
-    let (stored, before) = (header.partition_leader_epoch, floor.epoch);
+    let stored = header.partition_leader_epoch;
+    let before = floor.epoch;
     let entry = segment.epoch_at(header.base_offset);
-    let starts_here = entry.is_some_and(|it| it.start_offset >= floor.offset);
-    let listed = entry.map(|it| it.epoch);
+    let starts_here = entry.is_some_and(|entry| entry.start_offset >= floor.offset);
+    let listed = entry.map(|entry| entry.epoch);
     if before == Some(stored) && (!starts_here || listed == before) {
         return None;
     }
     let [after, third] = later_epochs(source, segment, end);
-    let fits = |it: LeaderEpoch| before.is_none_or(|b| b <= it) && after.is_none_or(|a| it <= a);
-    let is_one_bit = |it: &LeaderEpoch| (it.0 ^ stored.0).count_ones() == 1;
-    if let Some(listed) = listed.filter(|it| *it != stored && fits(*it)) {
+    let fits = |epoch: LeaderEpoch| before.is_none_or(|b| b <= epoch) && after.is_none_or(|a| epoch <= a);
+    let is_one_bit = |epoch: &LeaderEpoch| (epoch.0 ^ stored.0).count_ones() == 1;
+    if let Some(listed) = listed.filter(|epoch| *epoch != stored && fits(*epoch)) {
         let is_confirmed = starts_here || before == Some(listed) || after == Some(listed);
         let is_next_epoch = i64::from(stored.0) == i64::from(listed.0) + 1;
         // The checkpoint may lack a true epoch. Upgraded batches have none at all.
@@ -42,7 +43,7 @@ pub(super) fn right_epoch(
     let is_doubted = listed != Some(stored);
     let is_dip = before.is_some_and(|b| stored < b && after.map_or(is_doubted, |a| a >= b));
     let is_spike = after
-        .is_some_and(|a| a < stored && before.is_none_or(|b| b <= a) && third.map_or(is_doubted, |it| it < stored));
+        .is_some_and(|a| a < stored && before.is_none_or(|b| b <= a) && third.map_or(is_doubted, |third| third < stored));
     let nearest = match (before, after) {
         (Some(b), Some(a)) if a != b && is_one_bit(&a) == is_one_bit(&b) => Err([b, a]),
         _ => Ok(after.filter(is_one_bit).or(before).or(after)?),

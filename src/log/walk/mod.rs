@@ -89,7 +89,8 @@ impl<'a> BatchWalk<'a> {
 
     /// Returns the next part; `None` at the end of the file. The parts cover the file without gaps or overlaps.
     pub(crate) fn next(&mut self, source: &mut impl SegmentSource) -> Option<Found> {
-        let (position, len) = (self.position, self.segment.len);
+        let position = self.position;
+        let len = self.segment.len;
         if position >= len {
             return None;
         }
@@ -97,17 +98,20 @@ impl<'a> BatchWalk<'a> {
             self.search.survey(source, 0, self.next_offset);
         }
         let header = valid_at(source, position, len);
-        let may_be_foreign = header.is_some_and(|it| is_spliced(source, self.segment, position, &it, self.next_offset));
+        let may_be_foreign = header.is_some_and(|header| is_spliced(source, self.segment, position, &header, self.next_offset));
         if may_be_foreign {
             self.search.survey(source, position, self.next_offset);
         }
         let is_excluded = (position == 0 || may_be_foreign) && self.search.is_excluded(position);
-        let Some(header) = header.filter(|_| !is_excluded) else {
+        if is_excluded {
+return Some(self.not_a_batch(source));
+}
+let Some(header) = header else {
             return Some(self.not_a_batch(source));
         };
         let end = position + header.size();
         let flaw = self.flaw(source, &header);
-        if let Some(flaw @ (_, until, _)) = flaw.filter(|it| !self.keeps(it.2)) {
+        if let Some(flaw @ (_, until, _)) = flaw.filter(|flaw| !self.keeps(flaw.2)) {
             self.search.survey(source, position, self.next_offset);
             let after = self.search.at_boundary(source, until, self.floor());
             return Some(Found::Damaged(self.damaged(source, flaw, after)));
@@ -122,7 +126,7 @@ impl<'a> BatchWalk<'a> {
 
     /// Checks whether there is a `doubt` that the operator has decided in favor of the batch, and notes it.
     fn keeps(&mut self, doubt: Option<Doubt>) -> bool {
-        let kept = doubt.filter(|_| self.segment.keeps_ambiguous);
+        let kept = if self.segment.keeps_ambiguous { doubt } else { None };
         self.kept.extend(kept);
         kept.is_some()
     }
@@ -147,18 +151,19 @@ impl<'a> BatchWalk<'a> {
     /// Checks, after the last part, whether a file proves that the offsets up to the next segment were lost and not
     /// compacted away.
     pub(crate) fn lacks_end(&self, source: &mut impl SegmentSource) -> bool {
-        let (segment, end) = (self.segment, self.next_offset);
-        if segment.next_base.is_none_or(|it| it <= end) {
+        let segment = self.segment;
+        let end = self.next_offset;
+        if segment.next_base.is_none_or(|next_base| next_base <= end) {
             return false;
         }
         // The cleaner keeps a marker as long as its transaction has records.
         let lacks_marker = segment.witnesses.producers.as_ref().is_some_and(|later| {
             let is_open = |id: &ProducerId, record: Offset| {
-                let mut entries = later.iter().filter(|it| it.producer_id == *id);
-                entries.any(|it| it.current_txn_first_offset.is_some_and(|it| it <= record))
+                let mut entries = later.iter().filter(|entry| entry.producer_id == *id);
+                entries.any(|entry| entry.current_txn_first_offset.is_some_and(|first| first <= record))
             };
             let mut producers = self.producers.iter();
-            producers.any(|(id, it)| it.open.is_some_and(|record| !is_open(id, record)))
+            producers.any(|(id, producer)| producer.open.is_some_and(|record| !is_open(id, record)))
         });
         lacks_marker || segment.names_offset_from(source, end)
     }
@@ -180,13 +185,13 @@ impl<'a> BatchWalk<'a> {
 
     fn placed<'h>(&'h self, position: u64, header: &'h BatchHeader) -> Placed<'h> {
         let before = self.producers.get(&header.producer_id);
-        let before = before.and_then(|it| it.shift);
+        let before = before.and_then(|producer| producer.shift);
         Placed {
             segment: self.segment,
             position,
             header,
             lowest: self.next_offset,
-            shift_before: before.and_then(|(it, shift)| (it == header.producer_epoch).then_some(shift)),
+            shift_before: before.and_then(|(epoch, shift)| (epoch == header.producer_epoch).then_some(shift)),
         }
     }
 
@@ -195,7 +200,8 @@ impl<'a> BatchWalk<'a> {
     }
 
     fn not_a_batch(&mut self, source: &mut impl SegmentSource) -> Found {
-        let (position, floor) = (self.position, self.floor());
+        let position = self.position;
+        let floor = self.floor();
         if let Some((size, last_offset)) = legacy_at(source, position, self.segment.len) {
             self.has_legacy = true;
             self.position += size;
@@ -241,7 +247,7 @@ impl<'a> BatchWalk<'a> {
             position: self.position,
             len: end - self.position,
             first_offset: self.next_offset,
-            resume_offset: after.map(|it| it.base_offset).or(self.segment.next_base),
+            resume_offset: after.map(|header| header.base_offset).or(self.segment.next_base),
             epoch_before: self.epoch,
             after,
             defect,
@@ -251,18 +257,19 @@ impl<'a> BatchWalk<'a> {
             last_intact: self.search.intact_starts(self.position..end).last(),
             doubt: doubt.or(ambiguous.map(Doubt::Origin)),
             is_dense: self.is_dense,
-            shift_before: first.and_then(|it| self.placed(self.position, &it).shift_before),
+            shift_before: first.and_then(|header| self.placed(self.position, &header).shift_before),
         };
         self.position = end;
         self.next_offset = range.resume_offset.unwrap_or(self.next_offset);
         // The range can hold the marker of any open transaction.
-        self.producers.values_mut().for_each(|it| it.open = None);
+        self.producers.values_mut().for_each(|producer| producer.open = None);
         range
     }
 
     /// Checks the base offset of the first batch after damage, which no batch before it can contradict.
     fn after_damage(&self, source: &mut impl SegmentSource, position: u64, header: &BatchHeader) -> Placement {
-        let (segment, placed) = (self.segment, self.placed(position, header));
+        let segment = self.segment;
+        let placed = self.placed(position, header);
         let end = position + header.size();
         if !self.is_dense {
             return match (placed.judge(source), self.offset_before_zeroing(source, position, header)) {
@@ -281,17 +288,17 @@ impl<'a> BatchWalk<'a> {
         } else {
             // The next batch counts only if its own successor confirms it.
             valid_at(source, end, segment.len).and_then(|next| {
-                let third = header_at(source, end + next.size()).map(|it| it.base_offset);
+                let third = header_at(source, end + next.size()).map(|header| header.base_offset);
                 let is_confirmed = third.or(segment_end) == Some(next.next_offset());
                 (is_confirmed && next.records_count > 0).then_some(next.base_offset)
             })
         };
-        let right = following.map(|it| it.plus(-span(header)));
+        let right = following.map(|offset| offset.plus(-span(header)));
         // A lost sector can end inside the base offset.
         let is_split = position % SECTOR + LOG_OVERHEAD_I64.unsigned_abs() > SECTOR;
         let stored = header.base_offset;
         let Some(other) = right
-            .filter(|it| *it >= self.next_offset && (is_one_bit_from(stored, it.0, it.0) || is_split && *it != stored))
+            .filter(|base| *base >= self.next_offset && (is_one_bit_from(stored, base.0, base.0) || is_split && *base != stored))
         else {
             return Placement::Unopposed;
         };
@@ -301,7 +308,7 @@ impl<'a> BatchWalk<'a> {
             return Placement::Moved(other);
         }
         let is_announced = header_at(source, self.position)
-            .is_some_and(|it| self.position + it.size() == position && it.next_offset() == stored);
+            .is_some_and(|previous| self.position + previous.size() == position && previous.next_offset() == stored);
         match placed.judge(source) {
             Placement::Unopposed if !is_announced => Placement::Ambiguous { other, until: end },
             placement => placement,
@@ -316,18 +323,19 @@ impl<'a> BatchWalk<'a> {
         header: &BatchHeader,
     ) -> Option<Offset> {
         let zeroed = SECTOR - position % SECTOR;
-        if source.read(position - position % SECTOR, SECTOR).iter().any(|it| *it != 0) {
+        if source.read(position - position % SECTOR, SECTOR).iter().any(|byte| *byte != 0) {
             return None;
         }
         let other = header.base_offset.plus(1 << (8 * (8 - zeroed.min(8))));
         let next = valid_at(source, position + header.size(), self.segment.len);
-        let limit = next.map(|it| it.base_offset).or(self.segment.next_base)?;
+        let limit = next.map(|next| next.base_offset).or(self.segment.next_base)?;
         (other.plus(span(header)) <= limit).then_some(other)
     }
 
     /// Checks the fields outside the checksum of the batch at the walk's position.
     fn flaw(&mut self, source: &mut impl SegmentSource, header: &BatchHeader) -> Option<Flaw> {
-        let (stored, end) = (header.base_offset, self.position + header.size());
+        let stored = header.base_offset;
+        let end = self.position + header.size();
         let is_in_sequence = stored == self.next_offset;
         let mut placement =
             if self.is_dense { Placement::Unopposed } else { self.placed(self.position, header).judge(source) };
@@ -356,18 +364,18 @@ impl<'a> BatchWalk<'a> {
             Err(both) => return Some((Defect::Unplaced, end, Some(Doubt::Epoch(both)))),
         };
         // Within a gap, the batch may as well have moved into the offsets of another epoch.
-        let has_its_epoch = |it: &Offset| {
-            let listed = self.segment.epoch_at(*it);
-            listed.is_some_and(|it| it.epoch == header.partition_leader_epoch)
+        let has_its_epoch = |offset: &Offset| {
+            let listed = self.segment.epoch_at(*offset);
+            listed.is_some_and(|entry| entry.epoch == header.partition_leader_epoch)
         };
         let mut others = self.placed(self.position, header).alternatives(source).into_iter();
         let may_have_moved = !(self.is_gapless() && is_in_sequence) && placement != Placement::Confirmed;
-        Some(match others.find(has_its_epoch).filter(|_| may_have_moved) {
-            Some(other) => {
+        Some(match others.find(has_its_epoch) {
+Some(other) if may_have_moved => {
                 let doubt = Doubt::OffsetOrEpoch { stored, other, epoch };
                 (Defect::Unplaced, end, Some(doubt))
             }
-            None => (Defect::Epoch(epoch), end, None),
+            _ => (Defect::Epoch(epoch), end, None),
         })
     }
 }

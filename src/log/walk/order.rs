@@ -16,8 +16,8 @@ impl BatchWalk<'_> {
     ) -> Option<(Defect, u64)> {
         let len = self.segment.len;
         let wrong_if = |is_wrong: bool| is_wrong.then_some((Defect::BaseOffset, end));
-        let direct = valid_at(source, end, len).filter(|it| self.segment.can_hold(it));
-        let is_continued = direct.is_some_and(|it| it.base_offset == header.next_offset());
+        let direct = valid_at(source, end, len).filter(|next| self.segment.can_hold(next));
+        let is_continued = direct.is_some_and(|next| next.base_offset == header.next_offset());
         if header.base_offset < self.next_offset {
             // The first batch of a follower's log can start below the segment's base offset.
             let is_first = self.position == 0 && self.segment.previous_epoch.is_none();
@@ -27,11 +27,11 @@ impl BatchWalk<'_> {
             return wrong_if(!is_continued);
         }
         // The header of a damaged successor can still show where this batch ended.
-        let following = header_at(source, end).map(|it| it.base_offset);
+        let following = header_at(source, end).map(|next| next.base_offset);
         if direct.is_none() && following == Some(self.next_offset.plus(span(header))) {
             return wrong_if(true);
         }
-        let successor = direct.map(|it| (end, it)).or_else(|| {
+        let successor = direct.map(|next| (end, next)).or_else(|| {
             self.search.survey(source, self.position, self.next_offset);
             self.search.at_boundary(source, end, self.floor())
         });
@@ -40,7 +40,7 @@ impl BatchWalk<'_> {
             Some((position, next)) => {
                 let after_both = position + next.size();
                 let third = valid_at(source, after_both, len);
-                let limit = third.map(|it| it.base_offset).or(self.segment.next_base);
+                let limit = third.map(|third| third.base_offset).or(self.segment.next_base);
                 let is_raised = self.causes_overlap(source, header, &next, limit);
                 is_raised.map_or(Some((Defect::Overlap, after_both)), wrong_if)
             }
@@ -53,12 +53,13 @@ impl BatchWalk<'_> {
     /// One flipped bit explains it as well as compaction does if the successor that would tell them apart is damaged,
     /// or was never written.
     pub(super) fn after_first_gap(&self, source: &mut impl SegmentSource, header: &BatchHeader, end: u64) -> Placement {
-        let (segment, other) = (self.segment, self.next_offset);
+        let segment = self.segment;
+        let other = self.next_offset;
         let placed = self.placed(self.position, header);
         let lacks_successor = if end < segment.len {
-            let following = header_at(source, end).map(|it| it.base_offset);
+            let following = header_at(source, end).map(|next| next.base_offset);
             following != Some(header.next_offset())
-                && valid_at(source, end, segment.len).is_none_or(|it| !segment.can_hold(&it))
+                && valid_at(source, end, segment.len).is_none_or(|next| !segment.can_hold(&next))
         } else {
             segment.is_gapless && segment.next_base.is_none() && !header.attributes.is_control()
         };
@@ -86,7 +87,7 @@ impl BatchWalk<'_> {
         if room < self.next_offset.0 {
             return Some(false);
         }
-        let highest = limit.map_or(i64::MAX, |it| it.0.saturating_sub(span(next)));
+        let highest = limit.map_or(i64::MAX, |limit| limit.0.saturating_sub(span(next)));
         let ends_log = limit.is_none() && self.segment.checkpoints.contains(&Some(next.next_offset()));
         if ends_log || highest < header.next_offset().0 {
             return Some(true);
@@ -111,8 +112,8 @@ impl BatchWalk<'_> {
     fn raises_log_end(&self, header: &BatchHeader) -> bool {
         let checkpoints = || self.segment.checkpoints.into_iter().flatten();
         let is_one_bit = is_one_bit_from(header.base_offset, self.next_offset.0, self.next_offset.0);
-        let is_confirmed = checkpoints().any(|it| it == self.next_offset.plus(span(header)));
-        let is_real_gap = checkpoints().any(|it| it == header.next_offset());
+        let is_confirmed = checkpoints().any(|offset| offset == self.next_offset.plus(span(header)));
+        let is_real_gap = checkpoints().any(|offset| offset == header.next_offset());
         // Salvage itself leaves a gap before an empty batch or a restored marker.
         let is_data = header.records_count > 0 && !header.attributes.is_control();
         !is_real_gap && is_confirmed && (is_one_bit || self.is_gapless() && is_data)

@@ -109,7 +109,7 @@ impl<'a> Survey<'a> {
     pub(super) fn run(mut self, source: &mut impl SegmentSource, position: u64, expected: Offset) -> Option<Origins> {
         let mut left = self.seam(source, position, expected);
         if let Some(next) =
-            left.next.filter(|it| left.end == position && is_spliced(source, self.segment, position, it, expected))
+            left.next.filter(|header| left.end == position && is_spliced(source, self.segment, position, header, expected))
         {
             left = Seam::abrupt(position, next);
         }
@@ -140,7 +140,7 @@ impl<'a> Survey<'a> {
             runs.push((run, origin));
         }
         if position == 0 && self.is_foreign_file(&runs) {
-            for (_, origin) in runs.iter_mut().filter(|it| it.1 != Origin::Foreign) {
+            for (_, origin) in runs.iter_mut().filter(|judged| judged.1 != Origin::Foreign) {
                 *origin = Origin::Ambiguous;
             }
         }
@@ -165,7 +165,7 @@ impl<'a> Survey<'a> {
             None => !segment.continued_after(last.next_offset),
         };
         // The cleaner can have removed the last records of the segment.
-        let last_timed = segment.witnesses.times.last().map(|it| segment.absolute(it.relative_offset));
+        let last_timed = segment.witnesses.times.last().map(|entry| segment.absolute(entry.relative_offset));
         let ends_as_cleaned = may_be_cleaned
             && last.range.end == segment.len
             && Some(last.next_offset) < segment.next_base
@@ -180,26 +180,26 @@ impl<'a> Survey<'a> {
     ///
     /// A foreign sector would end inside a batch, so the whole file may be another partition's.
     fn is_foreign_file(&self, runs: &[(Run, Origin)]) -> bool {
-        runs.iter().all(|it| it.0.votes.result().0 == 0)
+        runs.iter().all(|judged| judged.0.votes.result().0 == 0)
             && runs.last().is_some_and(|(last, _)| {
                 last.range.end == self.segment.len
                     && last.range.end > last.range.start + last.first.size()
                     && last.votes.result().1 > 0
-                    && self.segment.next_base.is_some_and(|it| it != last.next_offset)
+                    && self.segment.next_base.is_some_and(|next_base| next_base != last.next_offset)
             })
     }
 
     /// Excludes the runs that are not the log's. No run is kept at the cost of one that is proven.
     fn settle(mut self, runs: &[(Run, Origin)], mut floor: Offset) -> Origins {
         let mut kept = Vec::new();
-        let mut own = runs.iter().filter(|it| it.1 == Origin::Own).peekable();
+        let mut own = runs.iter().filter(|judged| judged.1 == Origin::Own).peekable();
         for (run, origin) in runs {
-            own.next_if(|it| it.0.range == run.range);
+            own.next_if(|judged| judged.0.range == run.range);
             // Damage can end inside the base offset of the next run.
-            let next = own.peek().filter(|it| self.segment.can_hold(&it.0.first));
-            let limit = next.map(|it| it.0.first.base_offset);
+            let next = own.peek().filter(|judged| self.segment.can_hold(&judged.0.first));
+            let limit = next.map(|judged| judged.0.first.base_offset);
             let fits = floor <= run.first.base_offset
-                && (limit.or(self.segment.next_base)).is_none_or(|it| run.next_offset <= it);
+                && (limit.or(self.segment.next_base)).is_none_or(|limit| run.next_offset <= limit);
             let offsets = [run.first.base_offset, run.next_offset.plus(-1)];
             match origin {
                 Origin::Own => {}
@@ -216,11 +216,11 @@ impl<'a> Survey<'a> {
             floor = run.next_offset;
         }
         let mut excluded = self.excluded;
-        excluded.order_by_key(|it| it.range.start);
+        excluded.order_by_key(|excluded| excluded.range.start);
         // An excluded run absorbs its bridges.
         excluded.dedup_by(|inner, outer| inner.range.start < outer.range.end);
-        let possible = runs.iter().filter(|it| it.1 != Origin::Foreign);
-        let starts = possible.flat_map(|it| &it.0.starts).copied().collect();
+        let possible = runs.iter().filter(|judged| judged.1 != Origin::Foreign);
+        let starts = possible.flat_map(|judged| &judged.0.starts).copied().collect();
         Origins { excluded, kept, starts }
     }
 
@@ -271,20 +271,21 @@ impl<'a> Survey<'a> {
     /// Finds a batch that starts just before `end`. Zeros can both end a foreign batch and start a base offset.
     fn overlapping(&mut self, source: &mut impl SegmentSource, end: u64) -> Option<Seam> {
         (end.saturating_sub(size_of::<i64>() as u64)..end).find_map(|at| {
-            header_at(source, at).filter(|it| it.magic == MAGIC && self.segment.can_hold(it))?;
+            header_at(source, at).filter(|header| header.magic == MAGIC && self.segment.can_hold(header))?;
             Some(Seam::abrupt(at, self.checked(source, at)?))
         })
     }
 
     fn judge(&self, source: &mut impl SegmentSource, run: &Run, left: &Seam, right: &Seam) -> Origin {
-        let (segment, Range { start, end }) = (self.segment, run.range.clone());
+        let segment = self.segment;
+        let Range { start, end } = run.range.clone();
         // Garbled bytes also follow a batch that is a record's value.
         let is_explained = left.is_explained && (right.is_explained || right.is_garbled && left.is_bridge);
         let is_suspect = (!is_explained || self.has_two_faults(run, right)) && end - start <= LONG_RUN;
         // Partitions with the same producer can share timestamps, offsets and sequence numbers.
         let needs_index = is_suspect && !left.is_explained && end < segment.len;
         let ends_exactly = end == segment.len
-            && (!segment.is_dense_at(segment.base_offset) || segment.next_base.is_none_or(|it| it == run.next_offset));
+            && (!segment.is_dense_at(segment.base_offset) || segment.next_base.is_none_or(|next_base| next_base == run.next_offset));
         let is_cut_file = start == 0 && right.next.is_none() && segment.next_base.is_some();
         let starts_exactly = start == 0 && segment.starts_with(&run.first);
         match run.votes.result() {
@@ -305,7 +306,8 @@ impl<'a> Survey<'a> {
 
     /// Checks whether a run starts the segment at another offset and ends in damage. Foreign bytes would explain both.
     fn has_two_faults(&self, run: &Run, right: &Seam) -> bool {
-        let (segment, first) = (self.segment, &run.first);
+        let segment = self.segment;
+        let first = &run.first;
         // A follower can copy a gap into an empty segment, and crash.
         let may_be_torn =
             right.next.is_none() && segment.next_base.is_none() && !segment.continued_after(run.next_offset);
@@ -328,37 +330,37 @@ impl<'a> Survey<'a> {
             return bridge(start, here);
         }
         let header = header_at(source, start);
-        if let Some(header) = header.filter(|it| fits(it, start, len)) {
+        if let Some(header) = header.filter(|header| fits(header, start, len)) {
             let end = start + header.size();
             let next = self.checked(source, end);
-            let following = next.map(|it| it.base_offset).or(self.segment.next_base);
+            let following = next.map(|next| next.base_offset).or(self.segment.next_base);
             let ends = [header.next_offset(), expected.plus(span(&header))];
             if (next.is_some() || end == len)
-                && following.is_none_or(|it| ends.contains(&it))
+                && following.is_none_or(|offset| ends.contains(&offset))
                 // A flipped bit in the length can make a batch reach exactly to a later one.
-                && checked_size(source, &header, start..end).is_none_or(|it| it == header.size())
+                && checked_size(source, &header, start..end).is_none_or(|size| size == header.size())
             {
                 self.exclude(start + 1..end);
                 return bridge(end, next);
             }
         }
-        let records_end = header.map_or(start, |it| records_end(source, start, &it));
+        let records_end = header.map_or(start, |header| records_end(source, start, &header));
         let (end, next) = self.next_run(source, start + 1, records_end);
-        let is_one_batch = header.is_some_and(|it| {
+        let is_one_batch = header.is_some_and(|header| {
             (HEADER_LEN as u64..=limits::CORRECTED_BATCH.bytes()).contains(&(end - start))
-                && (crc_of(source, 0, start + CHECKED_FROM as u64..end) == it.crc
-                    || start + it.size() == end && flipped_bit(source, &it, start..end).is_some())
+                && (crc_of(source, 0, start + CHECKED_FROM as u64..end) == header.crc
+                    || start + header.size() == end && flipped_bit(source, &header, start..end).is_some())
         });
-        let is_torn = next.is_none() && header.is_none_or(|it| it.magic == MAGIC && start + it.size() > len);
+        let is_torn = next.is_none() && header.is_none_or(|header| header.magic == MAGIC && start + header.size() > len);
         Seam {
             end,
             next,
             is_bridge: is_one_batch,
             is_explained: is_one_batch
                 || is_torn
-                || header.is_some_and(|it| start + it.size() == end)
+                || header.is_some_and(|header| start + header.size() == end)
                 || has_zeroed_sector(source, start..end),
-            is_garbled: header.is_some_and(|it| is_garbled(source, start, &it, expected)),
+            is_garbled: header.is_some_and(|header| is_garbled(source, start, &header, expected)),
         }
     }
 
@@ -371,7 +373,7 @@ impl<'a> Survey<'a> {
     ) -> (u64, Option<BatchHeader>) {
         let len = self.segment.len;
         let is_plausible =
-            |at, it: &BatchHeader| fits(it, at, len) && (0..=span(it)).contains(&i64::from(it.records_count));
+            |at, header: &BatchHeader| fits(header, at, len) && (0..=span(header)).contains(&i64::from(header.records_count));
         while self.budget > 0
             && let Some((found, _)) = next_header(source, position, len, is_plausible)
         {
@@ -400,7 +402,7 @@ impl<'a> Survey<'a> {
     /// Returns the valid batch at `position`, and charges an invalid one to the budget.
     fn checked(&mut self, source: &mut impl SegmentSource, position: u64) -> Option<BatchHeader> {
         let len = self.segment.len;
-        let header = header_at(source, position).filter(|it| fits(it, position, len))?;
+        let header = header_at(source, position).filter(|header| fits(header, position, len))?;
         let valid = (self.budget > 0).then(|| valid_at(source, position, len))?;
         if valid.is_none() {
             self.budget = self.budget.saturating_sub(header.size());
@@ -432,10 +434,10 @@ pub(super) fn is_spliced(
     header_at(source, end).is_some_and(|next| {
         if next.magic != MAGIC {
             let listed = segment.epoch_at(expected);
-            return listed.is_some_and(|it| header.partition_leader_epoch < it.epoch);
+            return listed.is_some_and(|entry| header.partition_leader_epoch < entry.epoch);
         }
         next.base_offset < header.next_offset()
-            && header_at(source, end + next.size()).is_some_and(|it| it.base_offset == next.next_offset())
+            && header_at(source, end + next.size()).is_some_and(|third| third.base_offset == next.next_offset())
     })
 }
 

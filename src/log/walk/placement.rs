@@ -62,19 +62,20 @@ impl Placed<'_> {
 
     /// Returns the base offset of what follows, if that is not damaged.
     fn following(&self, source: &mut impl SegmentSource) -> Option<Offset> {
-        let (segment, end) = (self.segment, self.end());
+        let segment = self.segment;
+        let end = self.end();
         if end == segment.len {
             return segment.next_base;
         }
         let next =
-            header_at(source, end).filter(|it| it.magic == MAGIC && fits(it, end, segment.len) && segment.can_hold(it));
-        next.map(|it| it.base_offset)
+            header_at(source, end).filter(|next| next.magic == MAGIC && fits(next, end, segment.len) && segment.can_hold(next));
+        next.map(|next| next.base_offset)
     }
 
     /// Returns the base offsets with which the batch fits between its neighbors.
     fn room(&self, following: Option<Offset>) -> RangeInclusive<Offset> {
         let limit = following.or(self.segment.next_base);
-        self.lowest..=limit.map_or(Offset(i64::MAX), |it| it.plus(-span(self.header)))
+        self.lowest..=limit.map_or(Offset(i64::MAX), |limit| limit.plus(-span(self.header)))
     }
 
     /// Returns the other base offsets that fit, and differ in one bit.
@@ -85,7 +86,7 @@ impl Placed<'_> {
     fn flips(&self, room: RangeInclusive<Offset>) -> impl Iterator<Item = Offset> + use<> {
         let stored = self.header.base_offset.0;
         let flips = (0..64).map(move |bit| Offset(stored ^ (1 << bit)));
-        flips.filter(move |it| room.contains(it))
+        flips.filter(move |offset| room.contains(offset))
     }
 
     /// Checks whether the producer's sequence numbers skip as much as the offsets, so that no lower base offset fits.
@@ -94,7 +95,8 @@ impl Placed<'_> {
     }
 
     pub(super) fn judge(&self, source: &mut impl SegmentSource) -> Placement {
-        let (stored, following) = (self.header.base_offset, self.following(source));
+        let stored = self.header.base_offset;
+        let following = self.following(source);
         let room = self.room(following);
         if room.is_empty() || room == (stored..=stored) {
             return Placement::Unopposed;
@@ -104,7 +106,7 @@ impl Placed<'_> {
         if named.contains(&stored) || indexed.contains(&Some(stored)) {
             return Placement::Confirmed;
         }
-        let is_alternative = |it: &Offset| room.contains(it) && differ_in_one_bit(it.0, stored.0);
+        let is_alternative = |offset: &Offset| room.contains(offset) && differ_in_one_bit(offset.0, stored.0);
         if indexed.iter().flatten().any(is_alternative) && !self.segment.misfits(source).are_stale() {
             named.extend(indexed.into_iter().flatten());
         }
@@ -125,29 +127,31 @@ impl Placed<'_> {
     /// Returns the base offset that the snapshot and the transaction index give the batch. The snapshot has a checksum,
     /// so it counts twice.
     fn named_offsets(&self, room: &RangeInclusive<Offset>) -> Vec<Offset> {
-        let (segment, header) = (self.segment, self.header);
+        let segment = self.segment;
+        let header = self.header;
         let delta = i64::from(header.last_offset_delta);
-        let [first, last] = [room.start(), room.end()].map(|it| it.plus(delta));
+        let [first, last] = [room.start(), room.end()].map(|base| base.plus(delta));
         let mut entries = segment.last_batches(first, last);
-        let snapshot = entries.find(|it| describes(it, header));
-        let snapshot = snapshot.map(|it| it.last_offset);
+        let snapshot = entries.find(|entry| describes(entry, header));
+        let snapshot = snapshot.map(|entry| entry.last_offset);
         let aborts = &segment.witnesses.aborts;
-        let abort = aborts.get(aborts.partition_point(|it| it.last_offset < first));
-        let abort = abort.filter(|it| header.attributes.is_control() && it.producer_id == header.producer_id);
-        let last_offsets = [snapshot, snapshot, abort.map(|it| it.last_offset)];
+        let abort = aborts.get(aborts.partition_point(|abort| abort.last_offset < first));
+        let abort = abort.filter(|abort| header.attributes.is_control() && abort.producer_id == header.producer_id);
+        let last_offsets = [snapshot, snapshot, abort.map(|abort| abort.last_offset)];
         let last_offsets = last_offsets.into_iter().flatten();
-        last_offsets.map(|it| it.plus(-delta)).collect()
+        last_offsets.map(|last| last.plus(-delta)).collect()
     }
 
     /// Returns the base offsets that the offset index and the time index give the batch.
     fn indexed_offsets(&self, is_bounded: bool) -> [Option<Offset>; 2] {
-        let (segment, header) = (self.segment, self.header);
+        let segment = self.segment;
+        let header = self.header;
         // An entry names the last batch of an append, so it is about this batch only if it names no later one.
         let is_before = |position: i32| u64::from(position.unsigned_abs()) <= self.position;
-        let entries = segment.index.partition_point(|it| is_before(it.position));
+        let entries = segment.index.partition_point(|entry| is_before(entry.position));
         let indexed = entries.checked_sub(1).and_then(|at| segment.index.get(at));
-        let indexed = indexed.map(|it| segment.absolute(it.relative_offset));
-        let indexed = indexed.filter(|it| is_bounded || *it == header.last_offset());
+        let indexed = indexed.map(|entry| segment.absolute(entry.relative_offset));
+        let indexed = indexed.filter(|offset| is_bounded || *offset == header.last_offset());
         [indexed, segment.timed_offset(header)].map(|last| Some(last?.plus(-i64::from(header.last_offset_delta))))
     }
 
@@ -158,23 +162,23 @@ impl Placed<'_> {
         };
         let lowest = self.shift_before.unwrap_or(i64::MIN);
         let later = self.next_of_producer(source);
-        let later = later.and_then(|(end, it)| Some((end, it, shift(&it)?)));
-        let later = later.filter(|(.., it)| *it >= lowest);
-        let shifts = lowest..=later.map_or(i64::MAX, |(.., it)| it);
+        let later = later.and_then(|(end, next)| Some((end, next, shift(&next)?)));
+        let later = later.filter(|(.., shift)| *shift >= lowest);
+        let shifts = lowest..=later.map_or(i64::MAX, |(.., shift)| shift);
         if shifts.contains(&own) {
             return Placement::Unopposed;
         }
         let sequence = i64::from(self.header.base_sequence);
         let mut fitting = self.flips(room);
-        let Some(other) = fitting.find(|it| shifts.contains(&it.0.saturating_sub(sequence))) else {
+        let Some(other) = fitting.find(|base| shifts.contains(&base.0.saturating_sub(sequence))) else {
             return Placement::Unopposed;
         };
         if shifts.start() == shifts.end() {
             return Placement::Moved(other);
         }
         // Instead of this batch being too high, the later one can be too low if a gap follows it.
-        let may_be_lowered = |(end, it, _): &(u64, BatchHeader, i64)| {
-            own > lowest && header_at(source, *end).is_none_or(|n| n.base_offset > it.next_offset())
+        let may_be_lowered = |(end, next, _): &(u64, BatchHeader, i64)| {
+            own > lowest && header_at(source, *end).is_none_or(|n| n.base_offset > next.next_offset())
         };
         let until = later.filter(may_be_lowered).map(|(end, ..)| end);
         Placement::Ambiguous { other, until: until.unwrap_or(self.end()) }
@@ -182,9 +186,10 @@ impl Placed<'_> {
 
     /// Returns the producer's next data batch of the same epoch with its end position, if that is near.
     fn next_of_producer(&self, source: &mut impl SegmentSource) -> Option<(u64, BatchHeader)> {
-        let (len, mut position) = (self.segment.len, self.end());
+        let len = self.segment.len;
+        let mut position = self.end();
         while position <= self.end() + LOOKAHEAD {
-            let next = header_at(source, position).filter(|it| fits(it, position, len))?;
+            let next = header_at(source, position).filter(|next| fits(next, position, len))?;
             if next.producer_id == self.header.producer_id && next.base_sequence >= 0 {
                 let is_later = next.producer_epoch == self.header.producer_epoch
                     && next.base_sequence > self.header.base_sequence

@@ -121,7 +121,7 @@ impl DamagedRange {
 
     /// Checks whether the range starts with bytes that may not be this log's.
     pub(crate) fn starts_foreign(&self) -> bool {
-        self.foreign_from.is_some_and(|it| it <= self.position)
+        self.foreign_from.is_some_and(|start| start <= self.position)
     }
 
     /// Returns the position after the range.
@@ -131,7 +131,7 @@ impl DamagedRange {
 
     /// Returns what is left after the range's first batch; `None` if that is nothing.
     pub(crate) fn after_first(&self, first: &BatchHeader) -> Option<Self> {
-        let len = self.len.checked_sub(first.size()).filter(|it| *it > 0)?;
+        let len = self.len.checked_sub(first.size()).filter(|len| *len > 0)?;
         Some(Self {
             position: self.position + first.size(),
             len,
@@ -151,6 +151,6 @@ impl DamagedRange {
             && !self.is_unreadable
             && self.doubt.is_none()
             && self.foreign_from != Some(0)
-            && checkpoints.all(|it| it <= self.first_offset)
+            && checkpoints.all(|offset| offset <= self.first_offset)
     }
 }

@@ -31,7 +31,8 @@ fn record_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader)
     };
     let mut cursor = Cursor::new(source.read(start, RECORD_START));
     let end = u64::try_from(cursor.varint().ok()?).ok()? + start + cursor.position() as u64;
-    let (attributes, _) = (cursor.i8().ok()?, cursor.varlong().ok()?);
+    let attributes = cursor.i8().ok()?;
+    let _ = cursor.varlong().ok()?;
     let is_inside = (0..=header.last_offset_delta).contains(&cursor.varint().ok()?);
     let key_end = field_len(&mut cursor)? + start + cursor.position() as u64;
     let mut cursor = Cursor::new(source.read(key_end, RECORD_START));

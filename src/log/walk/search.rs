@@ -68,34 +68,34 @@ impl<'a> Search<'a> {
     }
 
     fn excluded_from(&self, position: u64) -> impl Iterator<Item = &Excluded> {
-        let all = self.origins.as_ref().map_or(&[][..], |it| &it.excluded);
-        all.iter().skip(all.partition_point(|it| it.range.end <= position))
+        let all = self.origins.as_ref().map_or(&[][..], |origins| &origins.excluded);
+        all.iter().skip(all.partition_point(|excluded| excluded.range.end <= position))
     }
 
     pub(super) fn is_excluded(&self, position: u64) -> bool {
         let next = self.excluded_from(position).next();
-        next.is_some_and(|it| it.range.start <= position)
+        next.is_some_and(|excluded| excluded.range.start <= position)
     }
 
     /// Returns the first excluded position in `range`, and the offsets of its first ambiguous batches.
     pub(super) fn excluded_in(&self, range: Range<u64>) -> (Option<u64>, Option<[Offset; 2]>) {
         let inside = || {
             let later = self.excluded_from(range.start);
-            later.take_while(|it| it.range.start < range.end)
+            later.take_while(|excluded| excluded.range.start < range.end)
         };
-        (inside().next().map(|it| it.range.start), inside().find_map(|it| it.ambiguous))
+        (inside().next().map(|excluded| excluded.range.start), inside().find_map(|excluded| excluded.ambiguous))
     }
 
     /// Returns each position in `range` at which valid batches resume that may be this log's.
     pub(super) fn intact_starts(&self, range: Range<u64>) -> impl Iterator<Item = u64> {
-        let all = self.origins.as_ref().map_or(&[][..], |it| &it.starts);
-        let later = all.iter().skip(all.partition_point(|it| *it < range.start));
-        later.copied().take_while(move |it| *it < range.end)
+        let all = self.origins.as_ref().map_or(&[][..], |origins| &origins.starts);
+        let later = all.iter().skip(all.partition_point(|start| *start < range.start));
+        later.copied().take_while(move |start| *start < range.end)
     }
 
     /// Returns the doubts about the runs that are kept by a decision.
     pub(super) fn kept(&self) -> impl Iterator<Item = Doubt> {
-        let runs = self.origins.iter().flat_map(|it| &it.kept);
+        let runs = self.origins.iter().flat_map(|origins| &origins.kept);
         runs.copied().map(Doubt::Origin)
     }
 
@@ -111,16 +111,16 @@ impl<'a> Search<'a> {
         floor: Floor,
     ) -> Option<(u64, BatchHeader)> {
         let len = self.segment.len;
-        let header = header_at(source, position).filter(|it| fits(it, position, len));
-        let end = header.map(|it| position + it.size());
+        let header = header_at(source, position).filter(|header| fits(header, position, len));
+        let end = header.map(|header| position + header.size());
         if let (Some(header), Some(end)) = (header, end) {
             // A wrong length can point at a later batch, which then has another offset.
             let expected = floor.offset.plus(super::span(&header));
             if end == len && self.segment.next_base == Some(expected) {
                 return None;
             }
-            let next = header_at(source, end).filter(|it| it.base_offset == expected);
-            if let Some(next) = next.filter(|it| self.is_candidate(source, end, it, floor)) {
+            let next = header_at(source, end).filter(|next| next.base_offset == expected);
+            if let Some(next) = next.filter(|next| self.is_candidate(source, end, next, floor)) {
                 return Some((end, next));
             }
         }
@@ -159,7 +159,7 @@ impl<'a> Search<'a> {
                 && later.contiguous_end == later.first.next_offset()
                 && (run.end > run.position + run.first.size()
                     || header_at(source, later.position + later.first.size())
-                        .is_some_and(|it| it.base_offset == run.contiguous_end.plus(super::span(&later.first))));
+                        .is_some_and(|next| next.base_offset == run.contiguous_end.plus(super::span(&later.first))));
             if run.contiguous_end <= later.first.base_offset || is_lowered { run } else { later }
         });
         first.map(|run| (run.position, run.first))
@@ -173,7 +173,7 @@ impl<'a> Search<'a> {
         floor: Floor,
     ) -> Option<Run> {
         while !self.gave_up() {
-            let is_plausible = |at, it: &BatchHeader| self.is_plausible(at, it, floor);
+            let is_plausible = |at, header: &BatchHeader| self.is_plausible(at, header, floor);
             let (found, header) = next_header(source, position, self.segment.len, is_plausible)?;
             position = found + 1;
             if !self.is_candidate(source, found, &header, floor) {
@@ -207,7 +207,7 @@ impl<'a> Search<'a> {
         if !self.is_plausible(position, header, floor) {
             return false;
         }
-        self.budget = self.budget.and_then(|it| it.checked_sub(header.size()));
+        self.budget = self.budget.and_then(|budget| budget.checked_sub(header.size()));
         !self.gave_up() && valid_at(source, position, self.segment.len).is_some()
     }
 
@@ -238,7 +238,7 @@ impl<'a> Search<'a> {
                     && self.is_candidate(source, run.end, next, floor)
             });
             // Random bytes match the length of some longer run too often. Such a run continues without a seam.
-            let continues = !is_first && next.is_some_and(|it| it.base_offset == floor.offset);
+            let continues = !is_first && next.is_some_and(|next| next.base_offset == floor.offset);
             if value_lens.contains(&(run.end - position)) && !continues {
                 return Err(run.end);
             }
@@ -259,7 +259,7 @@ impl<'a> Search<'a> {
         let listed = self.segment.epoch_at(run.first.base_offset);
         let is_several = run.end > run.position + run.first.size();
         let is_proven = run.is_anchored && is_several;
-        listed.map_or(floor.epoch.is_none_or(|it| it <= epoch), |it| it.epoch == epoch)
+        listed.map_or(floor.epoch.is_none_or(|lowest| lowest <= epoch), |entry| entry.epoch == epoch)
             || self.segment.indexes(run.position, &run.first)
             || is_proven && (floor.epoch == Some(epoch) || !self.segment.lists_epoch(epoch))
     }
@@ -277,7 +277,8 @@ pub(super) fn next_header(
         let starts = bytes.len().checked_sub(HEADER_LEN)? + 1;
         let magics = bytes.get(HEADER_UP_TO_MAGIC - 1..)?.get(..starts)?;
         let found = memchr::memchr_iter(MAGIC.cast_unsigned(), magics).find_map(|at| {
-            let (header, at) = (BatchHeader::decode(bytes.get(at..)?)?, position + at as u64);
+            let header = BatchHeader::decode(bytes.get(at..)?)?;
+            let at = position + at as u64;
             is_plausible(at, &header).then_some((at, header))
         });
         if found.is_some() {
@@ -297,14 +298,16 @@ pub(super) fn next_legacy(
     range: &DamagedRange,
 ) -> Option<(u64, Offset)> {
     let offsets = range.first_offset..range.resume_offset.unwrap_or(Offset(i64::MAX));
-    let (end, mut budget) = (range.end(), LEGACY_SEARCH * 16);
-    let claimed = header_at(source, range.position).map(|it| range.position + it.size());
+    let end = range.end();
+    let mut budget = LEGACY_SEARCH * 16;
+    let claimed = header_at(source, range.position).map(|header| range.position + header.size());
     let searched = range.position + 1..end.min(range.position + LEGACY_SEARCH);
     claimed.into_iter().chain(searched).find_map(|at| {
         let mut start = Cursor::new(source.read(at, HEADER_UP_TO_MAGIC as u64));
-        let (offset, size) = (Offset(start.i64().ok()?), start.i32().ok()?);
+        let offset = Offset(start.i64().ok()?);
+        let size = start.i32().ok()?;
         let is_near = offset.0.saturating_sub(segment.base_offset.0) <= i64::from(i32::MAX);
-        let size = u64::try_from(size).ok().filter(|it| *it > 0 && at + it < end)?;
+        let size = u64::try_from(size).ok().filter(|size| *size > 0 && at + size < end)?;
         if !offsets.contains(&offset) || !is_near || !matches!(start.rest(), [_, _, _, _, 0 | 1]) {
             return None;
         }
@@ -325,7 +328,7 @@ pub(super) fn lengths_before(source: &mut impl SegmentSource, position: u64) -> 
     let lengths = (0..bytes.len()).filter_map(|start| {
         let mut cursor = Cursor::new(bytes.get(start..)?);
         let length = u64::try_from(cursor.varint().ok()?).ok();
-        length.filter(|_| cursor.is_empty())
+        if cursor.is_empty() { length } else { None }
     });
     lengths.collect()
 }

@@ -70,7 +70,7 @@ fn every_single_bit_is_found_and_corrected() {
         bytes[bit / 8] ^= 1 << (bit % 8);
         let start = bit / 8 / 128 * 128;
         let ranges = damage(&bytes, &segment);
-        let places: Vec<_> = ranges.iter().map(|it| (it.position, it.len)).collect();
+        let places: Vec<_> = ranges.iter().map(|range| (range.position, range.len)).collect();
         assert_eq!(places, [(start as u64, 128)], "bit {bit}");
         let corrected = correct(&mut bytes.as_slice(), &segment, &ranges[0]);
         let corrected = corrected.unwrap_or_else(|| panic!("bit {bit}"));
@@ -98,7 +98,7 @@ fn a_checkpoint_that_a_startup_spoiled_does_not_condemn_valid_batches() {
     }
     bytes[128 + 15] ^= 64;
     let ranges = damage(&bytes, &context(&bytes, 3, &[(0, 0), (64, 3)]));
-    let found: Vec<_> = ranges.iter().map(|it| (it.len, it.defect)).collect();
+    let found: Vec<_> = ranges.iter().map(|range| (range.len, range.defect)).collect();
     assert_eq!(found, [(128, Defect::Epoch(LeaderEpoch(0)))]);
 }
 
@@ -106,10 +106,12 @@ fn a_checkpoint_that_a_startup_spoiled_does_not_condemn_valid_batches() {
 fn batches_inside_a_value_are_not_taken_for_the_log() {
     let inner = [batch(1, 0, &[b"forged"]), batch(2, 0, &[b"forged"])].concat();
     let outer = batch(1, 0, &[&inner, b"x"]);
-    let (first, last) = (batch(0, 0, &[b"a"]), batch(3, 0, &[b"b"]));
+    let first = batch(0, 0, &[b"a"]);
+    let last = batch(3, 0, &[b"b"]);
     let mut bytes = [first.as_slice(), &outer, &last].concat();
     bytes[first.len()..first.len() + 40].fill(0);
-    let (end, len) = ((first.len() + outer.len()) as u64, bytes.len() as u64);
+    let end = (first.len() + outer.len()) as u64;
+    let len = bytes.len() as u64;
     let expected = [0..first.len() as u64, end..len];
     assert_eq!(valid_batches(&bytes, Offset(0)), expected);
 }
@@ -117,7 +119,8 @@ fn batches_inside_a_value_are_not_taken_for_the_log() {
 #[test]
 fn a_value_whose_length_is_wiped_gives_way_to_the_batches_that_it_overlaps() {
     let outer = batch(1, 0, &[&batch(50, 0, &[b"forged"])]);
-    let (first, last) = (batch(0, 0, &[b"a"]), batch(2, 0, &[b"b"]));
+    let first = batch(0, 0, &[b"a"]);
+    let last = batch(2, 0, &[b"b"]);
     let mut bytes = [first.as_slice(), &outer, &last].concat();
     bytes[first.len()..first.len() + 70].fill(0);
     let found = valid_batches(&bytes, Offset(0));
@@ -142,12 +145,12 @@ proptest! {
     ) {
         let original = log(3);
         let mut bytes = original.clone();
-        bytes.iter_mut().skip(start).zip(junk).for_each(|(to, it)| *to = it);
+        bytes.iter_mut().skip(start).zip(junk).for_each(|(to, byte)| *to = byte);
         let ranges = damage(&bytes, &context(&bytes, 3, &[(0, 0), (2, 12)]));
         for (at, (ours, theirs)) in (0..).zip(bytes.chunks(128).zip(original.chunks(128))) {
-            let range = ranges.iter().find(|it| (it.position..it.end()).contains(&(at * 128)));
+            let range = ranges.iter().find(|range| (range.position..range.end()).contains(&(at * 128)));
             // This log has no index, so a batch next to the damage can be ambiguous. That needs a decision.
-            let is_open = ours == theirs && range.is_some_and(|it| it.doubt.is_some());
+            let is_open = ours == theirs && range.is_some_and(|range| range.doubt.is_some());
             prop_assert_eq!(range.is_some() && !is_open, ours != theirs, "batch {}", at);
         }
     }
@@ -161,7 +164,7 @@ fn a_successor_that_the_segment_cannot_hold_confirms_no_gap() {
     let mut segment = context(&bytes, 3, &[(0, 0), (2, 12)]);
     segment.next_base = Some(Offset(24));
     let ranges = damage(&bytes, &segment);
-    let places: Vec<_> = ranges.iter().map(|it| (it.position, it.len)).collect();
+    let places: Vec<_> = ranges.iter().map(|range| (range.position, range.len)).collect();
     assert_eq!(places, [(128, 256)]);
 }
 
@@ -173,7 +176,7 @@ fn an_overlap_that_one_bit_of_either_batch_explains_condemns_neither_alone() {
     let segment = context(&bytes, 100, &[]);
     let ranges = damage(&bytes, &segment);
     let size = batches[0].len() as u64;
-    let found: Vec<_> = ranges.iter().map(|it| (it.position, it.len, it.defect)).collect();
+    let found: Vec<_> = ranges.iter().map(|range| (range.position, range.len, range.defect)).collect();
     assert_eq!(found, [(size, 2 * size, Defect::Overlap)]);
     assert_eq!(correct(&mut bytes.as_slice(), &segment, &ranges[0]), None);
 }

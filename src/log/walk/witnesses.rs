@@ -38,16 +38,16 @@ impl SegmentContext {
     /// Returns the offset of the time index entry that has the largest timestamp of this batch.
     pub(super) fn timed_offset(&self, header: &BatchHeader) -> Option<Offset> {
         let times = &self.witnesses.times;
-        let at = times.binary_search_by_key(&header.max_timestamp, |it| it.timestamp);
+        let at = times.binary_search_by_key(&header.max_timestamp, |entry| entry.timestamp);
         Some(self.absolute(times.get(at.ok()?)?.relative_offset))
     }
 
     /// Returns the snapshot's entries whose last batch ends from `first` to `last`.
     pub(super) fn last_batches(&self, first: Offset, last: Offset) -> impl Iterator<Item = &SnapshotEntry> {
         let all = self.witnesses.producers.as_deref().unwrap_or_default();
-        let from = all.partition_point(|it| it.last_offset < first);
+        let from = all.partition_point(|producer| producer.last_offset < first);
         let later = all.iter().skip(from);
-        later.take_while(move |it| it.last_offset <= last)
+        later.take_while(move |producer| producer.last_offset <= last)
     }
 
     /// Checks whether a file names an offset from `end` up to the next segment, which some batch must have had.
@@ -56,14 +56,14 @@ impl SegmentContext {
     pub(crate) fn names_offset_from(&self, source: &mut impl SegmentSource, end: Offset) -> bool {
         let missing = end..self.next_base.unwrap_or(end);
         let Witnesses { times, aborts, .. } = &self.witnesses;
-        let leftover = self.leftovers.get(self.leftovers.partition_point(|it| *it < end));
-        if leftover.into_iter().chain(aborts.last().map(|it| &it.last_offset)).any(|it| missing.contains(it)) {
+        let leftover = self.leftovers.get(self.leftovers.partition_point(|offset| *offset < end));
+        if leftover.into_iter().chain(aborts.last().map(|abort| &abort.last_offset)).any(|offset| missing.contains(offset)) {
             return true;
         }
         let is_missing = |relative| missing.contains(&self.absolute(relative));
         let is_past_end = |position: i32| u64::from(position.unsigned_abs()) >= self.len;
-        let is_named = self.index.last().is_some_and(|it| is_past_end(it.position) && is_missing(it.relative_offset))
-            || times.last().is_some_and(|it| is_missing(it.relative_offset));
+        let is_named = self.index.last().is_some_and(|entry| is_past_end(entry.position) && is_missing(entry.relative_offset))
+            || times.last().is_some_and(|entry| is_missing(entry.relative_offset));
         is_named && (self.is_gapless || self.misfits(source) == Misfits::default())
     }
 
@@ -152,7 +152,7 @@ impl Votes {
             None if position == 0 => segment.base_offset,
             None => header.base_offset,
         };
-        let misses = [self.index, self.times, self.snapshot].map(|it| it.misses);
+        let misses = [self.index, self.times, self.snapshot].map(|count| count.misses);
         self.add_index(segment, position, header);
         self.add_times(segment, after.min(header.base_offset), header);
         self.add_epoch(segment, position, header);
@@ -174,11 +174,11 @@ impl Votes {
                 && first.base_offset < segment.base_offset
                 && header.base_offset < segment.base_offset.plus(span(&first));
         }
-        if let Some((at, previous)) = self.previous.filter(|_| after == header.base_offset) {
+        if after == header.base_offset && let Some((at, previous)) = self.previous {
             // Kafka names a new segment after its first batch. Compaction explains a later start, but no other epoch.
-            let has_other_epoch = |it: &BatchHeader| {
-                let listed = segment.epoch_at(it.base_offset);
-                listed.is_some_and(|listed| listed.epoch != it.partition_leader_epoch)
+            let has_other_epoch = |batch: &BatchHeader| {
+                let listed = segment.epoch_at(batch.base_offset);
+                listed.is_some_and(|listed| listed.epoch != batch.partition_leader_epoch)
             };
             let starts_late = at == 0
                 && previous.base_offset > segment.base_offset
@@ -191,7 +191,7 @@ impl Votes {
             let skipped = segment.base_offset..previous.base_offset;
             let lacks_abort = at == 0
                 && segment.is_dense_at(segment.base_offset)
-                && (segment.witnesses.aborts.first()).is_some_and(|it| skipped.contains(&it.last_offset));
+                && (segment.witnesses.aborts.first()).is_some_and(|abort| skipped.contains(&abort.last_offset));
             self.is_out_of_place |=
                 starts_late || lacks_abort || !segment.can_hold(&previous) && !segment.can_hold(header);
         }
@@ -225,7 +225,7 @@ impl Votes {
     fn add_epoch(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
         self.first = self.first.or((position == 0).then_some(*header));
         let epoch = header.partition_leader_epoch;
-        if self.first.is_none_or(|it| !segment.starts_with(&it))
+        if self.first.is_none_or(|first| !segment.starts_with(&first))
             && let Some(listed) = segment.epoch_at(header.base_offset)
             && listed.epoch != epoch
             && segment.lists_epoch(epoch)
@@ -235,9 +235,9 @@ impl Votes {
                 Some(first) => {
                     first.base_offset == segment.base_offset
                         && epoch > listed.epoch
-                        && segment.next_epoch.is_none_or(|it| epoch <= it)
+                        && segment.next_epoch.is_none_or(|next_epoch| epoch <= next_epoch)
                 }
-                None => epoch > listed.epoch || segment.next_epoch.is_none_or(|it| it < listed.epoch),
+                None => epoch > listed.epoch || segment.next_epoch.is_none_or(|next_epoch| next_epoch < listed.epoch),
             };
             self.other_epochs += u32::from(!may_be_true);
             self.is_out_of_place |= self.other_epochs > 1;
@@ -253,7 +253,7 @@ impl Votes {
                 self.misaligned += 1;
             }
         }
-        if let Some(offset) = self.indexed.take_if(|it| *it <= header.last_offset()) {
+        if let Some(offset) = self.indexed.take_if(|offset| *offset <= header.last_offset()) {
             self.index.hits += u32::from(offset == header.last_offset());
             self.index.misses += u32::from(offset != header.last_offset());
         }
@@ -263,7 +263,7 @@ impl Votes {
     fn add_times(&mut self, segment: &SegmentContext, first: Offset, header: &BatchHeader) {
         let last = header.last_offset();
         let times = &segment.witnesses.times;
-        let covering = times.get(times.partition_point(|it| segment.absolute(it.relative_offset) < last));
+        let covering = times.get(times.partition_point(|entry| segment.absolute(entry.relative_offset) < last));
         if let Some(entry) = covering {
             // An entry names the first batch that has reached its timestamp.
             let is_tied = entry.timestamp == header.max_timestamp && segment.absolute(entry.relative_offset) > last;
@@ -281,7 +281,7 @@ impl Votes {
                 return;
             }
         }
-        let at = times.partition_point(|it| segment.absolute(it.relative_offset) < first);
+        let at = times.partition_point(|entry| segment.absolute(entry.relative_offset) < first);
         if let Some(entry) = times.get(at) {
             let offset = segment.absolute(entry.relative_offset);
             let is_flipped = offset == last && differ_in_one_bit(entry.timestamp.0, header.max_timestamp.0);
@@ -297,8 +297,8 @@ impl Votes {
         // A time index entry has the largest timestamp up to its offset.
         if let Some((offset, time)) = self.highest {
             let times = &segment.witnesses.times;
-            let later = times.partition_point(|it| segment.absolute(it.relative_offset) <= offset);
-            self.times.misses += u32::from(times.get(later).is_some_and(|it| it.timestamp < time));
+            let later = times.partition_point(|entry| segment.absolute(entry.relative_offset) <= offset);
+            self.times.misses += u32::from(times.get(later).is_some_and(|entry| entry.timestamp < time));
         }
     }
 
@@ -314,7 +314,7 @@ impl Votes {
 
     /// Returns whether the offset index and the time index speak against the batches.
     pub(super) fn opposing_indexes(&self) -> [bool; 2] {
-        [self.index, self.times].map(|it| it.misses > it.hits)
+        [self.index, self.times].map(|count| count.misses > count.hits)
     }
 
     /// Drops the votes of the offset index and of the time index, where they are `stale`.
@@ -334,16 +334,16 @@ impl Votes {
     /// Returns how many files speak for the batches, and how many against them.
     pub(super) fn result(&self) -> (usize, usize) {
         let counts = [self.index, self.times, self.snapshot];
-        let agrees = |it: &&Count| it.hits > it.misses;
-        let against = counts.iter().filter(|it| it.misses > it.hits).count();
+        let agrees = |count: &&Count| count.hits > count.misses;
+        let against = counts.iter().filter(|count| count.misses > count.hits).count();
         (counts.iter().filter(agrees).count(), against + usize::from(self.is_out_of_place))
     }
 }
 
 /// Returns the position and the offset of the first index entry at or after `position`.
 fn entry_from(segment: &SegmentContext, position: u64) -> Option<(u64, Offset)> {
-    let at = |it: i32| u64::from(it.unsigned_abs());
+    let at = |position: i32| u64::from(position.unsigned_abs());
     let index = &segment.index;
-    let entry = index.get(index.partition_point(|it| at(it.position) < position))?;
+    let entry = index.get(index.partition_point(|entry| at(entry.position) < position))?;
     Some((at(entry.position), segment.absolute(entry.relative_offset)))
 }

@@ -17,24 +17,25 @@ use crate::plan::{LogDirPlan, StepAction};
 
 /// Checks that every target can be written, and has space for the files that are not there yet.
 pub(in crate::engine::apply) fn check_targets(storage: &dyn Storage, plan: Evacuation<'_>) -> Result<(), Obstacle> {
-    let source = storage.stat(&plan.source.path).map_err(|it| it.message())?;
+    let source = storage.stat(&plan.source.path).map_err(|error| error.message())?;
     let mut needs: BTreeMap<u64, (&Path, u64)> = BTreeMap::new();
     for dir in plan.others {
         let mut places = dir.path.ancestors();
-        let found = places.find_map(|it| Some((it, storage.stat(it).ok()?.device)));
+        let found = places.find_map(|place| Some((place, storage.stat(place).ok()?.device)));
         let (place, device) = found.unwrap_or((&dir.path, 0));
         check_volume(dir, Volume::of(place).ok().as_ref(), &mut Vec::new())?;
         check_dir_writable(place)?;
         check_chown(&dir.path, source.uid, source.gid)?;
         let (_, bytes) = needs.entry(device).or_insert((place, 0));
         for (log, _) in plan.copies().filter(|(_, to)| *to == dir.path) {
-            let (mut wanted, mut there) = (0, 0);
+            let mut wanted = 0;
+            let mut there = 0;
             for step in &log.steps {
                 match &step.action {
                     StepAction::CopyOut { allocated, .. } => wanted += allocated,
                     StepAction::MoveDir { from, to } => {
-                        let files = [from, to].map(|it| list_log(storage, it).unwrap_or_default());
-                        there += files.iter().flatten().map(|it| it.stat.allocated).sum::<u64>();
+                        let files = [from, to].map(|dir| list_log(storage, dir).unwrap_or_default());
+                        there += files.iter().flatten().map(|file| file.stat.allocated).sum::<u64>();
                     }
                     _ => {}
                 }
@@ -43,9 +44,11 @@ pub(in crate::engine::apply) fn check_targets(storage: &dyn Storage, plan: Evacu
         }
     }
     for (place, bytes) in needs.into_values() {
-        let free = VolumeSpace::of(place).map_err(|it| it.message())?.free;
+        let free = VolumeSpace::of(place).map_err(|error| error.message())?.free;
         if free < bytes {
-            let (place, free, bytes) = (place.display(), size_text(free), size_text(bytes));
+            let place = place.display();
+            let free = size_text(free);
+            let bytes = size_text(bytes);
             return Err(format!("the volume of {place} has {free} free but needs {bytes}").into());
         }
     }
@@ -63,29 +66,29 @@ pub(in crate::engine::apply) fn lock_targets(
     let unchanged = |dir: &LogDirPlan| {
         let listing = match LogDirListing::read(storage, &dir.path) {
             Err(error) if error.is_not_found() && dir.stamps.is_empty() => return Ok(()),
-            listing => listing.map_err(|it| it.message())?,
+            listing => listing.map_err(|error| error.message())?,
         };
         let checked = if is_resumed {
             check_resumed_dir(storage, dir, &listing)
         } else {
             check_log_dir(&dir.path, &dir.stamps, &stamps(&listing))
         };
-        checked.map_err(|it| format!("{}: create a new plan", it.message()))
+        checked.map_err(|error| format!("{}: create a new plan", error.message()))
     };
     unchanged(plan.source)?;
     plan.others.iter().try_for_each(unchanged)?;
-    let owner = Ownership::of_dir(&plan.source.path).map_err(|it| it.message())?;
+    let owner = Ownership::of_dir(&plan.source.path).map_err(|error| error.message())?;
     let is_used = |dir: &&LogDirPlan| !dir.mends.is_empty();
-    for dir in plan.others.iter().filter(|it| it.stamps.is_empty()).filter(is_used) {
+    for dir in plan.others.iter().filter(|dir| dir.stamps.is_empty()).filter(is_used) {
         let created = storage.create_dir(&dir.path);
         let created = created.and_then(|()| storage.set_owner(&dir.path, &owner));
-        created.map_err(|it| it.message())?;
+        created.map_err(|error| error.message())?;
     }
-    let changed = plan.others.iter().filter(|it| !it.stamps.is_empty() || is_used(it));
-    let changed: Vec<PathBuf> = changed.map(|it| real_path(&it.path)).collect();
+    let changed = plan.others.iter().filter(|dir| !dir.stamps.is_empty() || is_used(dir));
+    let changed: Vec<PathBuf> = changed.map(|dir| real_path(&dir.path)).collect();
     let mut locks = Vec::new();
-    let others = all.iter().filter(|it| real_path(it) != real_path(&plan.source.path));
-    for dir in others.filter(|it| needs_lock(storage, it, &changed)) {
+    let others = all.iter().filter(|dir| real_path(dir) != real_path(&plan.source.path));
+    for dir in others.filter(|dir| needs_lock(storage, dir, &changed)) {
         match LogDirLock::acquire_for(storage, dir, new_owner) {
             Ok(lock) => locks.push(lock),
             Err(LockError::Disk(_)) if !changed.contains(&real_path(dir)) => {}

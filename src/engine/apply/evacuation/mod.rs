@@ -46,7 +46,7 @@ pub(super) fn evacuate(shared: &ApplyShared<'_>, audit: &Audit<'_>, plan: Evacua
         shared,
         audit,
         plan,
-        counter: counters.map_or(&unknown, |it| &it.bytes_done),
+        counter: counters.map_or(&unknown, |counters| &counters.bytes_done),
         open: Vec::new(),
         damaged: Vec::new(),
         unsealed: Vec::new(),
@@ -61,7 +61,7 @@ pub(super) fn evacuate(shared: &ApplyShared<'_>, audit: &Audit<'_>, plan: Evacua
         counters.bytes_total.store(bytes, Ordering::Relaxed);
         counters.logs_total.store(logs.len() as u64, Ordering::Relaxed);
     }
-    shared.context.set_steps_total(logs.iter().map(|it| it.steps.len() as u64).sum());
+    shared.context.set_steps_total(logs.iter().map(|log| log.steps.len() as u64).sum());
     shared.context.enter(Phase::Applying);
     job.prepare_targets()?;
     let copied = logs.chunk_by(|a, b| rank(a) == rank(b)).try_for_each(|group| {
@@ -84,7 +84,7 @@ fn rank(log: &PartitionPlan) -> u8 {
     match (DirName::parse(&log.dir_name), &log.verdict) {
         (name, _) if name.is_cluster_metadata() => 0,
         (DirName::Stray(_), _) => 3,
-        (_, Verdict::Move(it)) if it.last_copy => 1,
+        (_, Verdict::Move(relocation)) if relocation.last_copy => 1,
         _ => 2,
     }
 }
@@ -116,22 +116,25 @@ struct Job<'a> {
 impl<'a> Job<'a> {
     /// Writes the targets' own files. Kafka ignores the checkpoint entries of a partition that is not there yet.
     fn prepare_targets(&self) -> Result<(), ApplyFailure> {
-        let (storage, source) = (self.shared.storage, &self.plan.source.path);
+        let storage = self.shared.storage;
+        let source = &self.plan.source.path;
         let used: BTreeSet<&Path> = self.plan.copies().map(|(_, to)| to).collect();
-        let owner_of = |name: &str| unless_hung(&source.join(name), |it| Ownership::of(it).ok()).flatten();
+        let owner_of = |name: &str| unless_hung(&source.join(name), |path| Ownership::of(path).ok()).flatten();
         for dir in self.plan.others {
             if dir.mends.is_empty() && !used.contains(dir.path.as_path()) {
                 continue;
             }
             finish_log_dir(self.shared, dir)?;
-            for written in dir.mends.iter().filter(|_| dir.stamps.is_empty()) {
+            if dir.stamps.is_empty() {
+for written in &dir.mends {
                 if let Some(owner) = owner_of(written.name()) {
                     let path = dir.path.join(written.name());
                     let owner = Ownership { mode: owner.mode, ..self.shared.owner.of_file(&dir.path, &path)? };
                     storage.set_owner(&path, &owner)?;
                 }
             }
-            begin_arrival(self.shared, dir)?;
+}
+begin_arrival(self.shared, dir)?;
         }
         let text = format!("{}\n", source.display());
         for dir in used {
@@ -183,8 +186,8 @@ impl<'a> Job<'a> {
             };
             let len = file.stamp.len;
             if file.is_copied {
-                let open = file.map.gaps().iter().filter(|it| it.state != GapState::Bad);
-                let open: u64 = open.map(|it| it.range.end - it.range.start).sum();
+                let open = file.map.gaps().iter().filter(|gap| gap.state != GapState::Bad);
+                let open: u64 = open.map(|gap| gap.range.end - gap.range.start).sum();
                 self.counter.fetch_add(len - open, Ordering::Relaxed);
                 continue;
             }
@@ -222,7 +225,7 @@ impl<'a> Job<'a> {
         }
         self.unsealed_bytes = 0;
         for (log, file) in std::mem::take(&mut self.unsealed) {
-            if let Some(file) = self.open.get(log).and_then(|it| it.files.get(file)) {
+            if let Some(file) = self.open.get(log).and_then(|staging| staging.files.get(file)) {
                 file.seal(self.shared.storage, false)?;
             }
         }
@@ -236,9 +239,9 @@ impl<'a> Job<'a> {
             self.sync()?;
         }
         for log in std::mem::take(&mut self.open) {
-            if log.files.iter().any(|it| !it.map.is_empty()) {
+            if log.files.iter().any(|file| !file.map.is_empty()) {
                 self.damaged.push(log);
-            } else if log.files.iter().all(|it| it.is_copied) {
+            } else if log.files.iter().all(|file| file.is_copied) {
                 self.finish(&log)?;
             }
         }
@@ -247,13 +250,13 @@ impl<'a> Job<'a> {
 
     fn retry(&mut self, mut log: Staging<'a>) -> Result<(), ApplyFailure> {
         let storage = self.shared.storage;
-        for file in log.files.iter_mut().filter(|it| !it.map.is_empty()) {
+        for file in log.files.iter_mut().filter(|file| !file.map.is_empty()) {
             self.rescue(file).retry()?;
             storage.sync_file(&file.copy)?;
             file.seal(storage, true)?;
         }
         self.sync()?;
-        let Some(file) = log.files.iter().find(|it| !it.map.is_final()) else {
+        let Some(file) = log.files.iter().find(|file| !file.map.is_final()) else {
             return self.finish(&log);
         };
         let cause = format!(
@@ -266,10 +269,11 @@ impl<'a> Job<'a> {
     }
 
     fn finish(&mut self, log: &Staging<'a>) -> Result<(), ApplyFailure> {
-        let (context, source) = (self.shared.context, &self.plan.source.path);
+        let context = self.shared.context;
+        let source = &self.plan.source.path;
         let dropped = log.finish(self.shared.storage)?;
         let mut lacks_records = false;
-        for file in log.files.iter().filter(|it| !it.map.is_empty()) {
+        for file in log.files.iter().filter(|file| !file.map.is_empty()) {
             let name = &file.stamp.name;
             let effect = if dropped.contains(name) {
                 "The copy leaves the file out, and Kafka rebuilds it."
@@ -279,7 +283,8 @@ impl<'a> Job<'a> {
             } else {
                 &format!("The copy has zeros there. {} names the repair.", CommandLine::preflight())
             };
-            let (size, path) = (size_text(file.map.bytes()), file.source.display());
+            let size = size_text(file.map.bytes());
+            let path = file.source.display();
             let text = format!("{size} of {path} cannot be read. {effect}");
             context.emit(JobEvent::Note { text });
         }
@@ -308,12 +313,12 @@ impl<'a> Job<'a> {
     fn sync(&self) -> Result<(), ApplyFailure> {
         let targets: BTreeSet<&Path> = self.plan.copies().map(|(_, to)| to).collect();
         let mut targets = targets.into_iter();
-        Ok(targets.try_for_each(|it| self.shared.storage.sync_volume(it))?)
+        Ok(targets.try_for_each(|target| self.shared.storage.sync_volume(target))?)
     }
 
     fn emit(&self, log: &PartitionPlan, state: LogState) {
         let context = self.shared.context;
-        if let Some(counters) = context.dir(0).filter(|_| state != LogState::Applying) {
+        if state != LogState::Applying && let Some(counters) = context.dir(0) {
             counters.logs_done.fetch_add(1, Ordering::Relaxed);
         }
         context.emit(JobEvent::Log {

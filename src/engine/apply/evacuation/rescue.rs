@@ -33,7 +33,8 @@ pub(super) struct Rescue<'a> {
 impl Rescue<'_> {
     /// Copies what can be read at once. It skips holes, and the surroundings of each error.
     pub(super) fn first_pass(&mut self, len: u64) -> Result<(), ApplyFailure> {
-        let (mut position, mut skip) = (0, MIN_SKIP_BYTES);
+        let mut position = 0;
+        let mut skip = MIN_SKIP_BYTES;
         for data in self.data_ranges(len) {
             self.count(data.start.saturating_sub(position));
             position = position.max(data.start);
@@ -62,8 +63,8 @@ impl Rescue<'_> {
             self.scrape(range, GapState::Postponed)?;
         }
         let bad = self.map.take(GapState::Bad);
-        let given_up: u64 = bad.iter().map(|it| it.end - it.start).sum();
-        let _ = (self.counter).try_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(given_up));
+        let given_up: u64 = bad.iter().map(|range| range.end - range.start).sum();
+        let _ = (self.counter).try_update(Ordering::Relaxed, Ordering::Relaxed, |done| done.checked_sub(given_up));
         for range in bad.into_iter().chain(postponed) {
             self.scrape(range, GapState::Bad)?;
         }
@@ -72,7 +73,8 @@ impl Rescue<'_> {
 
     /// Copies every page of `range` that can be read. A hang or a long run of errors gives its range the state `worst`.
     fn scrape(&mut self, range: Range<u64>, worst: GapState) -> Result<(), ApplyFailure> {
-        let (mut position, mut run_start) = (range.start, range.start);
+        let mut position = range.start;
+        let mut run_start = range.start;
         while let Some((at, error)) = self.copy(position..range.end)? {
             if error.is_hang() {
                 self.on_hang(at..range.end, &error, worst);
@@ -116,7 +118,7 @@ impl Rescue<'_> {
             match self.storage.copy_into(self.source, piece, self.copy) {
                 Ok(()) => self.count(len),
                 Err(error) if error.path == self.source && error.is_disk_failure() => {
-                    let at = error.position.map_or(from, |it| it.0);
+                    let at = error.position.map_or(from, |position| position.0);
                     self.count(at - from);
                     return Ok(Some((at, error)));
                 }
@@ -130,14 +132,15 @@ impl Rescue<'_> {
     /// Returns the parts of the file that are not holes. After an error, the rest counts as data.
     fn data_ranges(&self, len: u64) -> Vec<Range<u64>> {
         let file = (len > PAGE_BYTES).then(|| self.storage.open(self.source).ok());
-        let (mut ranges, mut end) = (Vec::new(), 0);
-        while let Some(Some(file)) = file.as_ref().filter(|_| end < len) {
+        let mut ranges = Vec::new();
+        let mut end = 0;
+        while end < len && let Some(Some(file)) = &file {
             let start = match file.next_data(end) {
                 Ok(Some(start)) => start,
                 Ok(None) => return ranges,
                 Err(_) => break,
             };
-            end = file.data_end(start).ok().filter(|it| *it > start).unwrap_or(len);
+            end = file.data_end(start).ok().filter(|data_end| *data_end > start).unwrap_or(len);
             ranges.push(start.min(len)..end.min(len));
         }
         ranges.push(end.min(len)..len);

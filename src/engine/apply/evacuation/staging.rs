@@ -54,7 +54,7 @@ impl<'a> Staging<'a> {
         log_dir: &Path,
         plan: &'a PartitionPlan,
     ) -> Result<Option<Self>, BeginError> {
-        let Some(StepAction::MoveDir { from: dir, to: home }) = plan.steps.last().map(|it| &it.action) else {
+        let Some(StepAction::MoveDir { from: dir, to: home }) = plan.steps.last().map(|step| &step.action) else {
             return Ok(None);
         };
         let source = log_dir.join(&plan.dir_name);
@@ -71,14 +71,14 @@ impl<'a> Staging<'a> {
         }
         let of_source = |error: StampError| BeginError::Source(error.message());
         check_partition(storage, &source, &plan.stamps).map_err(of_source)?;
-        let stat = storage.stat(&source).map_err(|it| of_source(StampError::Disk(it)))?;
+        let stat = storage.stat(&source).map_err(|error| of_source(StampError::Disk(error)))?;
         if is_home {
             // Kafka must not see a file while its gaps are being filled.
             storage.rename(home, dir)?;
             storage.sync_volume(dir)?;
         }
         storage.create_dir(dir)?;
-        let owner = Ownership::of_dir(&source).map_err(|it| of_source(StampError::Disk(it)))?;
+        let owner = Ownership::of_dir(&source).map_err(|error| of_source(StampError::Disk(error)))?;
         storage.set_owner(dir, &owner)?;
         let mut staging = Self { plan, dir, home, files: Vec::new() };
         staging.find_files(storage, &source, &stat)?;
@@ -87,24 +87,25 @@ impl<'a> Staging<'a> {
 
     fn find_files(&mut self, storage: &dyn Storage, source: &Path, dir: &FileStat) -> Result<(), DiskError> {
         let earlier = list_log(storage, self.dir)?;
-        let earlier: HashMap<&str, _> = earlier.iter().map(|it| (it.name.as_str(), it.stat)).collect();
-        let stamps: HashMap<&str, _> = self.plan.stamps.iter().map(|it| (it.name.as_str(), it)).collect();
+        let earlier: HashMap<&str, _> = earlier.iter().map(|file| (file.name.as_str(), file.stat)).collect();
+        let stamps: HashMap<&str, _> = self.plan.stamps.iter().map(|stamp| (stamp.name.as_str(), stamp)).collect();
         for step in &self.plan.steps {
             let (StepAction::CopyOut { .. }, Some(&stamp)) = (&step.action, stamps.get(step.file.as_str())) else {
                 continue;
             };
-            let (source, copy) = (source.join(&stamp.name), self.dir.join(&stamp.name));
+            let source = source.join(&stamp.name);
+            let copy = self.dir.join(&stamp.name);
             let found = earlier.get(stamp.name.as_str());
             let map = earlier.get(format!("{}{MAP_SUFFIX}", stamp.name).as_str());
-            let has_map = map.is_some_and(|it| it.mtime_ns == stamp.mtime_ns);
+            let has_map = map.is_some_and(|stat| stat.mtime_ns == stamp.mtime_ns);
             // Filling a gap changes the time of the file, but its map stays true.
-            let is_copied = found.is_some_and(|it| it.len == stamp.len && (has_map || it.mtime_ns == stamp.mtime_ns));
+            let is_copied = found.is_some_and(|stat| stat.len == stamp.len && (has_map || stat.mtime_ns == stamp.mtime_ns));
             let map = match map {
                 Some(_) if is_copied => read_gap_map(storage, &copy, stamp.len)?,
                 Some(_) => storage.remove(&with_suffix(&copy, MAP_SUFFIX)).map(|()| GapMap::default())?,
                 None => GapMap::default(),
             };
-            let owner = unless_hung(&source, |it| Ownership::of(it).ok()).flatten();
+            let owner = unless_hung(&source, |path| Ownership::of(path).ok()).flatten();
             let owner = owner.map_or_else(|| owner_of(dir, dir.mode & 0o666), Ownership::for_copy);
             if let Some(writable) = found.and(owner.made_writable()) {
                 storage.set_owner(&copy, &writable)?;
@@ -112,8 +113,8 @@ impl<'a> Staging<'a> {
             self.files.push(StagedFile { stamp, source, copy, owner, map, is_copied });
         }
         // The small files say whose records these are, and the newest records are the least likely to be anywhere else.
-        self.files.order_by_key(|it| {
-            (PartitionFile::parse(&it.stamp.name).is_log(), std::cmp::Reverse(it.stamp.name.clone()))
+        self.files.order_by_key(|file| {
+            (PartitionFile::parse(&file.stamp.name).is_log(), std::cmp::Reverse(file.stamp.name.clone()))
         });
         Ok(())
     }
@@ -123,11 +124,11 @@ impl<'a> Staging<'a> {
     /// Returns the names of the files that are left out.
     pub(super) fn finish(&self, storage: &dyn Storage) -> Result<Vec<String>, DiskError> {
         use FileKind::{Index, Snapshot, TimeIndex, TxnIndex};
-        for file in self.files.iter().filter(|it| it.owner.made_writable().is_some()) {
+        for file in self.files.iter().filter(|file| file.owner.made_writable().is_some()) {
             storage.set_owner(&file.copy, &file.owner)?;
         }
         let mut dropped = Vec::new();
-        for file in self.files.iter().filter(|it| !it.map.is_empty()) {
+        for file in self.files.iter().filter(|file| !file.map.is_empty()) {
             let PartitionFile::Segment { offset, kind } = PartitionFile::parse(&file.stamp.name) else {
                 continue;
             };
@@ -138,7 +139,7 @@ impl<'a> Staging<'a> {
                 Snapshot => &[Snapshot],
                 FileKind::Log => continue,
             };
-            let names = kinds.iter().map(|it| segment_file_name(offset, *it));
+            let names = kinds.iter().map(|kind| segment_file_name(offset, *kind));
             for name in names.chain([format!("{}{MAP_SUFFIX}", file.stamp.name)]) {
                 remove_if_exists(storage, &self.dir.join(name))?;
             }

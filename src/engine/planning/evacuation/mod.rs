@@ -86,7 +86,8 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
     watch_failing_dir(&spec.source);
     let source = DirFacts::read(storage, &spec.source)?;
     let mut survey = Survey::new(storage, spec, &source, read_others(storage, spec)?);
-    let (mut wanted, mut partitions) = (Vec::new(), Vec::new());
+    let mut wanted = Vec::new();
+    let mut partitions = Vec::new();
     for sub_dir in source.listing.sub_dirs() {
         match survey.inspect(&sub_dir) {
             Some(Ok(log)) => wanted.push(log),
@@ -94,14 +95,15 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
             None => {}
         }
     }
-    let (mut dirs, mut homes) = (survey.dirs, survey.copied);
-    let targets = dirs.iter().filter(|it| it.is_target);
-    let spaces = targets.map(|it| it.space(storage));
+    let mut dirs = survey.dirs;
+    let mut homes = survey.copied;
+    let targets = dirs.iter().filter(|dir| dir.is_target);
+    let spaces = targets.map(|dir| dir.space(storage));
     let spaces = spaces.collect::<Result<Vec<_>, _>>()?;
-    let arrivals: Vec<_> = wanted.iter().map(|it| it.arrival.clone()).collect();
+    let arrivals: Vec<_> = wanted.iter().map(|log| log.arrival.clone()).collect();
     let mut arriving: HashMap<usize, Vec<&TopicPartition>> = HashMap::new();
     for (log, index) in wanted.iter().zip(place(&arrivals, &spaces)) {
-        let Some((index, target)) = index.and_then(|it| Some((it, dirs.get(it)?))) else {
+        let Some((index, target)) = index.and_then(|index| Some((index, dirs.get(index)?))) else {
             let cause = format!("no target has {} free", size_text(log.arrival.bytes));
             partitions.push(log.with(Verdict::Refused { cause }));
             continue;
@@ -115,7 +117,7 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
         list.extend((!is_stray).then_some(&log.partition));
     }
     for dir in &mut dirs {
-        dir.renames.retain(|it| homes.contains_key(it.name()));
+        dir.renames.retain(|rename| homes.contains_key(rename.name()));
     }
     let path_of = |index: &usize| Some(dirs.get(*index)?.path().clone());
     let mut metadata = homes.iter().filter(|(name, _)| DirName::parse(name).is_cluster_metadata());
@@ -151,9 +153,9 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
 
 /// Reports the checkpoints of the source whose entries cannot be carried over.
 fn checkpoint_findings(source: &DirFacts) -> Vec<Finding> {
-    let is_bad = |it: &&Finding| matches!(it.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable);
+    let is_bad = |finding: &&Finding| matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable);
     let files = source.findings.iter().filter(is_bad);
-    let files = files.filter_map(|it| Some(format!("{} is unusable", it.file.as_ref()?)));
+    let files = files.filter_map(|finding| Some(format!("{} is unusable", finding.file.as_ref()?)));
     let causes = files.chain(source.unreadable.iter().map(ToString::to_string));
     let finding = |cause| {
         let text = format!(
@@ -167,7 +169,8 @@ fn checkpoint_findings(source: &DirFacts) -> Vec<Finding> {
 
 impl<'a> Survey<'a> {
     fn new(storage: &'a dyn Storage, spec: &'a EvacuationSpec, source: &'a DirFacts, dirs: Vec<OtherDir>) -> Self {
-        let (mut holders, mut futures) = (HashMap::<_, Vec<_>>::new(), HashMap::new());
+        let mut holders = HashMap::<_, Vec<_>>::new();
+        let mut futures = HashMap::new();
         for (index, dir) in dirs.iter().enumerate() {
             for sub_dir in dir.facts.listing.sub_dirs() {
                 if let DirName::Future(partition) = sub_dir.parsed {
@@ -181,7 +184,8 @@ impl<'a> Survey<'a> {
 
     /// Returns what a directory of the source needs, or its plan if it is not copied. It is `None` for other directories.
     fn inspect(&mut self, sub_dir: &SubDir) -> Option<Result<Wanted, Box<PartitionPlan>>> {
-        let (name, partition) = (&sub_dir.name, sub_dir.parsed.partition()?.clone());
+        let name = &sub_dir.name;
+        let partition = sub_dir.parsed.partition()?.clone();
         let plan = PartitionPlan::of(name.clone(), Some(partition.clone()), Verdict::Nothing);
         let settled = |verdict| Some(Err(Box::new(PartitionPlan { verdict, ..plan.clone() })));
         let skipped = |why: &str| settled(Verdict::Skipped { why: why.to_owned() });
@@ -199,15 +203,15 @@ impl<'a> Survey<'a> {
             }
         };
         let stamps = stamps_of(&files);
-        files.retain(|it| {
-            is_regular_file(it) && !is_temp_file(it) && PartitionFile::parse(&it.name) != PartitionFile::Deleted
+        files.retain(|file| {
+            is_regular_file(file) && !is_temp_file(file) && PartitionFile::parse(&file.name) != PartitionFile::Deleted
         });
         let staging = delete_dir_name(&partition, &fingerprint(name, &stamps));
         let replicas = (self.spec.replicas)(&partition);
         let mut log = Wanted {
             arrival: Arrival {
-                bytes: files.iter().map(|it| it.stat.allocated.min(it.stat.len + PAGE_BYTES)).sum(),
-                is_sole: replicas.is_none_or(|it| it.others().next().is_none()),
+                bytes: files.iter().map(|file| file.stat.allocated.min(file.stat.len + PAGE_BYTES)).sum(),
+                is_sole: replicas.is_none_or(|replicas| replicas.others().next().is_none()),
                 allowed: Vec::new(),
             },
             plan: PartitionPlan {
@@ -255,7 +259,7 @@ impl<'a> Survey<'a> {
                 let why = "copied already".to_owned();
                 return Err(Box::new(Verdict::Skipped { why }));
             }
-            if segments_of(&copy).iter().any(|it| it.bytes > 0) {
+            if segments_of(&copy).iter().any(|segment| segment.bytes > 0) {
                 return refused(format!(
                     "{} has other records. Compare both copies with {}, and move one out of the log dirs",
                     there.display(),
@@ -268,10 +272,10 @@ impl<'a> Survey<'a> {
                 reason: "an empty copy, which Kafka created when the disk failed".to_owned(),
             });
         }
-        let targets = self.dirs.iter().enumerate().filter(|(_, it)| it.is_target);
+        let targets = self.dirs.iter().enumerate().filter(|(_, dir)| dir.is_target);
         let future = self.futures.get(&log.partition).copied();
-        let heir = targets.clone().find(|(_, it)| it.is_heir);
-        log.arrival.allowed = match heir.filter(|_| parsed.is_cluster_metadata()) {
+        let heir = if parsed.is_cluster_metadata() { targets.clone().find(|(_, dir)| dir.is_heir) } else { None };
+        log.arrival.allowed = match heir {
             Some((index, _)) => vec![index],
             None if parsed.is_cluster_metadata() && self.spec.is_dynamic_controller => {
                 return refused(
@@ -280,7 +284,7 @@ impl<'a> Survey<'a> {
                         .to_owned(),
                 );
             }
-            None => targets.map(|(it, _)| it).filter(|it| Some(*it) != future).collect(),
+            None => targets.map(|(index, _)| index).filter(|index| Some(*index) != future).collect(),
         };
         if log.arrival.allowed.is_empty() {
             return refused(format!(
@@ -295,13 +299,13 @@ impl<'a> Survey<'a> {
     /// Keeps `log` with the target that has its incomplete copy.
     fn resume(&self, log: &mut Wanted) {
         let mut begun = self.holders.get(&log.staging).into_iter().flatten();
-        let Some(index) = begun.find(|it| log.arrival.allowed.contains(it)) else {
+        let Some(index) = begun.find(|index| log.arrival.allowed.contains(index)) else {
             return;
         };
-        let there = self.dirs.get(*index).map(|it| it.path().join(&log.staging));
-        let files = there.and_then(|it| list_log(self.storage, &it).ok());
+        let there = self.dirs.get(*index).map(|dir| dir.path().join(&log.staging));
+        let files = there.and_then(|dir| list_log(self.storage, &dir).ok());
         let files = files.iter().flatten();
-        let done: u64 = files.map(|it| it.stat.allocated).sum();
+        let done: u64 = files.map(|file| file.stat.allocated).sum();
         log.arrival.bytes = log.arrival.bytes.saturating_sub(done);
         log.arrival.allowed = vec![*index];
     }
@@ -323,7 +327,8 @@ impl Wanted {
     }
 
     fn copy_to(&self, target: &OtherDir) -> PartitionPlan {
-        let (name, staging) = (&self.plan.dir_name, target.path().join(&self.staging));
+        let name = &self.plan.dir_name;
+        let staging = target.path().join(&self.staging);
         let step = |file: &str, action, reason: &str| Step {
             file: file.to_owned(),
             after_sync: matches!(action, StepAction::MoveDir { .. }),
@@ -343,10 +348,10 @@ impl Wanted {
         let relocation = Relocation {
             to: target.path().clone(),
             aside: self.staging.clone(),
-            copied_bytes: self.files.iter().map(|it| it.stat.len).sum(),
+            copied_bytes: self.files.iter().map(|file| file.stat.len).sum(),
             freed: 0,
             last_copy: self.arrival.is_sole,
-            bytes: self.plan.segments.iter().map(|it| it.bytes).sum(),
+            bytes: self.plan.segments.iter().map(|segment| segment.bytes).sum(),
         };
         PartitionPlan {
             steps: copies.chain([step(name, rename, "the copy is complete")]).collect(),

@@ -31,8 +31,8 @@ pub(super) fn read_others(storage: &dyn Storage, spec: &EvacuationSpec) -> Resul
         let bytes = read_whole(storage, &dir.join(META_PROPERTIES), limits::SMALL_FILE.bytes());
         MetaProperties::parse(&bytes.ok()?).ok()
     };
-    let source_id = spec.identity.as_ref().and_then(|it| it.directory_id);
-    let is_heir = |dir: &Path| source_id.is_some() && meta_of(dir).and_then(|it| it.directory_id) == source_id;
+    let source_id = spec.identity.as_ref().and_then(|identity| identity.directory_id);
+    let is_heir = |dir: &Path| source_id.is_some() && meta_of(dir).and_then(|meta| meta.directory_id) == source_id;
     let mut known = spec.targets.iter().chain(&spec.others);
     let mut has_heir = known.any(|dir| is_heir(dir));
     let mut dirs = Vec::new();
@@ -43,19 +43,19 @@ pub(super) fn read_others(storage: &dyn Storage, spec: &EvacuationSpec) -> Resul
         };
         let is_new = !facts.listing.has_meta_properties();
         let inherits = is_new && !std::mem::replace(&mut has_heir, true);
-        let new_identity = spec.identity.clone().filter(|_| is_new);
+        let new_identity = if is_new { spec.identity.clone() } else { None };
         dirs.push(OtherDir {
             facts,
             is_target: true,
             is_heir: source_id.is_some() && inherits || is_heir(path),
-            new_identity: new_identity.map(|it| MetaProperties {
-                directory_id: (it.directory_id).map(|id| if inherits { id } else { new_id(id, path) }),
-                ..it
+            new_identity: new_identity.map(|identity| MetaProperties {
+                directory_id: (identity.directory_id).map(|id| if inherits { id } else { new_id(id, path) }),
+                ..identity
             }),
             renames: Vec::new(),
         });
     }
-    let others = spec.others.iter().filter(|it| !spec.targets.contains(it));
+    let others = spec.others.iter().filter(|dir| !spec.targets.contains(dir));
     let others = others.filter_map(|path| DirFacts::read(storage, path).ok());
     dirs.extend(others.map(|facts| OtherDir {
         facts,
@@ -82,7 +82,7 @@ impl OtherDir {
     /// Returns the free space, without the blocks that are reserved for root.
     pub(super) fn space(&self, storage: &dyn Storage) -> Result<Space, DiskError> {
         let mut places = self.path().ancestors();
-        let place = places.find(|it| storage.stat(it).is_ok());
+        let place = places.find(|place| storage.stat(place).is_ok());
         let place = place.unwrap_or(self.path());
         let space = VolumeSpace::of(place)?;
         Ok(Space {
@@ -101,7 +101,7 @@ impl OtherDir {
         };
         let mut mends = self.renames;
         // A copy can stay short or missing, so no target keeps a broker epoch that vouches for it.
-        let own = self.facts.listing.entry(CLEAN_SHUTDOWN_MARKER).map(|it| it.len);
+        let own = self.facts.listing.entry(CLEAN_SHUTDOWN_MARKER).map(|marker| marker.len);
         let needs_marker = self.new_identity.is_some() || own > Some(0);
         if needs_marker && source.stop == StopState::Clean && !arriving.is_empty() {
             mends.push(Repair::Write {
@@ -111,11 +111,11 @@ impl OtherDir {
                 reason: "the source was shut down cleanly".to_owned(),
             });
         }
-        if let Some(identity) = self.new_identity.filter(|_| !arriving.is_empty()) {
+        if !arriving.is_empty() && let Some(identity) = self.new_identity {
             let text = identity.encode("Written by krescue evacuate");
             mends.push(write(META_PROPERTIES, &text, "makes it a log dir of this broker"));
         }
-        let entries: Vec<_> = arriving.iter().map(|it| (*it, Some(source))).collect();
+        let entries: Vec<_> = arriving.iter().map(|partition| (*partition, Some(source))).collect();
         let arrival = moved_checkpoints(&self.facts, &entries).unwrap_or_default();
         (self.is_target || !mends.is_empty()).then(|| LogDirPlan {
             stop: self.facts.stop,

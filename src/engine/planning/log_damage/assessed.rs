@@ -22,7 +22,8 @@ impl ScannedDamage {
         driver: &LogDriver<'_>,
         plan: &mut PartitionPlan,
     ) -> Result<(), EngineError> {
-        let (reader, target) = (driver.reader, driver.target);
+        let reader = driver.reader;
+        let target = driver.target;
         if !matches!(target.parsed, DirName::Normal(_) | DirName::Future(_))
             || target.parsed.is_cluster_metadata()
             || target.has_swap()
@@ -33,11 +34,12 @@ impl ScannedDamage {
         let start = is_thorough.then(|| missing_start_finding(reader.storage, target));
         let mut findings = Vec::from_iter(start.flatten());
         // A failing disk is not read twice.
-        let is_readable = !plan.findings.iter().any(|it| it.code == FindingCode::Unreadable);
+        let is_readable = !plan.findings.iter().any(|finding| finding.code == FindingCode::Unreadable);
         let is_suspect = is_thorough && (self.has_signs || has_signs(plan));
         let mut ranges = Vec::new();
         if is_readable && (self.has_odd_headers || is_suspect) {
-            let from = self.first_suspect(plan).filter(|_| !is_thorough || target.verified_bases.is_some());
+            let reads_all = is_thorough && target.verified_bases.is_none();
+let from = if reads_all { None } else { self.first_suspect(plan) };
             match assess(driver, from)? {
                 Ok(found) => {
                     findings.extend(found.wrong_txn_indexes.into_iter().map(txn_index_finding));
@@ -49,34 +51,36 @@ impl ScannedDamage {
         if reader.is_live && !(findings.is_empty() && ranges.is_empty()) {
             if !changed_segments(target).is_empty() {
                 self.is_outdated = true;
-                ranges.retain(|it| it.range.len == 0);
-                findings.retain(|it| it.code == FindingCode::SegmentMissing);
+                ranges.retain(|assessed| assessed.range.len == 0);
+                findings.retain(|finding| finding.code == FindingCode::SegmentMissing);
             }
             let active = target.segments.last().map(|(base, _)| *base);
-            ranges.retain(|it| Some(it.segment) != active || it.range.resume_offset.is_some());
-            findings.retain(|it| super::segment_of(it) != active);
+            ranges.retain(|assessed| Some(assessed.segment) != active || assessed.range.resume_offset.is_some());
+            findings.retain(|finding| super::segment_of(finding) != active);
         }
         let log_start = target.inputs.log_start_or_zero();
-        for it in ranges {
-            if it.range.len > 0 {
-                self.add_range(plan, &it);
-            } else if !target.is_gapless && it.next_offset > log_start {
-                findings.push(lost_segment_finding(&it));
+        for assessed in ranges {
+            if assessed.range.len > 0 {
+                self.add_range(plan, &assessed);
+            } else if !target.is_gapless && assessed.next_offset > log_start {
+                findings.push(lost_segment_finding(&assessed));
             }
         }
         let is_known = |new: &Finding| {
             let mut known = plan.findings.iter();
-            new.file.is_some() && known.any(|it| (&it.file, it.code) == (&new.file, new.code))
+            new.file.is_some() && known.any(|finding| (&finding.file, finding.code) == (&new.file, new.code))
         };
-        findings.retain(|it| !is_known(it));
+        findings.retain(|finding| !is_known(finding));
         plan.findings.append(&mut findings);
         Ok(())
     }
 
     /// Adds a range. Where a scan has found its start, the scan's place takes its length and offsets.
     fn add_range(&mut self, plan: &mut PartitionPlan, found: &AssessedRange) {
-        let (range, file) = (&found.range, log_name(found.segment));
-        let (start, end) = (range.position, range.end());
+        let range = &found.range;
+        let file = log_name(found.segment);
+        let start = range.position;
+        let end = range.end();
         let cause = match range.defect {
             _ if found.doubt().is_some() => DamageCause::Ambiguous,
             _ if range.starts_foreign() => DamageCause::Foreign,
@@ -85,9 +89,9 @@ impl ScannedDamage {
             Defect::Invalid => DamageCause::Invalid,
             _ => DamageCause::BaseOffset(found.stored_offset.unwrap_or(range.first_offset)),
         };
-        let is_epoch_reported = |it: &Finding| {
-            (it.code, it.severity) == (FindingCode::LeaderEpochsChanged, Severity::Warning)
-                && it.file.as_ref() == Some(&file)
+        let is_epoch_reported = |finding: &Finding| {
+            (finding.code, finding.severity) == (FindingCode::LeaderEpochsChanged, Severity::Warning)
+                && finding.file.as_ref() == Some(&file)
         };
         if cause == DamageCause::LeaderEpoch && plan.findings.iter().any(is_epoch_reported) {
             return;
@@ -99,10 +103,10 @@ impl ScannedDamage {
             survives_startup: true,
         };
         let in_segment = |base: &Offset| *base == found.segment;
-        let is_inside = |it: &DamagedPlace| (start + 1..end).contains(&it.position.0);
-        let covers = |it: &DamagedPlace| it.position.0 <= start && start < it.position.0 + it.len;
-        let known = self.places.iter_mut().find(|(base, it)| in_segment(base) && covers(it));
-        match known.map(|(_, it)| it) {
+        let is_inside = |place: &DamagedPlace| (start + 1..end).contains(&place.position.0);
+        let covers = |place: &DamagedPlace| place.position.0 <= start && start < place.position.0 + place.len;
+        let known = self.places.iter_mut().find(|(base, place)| in_segment(base) && covers(place));
+        match known.map(|(_, place)| place) {
             Some(place) if found.is_repairable || place.position.0 + place.len >= end => {
                 place.assumes_no_gaps = false;
                 return;
@@ -122,8 +126,8 @@ impl ScannedDamage {
                 self.places.push((found.segment, place));
             }
         }
-        self.places.retain(|(base, it)| !(in_segment(base) && is_inside(it)));
-        let readings = found.doubt().map(|it| ((found.segment, start), it.readings()));
+        self.places.retain(|(base, place)| !(in_segment(base) && is_inside(place)));
+        let readings = found.doubt().map(|doubt| ((found.segment, start), doubt.readings()));
         self.readings.extend(readings);
     }
 }
@@ -132,7 +136,7 @@ impl ScannedDamage {
 fn has_signs(plan: &PartitionPlan) -> bool {
     let mut pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
     plan.findings.iter().any(is_sign)
-        || pairs.any(|(it, next)| it.next_offset.is_some_and(|end| end != next.base_offset))
+        || pairs.any(|(segment, next)| segment.next_offset.is_some_and(|end| end != next.base_offset))
 }
 
 fn lost_segment_finding(found: &AssessedRange) -> Finding {

@@ -64,9 +64,9 @@ pub(in crate::engine) struct ScannedDamage {
 impl ScannedDamage {
     /// Starts with the segments in which earlier scans have recorded damage.
     pub(super) fn after(store: Option<&DamageStore>, target: &LogTarget) -> Self {
-        let records = store.into_iter().flat_map(|it| it.records(&target.dir_name));
-        let files = records.filter_map(|it| target.entry(&it.file.name));
-        Self { suspect: files.filter_map(|it| base_of(&it.stamp.name)).min(), ..Self::default() }
+        let records = store.into_iter().flat_map(|store| store.records(&target.dir_name));
+        let files = records.filter_map(|record| target.entry(&record.file.name));
+        Self { suspect: files.filter_map(|file| base_of(&file.stamp.name)).min(), ..Self::default() }
     }
 
     /// Checks whether a scan has seen a sign of damage.
@@ -88,7 +88,7 @@ impl ScannedDamage {
 
     /// Returns an offset in the first segment that shows a sign of damage.
     pub(super) fn first_suspect(&self, plan: &PartitionPlan) -> Option<Offset> {
-        let reported = plan.findings.iter().filter(|it| is_sign(it)).filter_map(segment_of);
+        let reported = plan.findings.iter().filter(|finding| is_sign(finding)).filter_map(segment_of);
         let pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
         let ends_early = pairs.filter(|(segment, next)| {
             segment.bytes == 0 || segment.next_offset.is_some_and(|end| end != next.base_offset)
@@ -143,7 +143,7 @@ impl ScannedDamage {
             is_gapless: target.is_gapless,
             checkpoints: [target.inputs.recovery_point, target.inputs.high_watermark],
         });
-        self.places.extend(places.into_iter().map(|it| (base, it)));
+        self.places.extend(places.into_iter().map(|place| (base, place)));
     }
 }
 
@@ -183,7 +183,7 @@ impl DamageReport<'_> {
     fn damaged_files(&self, plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<DamageRecord> {
         let active = self.target.segments.last().map(|(base, _)| *base);
         let mut records = Vec::new();
-        for finding in plan.findings.iter_mut().filter(|it| it.damage.is_none()) {
+        for finding in plan.findings.iter_mut().filter(|finding| finding.damage.is_none()) {
             let base = segment_of(finding);
             if base.and_then(|base| scanned.read.get(&base)) != Some(&ReadFor::Verification) {
                 continue;
@@ -245,7 +245,7 @@ impl DamageReport<'_> {
             }
         };
         let log_start = self.target.inputs.log_start_or_zero();
-        if place.damage.last_offset.is_some_and(|it| it < log_start) {
+        if place.damage.last_offset.is_some_and(|last| last < log_start) {
             return false;
         }
         // The bytes of an incomplete batch are also the first bytes of the repaired one.
@@ -263,7 +263,7 @@ impl DamageReport<'_> {
     /// Predicts from names and checkpoints whether startup reads a segment. It reads each one that has no offset index.
     fn predicted_fate(&self, plan: &PartitionPlan, base: Offset) -> Fate {
         let mut segments = plan.segments.iter();
-        let is_unflushed = segments.any(|it| it.base_offset == base && it.scanned);
+        let is_unflushed = segments.any(|segment| segment.base_offset == base && segment.scanned);
         let index = self.stamp(&segment_file_name(base, FileKind::Index));
         if index.is_none() || is_unflushed && !self.is_live { Fate::Truncated } else { Fate::Unread }
     }
@@ -291,12 +291,12 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
         let file = log_name(base);
         let is_base_offset = matches!(place.cause, DamageCause::BaseOffset(_) | DamageCause::Foreign);
         if is_base_offset {
-            plan.findings.retain(|it| !(BASE_OFFSET_SYMPTOMS.contains(&it.code) && segment_of(it) == Some(base)));
+            plan.findings.retain(|finding| !(BASE_OFFSET_SYMPTOMS.contains(&finding.code) && segment_of(finding) == Some(base)));
         }
         let known = plan
             .findings
             .iter_mut()
-            .find(|it| !is_base_offset && it.file.as_ref() == Some(&file) && it.position == Some(place.position));
+            .find(|finding| !is_base_offset && finding.file.as_ref() == Some(&file) && finding.position == Some(place.position));
         let fate = match (scanned.read.get(&base), &known) {
             (Some(ReadFor::Verification), _) => Fate::Unread,
             // Recovery counts records where it truncates; verification does not.
@@ -310,7 +310,7 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
         }
         if let Some(readings) = scanned.readings.get(&(base, place.position.0)) {
             let mut findings = plan.findings.iter_mut();
-            let finding = findings.rfind(|it| it.file.as_ref() == Some(&file) && it.position == Some(place.position));
+            let finding = findings.rfind(|finding| finding.file.as_ref() == Some(&file) && finding.position == Some(place.position));
             if let Some(finding) = finding {
                 finding.text = format!("{} Here, {readings}.", finding.text);
             }

@@ -18,7 +18,7 @@ pub(super) fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan, bad_se
         (_, Some(damage)) => damage.resume_offset.is_some() || checkpointed > Some(damage.first_offset),
         (FindingCode::LeaderEpochsChanged, None) => {
             finding.severity == Severity::Warning
-                && finding.file.as_deref().is_some_and(|it| PartitionFile::parse(it).is_log())
+                && finding.file.as_deref().is_some_and(|name| PartitionFile::parse(name).is_log())
         }
         (FindingCode::Unreadable, None) => bad_sectors.contains(&finding.file),
         _ => false,

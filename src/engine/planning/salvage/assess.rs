@@ -26,7 +26,7 @@ pub(in crate::engine) struct AssessedRange {
 
 impl AssessedRange {
     pub(in crate::engine) fn doubt(&self) -> Option<Doubt> {
-        self.range.doubt.filter(|_| !self.is_repairable)
+        if self.is_repairable { None } else { self.range.doubt }
     }
 }
 
@@ -43,10 +43,13 @@ pub(in crate::engine) fn assess(
     driver: &LogDriver<'_>,
     suspect: Option<Offset>,
 ) -> Result<Result<Assessment, FileError>, EngineError> {
-    let (reader, target) = (driver.reader, driver.target);
-    let (spec, dir) = (SalvageSpec::default(), target.path());
-    let (cache, inputs) = (&driver.cache.assessments, SalvageInputs::of(target, &spec));
-    if let Some(known) = suspect.and_then(|it| cache.get(it, &inputs)) {
+    let reader = driver.reader;
+    let target = driver.target;
+    let spec = SalvageSpec::default();
+    let dir = target.path();
+    let cache = &driver.cache.assessments;
+    let inputs = SalvageInputs::of(target, &spec);
+    if let Some(known) = suspect.and_then(|base| cache.get(base, &inputs)) {
         return Ok(Ok(known));
     }
     let source = Source { dir: &dir, counter: &AtomicU64::new(0), abandoned: &AtomicBool::new(false) };
@@ -73,7 +76,7 @@ pub(in crate::engine) fn assess(
     // The entries of a segment with lost offsets are the business of its salvage.
     let gaps = &found.transactions.gaps;
     let wrong = wrong.into_iter().map(|(base, _)| base);
-    let wrong = wrong.filter(|base| gaps.binary_search_by_key(base, |it| it.segment).is_err());
+    let wrong = wrong.filter(|base| gaps.binary_search_by_key(base, |gap| gap.segment).is_err());
     let assessment = Assessment { wrong_txn_indexes: wrong.collect(), ranges: found.assessed };
     if let Some(suspect) = suspect {
         let bytes = size_of_val(assessment.ranges.as_slice());

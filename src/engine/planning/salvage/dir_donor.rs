@@ -55,10 +55,10 @@ impl<'a> DirDonor<'a> {
         let mut file = SegmentFile::open(self.storage, &path, segment.len)?;
         let mut walk = BatchWalk::new(&segment);
         let is_before = |relative: i32| segment.base_offset.plus(i64::from(relative)) <= offset;
-        let entries = segment.index.iter().take_while(|it| is_before(it.relative_offset));
-        let indexed = entries.last().map(|it| u64::from(it.position.unsigned_abs()));
-        let last = self.last.filter(|it| it.segment == segment.base_offset && it.base_offset <= offset);
-        walk.seek(indexed.max(last.map(|it| it.position)).unwrap_or(0));
+        let entries = segment.index.iter().take_while(|entry| is_before(entry.relative_offset));
+        let indexed = entries.last().map(|entry| u64::from(entry.position.unsigned_abs()));
+        let last = self.last.filter(|last| last.segment == segment.base_offset && last.base_offset <= offset);
+        walk.seek(indexed.max(last.map(|last| last.position)).unwrap_or(0));
         let mut bytes = Vec::new();
         while (bytes.len() as u64) < wanted.max(1) {
             match walk.next(&mut file) {
@@ -114,7 +114,7 @@ mod tests {
         let batches = crate::log::walk::valid_batches(&bytes, Offset(0));
         let mut donor = DirDonor::open(&RealStorage, &dir).unwrap();
         for number in [3, 4, 4, 9, 1] {
-            let [start, end] = [batches[number].start, batches[number].end].map(|it| usize::try_from(it).unwrap());
+            let [start, end] = [batches[number].start, batches[number].end].map(|position| usize::try_from(position).unwrap());
             let offset = BatchHeader::decode(&bytes[start..]).unwrap().base_offset;
             assert_eq!(donor.read(offset, 1).unwrap(), bytes[start..end]);
         }

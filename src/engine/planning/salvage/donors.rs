@@ -57,7 +57,7 @@ impl<'a> Donors<'a> {
     pub(super) fn batch_start(&self, offset: Offset) -> Option<Offset> {
         self.connect(&mut Vec::new()).into_iter().find_map(|mut donor| {
             let header = BatchHeader::decode(&donor.read(offset, 1).ok()?)?;
-            Some(header.base_offset).filter(|it| *it <= offset)
+            Some(header.base_offset).filter(|start| *start <= offset)
         })
     }
 
@@ -79,7 +79,10 @@ impl<'a> Donors<'a> {
             is_available
         });
         self.open = Some(donors);
-        for (name, error) in errors.into_iter().filter(|_| copied.is_none()) {
+        if copied.is_some() {
+return Ok(copied);
+}
+for (name, error) in errors {
             let text = match error {
                 DonorError::Unavailable(why) => format!("{name} could not be asked: {why}"),
                 DonorError::Differs(why) => {
@@ -94,9 +97,9 @@ impl<'a> Donors<'a> {
             };
             if !self.notes.contains(&text) {
                 self.notes.push(text);
-            }
-        }
-        Ok(copied)
+}
+}
+Ok(None)
     }
 
     fn connect(&self, errors: &mut Vec<(String, DonorError)>) -> Vec<Box<dyn Donor + 'a>> {
@@ -141,9 +144,10 @@ impl<'a> Donors<'a> {
         let check = DonorCheck::new(wanted.segment, wanted.range, wanted.neighbors, wanted.is_only_copy);
         // A running replica supplies the rest through replication.
         let mut check = if self.spec.from.is_some() { check.until_donors_end() } else { check };
-        let (first, log_start) = (wanted.range.first_offset, self.target.inputs.log_start_or_zero());
+        let first = wanted.range.first_offset;
+        let log_start = self.target.inputs.log_start_or_zero();
         let [before, _] = wanted.neighbors;
-        let mut offset = before.map_or(first, |it| it.header.base_offset);
+        let mut offset = before.map_or(first, |neighbor| neighbor.header.base_offset);
         let mut contents = Vec::new();
         let mut is_done = false;
         while !is_done && check.wanted_bytes(offset) > 0 && !self.reader.context.is_cancelled() {
@@ -160,7 +164,9 @@ impl<'a> Donors<'a> {
                 }
                 read => read?,
             };
-            let (asked, mut rest, mut taken) = (offset, bytes.as_slice(), Vec::new());
+            let asked = offset;
+            let mut rest = bytes.as_slice();
+            let mut taken = Vec::new();
             while !is_done && let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
                 let base = batch.header().base_offset;
                 let corrupt = |_| DonorError::Differs(format!("its batch at offset {base} is corrupt"));
@@ -220,7 +226,7 @@ mod tests {
     #[test]
     fn a_live_donor_is_asked_once_for_the_range_and_its_two_neighbors() {
         let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let [ours, theirs] = folders.each_ref().map(|it| crate::demo::write_crashed(it.path()).unwrap());
+        let [ours, theirs] = folders.each_ref().map(|folder| crate::demo::write_crashed(folder.path()).unwrap());
         let name = "payments-1/00000000000000000000.log";
         let mut bytes = std::fs::read(ours.log_dirs[0].join(name)).unwrap();
         let batches = crate::log::walk::valid_batches(&bytes, Offset(0));
@@ -233,7 +239,8 @@ mod tests {
         std::fs::write(points, "0\n0\n").unwrap();
 
         let requests = Arc::new(Mutex::new(Vec::new()));
-        let (shared, dir) = (Arc::clone(&requests), theirs.log_dirs[0].join("payments-1"));
+        let shared = Arc::clone(&requests);
+        let dir = theirs.log_dirs[0].join("payments-1");
         let mut spec = PlanSpec::new(ours.log_dirs, ours.kafka_version, ours.now);
         spec.decisions.by_partition.insert(TopicPartition::new("payments", 1), OnLoss::Salvage);
         spec.salvage.live_donors = Some(Arc::new(move |_: &TopicPartition| {
@@ -242,7 +249,7 @@ mod tests {
             Ok(vec![donor])
         }));
         let plan = plan_here(&RealStorage, &spec).unwrap().plan;
-        let salvage = plan.partitions().find_map(|it| it.verdict.salvage()).unwrap();
+        let salvage = plan.partitions().find_map(|log| log.verdict.salvage()).unwrap();
         assert_eq!(salvage.lost_records(), 0);
         // Later requests are for the demo's own flipped bit, in segment 282.
         let mut requests = requests.lock().unwrap().clone();

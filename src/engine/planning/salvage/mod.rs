@@ -78,14 +78,14 @@ pub(super) fn plan_salvage(
     let is_trial = driver.reader.context.is_trial;
     let is_explicit = spec.is_standalone && !is_trial;
     let scanned = (!is_explicit).then(|| driver.plan(damage, buffer)).transpose()?;
-    let suspect = scanned.as_ref().map(|it| damage.first_suspect(it).unwrap_or(LAST_SEGMENT));
+    let suspect = scanned.as_ref().map(|plan| damage.first_suspect(plan).unwrap_or(LAST_SEGMENT));
     let mut left = Vec::new();
     let mut salvaged = salvage(&driver, spec, suspect, &mut left, buffer);
     // The operator or a verification knows of damage that the scan does not see.
     if matches!(salvaged, Ok(None)) && !is_explicit && (spec.is_standalone || !is_trial) {
         salvaged = salvage(&driver, spec, None, &mut left, buffer);
     }
-    let early_end = left.iter().find(|it| it.code == FindingCode::SegmentMissing).and_then(|it| it.offset);
+    let early_end = left.iter().find(|finding| finding.code == FindingCode::SegmentMissing).and_then(|finding| finding.offset);
     left.splice(0..0, start.flatten());
     let (refusals, notes) = match salvaged {
         Ok(Some(mut plan)) => {
@@ -106,8 +106,8 @@ pub(super) fn plan_salvage(
         (_, None) => PartitionPlan { log_end_offset: early_end, ..with_segments(&target, Verdict::Nothing) },
     };
     let others = spec.others_of(&target.inputs.topic_partition);
-    let is_sole = spec.no_other_copy || others.is_some_and(|it| it.is_empty());
-    let refusals = refusals.iter().map(|it| it.finding(is_sole));
+    let is_sole = spec.no_other_copy || others.is_some_and(|brokers| brokers.is_empty());
+    let refusals = refusals.iter().map(|refusal| refusal.finding(is_sole));
     plan.findings.extend(refusals.chain(notes).chain(left));
     Ok(plan)
 }
@@ -125,8 +125,9 @@ pub(super) fn expected_bytes(target: &LogTarget, spec: &SalvageSpec) -> u64 {
 /// Reports the offsets that are lost before the first segment. No repair can bring them back.
 pub(in crate::engine) fn missing_start_finding(storage: &dyn Storage, target: &LogTarget) -> Option<Finding> {
     let (first, _) = *target.segments.first().filter(|(base, _)| base.0 > 0)?;
-    let (log, log_start) = (target.log_context(storage), target.inputs.log_start_or_zero());
-    let names = target.entries.iter().map(|it| it.stamp.name.as_str());
+    let log = target.log_context(storage);
+    let log_start = target.inputs.log_start_or_zero();
+    let names = target.entries.iter().map(|file| file.stamp.name.as_str());
     let epochs_may_lag = target.is_tiered || is_deleting_before(names, first);
     let gap = missing_start(&log, first, log_start, epochs_may_lag)?;
     let text = format!(
@@ -181,20 +182,23 @@ fn salvage(
     left: &mut Vec<Finding>,
     buffer: &mut WindowBuffer,
 ) -> Result<Option<PartitionPlan>, Failure> {
-    let (reader, target) = (driver.reader, driver.target);
+    let reader = driver.reader;
+    let target = driver.target;
     if matches!(target.parsed, DirName::Delete(_)) {
         return Ok(None);
     }
-    let mut names = target.entries.iter().map(|it| &it.stamp.name);
-    if let Some(name) = names.find(|it| matches!(PartitionFile::parse(it), PartitionFile::Swap { .. })) {
+    let mut names = target.entries.iter().map(|file| &file.stamp.name);
+    if let Some(name) = names.find(|name| matches!(PartitionFile::parse(name), PartitionFile::Swap { .. })) {
         let cause = format!("Kafka would replace segments with {name} at startup");
         return Err(
             Refusal::new(cause, format!("Finish that compaction with {} first.", CommandLine::recover())).into()
         );
     }
-    let (dir, unknown, abandoned) = (target.path(), AtomicU64::new(0), AtomicBool::new(false));
+    let dir = target.path();
+    let unknown = AtomicU64::new(0);
+    let abandoned = AtomicBool::new(false);
     let counters = reader.context.dir(target.dir_index);
-    let source = Source { dir: &dir, counter: counters.map_or(&unknown, |it| &it.bytes_done), abandoned: &abandoned };
+    let source = Source { dir: &dir, counter: counters.map_or(&unknown, |counters| &counters.bytes_done), abandoned: &abandoned };
     let unchanged = with_segments(target, Verdict::Nothing);
     // A log that has lost all its segments is repaired like one whose only segment is empty.
     let stand_in = lost_first_segment(reader, target, spec);
@@ -210,7 +214,7 @@ fn salvage(
     let Some(repaired) = planner.plan(suspect, left, buffer)? else {
         return Ok(None);
     };
-    let stamps = target.entries.iter().map(|it| (it.stamp.name.as_str(), it.stamp.len));
+    let stamps = target.entries.iter().map(|file| (file.stamp.name.as_str(), file.stamp.len));
     let lens: HashMap<&str, u64> = stamps.collect();
     let mut steps = steps(&repaired.salvage.rewrites, &repaired.files, |name| lens.get(name).copied());
     let plan = if spec.is_standalone {
@@ -233,11 +237,11 @@ fn salvage(
 /// Returns the base offset of the segment that replaces all others, if the log has none.
 fn lost_first_segment(reader: &LogReader<'_>, target: &LogTarget, spec: &SalvageSpec) -> Option<Offset> {
     target.segments.is_empty().then(|| {
-        let indexed = target.entries.iter().find_map(|it| match PartitionFile::parse(&it.stamp.name) {
+        let indexed = target.entries.iter().find_map(|file| match PartitionFile::parse(&file.stamp.name) {
             PartitionFile::Segment { offset, kind } if kind.is_index() => Some(offset),
             _ => None,
         });
-        let listed = || target.log_context(reader.storage).epochs.first().map(|it| it.start_offset);
+        let listed = || target.log_context(reader.storage).epochs.first().map(|entry| entry.start_offset);
         let known = indexed.or_else(listed).unwrap_or_default();
         let start = known.max(target.inputs.log_start_or_zero());
         // The log start offset can be inside a batch, and a donor need not have the batches before that one.

@@ -36,9 +36,9 @@ impl Repaired {
     /// Returns the parts of each file that changes, by its name.
     pub(super) fn new_files(&self) -> impl Iterator<Item = (&str, Vec<Part>)> {
         let segments = self.salvage.rewrites.iter();
-        let segments = segments.map(|it| (it.file.as_str(), it.parts.clone()));
+        let segments = segments.map(|rewrite| (rewrite.file.as_str(), rewrite.parts.clone()));
         let others = self.files.iter();
-        segments.chain(others.map(|it| (it.name.as_str(), vec![Part::New(it.content.clone())])))
+        segments.chain(others.map(|file| (file.name.as_str(), vec![Part::New(file.content.clone())])))
     }
 }
 
@@ -60,7 +60,7 @@ impl SalvageResult {
         };
         let parts = repaired.new_files().flat_map(|(_, parts)| parts);
         let sizes = parts.map(|part| match part {
-            Part::New(content) => content.bytes.map(|it| it.len()),
+            Part::New(content) => content.bytes.map(|bytes| bytes.len()),
             Part::Kept { .. } | Part::Zeros { .. } => Some(size_of::<Part>()),
         });
         sizes.sum()
@@ -85,12 +85,13 @@ impl<'a> Planner<'a> {
         left: &mut Vec<Finding>,
         buffer: &mut WindowBuffer,
     ) -> Result<Option<Repaired>, Failure> {
-        let (cache, inputs) = (&self.driver.cache.salvages, SalvageInputs::of(self.target, self.spec));
+        let cache = &self.driver.cache.salvages;
+        let inputs = SalvageInputs::of(self.target, self.spec);
         let start = suspect.unwrap_or(Offset::ZERO);
         // A donor can have changed, and an explicit salvage reads the disk.
         let has_donors = self.spec.from.is_some() || self.spec.live_donors.is_some();
         let may_reuse = self.driver.reader.context.is_trial || !(has_donors || self.spec.is_standalone);
-        let known = cache.get(start, &inputs).filter(|_| may_reuse);
+        let known = if may_reuse { cache.get(start, &inputs) } else { None };
         let result = known.unwrap_or_else(|| {
             let mut left = Vec::new();
             let repaired = self.read(suspect, &mut left, buffer);
@@ -158,7 +159,7 @@ impl<'a> Planner<'a> {
         let mut findings = findings(&salvage, &self.effects(&found, others.as_deref()));
         findings.extend(notes);
         found.aborts.restore(&markers);
-        let is_rewritten = |base| found.segments.binary_search_by_key(&base, |it| it.base_offset).is_ok();
+        let is_rewritten = |base| found.segments.binary_search_by_key(&base, |segment| segment.base_offset).is_ok();
         let corrected = txn_indexes::corrected(self.target, &found, &indexes, is_rewritten);
         let txn_index = |(base, entries): (Offset, Vec<_>)| SideFile {
             name: segment_file_name(base, FileKind::TxnIndex),
@@ -182,7 +183,7 @@ impl<'a> Planner<'a> {
         if !self.spec.is_standalone || !found.log.continued_after(end) || self.target.accepted_end == Some(end) {
             return None;
         }
-        let text = match found.log.checkpoints.into_iter().flatten().max().filter(|it| *it > end) {
+        let text = match found.log.checkpoints.into_iter().flatten().max().filter(|offset| *offset > end) {
             Some(known) => format!(
                 "No segment has the {}, but a checkpoint shows that this replica had them.",
                 offsets_text([end, known.plus(-1)])
@@ -212,17 +213,17 @@ impl<'a> Planner<'a> {
         let mut ranges = std::mem::take(&mut found.ranges);
         for range in &mut ranges {
             if let (RangeRepair::Drop { markers: inside }, Some([first, last])) = (&mut range.repair, range.offsets) {
-                inside.extend(markers.range(first..=last).map(|(_, it)| *it));
+                inside.extend(markers.range(first..=last).map(|(_, marker)| *marker));
             }
         }
         let transactions = &found.transactions;
         let first_base = self.target.segments.first().map(|(base, _)| *base);
         Salvage {
             ranges,
-            rewrites: found.segments.iter().map(|it| rewrite(self.source.dir, it, found, markers)).collect(),
+            rewrites: found.segments.iter().map(|segment| rewrite(self.source.dir, segment, found, markers)).collect(),
             log_start: self.target.inputs.log_start_or_zero().max(first_base.unwrap_or_default()),
             is_exact: self.target.is_gapless
-                && (!transactions.exist() || transactions.gaps.iter().all(|it| it.only_batch.is_some())),
+                && (!transactions.exist() || transactions.gaps.iter().all(|gap| gap.only_batch.is_some())),
         }
     }
 
@@ -230,10 +231,10 @@ impl<'a> Planner<'a> {
         let transactions = &found.transactions;
         let gaps = || transactions.gaps.iter();
         let may_be_transactional =
-            |gap: &Gap| gap.only_batch.map_or(transactions.exist(), |it| it.attributes.is_transactional());
+            |gap: &Gap| gap.only_batch.map_or(transactions.exist(), |header| header.attributes.is_transactional());
         let may_lose_sequence = |gap: &Gap| {
-            let is_idempotent = gap.only_batch.map_or(transactions.has_idempotent, |it| {
-                it.producer_id.is_some() && !it.attributes.is_transactional()
+            let is_idempotent = gap.only_batch.map_or(transactions.has_idempotent, |header| {
+                header.producer_id.is_some() && !header.attributes.is_transactional()
             });
             is_idempotent && !transactions.has_snapshot_after(gap)
         };
@@ -297,9 +298,9 @@ impl<'a> Planner<'a> {
 
 fn rewrite(dir: &Path, segment: &DamagedSegment, found: &Inspection<'_>, markers: &Markers) -> Rewrite {
     let fill = |gap: &Gap| {
-        let markers: Vec<_> = markers.range(gap.first..=gap.last).map(|(_, it)| *it).collect();
+        let markers: Vec<_> = markers.range(gap.first..=gap.last).map(|(_, marker)| *marker).collect();
         let producers = found.transactions.last_batches.range(gap.first..=gap.last);
-        let producers: Vec<_> = producers.map(|(_, it)| *it).collect();
+        let producers: Vec<_> = producers.map(|(_, producer)| *producer).collect();
         Part::New(Content::new(filling(dir, &found.log, gap, &markers, &producers)))
     };
     let mut parts = Vec::new();

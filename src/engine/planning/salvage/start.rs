@@ -28,7 +28,8 @@ impl PassStart {
         let segments = &target.segments;
         let count = segments.partition_point(|(base, _)| *base <= suspect);
         (1..count).rev().find_map(|skipped| {
-            let (&(previous, len), &(base, _)) = (segments.get(skipped - 1)?, segments.get(skipped)?);
+            let &(previous, len) = segments.get(skipped - 1)?;
+            let &(base, _) = segments.get(skipped)?;
             let producers = target.snapshot(storage, base)?;
             let (position, before) = last_batch(storage, target, previous, len)?;
             let end = before.next_offset();
@@ -46,8 +47,8 @@ impl PassStart {
 fn last_batch(storage: &dyn Storage, target: &LogTarget, base: Offset, len: u64) -> Option<(u64, BatchHeader)> {
     let path = |kind| target.path().join(segment_file_name(base, kind));
     let index = read_whole(storage, &path(FileKind::Index), limits::INDEX.bytes()).unwrap_or_default();
-    let entry = offset_index::decode(&index).rfind(|it| it.position > 0);
-    let mut position = u64::try_from(entry.map_or(0, |it| it.position)).ok()?;
+    let entry = offset_index::decode(&index).rfind(|entry| entry.position > 0);
+    let mut position = u64::try_from(entry.map_or(0, |entry| entry.position)).ok()?;
     let mut file = SegmentFile::open(storage, &path(FileKind::Log), len).ok()?.strict();
     loop {
         let header = valid_at(&mut file, position, len)?;

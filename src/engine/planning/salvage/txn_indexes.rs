@@ -23,7 +23,7 @@ pub(super) fn never_aborts(target: &LogTarget, found: &Inspection<'_>) -> bool {
 /// Checks whether Kafka's startup trusts the files of the segment that ends at `next`, instead of recovering it.
 fn is_flushed(target: &LogTarget, next: Option<Offset>) -> bool {
     let inputs = &target.inputs;
-    inputs.is_clean() || next.is_some_and(|it| it <= inputs.recovery_point_or_zero())
+    inputs.is_clean() || next.is_some_and(|next| next <= inputs.recovery_point_or_zero())
 }
 
 /// Returns the base offset of each segment with that of the next one.
@@ -61,19 +61,19 @@ pub(super) fn corrected(
     indexes: &TxnIndexes,
     is_rewritten: impl Fn(Offset) -> bool,
 ) -> Vec<(Offset, Vec<AbortedTxn>)> {
-    let listed = indexes.values().flat_map(|it| &it.entries);
-    let listed: BTreeMap<_, _> = listed.map(|it| (it.last_offset, *it)).collect();
+    let listed = indexes.values().flat_map(|index| &index.entries);
+    let listed: BTreeMap<_, _> = listed.map(|abort| (abort.last_offset, *abort)).collect();
     let is_kept = |base, next| is_flushed(target, next) && target.has(base, FileKind::Index);
     let checked =
         bounds(target).skip(found.skipped).filter(|(base, next)| is_kept(*base, *next) || is_rewritten(*base));
     let start = cleaned_from(target, found);
-    let is_served = |it: &&AbortedTxn| it.last_offset >= start;
+    let is_served = |abort: &&AbortedTxn| abort.last_offset >= start;
     let wrong = checked.filter_map(|(base, next)| {
         let offsets = base..next.unwrap_or(found.end);
         let right = found.aborts.entries(offsets, &listed, &found.transactions.gaps);
         let stored = &indexes.get(&base)?.entries;
         let is_right = *stored == right
-            || stored.iter().all(|it| right.contains(it))
+            || stored.iter().all(|abort| right.contains(abort))
                 && stored.iter().filter(is_served).eq(right.iter().filter(is_served));
         (!is_right).then_some((base, right))
     });
@@ -87,6 +87,6 @@ fn cleaned_from(target: &LogTarget, found: &Inspection<'_>) -> Offset {
     }
     // The leader epochs show a new start in the first segment before the checkpoint does.
     let second = target.segments.get(1).map(|(base, _)| *base);
-    let by_epochs = found.log.epochs.first().map(|it| it.start_offset).filter(|it| Some(*it) < second);
+    let by_epochs = found.log.epochs.first().map(|entry| entry.start_offset).filter(|start| Some(*start) < second);
     target.inputs.log_start_or_zero().max(by_epochs.unwrap_or_default())
 }

@@ -56,7 +56,8 @@ impl LogDirSampler {
         storage: &dyn Storage,
         request: SampleRequest<'_>,
     ) -> Result<LogDirSample, DiskError> {
-        let (device, entries) = (storage.stat(&self.path)?.device, storage.list(&self.path)?);
+        let device = storage.stat(&self.path)?.device;
+        let entries = storage.list(&self.path)?;
         self.recovery_points.refresh(storage, &self.path, &entries, RECOVERY_POINT_CHECKPOINT);
         self.high_watermarks.refresh(storage, &self.path, &entries, HIGH_WATERMARK_CHECKPOINT);
         self.log_starts.refresh(storage, &self.path, &entries, LOG_START_CHECKPOINT);
@@ -68,8 +69,8 @@ impl LogDirSampler {
         // Both are sorted by name.
         let mut known = std::mem::take(&mut self.partitions).into_iter().peekable();
         for entry in entries {
-            while known.next_if(|it| it.entry.name < entry.name).is_some() {}
-            match known.next_if(|it| it.entry.name == entry.name && it.entry.stat.kind == entry.stat.kind) {
+            while known.next_if(|tracked| tracked.entry.name < entry.name).is_some() {}
+            match known.next_if(|tracked| tracked.entry.name == entry.name && tracked.entry.stat.kind == entry.stat.kind) {
                 Some(tracked) => self.partitions.push(tracked.follow(&pass, entry)),
                 None if is_kafka_dir(&entry) => self.partitions.push(Tracked::read(&pass, entry, None)),
                 None => {}
@@ -101,8 +102,8 @@ impl LogDirSampler {
 /// Reads the open partition, and the grown ones that have waited longest. It also lists the one that has waited longest of
 /// all, because neither `stat` shows a change inside a closed segment.
 fn take_turns(partitions: &mut [Tracked], pass: &Pass<'_>, open: Option<&str>) {
-    let mut waiting: Vec<_> = partitions.iter_mut().filter(|it| it.read_in < pass.number).collect();
-    waiting.order_by_key(|it| it.read_in);
+    let mut waiting: Vec<_> = partitions.iter_mut().filter(|tracked| tracked.read_in < pass.number).collect();
+    waiting.order_by_key(|tracked| tracked.read_in);
     let mut tails = 0;
     for (place, tracked) in waiting.into_iter().enumerate() {
         let is_open = open == Some(&tracked.entry.name);
@@ -127,7 +128,7 @@ struct Checkpoint {
 
 impl Checkpoint {
     fn refresh(&mut self, storage: &dyn Storage, log_dir: &Path, entries: &[Listed], name: &str) {
-        let stat = entries.iter().find(|it| it.name == name).map(|it| it.stat);
+        let stat = entries.iter().find(|file| file.name == name).map(|file| file.stat);
         if stat.is_none() {
             *self = Self::default();
         } else if stat != self.stat

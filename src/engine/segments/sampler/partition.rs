@@ -50,7 +50,7 @@ impl Tracked {
         let dir = pass.log_dir.join(&entry.name);
         let mut usage = empty_usage(pass.log_dir, &entry, pass.device);
         let listed = pass.files.storage.list(&dir);
-        usage.error = listed.as_ref().err().filter(|it| !it.is_not_found()).map(crate::disk::DiskError::file_error);
+        usage.error = listed.as_ref().err().filter(|error| !error.is_not_found()).map(crate::disk::DiskError::file_error);
         let partition = match DirName::parse(&entry.name) {
             name if name.is_cluster_metadata() || listed.is_err() => None,
             DirName::Normal(partition) | DirName::Future(partition) => Some(partition),
@@ -70,7 +70,7 @@ impl Tracked {
         add_files(&mut usage, &dir, listed, pass.now);
         let mut reader = LogRead::new(pass.files, &dir);
         let (segments, tail) = match partition {
-            Some(_) => read_segments(&mut reader, &groups, before.filter(|it| it.sample.partition.is_some())),
+            Some(_) => read_segments(&mut reader, &groups, before.filter(|before| before.sample.partition.is_some())),
             None => (Vec::new(), None),
         };
         Self {
@@ -78,8 +78,8 @@ impl Tracked {
             read_in: pass.number,
             has_unread_tail: false,
             is_settled,
-            active: groups.last().and_then(|it| Some((reader.path(it.base_offset, FileKind::Log), it.log?))),
-            writes: groups.iter().filter_map(|it| Some(write_of(it.base_offset.0, &it.log?))).collect(),
+            active: groups.last().and_then(|group| Some((reader.path(group.base_offset, FileKind::Log), group.log?))),
+            writes: groups.iter().filter_map(|group| Some(write_of(group.base_offset.0, &group.log?))).collect(),
             sample: PartitionSample {
                 usage,
                 partition,
@@ -126,7 +126,7 @@ impl Tracked {
 
     /// Returns the facts of a segment, unless its `.log` has changed since the dir was listed.
     fn unchanged(&self, base_offset: Offset, log: &FileStat) -> Option<&SegmentFacts> {
-        let index = self.writes.binary_search_by_key(&base_offset.0, |it| it.base_offset).ok()?;
+        let index = self.writes.binary_search_by_key(&base_offset.0, |write| write.base_offset).ok()?;
         let known = SegmentFacts::find(&self.sample.segments, base_offset)?;
         let is_same = if index + 1 == self.writes.len() {
             !self.has_unread_tail && self.active.as_ref()?.1 == *log
@@ -142,18 +142,20 @@ fn read_segments(
     groups: &[Files],
     before: Option<&Tracked>,
 ) -> (Vec<SegmentFacts>, Option<LogTail>) {
-    let (mut segments, mut tail) = (Vec::with_capacity(groups.len()), None);
-    let active_before = before.and_then(|it| it.sample.segments.last()).map(|it| it.base_offset);
+    let mut segments = Vec::with_capacity(groups.len());
+    let mut tail = None;
+    let active_before = before.and_then(|before| before.sample.segments.last()).map(|segment| segment.base_offset);
     for (index, files) in groups.iter().enumerate() {
         let Some(log) = &files.log else { continue };
-        let (base, is_active) = (files.base_offset, index + 1 == groups.len());
+        let base = files.base_offset;
+        let is_active = index + 1 == groups.len();
         let may_be_preallocated = is_active && holes(log) > 0;
-        let known = before.and_then(|it| it.unchanged(base, log));
+        let known = before.and_then(|before| before.unchanged(base, log));
         // The indexes of a segment that was just closed may not be trimmed yet.
         let method = TimestampMethod::of(files, None, Some(Offset::ZERO));
         segments.push(match known {
             Some(known) if !is_active || active_before == Some(base) => {
-                tail = before.filter(|_| is_active).and_then(|it| it.sample.tail);
+                tail = if is_active { before.and_then(|before| before.sample.tail) } else { None };
                 SegmentFacts { allocated: log.allocated, freed: files.allocated, ..*known }
             }
             _ if !may_be_preallocated && before.is_none() => unread(base, log, files.allocated),
@@ -163,11 +165,17 @@ fn read_segments(
                     segments.push(unread(base, log, files.allocated));
                     continue;
                 };
-                tail = headers.filter(|_| is_active).map(|it| LogTail {
-                    log_end: it.next_offset.unwrap_or(base),
-                    active_since: reader.first_timestamp(files),
-                });
-                let bytes = headers.filter(|_| may_be_preallocated).map_or(log.len, |it| it.end.0.min(log.len));
+                tail = match headers {
+Some(headers) if is_active => Some(LogTail {
+log_end: headers.next_offset.unwrap_or(base),
+active_since: reader.first_timestamp(files),
+}),
+_ => None,
+};
+                let bytes = match headers {
+Some(headers) if may_be_preallocated => headers.end.0.min(log.len),
+_ => log.len,
+};
                 SegmentFacts { bytes, ..reader.segment(files, method, headers) }
             }
         });

@@ -50,7 +50,7 @@ impl AbortNotes {
             serde_json::from_slice(&read_record(&folder.dir.read(&file_name(log_dir)?).ok()?)?).ok()
         };
         let mut notes = Self::default();
-        for (key, note) in folders.iter().filter_map(read).flat_map(|it| it.0) {
+        for (key, note) in folders.iter().filter_map(read).flat_map(|saved| saved.0) {
             let known = notes.0.entry(key).or_default();
             known.last_abort = known.last_abort.max(note.last_abort);
             known.compared = note.compared.or(known.compared);
@@ -60,7 +60,8 @@ impl AbortNotes {
 
     /// Replaces this user's notes.
     pub(in crate::engine) fn save(&self, state_dir: &Path, log_dir: &Path) -> Option<()> {
-        let (folder, name) = (ScanFolder::create(state_dir)?, file_name(log_dir)?);
+        let folder = ScanFolder::create(state_dir)?;
+        let name = file_name(log_dir)?;
         let temporary = format!("{name}.new");
         folder.remove(&temporary);
         folder.dir.create(&temporary).ok()?.write_all(&serde_json::to_vec(self).ok()?).ok()?;

@@ -21,19 +21,19 @@ const NOTE_BYTES: usize = 96;
 /// Returns a name that is the same after a reboot.
 fn note_name(log_dir: &Path) -> Option<String> {
     let stat = log_dir.metadata().ok()?;
-    let birth = stat.created().ok().and_then(|it| it.duration_since(std::time::UNIX_EPOCH).ok());
+    let birth = stat.created().ok().and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
     let by_path = || u128::from(crc32c(log_dir.as_os_str().as_bytes()));
-    Some(format!("{}-{}.boot", stat.ino(), birth.map_or_else(by_path, |it| it.as_nanos())))
+    Some(format!("{}-{}.boot", stat.ino(), birth.map_or_else(by_path, |birth| birth.as_nanos())))
 }
 
 /// Returns when the broker last ran. It rewrites this checkpoint every few seconds.
 pub(super) fn broker_ran_at(log_dir: &Path) -> Option<i64> {
-    FileVersion::of(&log_dir.join(HIGH_WATERMARK_CHECKPOINT)).map(|it| it.mtime_ns)
+    FileVersion::of(&log_dir.join(HIGH_WATERMARK_CHECKPOINT)).map(|version| version.mtime_ns)
 }
 
 fn booted_at() -> Option<i64> {
     let stat = std::fs::read_to_string("/proc/stat").ok()?;
-    let seconds = stat.split_whitespace().skip_while(|it| *it != "btime").nth(1)?;
+    let seconds = stat.split_whitespace().skip_while(|word| *word != "btime").nth(1)?;
     seconds.parse::<i64>().ok()?.checked_mul(SECOND_NS)
 }
 
@@ -49,7 +49,7 @@ pub(super) fn note_boot(folder: &ScanFolder, log_dir: &Path) -> io::Result<()> {
 pub(super) fn has_lost_cache(folder: &ScanFolder, log_dir: &Path) -> Option<bool> {
     let mut file = folder.dir.read(&note_name(log_dir)?).ok()?;
     let noted_at = FileVersion::of_open(&file)?.mtime_ns;
-    let ran_at = broker_ran_at(log_dir).filter(|it| it.saturating_sub(noted_at) < MAX_GAP_NS)?;
+    let ran_at = broker_ran_at(log_dir).filter(|time| time.saturating_sub(noted_at) < MAX_GAP_NS)?;
     let mut note = [0; NOTE_BYTES];
     file.read_exact(&mut note).ok()?;
     let now = cache_identity(log_dir);

@@ -53,7 +53,7 @@ impl ScanFolder {
         if changes_forbidden().is_none() && limit(state_dir, 0) > 0 {
             let path = Self::path(state_dir);
             // `fsGroup` sets these bits. It also changes the ctime of each segment, so no record in the folder holds.
-            if path.symlink_metadata().is_ok_and(|it| it.is_dir() && it.mode() & 0o2020 == 0o2020) {
+            if path.symlink_metadata().is_ok_and(|metadata| metadata.is_dir() && metadata.mode() & 0o2020 == 0o2020) {
                 files::remove_dir_all(&path).ok()?;
             }
             files::create_dir_all(&path, 0o700).ok()?;
@@ -63,12 +63,12 @@ impl ScanFolder {
 
     pub(super) fn records(&self) -> impl Iterator<Item = (String, Metadata)> {
         let entries = self.dir.entries().into_iter().flatten().flatten();
-        let named = entries.filter_map(|it| Some((it.file_name().into_string().ok()?, it.metadata().ok()?)));
+        let named = entries.filter_map(|file| Some((file.file_name().into_string().ok()?, file.metadata().ok()?)));
         named.filter(|(name, _)| name.ends_with(SUFFIX))
     }
 
     pub(in crate::engine) fn used_bytes(&self) -> u64 {
-        self.records().map(|(_, it)| allocated(it.len())).sum()
+        self.records().map(|(_, stat)| allocated(stat.len())).sum()
     }
 
     /// Deletes every record.
@@ -89,7 +89,7 @@ impl ScanFolder {
         let limit = limit(state_dir, used);
         let is_short = used > limit / 4;
         for (name, stat) in self.records() {
-            let age = stat.modified().ok().and_then(|it| it.elapsed().ok());
+            let age = stat.modified().ok().and_then(|time| time.elapsed().ok());
             if age > Some(MAX_AGE) || is_short && self.scanned_bytes(&name).is_none() {
                 self.remove(&name);
                 used = used.saturating_sub(allocated(stat.len()));
@@ -109,7 +109,7 @@ impl ScanFolder {
 /// Returns the most that the records may take, of which `used` bytes are on the volume already.
 pub(super) fn limit(state_dir: &Path, used: u64) -> u64 {
     let absolute = std::path::absolute(state_dir).unwrap_or_default();
-    let Some(space) = absolute.ancestors().find_map(|it| VolumeSpace::of(it).ok()) else {
+    let Some(space) = absolute.ancestors().find_map(|dir| VolumeSpace::of(dir).ok()) else {
         return 0;
     };
     let bytes = space.free_user.saturating_add(used).saturating_sub(RESERVED_BYTES) / 10;

@@ -71,7 +71,7 @@ impl FollowedSegment {
     }
 
     fn position(&self) -> u64 {
-        self.prefix.as_ref().map_or(0, |it| it.position)
+        self.prefix.as_ref().map_or(0, |prefix| prefix.position)
     }
 
     pub(super) fn is_corrupt(&self) -> bool {
@@ -100,7 +100,7 @@ impl FollowedSegment {
         let file = folder.dir.edit(&self.name).ok()?;
         let bytes = read_record(&file)?;
         let record = ScanRecord::decode(&bytes)?;
-        let mut prefix = segment.claimed_by(&record).ok().filter(|it| it.scanner.has_producers())?;
+        let mut prefix = segment.claimed_by(&record).ok().filter(|prefix| prefix.scanner.has_producers())?;
         prefix.scanner = prefix.scanner.continued(prefix.position)?;
         if record.end.len < bytes.len() as u64 {
             file.set_len(record.end.len).ok()?;
@@ -142,7 +142,7 @@ impl FollowedSegment {
             self.unload();
             self.load(folder, &segment).is_some()
         };
-        let is_proved = self.prefix.as_ref().map_or(Ok(is_known), |it| segment.begins_with(it));
+        let is_proved = self.prefix.as_ref().map_or(Ok(is_known), |prefix| segment.begins_with(prefix));
         if !is_proved.map_err(failed())? {
             self.delete(folder);
         }
@@ -150,7 +150,8 @@ impl FollowedSegment {
         if self.is_stuck || space == 0 {
             return Ok(0);
         }
-        let (from, version) = (self.position(), segment.opened.version);
+        let from = self.position();
+        let version = segment.opened.version;
         let growth = read_growth(segment, self.prefix.as_ref(), limits)?;
         let is_invalid = matches!(growth, Growth::Invalid | Growth::Unsupported { is_corrupt: true });
         self.invalid_reads = if is_invalid { self.invalid_reads.saturating_add(1) } else { 0 };
@@ -236,7 +237,7 @@ impl FollowedSegment {
         if frames.is_empty() {
             return Ok(());
         }
-        let was_synced = FileVersion::of(&self.place.path).is_some_and(|it| it.len >= self.position());
+        let was_synced = FileVersion::of(&self.place.path).is_some_and(|version| version.len >= self.position());
         if !was_synced || self.written != self.record_version(folder) {
             self.delete(folder);
             return Ok(());
@@ -246,7 +247,7 @@ impl FollowedSegment {
             0 => folder.dir.create(&self.name),
             _ => folder.dir.edit(&self.name),
         };
-        file.and_then(|it| it.write_all_at(&frames, at)).inspect_err(|_| self.unload())?;
+        file.and_then(|file| file.write_all_at(&frames, at)).inspect_err(|_| self.unload())?;
         if at == 0 {
             self.merged_len = self.end.len;
         } else if self.end.len > (self.position() / MERGE_RATIO).max(2 * self.merged_len).max(PAGE_BYTES) {
@@ -261,7 +262,7 @@ impl FollowedSegment {
     fn merge(&self, folder: &ScanFolder) -> Option<RecordEnd> {
         let prefix = self.prefix.as_ref()?;
         let bytes = read_record(&folder.dir.read(&self.name).ok()?)?;
-        let record = ScanRecord::decode(&bytes).filter(|it| it.end.len == self.end.len)?;
+        let record = ScanRecord::decode(&bytes).filter(|record| record.end.len == self.end.len)?;
         let scanner =
             record.resume(SegmentScanner::summarizing(self.place.base_offset, prefix.position, self.place.limits))?;
         let mut end = RecordEnd::default();

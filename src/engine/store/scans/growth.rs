@@ -60,7 +60,7 @@ struct Anchor {
 
 impl Anchor {
     fn at(start: u64, bytes: &[u8]) -> Option<Self> {
-        let size = BatchHeader::decode(bytes).filter(|it| it.magic == MAGIC)?.size();
+        let size = BatchHeader::decode(bytes).filter(|header| header.magic == MAGIC)?.size();
         Some(Self { start, end: start + size, header: *bytes.first_chunk()? })
     }
 
@@ -79,7 +79,7 @@ struct Anchors {
 impl Anchors {
     /// Notes the batches that start before `until` in a window that starts at `at`.
     fn advance(&mut self, window: &[u8], at: u64, until: u64) -> Option<()> {
-        while let Some(next) = Some(self.newer.map_or(0, |it| it.end)).filter(|it| *it < until) {
+        while let Some(next) = Some(self.newer.map_or(0, |batch| batch.end)).filter(|start| *start < until) {
             let bytes = window.get(usize::try_from(next.checked_sub(at)?).ok()?..)?;
             self.older = self.newer.replace(Anchor::at(next, bytes)?);
         }
@@ -89,7 +89,7 @@ impl Anchors {
 
 /// Returns the bytes that the disks have read for this process, including readahead.
 fn disk_read_bytes() -> u64 {
-    let blocks = getrusage(UsageWho::RUSAGE_SELF).map_or(0, |it| it.block_reads());
+    let blocks = getrusage(UsageWho::RUSAGE_SELF).map_or(0, |usage| usage.block_reads());
     u64::try_from(blocks).unwrap_or(0).saturating_mul(512)
 }
 
@@ -99,10 +99,11 @@ pub(super) fn read_growth(
     prefix: Option<&ScannedPrefix>,
     limits: &ReadLimits<'_>,
 ) -> Result<Growth, DiskError> {
-    let (place, len) = (segment.place, segment.data_len);
-    let from = prefix.map_or(0, |it| it.position);
+    let place = segment.place;
+    let len = segment.data_len;
+    let from = prefix.map_or(0, |prefix| prefix.position);
     let fresh = || Some(SegmentScanner::summarizing(place.base_offset, len, place.limits));
-    let Some(mut scanner) = prefix.map_or_else(fresh, |it| it.scanner.continued(len)) else {
+    let Some(mut scanner) = prefix.map_or_else(fresh, |prefix| prefix.scanner.continued(len)) else {
         return Ok(Growth::Truncated);
     };
     let options = ReadOptions {
@@ -115,7 +116,8 @@ pub(super) fn read_growth(
     let mut anchors = Anchors { older: None, newer: prefix.and_then(Anchor::ending) };
     let mut needed = 0;
     while !(limits.stop)() {
-        let (at, before) = (scanner.position().0, anchors.newer);
+        let at = scanner.position().0;
+        let before = anchors.newer;
         let window = bytes.window(at, needed)?;
         let feed = scanner.feed(window);
         let is_followed = anchors.advance(window, at, scanner.position().0).is_some();
@@ -147,7 +149,7 @@ pub(super) fn read_growth(
         return Ok(Growth::Nothing { is_preallocated: scanner.has_met_zeros() });
     }
     let mut begun = [anchors.newer, anchors.older].into_iter().flatten();
-    let Some(last) = begun.find(|it| Some(it.end) == position) else {
+    let Some(last) = begun.find(|batch| Some(batch.end) == position) else {
         return Ok(Growth::Unsupported { is_corrupt: position.is_none() });
     };
     Ok(Growth::Batches(Box::new(ScannedPrefix {

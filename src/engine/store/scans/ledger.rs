@@ -47,7 +47,8 @@ impl ScanLedger {
 
     /// Returns the figures so far, with what `plan` has skipped after a process crash.
     pub(crate) fn measured(&self, plan: &RecoveryPlan) -> SavedScanUse {
-        let (mut result, mut skipped) = (SavedScanUse::default(), 0);
+        let mut result = SavedScanUse::default();
+        let mut skipped = 0;
         for Entry { bytes, outcome } in lock(&self.0).values() {
             match outcome.as_ref().map(|tally| tally.unread_bytes()) {
                 Ok(unread) if unread == 0 || bytes - unread > MAX_LOOKUP_BYTES => {

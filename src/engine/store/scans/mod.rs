@@ -138,7 +138,7 @@ impl ScanStore {
         let saved = self.saved_of(segment);
         let is_used = !saved.is_empty()
             && self.ignores_saved.is_none()
-            && FileVersion::of(segment).is_some_and(|it| self.mount(segment, it).is_ok());
+            && FileVersion::of(segment).is_some_and(|version| self.mount(segment, version).is_ok());
         if is_used { saved.covered_bytes(segment) } else { 0 }
     }
 
@@ -150,7 +150,7 @@ impl ScanStore {
         let has_read_all = !self.ledger.has_used(|_| true);
         StoredScan {
             bytes,
-            bytes_per_second: rate.and_then(|it| u64::try_from(it).ok()).filter(|it| *it > 0 && has_read_all),
+            bytes_per_second: rate.and_then(|rate| u64::try_from(rate).ok()).filter(|rate| *rate > 0 && has_read_all),
         }
     }
 
@@ -166,7 +166,7 @@ impl ScanStore {
             return None;
         }
         let segment = std::path::absolute(dir.join(&log.file)).ok()?;
-        let version = FileVersion::of(&segment).filter(|it| it.len == log.len)?;
+        let version = FileVersion::of(&segment).filter(|version| version.len == log.len)?;
         let origin = self.origin(&segment, version, request.base_offset);
         let origin = origin.inspect_err(|reason| self.note_unused(&segment, version, *reason)).ok()?;
         let folder = self.folder.get_or_init(|| ScanFolder::create(&self.state_dir));
@@ -190,7 +190,7 @@ impl ScanStore {
         if self.reading == Reading::Everything || lock(&self.distrusted).contains(dir) {
             self.note_unused(&segment, version, UnusedReason::Disproved);
             writer.as_ref()?.folder.remove(&record_name(version));
-        } else if let Some(resumed) = writer.as_mut().and_then(|it| it.load(request)) {
+        } else if let Some(resumed) = writer.as_mut().and_then(|writer| writer.load(request)) {
             self.note_resumed(dir, writer.as_ref()?.mark.position);
             *scanner = resumed;
         } else if let Ok(prefix) =
@@ -248,7 +248,10 @@ impl ScanStore {
 
     /// Deletes the records that a full read of a segment puts in doubt. A disk can change bytes without a write.
     pub(in crate::engine) fn forget(&self, segment: &Path, scan: &SegmentScan, is_stored: bool) {
-        let Some(version) = FileVersion::of(segment).filter(|_| self.may_delete) else {
+        if !self.may_delete {
+return;
+}
+let Some(version) = FileVersion::of(segment) else {
             return;
         };
         self.saved_of(segment).compare(segment, version, scan);
@@ -262,10 +265,10 @@ impl ScanStore {
     /// because it skipped bytes on that disk.
     pub(in crate::engine) fn check_disk(&self, plan: &RecoveryPlan) -> bool {
         let has_failed = |dir: &&LogDirPlan| {
-            let of_logs = dir.partitions.iter().flat_map(|it| &it.findings);
+            let of_logs = dir.partitions.iter().flat_map(|log| &log.findings);
             dir.findings.iter().chain(of_logs).filter_map(Finding::failure).any(IoFailure::is_disk_failure)
         };
-        let device = |dir: &LogDirPlan| FileVersion::of(&dir.path).map(|it| it.device);
+        let device = |dir: &LogDirPlan| FileVersion::of(&dir.path).map(|version| version.device);
         let failed: Vec<_> = plan.log_dirs.iter().filter(has_failed).map(device).collect();
         if failed.is_empty() || !self.may_delete {
             return false;
@@ -273,10 +276,10 @@ impl ScanStore {
         discard_scans(&self.state_dir);
         self.bytes.store(0, Ordering::Relaxed);
         lock(&self.resumed).clear();
-        for dir in plan.log_dirs.iter().filter(|it| failed.contains(&device(it))) {
+        for dir in plan.log_dirs.iter().filter(|dir| failed.contains(&device(dir))) {
             SavedFolders::discard(&self.state_dir, dir);
         }
-        lock(&self.mounts).extend(failed.iter().flatten().map(|it| (*it, Err(UnusedReason::DiskError))));
+        lock(&self.mounts).extend(failed.iter().flatten().map(|device| (*device, Err(UnusedReason::DiskError))));
         self.ledger.has_used(|device| failed.contains(&Some(device)))
     }
 
@@ -288,7 +291,7 @@ impl ScanStore {
         let folder = self.folder.get_or_init(|| ScanFolder::open(&self.state_dir));
         let file = folder.as_ref()?.dir.edit(&record_name(version)).ok()?;
         let bytes = read_record(&file)?;
-        let record = ScanRecord::decode(&bytes).filter(|it| it.conditions.starts_with(origin.as_bytes()))?;
+        let record = ScanRecord::decode(&bytes).filter(|record| record.conditions.starts_with(origin.as_bytes()))?;
         record.position_in(version)?;
         if !self.saved_of(&segment).uphold(&segment, version, &file, &record) {
             return None;
@@ -355,7 +358,7 @@ impl ScanWriter<'_> {
         // Another process is scanning the segment, and will store the rest.
         self.has_failed = file.try_lock().is_err();
         let bytes = read_record(&file)?;
-        let record = ScanRecord::decode(&bytes).filter(|it| it.conditions == self.conditions.as_bytes())?;
+        let record = ScanRecord::decode(&bytes).filter(|record| record.conditions == self.conditions.as_bytes())?;
         let position = record.position_in(self.version)?;
         let skipped = record.checkpoints.first()?.skipped;
         let saved = self.store.saved_of(&self.segment);
@@ -371,7 +374,7 @@ impl ScanWriter<'_> {
         if skipped > 0 {
             self.store.ledger.note_used(self.version, skipped);
         }
-        let nanos = record.checkpoints.iter().map(|it| it.nanos);
+        let nanos = record.checkpoints.iter().map(|checkpoint| checkpoint.nanos);
         self.store.count(position, nanos.fold(0, u64::saturating_add));
         tracing::trace!(target: "engine", path = ?self.segment, position, "Resumed a saved scan");
         (self.file, self.end, self.mark) = (Some(file), record.end, scanner.mark());
@@ -396,10 +399,11 @@ impl ScanWriter<'_> {
 
     fn append(&mut self, scanner: &mut SegmentScanner) -> Option<()> {
         let increment = scanner.increment_since(&self.mark);
-        let (mark, at) = (scanner.mark(), self.end.len);
+        let mark = scanner.mark();
+        let at = self.end.len;
         let since = lock(&self.store.accounted).replace(Instant::now())?;
         let checkpoint = Checkpoint {
-            version: FileVersion::of(&self.segment).filter(|it| *it == self.version)?,
+            version: FileVersion::of(&self.segment).filter(|version| *version == self.version)?,
             position: mark.position,
             nanos: u64::try_from(since.elapsed().as_nanos()).ok()?,
             skipped: self.skipped,

@@ -24,6 +24,6 @@ pub(super) fn note_doubt(state_dir: &Path, version: FileVersion) -> Option<()> {
 
 /// Returns when another user last found this version of a segment irregular, in nanoseconds since 1970.
 pub(super) fn doubted_at(peers: &[ScanFolder], version: FileVersion) -> Option<i64> {
-    let note = |it: &ScanFolder| FileVersion::of_open(&it.dir.read(&note_name(version)).ok()?);
-    peers.iter().filter_map(note).map(|it| it.mtime_ns).max()
+    let note = |peer: &ScanFolder| FileVersion::of_open(&peer.dir.read(&note_name(version)).ok()?);
+    peers.iter().filter_map(note).map(|note| note.mtime_ns).max()
 }

@@ -50,12 +50,12 @@ impl PartitionNames {
 
     /// Returns the snapshots within a segment, with their modification times.
     pub(super) fn snapshots_in(&self, dir: &Path, base_offset: Offset) -> Vec<(Offset, i64)> {
-        let next = self.segments.iter().find(|it| **it > base_offset);
+        let next = self.segments.iter().find(|base| **base > base_offset);
         let timed = |offset: &Offset| {
             let version = FileVersion::of(&dir.join(segment_file_name(*offset, FileKind::Snapshot)));
-            (*offset, version.map_or(0, |it| it.mtime_ns))
+            (*offset, version.map_or(0, |version| version.mtime_ns))
         };
-        let is_inside = |it: &&Offset| **it >= base_offset && next.is_none_or(|next| *it < next);
+        let is_inside = |offset: &&Offset| **offset >= base_offset && next.is_none_or(|next| *offset < next);
         self.snapshots.iter().filter(is_inside).map(timed).collect()
     }
 }
@@ -121,10 +121,10 @@ impl<'a> OpenSegment<'a> {
     /// Returns what a record claims about this file. It counts only after [`Self::begins_with`].
     pub(super) fn claimed_by(&self, record: &ScanRecord<'_>) -> Result<ScannedPrefix, UnusedReason> {
         let [then, now] = [record.conditions, self.conditions.as_bytes()]
-            .map(|it| it.split(|byte| *byte == b' ').skip(1).collect::<Vec<_>>());
+            .map(|conditions| conditions.split(|byte| *byte == b' ').skip(1).collect::<Vec<_>>());
         // The index settings are the last two words.
         let is_same_file = then.iter().rev().skip(2).eq(now.iter().rev().skip(2));
-        if !is_same_file || record.checkpoints.last().is_some_and(|it| it.position > self.opened.version.len) {
+        if !is_same_file || record.checkpoints.last().is_some_and(|checkpoint| checkpoint.position > self.opened.version.len) {
             Err(UnusedReason::SegmentChanged)
         } else if then != now {
             Err(UnusedReason::SettingsChanged)
@@ -136,7 +136,7 @@ impl<'a> OpenSegment<'a> {
     fn decoded(&self, record: &ScanRecord<'_>) -> Option<ScannedPrefix> {
         let last = record.checkpoints.last()?;
         // The scanner rejects a longer file only at its first byte.
-        let len = Some(self.opened.version.len).filter(|it| i32::try_from(*it).is_ok())?;
+        let len = Some(self.opened.version.len).filter(|len| i32::try_from(*len).is_ok())?;
         let scanner = record.resume(SegmentScanner::summarizing(self.place.base_offset, len, self.place.limits))?;
         let evidence = Evidence::decode(last.evidence)?;
         let header = BatchHeader::decode(&evidence.last_header)?;
@@ -149,8 +149,10 @@ impl<'a> OpenSegment<'a> {
     }
 
     pub(super) fn begins_with(&self, prefix: &ScannedPrefix) -> io::Result<bool> {
-        let (then, now, evidence) = (prefix.version, self.opened.version, &prefix.evidence);
-        let Some(header) = BatchHeader::decode(&evidence.last_header).filter(|it| it.magic == MAGIC) else {
+        let then = prefix.version;
+        let now = self.opened.version;
+        let evidence = &prefix.evidence;
+        let Some(header) = BatchHeader::decode(&evidence.last_header).filter(|header| header.magic == MAGIC) else {
             return Ok(false);
         };
         // After a power cut, a newer time with the same length only means that an append was lost.
@@ -167,7 +169,8 @@ impl<'a> OpenSegment<'a> {
 
     /// Checks whether Kafka may have truncated the scanned batches, which end at `last_offset`, and fetched them again.
     fn may_be_refetched(&self, prefix: &ScannedPrefix, last_offset: Offset) -> bool {
-        let (place, evidence) = (self.place, &prefix.evidence);
+        let place = self.place;
+        let evidence = &prefix.evidence;
         let scanned = place.base_offset..=last_offset;
         let mut snapshots = place.snapshots.iter().filter(|(offset, _)| scanned.contains(offset));
         if snapshots.clone().any(|snapshot| !evidence.snapshots.contains(snapshot)) {
@@ -188,10 +191,11 @@ impl<'a> OpenSegment<'a> {
 
     fn has_last_batch(&self, prefix: &ScannedPrefix, header: &BatchHeader) -> io::Result<bool> {
         let end = prefix.position;
-        let Some(start) = end.checked_sub(header.size()).filter(|it| *it < end) else {
+        let Some(start) = end.checked_sub(header.size()).filter(|start| *start < end) else {
             return Ok(false);
         };
-        let (mut crc, mut piece) = (0, Vec::new());
+        let mut crc = 0;
+        let mut piece = Vec::new();
         for at in (start..end).step_by(WINDOW) {
             piece.resize(usize::try_from(end - at).unwrap_or(WINDOW).min(WINDOW), 0);
             let read = self.opened.file.fill(&mut piece, at)?;

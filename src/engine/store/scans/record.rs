@@ -42,7 +42,8 @@ pub(super) struct Evidence {
 impl Evidence {
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut from = Cursor::new(bytes);
-        let (mount, last_header) = (from.u32().ok()?, from.array().ok()?);
+        let mount = from.u32().ok()?;
+        let last_header = from.array().ok()?;
         let numbers: Vec<i64> = std::iter::from_fn(|| from.i64().ok()).collect();
         let (snapshots, rest) = numbers.as_chunks::<2>();
         Some(Self {
@@ -87,7 +88,9 @@ impl<'a> Checkpoint<'a> {
             mtime_ns: number()?.cast_signed(),
             changed_ns: number()?.cast_signed(),
         };
-        let (nanos, skipped, evidence_len) = (number()?, number()?, number()?);
+        let nanos = number()?;
+        let skipped = number()?;
+        let evidence_len = number()?;
         Some(Self {
             version,
             position: decode_position(*position)?,
@@ -201,8 +204,8 @@ impl<'a> ScanRecord<'a> {
 
     /// Moves a new scanner to the last checkpoint.
     pub(super) fn resume(&self, scanner: SegmentScanner) -> Option<SegmentScanner> {
-        let increments = self.checkpoints.iter().map(|it| it.increment);
-        let scanner = scanner.resumed(increments.filter(|it| !it.is_empty()))?;
+        let increments = self.checkpoints.iter().map(|checkpoint| checkpoint.increment);
+        let scanner = scanner.resumed(increments.filter(|increment| !increment.is_empty()))?;
         (scanner.resumable_position()? == self.checkpoints.last()?.position).then_some(scanner)
     }
 
@@ -215,7 +218,7 @@ impl<'a> ScanRecord<'a> {
 
 /// Reads a whole file, unless it is too large to be a record.
 pub(super) fn read_record(file: &File) -> Option<Vec<u8>> {
-    let stat = file.metadata().ok().filter(|it| it.len() <= MAX_RECORD_BYTES)?;
+    let stat = file.metadata().ok().filter(|stat| stat.len() <= MAX_RECORD_BYTES)?;
     let mut bytes = vec![0; usize::try_from(stat.len()).ok()?];
     file.read_exact_at(&mut bytes, 0).ok()?;
     Some(bytes)

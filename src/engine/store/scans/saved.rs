@@ -53,7 +53,7 @@ pub(super) fn saved_name(segment: &Path, version: FileVersion) -> String {
 
 /// Returns the name of the empty file that each pass over a log dir renews.
 pub(super) fn stamp_name(log_dir: &Path) -> Option<String> {
-    FileVersion::of(log_dir).map(|it| format!("{}-{}.pass", it.device, it.inode))
+    FileVersion::of(log_dir).map(|version| format!("{}-{}.pass", version.device, version.inode))
 }
 
 /// The folders in which `prescan` may have saved the scans of one log dir.
@@ -70,23 +70,25 @@ impl SavedFolders {
     pub(crate) fn find(state_dir: &Path, log_dir: &Path) -> Self {
         // The root of a volume may belong to root, but the broker writes the checkpoint.
         let owned = [log_dir.to_owned(), log_dir.join(RECOVERY_POINT_CHECKPOINT)];
-        let owners = owned.iter().filter_map(|it| Some(RealStorage.stat(it).ok()?.uid));
+        let owners = owned.iter().filter_map(|path| Some(RealStorage.stat(path).ok()?.uid));
         let users: BTreeSet<u32> = owners.chain([geteuid().as_raw()]).collect();
-        let (mut saved, mut peers, mut has_untrusted) = (Vec::new(), Vec::new(), false);
+        let mut saved = Vec::new();
+        let mut peers = Vec::new();
+        let mut has_untrusted = false;
         let group = writing_group(log_dir);
         for user in users {
             let account = User::from_uid(Uid::from_raw(user)).ok().flatten();
             let mut dirs = BTreeSet::from(SYSTEM_STATE_DIRS.map(PathBuf::from));
             dirs.insert(state_dir.to_owned());
-            dirs.extend(account.map(|it| it.dir.join(STATE_DIR_IN_HOME)));
+            dirs.extend(account.map(|account| account.dir.join(STATE_DIR_IN_HOME)));
             let open = |path: PathBuf| PrivateDir::of_user(&path, user, group).ok().map(|dir| ScanFolder { dir });
-            for path in dirs.iter().map(|it| folder_path(it, user)).filter(|it| it.symlink_metadata().is_ok()) {
+            for path in dirs.iter().map(|dir| folder_path(dir, user)).filter(|path| path.symlink_metadata().is_ok()) {
                 let folder = open(path);
                 has_untrusted |= folder.is_none();
                 saved.extend(folder);
             }
             if user != geteuid().as_raw() {
-                peers.extend(dirs.iter().filter_map(|it| open(ScanFolder::path_of(it, user))));
+                peers.extend(dirs.iter().filter_map(|dir| open(ScanFolder::path_of(dir, user))));
             }
         }
         Self { saved, peers, has_untrusted }
@@ -94,8 +96,8 @@ impl SavedFolders {
 
     /// Checks that no full read has disproved a stored scan, nor the saved scan from which it took its first bytes.
     pub(super) fn uphold(&self, segment: &Path, version: FileVersion, file: &File, record: &ScanRecord<'_>) -> bool {
-        let skipped = record.checkpoints.first().map_or(0, |it| it.skipped);
-        let is_older = |doubt: i64| FileVersion::of_open(file).is_some_and(|it| doubt < it.mtime_ns);
+        let skipped = record.checkpoints.first().map_or(0, |checkpoint| checkpoint.skipped);
+        let is_older = |doubt: i64| FileVersion::of_open(file).is_some_and(|record_file| doubt < record_file.mtime_ns);
         doubted_at(&self.peers, version).is_none_or(is_older)
             && (skipped == 0 || self.covered_bytes(segment) >= skipped)
     }
@@ -110,20 +112,20 @@ impl SavedFolders {
         let covered = |folder: &ScanFolder| {
             let version = FileVersion::of(segment)?;
             let file = folder.dir.read(&saved_name(segment, version)).ok()?;
-            last_position(&file).filter(|it| *it <= version.len && !has_other_format(&file))
+            last_position(&file).filter(|position| *position <= version.len && !has_other_format(&file))
         };
         self.saved.iter().filter_map(covered).max().unwrap_or(0)
     }
 
     /// Returns when `prescan` last saved the scans of a log dir.
     pub(crate) fn last_pass(&self, log_dir: &Path) -> Option<SystemTime> {
-        let time = |it: &ScanFolder| it.dir.read(&stamp_name(log_dir)?).ok()?.metadata().ok()?.modified().ok();
+        let time = |folder: &ScanFolder| folder.dir.read(&stamp_name(log_dir)?).ok()?.metadata().ok()?.modified().ok();
         self.saved.iter().filter_map(time).max()
     }
 
     /// Checks whether the host has restarted, or the volume was mounted again, since the broker last ran.
     pub(crate) fn show_lost_cache(&self, log_dir: &Path) -> bool {
-        self.saved.iter().any(|it| has_lost_cache(it, log_dir) == Some(true))
+        self.saved.iter().any(|folder| has_lost_cache(folder, log_dir) == Some(true))
     }
 
     /// Returns the longest saved scan that is proved for this version of a segment.
@@ -166,17 +168,17 @@ impl SavedFolders {
             holds.then_some(prefix).ok_or(Reason::SegmentChanged)
         };
         let mut reason = if self.has_untrusted { Reason::Untrusted } else { Reason::NotSaved };
-        let proved = self.saved.iter().filter_map(|it| prove(it).map_err(|own| reason = reason.min(own)).ok());
-        proved.max_by_key(|it| it.position).ok_or(reason)
+        let proved = self.saved.iter().filter_map(|folder| prove(folder).map_err(|own| reason = reason.min(own)).ok());
+        proved.max_by_key(|prefix| prefix.position).ok_or(reason)
     }
 
     /// Deletes the records of a segment that a full read contradicts.
     pub(super) fn compare(&self, segment: &Path, version: FileVersion, scan: &SegmentScan) {
-        let saved = changeable(&self.saved).map(|it| (it, saved_name(segment, version)));
-        let stored = changeable(&self.peers).map(|it| (it, record_name(version)));
+        let saved = changeable(&self.saved).map(|folder| (folder, saved_name(segment, version)));
+        let stored = changeable(&self.peers).map(|folder| (folder, record_name(version)));
         for (folder, name) in saved.chain(stored) {
             let position = folder.dir.read(&name).ok().as_ref().and_then(last_position);
-            if !position.is_some_and(|it| scan.is_regular_up_to(it)) {
+            if !position.is_some_and(|position| scan.is_regular_up_to(position)) {
                 folder.remove(&name);
             }
         }
@@ -187,21 +189,22 @@ impl SavedFolders {
         let found = Self::find(state_dir, &log_dir.path);
         changeable(&found.peers).for_each(ScanFolder::clear);
         for folder in changeable(&found.saved) {
-            let planned = log_dir.partitions.iter().map(|it| PathBuf::from(&it.dir_name));
+            let planned = log_dir.partitions.iter().map(|log| PathBuf::from(&log.dir_name));
             remove_log_dir(folder, &log_dir.path, planned);
         }
     }
 }
 
 fn changeable(folders: &[ScanFolder]) -> impl Iterator<Item = &ScanFolder> {
-    folders.iter().filter(|_| changes_forbidden().is_none())
+    let folders = if changes_forbidden().is_none() { folders } else { &[] };
+folders.iter()
 }
 
 /// Deletes the records of a log dir's partitions, and of the `known` ones, which a failed disk may no longer list.
 pub(super) fn remove_log_dir(folder: &ScanFolder, log_dir: &Path, known: impl Iterator<Item = PathBuf>) {
     let listed = RealStorage.list(log_dir).unwrap_or_default();
-    let dirs = listed.into_iter().map(|it| PathBuf::from(it.name)).chain(known);
-    let keys: HashSet<_> = dirs.map(|it| partition_key(&it)).collect();
+    let dirs = listed.into_iter().map(|file| PathBuf::from(file.name)).chain(known);
+    let keys: HashSet<_> = dirs.map(|dir| partition_key(&dir)).collect();
     for (name, _) in folder.records() {
         if name.split_once('-').is_some_and(|(key, _)| keys.contains(key)) {
             folder.remove(&name);

@@ -46,7 +46,7 @@ pub(crate) struct SavedScans {
 impl SavedScans {
     /// Opens or creates the folder. Fails with `WouldBlock` if another process is writing to it.
     pub(crate) fn create(state_dir: &Path, log_dirs: &[PathBuf]) -> io::Result<Self> {
-        let group = log_dirs.iter().map(|it| writing_group(it)).reduce(|all, it| all.filter(|_| all == it)).flatten();
+        let group = log_dirs.iter().map(|dir| writing_group(dir)).reduce(|all, group| if all == group { all } else { None }).flatten();
         let mut scans = Self {
             state_dir: state_dir.to_owned(),
             folder: locked_folder(state_dir, group)?,
@@ -60,7 +60,7 @@ impl SavedScans {
             pending_bytes: 0,
             first_ran_at: HashMap::new(),
         };
-        scans.unclaimed = scans.folder.records().map(|(name, it)| (name, allocated(it.len()))).collect();
+        scans.unclaimed = scans.folder.records().map(|(name, stat)| (name, allocated(stat.len()))).collect();
         scans.measure_space();
         Ok(scans)
     }
@@ -76,7 +76,7 @@ impl SavedScans {
     }
 
     fn mount(&mut self, log_dir: &Path) -> Option<u32> {
-        let identify = || mount_identity(log_dir).map(|it| crc32c(it.as_bytes()));
+        let identify = || mount_identity(log_dir).map(|identity| crc32c(identity.as_bytes()));
         *self.mounts.entry(log_dir.to_owned()).or_insert_with(identify)
     }
 
@@ -96,10 +96,10 @@ impl SavedScans {
         };
         let log_dir = dir.parent().unwrap_or(dir);
         let mount = self.mount(log_dir);
-        let device = |path: &Path| FileVersion::of(path).map(|it| it.device);
+        let device = |path: &Path| FileVersion::of(path).map(|version| version.device);
         let is_savable = mount.is_some() && device(dir) == device(log_dir);
         let read_limits = ReadLimits::new(rate_limit, stop);
-        let flushed = names.segments.partition_point(|it| *it <= recovery_point).saturating_sub(1);
+        let flushed = names.segments.partition_point(|base| *base <= recovery_point).saturating_sub(1);
         let mut scanned = 0;
         for &base_offset in names.segments.iter().skip(flushed) {
             let place = SegmentPlace {
@@ -127,7 +127,7 @@ impl SavedScans {
         is_savable: bool,
         limits: &ReadLimits<'_>,
     ) -> Result<u64, DiskError> {
-        let Some(version) = FileVersion::of(&place.path).filter(|it| it.len > 0) else {
+        let Some(version) = FileVersion::of(&place.path).filter(|version| version.len > 0) else {
             return Ok(0);
         };
         let name = saved_name(&place.path, version);
@@ -137,7 +137,8 @@ impl SavedScans {
         let segment = self.segments.entry(name).or_insert_with_key(follow);
         let has_space = self.space > allocated(version.len / SPACE_RATIO + 1).max(segment.needed_space);
         let space = if has_space && is_savable { self.space } else { 0 };
-        let (used, pending) = (segment.record_bytes() + unclaimed, segment.pending.len() as u64);
+        let used = segment.record_bytes() + unclaimed;
+        let pending = segment.pending.len() as u64;
         let scanned = segment.read(&self.folder, place, version, space, limits);
         if !has_space && segment.unscanned_bytes() > 0 {
             self.lacks_space.extend(place.path.ancestors().nth(2).map(Path::to_owned));
@@ -153,13 +154,13 @@ impl SavedScans {
     }
 
     fn count_pending(&mut self) {
-        self.pending_bytes = self.segments.values().map(|it| it.pending.len() as u64).sum();
+        self.pending_bytes = self.segments.values().map(|segment| segment.pending.len() as u64).sum();
     }
 
     /// Saves what was read of a log dir, whose volume must have been synced since. Fails with `StorageFull` at the cap.
     pub(crate) fn commit(&mut self, log_dir: &Path) -> io::Result<()> {
         let mut result = Ok(());
-        for segment in self.segments.values_mut().filter(|it| is_in(it, log_dir)) {
+        for segment in self.segments.values_mut().filter(|segment| is_in(segment, log_dir)) {
             result = result.and(segment.commit(&self.folder));
         }
         self.count_pending();
@@ -182,14 +183,14 @@ impl SavedScans {
     /// Returns the unflushed bytes of a log dir that this pass has seen and no scan covers.
     pub(crate) fn unscanned_bytes(&self, log_dir: &Path) -> u64 {
         let is_current = |name: &String| self.visited.is_empty() || self.visited.contains(name);
-        let current = self.segments.iter().filter(|(name, it)| is_current(name) && is_in(it, log_dir));
-        current.map(|(_, it)| it.unscanned_bytes()).sum()
+        let current = self.segments.iter().filter(|(name, segment)| is_current(name) && is_in(segment, log_dir));
+        current.map(|(_, segment)| segment.unscanned_bytes()).sum()
     }
 
     /// Returns the dirs of the partitions whose scan has stopped at a corrupt batch.
     pub(crate) fn corrupt_partitions(&self) -> BTreeSet<PathBuf> {
-        let corrupt = self.segments.values().filter(|it| it.is_corrupt());
-        corrupt.filter_map(|it| it.place.path.parent().map(Path::to_owned)).collect()
+        let corrupt = self.segments.values().filter(|segment| segment.is_corrupt());
+        corrupt.filter_map(|segment| segment.place.path.parent().map(Path::to_owned)).collect()
     }
 
     /// Returns the folder if a recovery would ignore it, because another user can write to it.
@@ -199,8 +200,8 @@ impl SavedScans {
 
     /// Deletes the scans of a log dir.
     pub(crate) fn discard(&mut self, log_dir: &Path) {
-        let followed = self.segments.extract_if(|_, it| is_in(it, log_dir));
-        let dirs = followed.filter_map(|(_, it)| it.place.path.parent().map(Path::to_owned));
+        let followed = self.segments.extract_if(|_, segment| is_in(segment, log_dir));
+        let dirs = followed.filter_map(|(_, segment)| segment.place.path.parent().map(Path::to_owned));
         remove_log_dir(&self.folder, log_dir, dirs);
         self.count_pending();
     }
@@ -214,7 +215,7 @@ impl SavedScans {
         }
         let visited = std::mem::take(&mut self.visited);
         self.segments
-            .retain(|name, it| visited.contains(name) || unread.iter().any(|dir| it.place.path.starts_with(dir)));
+            .retain(|name, segment| visited.contains(name) || unread.iter().any(|dir| segment.place.path.starts_with(dir)));
         if unread.is_empty() {
             self.unclaimed.clear();
         }

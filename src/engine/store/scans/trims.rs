@@ -16,7 +16,7 @@ pub(in crate::engine) struct Trims(Mutex<Vec<(FileVersion, FileVersion)>>);
 impl Trims {
     /// Sets the length of a file, and notes that if it is a segment.
     pub(in crate::engine) fn set_len(&self, storage: &dyn Storage, path: &Path, len: u64) -> Result<(), DiskError> {
-        let segment = path.extension().filter(|it| *it == "log");
+        let segment = path.extension().filter(|extension| *extension == "log");
         let version = || segment.and_then(|_| FileVersion::of(path));
         let before = version();
         storage.set_len(path, len)?;
@@ -41,7 +41,7 @@ fn carry_over(folder: &ScanFolder, before: FileVersion, after: FileVersion) -> O
     let bytes = read_record(&file)?;
     let mut record = ScanRecord::decode(&bytes)?;
     let checkpoint = Checkpoint {
-        position: record.position_in(before).filter(|it| *it <= after.len)?,
+        position: record.position_in(before).filter(|position| *position <= after.len)?,
         version: after.settled()?,
         nanos: 0,
         skipped: 0,

@@ -101,8 +101,9 @@ struct Current<'a> {
 
 impl<'a> Inspection<'a> {
     pub(super) fn new(driver: &LogDriver<'a>, spec: &'a SalvageSpec, is_only_copy: bool) -> Self {
-        let (reader, target) = (driver.reader, driver.target);
-        let names = target.entries.iter().map(|it| PartitionFile::parse(&it.stamp.name));
+        let reader = driver.reader;
+        let target = driver.target;
+        let names = target.entries.iter().map(|file| PartitionFile::parse(&file.stamp.name));
         let snapshots = names.filter_map(|name| match name {
             PartitionFile::Segment { offset, kind: FileKind::Snapshot } => Some(offset),
             _ => None,
@@ -137,12 +138,13 @@ impl<'a> Inspection<'a> {
 
     /// Takes the state of the log before `start` from the files around it.
     fn skip_to(&mut self, start: &PassStart) {
-        let (target, end) = (self.target, start.before.next_offset());
+        let target = self.target;
+        let end = start.before.next_offset();
         self.skipped = start.skipped;
         (self.before, self.before_place) = (Some(start.before), Some(start.before_place));
-        self.snapshots.retain(|it| *it >= end);
+        self.snapshots.retain(|offset| *offset >= end);
         let epochs = self.log.epochs.iter();
-        self.seen_epochs.extend(epochs.filter(|it| it.start_offset < end));
+        self.seen_epochs.extend(epochs.filter(|entry| entry.start_offset < end));
         self.transactions.start_with(&start.producers);
         self.aborts.start_with(&start.producers);
         // Compaction works from the start of a log, so it has reached these segments before any later one.
@@ -154,25 +156,25 @@ impl<'a> Inspection<'a> {
 
     /// Reads the log from the snapshot before the offset `suspect`, or all of it if that is `None`.
     pub(super) fn read_log(&mut self, source: Source<'_>, suspect: Option<Offset>) -> Result<(), Failure> {
-        if let Some(start) = suspect.and_then(|it| PassStart::find(self.reader.storage, self.target, it)) {
+        if let Some(start) = suspect.and_then(|base| PassStart::find(self.reader.storage, self.target, base)) {
             self.skip_to(&start);
         }
         let mut snapshots = self.snapshots.clone().into_iter().peekable();
         let mut segments = self.target.segments.get(self.skipped..).unwrap_or_default();
         while let Some((&(base, _), later)) = segments.split_first() {
-            while let Some(offset) = snapshots.next_if(|it| *it <= base) {
+            while let Some(offset) = snapshots.next_if(|offset| *offset <= base) {
                 self.read_snapshot(offset, offset == base);
             }
             self.end = base;
             self.log.is_gapless = self.is_dense;
-            self.log.previous_epoch = self.before.map(|it| it.partition_leader_epoch);
+            self.log.previous_epoch = self.before.map(|header| header.partition_leader_epoch);
             let context = segment_context(self.reader.storage, source.dir, segments, &self.log);
             self.read_segment(source, &context, later.first().copied(), suspect.is_none())?;
             segments = later;
         }
         // A snapshot after the end describes batches that are gone, so it proves nothing about the gaps.
         let end = self.end;
-        for offset in snapshots.take_while(|it| *it <= end) {
+        for offset in snapshots.take_while(|offset| *offset <= end) {
             self.read_snapshot(offset, false);
         }
         Ok(())
@@ -200,10 +202,11 @@ impl<'a> Inspection<'a> {
         next: Option<(Offset, u64)>,
         reads_all: bool,
     ) -> Result<(), Failure> {
-        let (base_offset, len) = (context.base_offset, context.len);
+        let base_offset = context.base_offset;
+        let len = context.len;
         let name = segment_file_name(base_offset, FileKind::Log);
         let cached = |is_damaged| self.cache.batches.get(base_offset, &is_damaged);
-        let known = cached(true).or_else(|| cached(false).filter(|_| !reads_all));
+        let known = if reads_all { cached(true) } else { cached(true).or_else(|| cached(false)) };
         let is_known = known.is_some();
         let file = SegmentFile::open(self.reader.storage, &source.dir.join(&name), len)?;
         let mut segment = Current {
@@ -228,7 +231,7 @@ impl<'a> Inspection<'a> {
                 }
                 Found::Legacy { position, .. } => {
                     let offset = segment.file.read(position, 8).first_chunk();
-                    self.end = offset.map_or(self.end, |it| Offset(i64::from_be_bytes(*it)).plus(1));
+                    self.end = offset.map_or(self.end, |bytes| Offset(i64::from_be_bytes(*bytes)).plus(1));
                     self.legacy.get_or_insert_with(|| {
                         Refusal::beyond_repair(format!(
                             "{name} has a message in a format from before Kafka 0.11 at byte {position}"
@@ -239,7 +242,7 @@ impl<'a> Inspection<'a> {
             }
             segment.file.check()?;
         }
-        self.kept.extend(walk.kept().map(|it| (name.clone(), it)));
+        self.kept.extend(walk.kept().map(|doubt| (name.clone(), doubt)));
         let lacks_end = walk.lacks_end(&mut segment.file);
         self.on_end(&mut segment, lacks_end, &name)?;
         source.counter.fetch_add(len - counted, Ordering::Relaxed);
@@ -264,10 +267,11 @@ impl<'a> Inspection<'a> {
         let context = segment.context;
         let checkpointed = context.checkpoints.into_iter().flatten().max();
         let from = self.end.max(self.target.inputs.log_start_or_zero());
-        let epoch = self.before.map(|it| it.partition_leader_epoch);
+        let epoch = self.before.map(|header| header.partition_leader_epoch);
         let range = DamagedRange::missing(context, self.end, epoch);
-        if let Some(next) = context.next_base.filter(|it| from < *it && self.is_dense && !is_lost) {
-            let (storage, target) = (self.reader.storage, self.target);
+        if let Some(next) = context.next_base.filter(|next| from < *next && self.is_dense && !is_lost) {
+            let storage = self.reader.storage;
+            let target = self.target;
             self.is_dense = !was_compacted(storage, &target.path(), &target.segments, next);
         }
         match context.next_base {
@@ -311,8 +315,9 @@ impl<'a> Inspection<'a> {
         self.transactions.on_batch(header, marker.flatten());
         self.aborts.on_batch(header, marker.flatten());
         self.before_place = None;
-        let (epoch, start_offset) = (header.partition_leader_epoch, header.base_offset);
-        if self.seen_epochs.last().map_or(epoch.0 >= 0, |it| it.epoch < epoch) {
+        let epoch = header.partition_leader_epoch;
+        let start_offset = header.base_offset;
+        if self.seen_epochs.last().map_or(epoch.0 >= 0, |entry| entry.epoch < epoch) {
             self.seen_epochs.push(EpochEntry { epoch, start_offset });
         }
         let offsets = u64::from(header.last_offset_delta.unsigned_abs()) + 1;

@@ -37,11 +37,12 @@ impl Inspection<'_> {
         }
         // A startup can have indexed a wrong base offset.
         segment.damaged.needs_indexes |= !matches!(range.defect, Defect::Invalid | Defect::Epoch(_));
-        let has_offsets = range.resume_offset.is_none_or(|it| it > range.first_offset);
+        let has_offsets = range.resume_offset.is_none_or(|resume| resume > range.first_offset);
         if has_offsets && !range.is_torn_tail(segment.context) && self.copy(segment, &range)? {
             return Ok(());
         }
-        let (whole, mut is_repairable) = (range, true);
+        let whole = range;
+        let mut is_repairable = true;
         let mut rest = Some(range);
         while let Some(range) = rest {
             if self.ranges.len() >= MAX_RANGES {
@@ -72,7 +73,7 @@ impl Inspection<'_> {
             self.assessed.push(AssessedRange {
                 segment: segment.context.base_offset,
                 range: whole,
-                stored_offset: header_at(&mut segment.file, whole.position).map(|it| it.base_offset),
+                stored_offset: header_at(&mut segment.file, whole.position).map(|header| header.base_offset),
                 next_offset: self.end,
                 is_repairable,
             });
@@ -86,16 +87,16 @@ impl Inspection<'_> {
             return Ok(false);
         }
         let neighbor = |base: Offset, position: u64| {
-            let at = self.target.segments.binary_search_by_key(&base, |it| it.0);
+            let at = self.target.segments.binary_search_by_key(&base, |segment| segment.0);
             let (_, len) = *self.target.segments.get(at.ok()?)?;
             let name = segment_file_name(base, FileKind::Log);
             let mut file = SegmentFile::open(self.reader.storage, &self.target.path().join(name), len).ok()?;
-            let header = valid_at(&mut file, position, len).filter(|it| it.base_offset >= base)?;
+            let header = valid_at(&mut file, position, len).filter(|header| header.base_offset >= base)?;
             Some(Neighbor::new(header, file.read(position, header.size())))
         };
         // Only in a compacted log are the records of a neighbor compared, and not just its header.
         let known = |header: Option<BatchHeader>, place: Option<(Offset, u64)>| {
-            let place = place.filter(|_| !self.is_dense);
+            let place = if self.is_dense { None } else { place };
             let read = place.and_then(|(base, position)| neighbor(base, position));
             header.map(|header| read.unwrap_or_else(|| Neighbor::new(header, &[])))
         };
@@ -121,7 +122,7 @@ impl Inspection<'_> {
                 rest = after;
             }
         }
-        let len: u64 = copied.contents.iter().map(|it| it.len).sum();
+        let len: u64 = copied.contents.iter().map(|content| content.len).sum();
         segment.damaged.tail = copied.tail;
         segment.damaged.needs_indexes |= len + copied.tail != range.len;
         let place = range.position..range.end() - segment.damaged.tail;
@@ -137,7 +138,7 @@ impl Inspection<'_> {
         if !self.spec.accepts_large_correction {
             self.refusals.extend(check_large_correction(corrected));
         }
-        let bits = corrections.iter().filter_map(|it| match it {
+        let bits = corrections.iter().filter_map(|correction| match correction {
             Correction::Bit { byte, .. } => Some(*byte..byte + 1),
             _ => None,
         });
@@ -153,7 +154,8 @@ impl Inspection<'_> {
 
     /// Drops a range. If its first batch ends at another header, only that batch is dropped and the rest is returned.
     fn drop_start(&mut self, segment: &mut Current<'_>, whole: &DamagedRange) -> Option<DamagedRange> {
-        let header = header_at(&mut segment.file, whole.position).filter(|_| !whole.starts_foreign());
+        let header = header_at(&mut segment.file, whole.position);
+let header = if whole.starts_foreign() { None } else { header };
         let rest = header.and_then(|header| {
             let rest = whole.after_first(&header)?;
             let next = header_at(&mut segment.file, rest.position)?;
@@ -163,7 +165,7 @@ impl Inspection<'_> {
                 && header.base_offset == whole.first_offset
                 && next.base_offset == rest.first_offset
                 && rest.first_offset > whole.first_offset
-                && whole.resume_offset.is_none_or(|it| rest.first_offset < it);
+                && whole.resume_offset.is_none_or(|resume| rest.first_offset < resume);
             is_boundary.then_some(rest)
         });
         let range = rest.map_or(*whole, |rest| DamagedRange {
@@ -176,7 +178,7 @@ impl Inspection<'_> {
             let known = self.log.checkpoints.iter().flatten().chain(self.snapshots.last());
             // No checkpoint knows the newest records, but an unreadable end had at least one.
             let least = range.first_offset.plus(i64::from(range.is_unreadable));
-            known.fold(least, |end, it| end.max(*it))
+            known.fold(least, |end, offset| end.max(*offset))
         });
         let offsets = (range.first_offset < self.end).then(|| [range.first_offset, self.end.plus(-1)]);
         let replacement = offsets.map_or(Replacement::Bytes(Vec::new()), |[_, last]| {
@@ -198,7 +200,8 @@ impl Inspection<'_> {
         offsets: Option<[Offset; 2]>,
         repair: RangeRepair,
     ) {
-        let (position, len) = (place.start, place.end - place.start);
+        let position = place.start;
+        let len = place.end - place.start;
         self.ranges.push(SalvagedRange {
             file: segment_file_name(segment.context.base_offset, FileKind::Log),
             position,
