@@ -18,7 +18,8 @@ pub(crate) fn find_log(name: &str, state: &State) -> Option<LogId> {
 
 /// Returns the partition of this host that the viewer or the pane in front has selected.
 pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
-    let (view, world) = (&state.view, state.shown());
+    let view = &state.view;
+    let world = state.shown();
     let find = |dir: &std::path::Path, name: &str| world.logs.row(world.logs.id(world.logs.dir_at(dir)?, name)?);
     if let Some(viewer) = &view.viewer {
         return find(&viewer.partition.log_dir, &viewer.partition.name);
@@ -54,7 +55,7 @@ pub(super) fn selected_topic(state: &State) -> Option<String> {
         PaneId::Segments => {
             let facts = state.shown().retention.as_ref()?;
             let is_topic = view.segments.selected_log(facts).is_none();
-            view.segments.topic(facts).filter(|_| is_topic)
+            if is_topic { view.segments.topic(facts) } else { None }
         }
         PaneId::Volumes if view.cluster_volumes.is_none() => view.volumes.selected_topic().map(str::to_owned),
         _ => None,
@@ -63,7 +64,9 @@ pub(super) fn selected_topic(state: &State) -> Option<String> {
 
 /// Returns the first offset of the selected segment, batch or record.
 pub(super) fn selected_offset(state: &State) -> Option<Offset> {
-    let (view, world, row) = (&state.view, state.shown(), selected_partition(state)?);
+    let view = &state.view;
+    let world = state.shown();
+    let row = selected_partition(state)?;
     if let Some(viewer) = &view.viewer {
         return Some(viewer.selected()?.first);
     }
@@ -87,8 +90,10 @@ pub(super) fn selected_offset(state: &State) -> Option<Offset> {
 
 /// Returns the log dir that is selected in the Volumes pane, if that pane is in front.
 pub(crate) fn selected_volume(state: &State) -> Option<PathBuf> {
-    let facts = state.world.volumes.as_ref();
-    let facts = facts.filter(|_| state.view.pane == PaneId::Volumes)?;
+    if state.view.pane != PaneId::Volumes {
+return None;
+}
+let facts = state.world.volumes.as_ref()?;
     let row = state.view.volumes.dir(&facts.report)?;
     Some(row.facts.dir.clone())
 }

@@ -51,13 +51,13 @@ impl DialogsView {
     }
 
     pub(crate) fn facts_of(&self, shown: &ShownPlan) -> Arc<PlanFacts> {
-        let known = self.facts.clone().filter(|it| it.hash == shown.hash);
+        let known = self.facts.clone().filter(|facts| facts.hash == shown.hash);
         known.unwrap_or_else(|| Arc::new(PlanFacts::of_plan(&shown.hash, &shown.plan)))
     }
 
     /// Returns the step that leads on from the gate's refusal of the plan `hash`.
     pub(crate) fn step_after(&self, hash: &str) -> Option<&NextStep> {
-        let facts = self.facts.as_ref().filter(|it| it.hash == hash)?;
+        let facts = self.facts.as_ref().filter(|facts| facts.hash == hash)?;
         facts.refusal()?.step.as_ref()
     }
 }

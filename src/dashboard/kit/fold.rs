@@ -16,7 +16,7 @@ pub(crate) fn is_internal(name: &str) -> bool {
 
 /// Checks whether a partition is empty, or is internal and of the usual size. It is folded unless it has a problem.
 pub(crate) fn is_minor(name: &str, bytes: Option<u64>) -> bool {
-    bytes == Some(0) || is_internal(name) && bytes.is_none_or(|it| it < LARGE_INTERNAL_BYTES)
+    bytes == Some(0) || is_internal(name) && bytes.is_none_or(|bytes| bytes < LARGE_INTERNAL_BYTES)
 }
 
 /// Whether the folded rows are listed.

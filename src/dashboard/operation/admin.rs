@@ -61,7 +61,7 @@ fn subject(state: &State) -> LiveSubject {
         PaneId::Segments => {
             let facts = state.shown().retention.as_ref();
             let log = facts.and_then(|facts| state.view.segments.selected_log(facts));
-            log.map_or_else(LiveSubject::default, |it| of_partition(it.facts.topic_partition.clone()))
+            log.map_or_else(LiveSubject::default, |log| of_partition(log.facts.topic_partition.clone()))
         }
         _ => selection::selected_partition(state)
             .and_then(|row| parse_partition(&row.dir_name).ok())
@@ -85,7 +85,7 @@ pub(crate) fn parse(name: &str, words: &[&str], state: &State) -> Option<Result<
 
 /// Parses a command that keeps a temporary change. Returns `None` for any other command.
 pub(crate) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<ClusterRequest> {
-    let words: Vec<&str> = words.iter().map(String::as_str).filter(|it| *it != "--apply").collect();
+    let words: Vec<&str> = words.iter().map(String::as_str).filter(|word| *word != "--apply").collect();
     Some(match (name, words.as_slice()) {
         ("retention", ["keep"]) => ClusterRequest::KeepConfigs(match &*state.world.changes.all {
             [only] => only.topic().cloned().or(subject(state).topic)?,
@@ -97,7 +97,7 @@ pub(crate) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<
             _ => subject(state).topic?,
         }),
         ("retention", [topics @ .., "keep" | "--keep"]) if !topics.is_empty() => {
-            ClusterRequest::keep_topics(topics.iter().map(|it| (*it).to_owned()).collect())
+            ClusterRequest::keep_topics(topics.iter().map(|topic| (*topic).to_owned()).collect())
         }
         ("quota", ["keep" | "--keep"]) => ClusterRequest::KeepQuota(None),
         ("quota", ["keep", id] | ["--client-id", id, "--keep"]) => ClusterRequest::KeepQuota(Some((*id).to_owned())),
@@ -215,7 +215,10 @@ fn cordon(words: &[&str], subject: &LiveSubject, volumes: &[BrokerVolume]) -> Re
 fn whole_path(name: &str, broker: i32, volumes: &[BrokerVolume]) -> String {
     let mut found =
         volumes.iter().filter(|volume| volume.broker == broker && std::path::Path::new(&volume.dir).ends_with(name));
-    found.next().filter(|_| found.next().is_none()).map_or(name, |volume| &volume.dir).to_owned()
+    match (found.next(), found.next()) {
+(Some(volume), None) => volume.dir.clone(),
+_ => name.to_owned(),
+}
 }
 
 /// Returns the partition that is named before one of `verbs`, else the selected one.
@@ -284,7 +287,7 @@ pub(crate) fn items(state: &State) -> Vec<MenuItem> {
         let text = "Abort the open transaction, if it hangs".to_owned();
         add('A', Operation::Change(request.into()), text, class_word(Some(Class::C)));
     }
-    if let Some(broker) = subject.broker.filter(|_| subject.topic.is_none()) {
+    if subject.topic.is_none() && let Some(broker) = subject.broker {
         let text = "Limit the producers with a quota".to_owned();
         add('Q', Operation::AskCommand("quota ".to_owned()), text, class_word(Some(Class::A)));
         let text = format!("Cordon a log dir of broker {broker}");
@@ -303,8 +306,10 @@ fn leaderless(state: &State) -> Option<TopicPartition> {
 
 /// Returns the request to abort the oldest open transaction of the partition that the Segments pane shows.
 fn abort_request(state: &State) -> Option<AdminRequest> {
-    let facts = state.shown().retention.as_ref();
-    let facts = facts.filter(|_| state.view.pane == PaneId::Segments)?;
+    if state.view.pane != PaneId::Segments {
+return None;
+}
+let facts = state.shown().retention.as_ref()?;
     let (_, log) = state.view.segments.open_log(facts)?;
     Some(AdminRequest::AbortTransaction {
         partition: log.facts.topic_partition.clone(),
@@ -336,8 +341,8 @@ pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
         } else if state.world.is_of_another_cluster(change) {
             Some("it was made to another cluster".to_owned())
         } else {
-            let is_covered = newer.any(|it| {
-                state.made_with(&change.plan).iter().any(|part| part.restore_request() == it.plan.restore_request())
+            let is_covered = newer.any(|newer_change| {
+                state.made_with(&change.plan).iter().any(|part| part.restore_request() == newer_change.plan.restore_request())
             });
             is_covered.then(|| "restore the newer change first".to_owned())
         };
@@ -351,7 +356,7 @@ pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
         }
     };
     // A plan for several topics has one row.
-    changes.iter().enumerate().filter(|(_, it)| state.made_with(&it.plan).last() == Some(&it.plan)).map(row).collect()
+    changes.iter().enumerate().filter(|(_, change)| state.made_with(&change.plan).last() == Some(&change.plan)).map(row).collect()
 }
 
 /// Returns the change to the running cluster that a row of the undo list stands for, if any.

@@ -19,7 +19,7 @@ fn request(state: &State, act: FailoverAction) -> Result<FailoverRequest, String
 /// Parses the arguments of `:failover`.
 pub(crate) fn parse(words: &[&str], state: &State) -> Result<FailoverRequest, String> {
     let act = match words {
-        ["set", groups @ ..] => FailoverAction::Set(groups.iter().map(|it| (*it).to_owned()).collect()),
+        ["set", groups @ ..] => FailoverAction::Set(groups.iter().map(|group| (*group).to_owned()).collect()),
         ["restore"] => FailoverAction::Restore,
         _ => return Err("usage: :failover set [GROUP...] or :failover restore".to_owned()),
     };
@@ -38,7 +38,8 @@ pub(crate) fn menu_requests(state: &State) -> Vec<(char, FailoverRequest)> {
 
 /// Returns why a request cannot be planned now. It needs the target only, not this host's own cluster.
 pub(super) fn refusal(state: &State, request: &FailoverRequest) -> Option<String> {
-    let (world, target) = (&state.world, &request.flow.target);
+    let world = &state.world;
+    let target = &request.flow.target;
     if let Some(work) = &world.live_work {
         return Some(format!("{} is in progress", work.what));
     }
@@ -50,7 +51,7 @@ pub(super) fn refusal(state: &State, request: &FailoverRequest) -> Option<String
         ));
     }
     let flow = request.flow.to_string();
-    let of_flow = |kept: &TemporaryChange| matches!(&kept.plan.act, LiveAction::GroupPositions(it) if it.flow == flow);
+    let of_flow = |kept: &TemporaryChange| matches!(&kept.plan.act, LiveAction::GroupPositions(positions) if positions.flow == flow);
     (request.act == FailoverAction::Restore && !world.changes.all.iter().any(of_flow))
         .then(|| "no previous offsets are saved on this host".to_owned())
 }

@@ -37,17 +37,17 @@ pub(crate) fn tried(state: &State, copies: Copies) -> Option<Shorten> {
 /// The check compares them. Until it has, all are listed, and the plan shows whether one works.
 pub(crate) fn repair_choices(state: &State, row: &LogRow) -> Vec<(OnLoss, Option<String>)> {
     let advice = state.shown().logs.advice().into_iter();
-    let mut compared = advice.flat_map(|it| &it.repairs);
-    if let Some(repairs) = compared.find(|it| it.dir_name == row.dir_name) {
-        let options = repairs.options.iter().filter(|it| it.decision != OnLoss::Ask);
-        return options.map(|it| (it.decision, it.outcome.clone().err())).collect();
+    let mut compared = advice.flat_map(|advice| &advice.repairs);
+    if let Some(repairs) = compared.find(|repairs| repairs.dir_name == row.dir_name) {
+        let options = repairs.options.iter().filter(|repair| repair.decision != OnLoss::Ask);
+        return options.map(|repair| (repair.decision, repair.outcome.clone().err())).collect();
     }
     let Some(ask) = row.open_ask() else {
         let is_refused = matches!(row.verdict, Some(Verdict::Refused { .. }));
         return Vec::from_iter(is_refused.then_some((OnLoss::SetAside, None)));
     };
-    let why_not = |option| ask.no_set_aside.as_deref().filter(|_| option == OnLoss::SetAside);
-    OPTIONS.map(|it| (it, why_not(it).map(text::sentence))).to_vec()
+    let why_not = |option| if option == OnLoss::SetAside { ask.no_set_aside.as_deref() } else { None };
+    OPTIONS.map(|option| (option, why_not(option).map(text::sentence))).to_vec()
 }
 
 pub(crate) fn item(state: &State, letter: char, act: Operation) -> MenuItem {
@@ -158,8 +158,8 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         | Operation::ListKept => RISK_IN_PLAN,
         Operation::ShowPlan => {
             let plan = state.world.plan.as_ref();
-            plan.map_or("", |it| {
-                PlanReview::of_offline(&it.plan, &it.hash, &state.view.dialogs.facts_of(it).loss).risk().label
+            plan.map_or("", |shown| {
+                PlanReview::of_offline(&shown.plan, &shown.hash, &state.view.dialogs.facts_of(shown).loss).risk().label
             })
         }
         _ => "",
@@ -182,7 +182,7 @@ pub(crate) fn refusal(state: &State, act: &Operation) -> Option<String> {
         Operation::Recover(Target::Log(id)) => offline().or_else(|| cannot_recover(world.logs.row(*id)?)),
         Operation::Decide(id, option) => offline().or_else(|| {
             let mut choices = repair_choices(state, world.logs.row(*id)?).into_iter();
-            choices.find(|(it, _)| it == option)?.1
+            choices.find(|(choice, _)| choice == option)?.1
         }),
         Operation::Mend
         | Operation::RepairMetadata

@@ -20,16 +20,17 @@ pub(super) struct ActiveChangesPoll {
 
 impl Dashboard {
     pub(super) fn poll_active_changes(&mut self) {
-        let (poll, state) = (&mut self.changes.active, &self.state);
+        let poll = &mut self.changes.active;
+        let state = &self.state;
         let shown = || ActiveChanges {
             all: state.world.changes.all.clone(),
             lasting: state.world.changes.lasting.clone(),
             combined: state.world.changes.combined.clone(),
         };
-        if let Some((thread, before)) = poll.running.take_if(|it| it.0.is_finished()) {
+        if let Some((thread, before)) = poll.running.take_if(|running| running.0.is_finished()) {
             poll.due = Some(Instant::now() + INTERVAL);
             // A change of this dashboard in the meantime is newer than the listing.
-            if let Some(listed) = thread.join().ok().filter(|it| *it != before && before == shown()) {
+            if let Some(listed) = thread.join().ok().filter(|listed| *listed != before && before == shown()) {
                 self.update(Event::ChangesListed(listed));
                 // A quota or a limit changes the next step for a volume.
                 if self.state.view.overlays.is_empty() {

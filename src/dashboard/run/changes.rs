@@ -84,12 +84,13 @@ impl Dashboard {
             return;
         };
         self.changes.rules_due = None;
-        let (context, messages) = (with_current_time(&self.context), self.messages.clone());
+        let context = with_current_time(&self.context);
+        let messages = self.messages.clone();
         let id = self.newest_inspection();
         std::thread::spawn(move || {
             let begin = Instant::now();
             let host = Host::open_in_any_state(&context, candidate, HostAccess::DASHBOARD.limited_to(Network::Offline));
-            let rules = host.ok().filter(|it| it.presence.is_down()).map(|it| RuleDigest::of(&it));
+            let rules = host.ok().filter(|host| host.presence.is_down()).map(|host| RuleDigest::of(&host));
             let polled = Message::RulesPolled(rules.map(Box::new), begin.elapsed());
             // Sending fails only after the dashboard has closed.
             let _ = messages.send(Message::Inspection(id, Box::new(polled)));
@@ -110,10 +111,10 @@ impl Dashboard {
     fn has_fallen_behind(&mut self) -> bool {
         let (Some(lag), world) = (self.lag(), &self.state.world) else { return false };
         self.changes.lag = self.changes.lag.min(lag);
-        let problems = world.logs.report().map(|it| &it.problems);
-        let mut spaces = world.volumes.iter().flat_map(|it| &it.report.rows).filter_map(|it| it.facts.space);
-        problems.is_some_and(|all| all.iter().all(|it| it.finding.code != FindingCode::NoSpace))
-            && spaces.any(|it| lag - self.changes.lag > it.free / LAG_DIVISOR)
+        let problems = world.logs.report().map(|report| &report.problems);
+        let mut spaces = world.volumes.iter().flat_map(|facts| &facts.report.rows).filter_map(|row| row.facts.space);
+        problems.is_some_and(|all| all.iter().all(|problem| problem.finding.code != FindingCode::NoSpace))
+            && spaces.any(|space| lag - self.changes.lag > space.free / LAG_DIVISOR)
     }
 
     fn lag(&self) -> Option<u64> {

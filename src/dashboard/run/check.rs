@@ -2,6 +2,7 @@
 //!
 //! The scan of the check stays in memory, so that a plan reads again only the partitions that are damaged or have changed.
 
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -133,9 +134,9 @@ impl Dashboard {
             host.ignore_saved_scans();
         }
         let is_read_only = self.context.forbidden().is_some();
-        let rows = self.state.world.logs.rows().filter(|_| is_read_only);
+        let rows = self.state.world.logs.rows();
         let unrecorded = rows.map(|row| {
-            let lasting = row.findings.iter().filter(|it| it.survives_startup());
+            let lasting = row.findings.iter().filter(|finding| finding.survives_startup());
             (row.dir_name.clone(), lasting.cloned().collect())
         });
         let worker = CheckWorker {
@@ -143,7 +144,7 @@ impl Dashboard {
             context: Arc::new(with_current_time(&self.context)),
             host,
             access: if self.check.is_requested { HostAccess::PREFLIGHT } else { HostAccess::DASHBOARD },
-            unrecorded: unrecorded.collect(),
+            unrecorded: if is_read_only { unrecorded.collect() } else { HashMap::new() },
             spared: self.state.route().spared.clone(),
             consent: self.state.route_run().map(|active| active.run.consent.clone()),
             messages: self.messages.clone(),
@@ -171,7 +172,7 @@ impl Dashboard {
     pub(super) fn check_running_broker(&mut self) {
         if self.check.worker.is_none()
             && !self.is_inspecting()
-            && let Some(running) = self.host.clone().filter(|it| it.presence.is_running())
+            && let Some(running) = self.host.clone().filter(|host| host.presence.is_running())
         {
             // The problems of the next startup are listed only on request.
             self.check.listing.clear();
@@ -186,7 +187,8 @@ impl Dashboard {
         if !is_free || self.check.scanned.is_none() || !self.is_broker_down() {
             return;
         }
-        let (cluster, change) = (&self.state.world.cluster, &mut self.check.cluster);
+        let cluster = &self.state.world.cluster;
+        let change = &mut self.check.cluster;
         let sampled = match (&cluster.lost, &cluster.facts) {
             (Some(_), _) => None,
             (None, Some(facts))
@@ -194,13 +196,13 @@ impl Dashboard {
                     && let Some(id) = facts.node_id =>
             {
                 change.compared_at = Some(facts.at);
-                let own = facts.rows.iter().filter(|it| it.broker == id);
-                Some(ClusterBasis::of(id, facts.brokers.len(), own.map(|it| (it.leader, it.isr.as_slice()))))
+                let own = facts.rows.iter().filter(|row| row.broker == id);
+                Some(ClusterBasis::of(id, facts.brokers.len(), own.map(|row| (row.leader, row.isr.as_slice()))))
             }
             (None, _) => return,
         };
         if std::mem::replace(&mut change.sampled, sampled) != sampled && sampled != change.checked {
-            self.check.due = self.host.as_ref().map(|it| Arc::new(it.with_access(it.access())));
+            self.check.due = self.host.as_ref().map(|host| Arc::new(host.with_access(host.access())));
             self.update(Event::RecheckDue);
         }
     }
@@ -208,7 +210,7 @@ impl Dashboard {
     pub(super) fn on_check_message(&mut self, id: u64, message: CheckMessage) {
         match message {
             _ if id != self.check.id => {}
-            CheckMessage::Progress(events) => events.into_iter().for_each(|it| self.update(it)),
+            CheckMessage::Progress(events) => events.into_iter().for_each(|event| self.update(event)),
             CheckMessage::Digest(rules, files) => self.changes.on_rules(*rules, files),
             CheckMessage::Report(reported) => self.on_report(reported),
             CheckMessage::LateAnswer(host) => {
@@ -230,10 +232,11 @@ impl Dashboard {
     }
 
     fn on_report(&mut self, reported: Reported) {
-        let (stage, pending) = (reported.report.stage, self.state.view.pending);
+        let stage = reported.report.stage;
+        let pending = self.state.view.pending;
         (self.check.cluster.checked, self.check.cluster.compared_at) = (reported.basis, Some(now()));
         self.list_problems(&reported.report.problems);
-        if self.host.as_ref().is_some_and(|it| it.presence.is_running()) {
+        if self.host.as_ref().is_some_and(|host| host.presence.is_running()) {
             // The step on screen stays until the new one is known.
             if stage != Stage::Complete && self.state.world.logs.advice().is_some() {
                 return;
@@ -250,7 +253,7 @@ impl Dashboard {
             };
             self.check.renew_at = Some(Instant::now() + pause);
         }
-        let scan = reported.plan.filter(|_| stage > Stage::Rules && self.is_check_scanning());
+        let scan = if stage > Stage::Rules && self.is_check_scanning() { reported.plan } else { None };
         self.check.advised = reported.offered;
         self.update(Event::Report(reported.report, reported.advice));
         if let Some(plan) = scan {
@@ -272,10 +275,10 @@ impl Dashboard {
 
     /// Shows the problems that the rows of the partitions do not show, and counts them if the operator asked for them.
     fn list_problems(&mut self, problems: &[Problem]) {
-        let is_listed = |it: &&Problem| it.kind != ProblemKind::Log && it.finding.severity > Severity::Routine;
+        let is_listed = |problem: &&Problem| problem.kind != ProblemKind::Log && problem.finding.severity > Severity::Routine;
         let problems: Vec<_> = problems.iter().filter(is_listed).cloned().collect();
         if std::mem::take(&mut self.check.is_requested) {
-            let count = |severity| problems.iter().filter(|it| it.finding.severity == severity).count() as u64;
+            let count = |severity| problems.iter().filter(|problem| problem.finding.severity == severity).count() as u64;
             let counts = [Severity::Fatal, Severity::Loss, Severity::Warning].map(count);
             self.update(Event::Preflight(counts));
         }
@@ -319,7 +322,7 @@ impl Dashboard {
     pub(super) fn wait_for_check(&mut self, request: &PlanRequest) -> bool {
         let world = &self.state.world;
         let is_preparing = *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();
-        let has_skipped = world.logs.report().is_some_and(|it| it.saved_scan.was_trusted());
+        let has_skipped = world.logs.report().is_some_and(|report| report.saved_scan.was_trusted());
         if has_skipped && self.state.view.pending == Pending::Nothing {
             self.stop_check();
             self.check.is_full = true;
@@ -340,7 +343,7 @@ impl Dashboard {
         if self.is_check_scanning() {
             self.stop_check();
             // The answer of the cluster will be old by then.
-            self.check.due = self.host.as_ref().map(|it| Arc::new(it.refreshed()));
+            self.check.due = self.host.as_ref().map(|host| Arc::new(host.refreshed()));
         }
     }
 
@@ -348,7 +351,7 @@ impl Dashboard {
     pub(super) fn watch_space(&mut self) {
         let world = &self.state.world;
         let rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
-        let needs_step = |row| !self.is_broker_down() && pressure(&self.state, row).is_some_and(|it| is_at_risk(&it));
+        let needs_step = |row| !self.is_broker_down() && pressure(&self.state, row).is_some_and(|pressure| is_at_risk(&pressure));
         let short = rows.filter(|&row| row.is_exhausted() || row.state == DirState::Offline || needs_step(row));
         let short: Vec<_> = short.map(|row| (row.facts.dir.clone(), row.is_exhausted())).collect();
         let is_free = world.running().is_none() && !self.is_inspecting() && self.replay.is_none();
@@ -356,11 +359,11 @@ impl Dashboard {
             return;
         }
         let is_full = short.iter().any(|(_, is_full)| *is_full);
-        if self.host.as_ref().is_some_and(|it| it.presence.is_running()) {
+        if self.host.as_ref().is_some_and(|host| host.presence.is_running()) {
             self.discard_check_result();
             self.check_running_broker();
         } else {
-            match world.logs.advice().and(world.logs.report()).map(|it| it.full_dir().is_some()) {
+            match world.logs.advice().and(world.logs.report()).map(|report| report.full_dir().is_some()) {
                 None => return,
                 Some(was_full) if was_full != is_full => {
                     self.update(Event::RecheckDue);

@@ -31,11 +31,12 @@ pub(super) struct DiagnosisPoll {
 impl Dashboard {
     pub(super) fn poll_diagnosis(&mut self) {
         let is_serving = self.replay.is_none() && self.state.world.booting().is_none();
-        let running = self.host.clone().filter(|it| is_serving && it.presence.is_running());
-        let (poll, world) = (&mut self.changes.diagnosis, &self.state.world);
+        let running = self.host.clone().filter(|host| is_serving && host.presence.is_running());
+        let poll = &mut self.changes.diagnosis;
+        let world = &self.state.world;
         let has_quorum = match world.logs.node_kind.sample() {
             Some(controller) => controller.leader_view.is_ok(),
-            None => world.cluster.lost.is_none() && world.cluster.facts.iter().any(|it| it.quorum.is_some()),
+            None => world.cluster.lost.is_none() && world.cluster.facts.iter().any(|facts| facts.quorum.is_some()),
         };
         poll.has_seen_quorum |= has_quorum;
         // The coordinators need some seconds after a startup.
@@ -44,8 +45,8 @@ impl Dashboard {
         let is_alert = world.logs.diagnosed().is_none_or(lacks_answer)
             || poll.has_seen_quorum && !has_quorum
             || world.health.under_replicated > 0
-            || world.logs.diagnoses().iter().any(|it| it.harm < Harm::Note);
-        if let Some(thread) = poll.thread.take_if(|it| it.is_finished()) {
+            || world.logs.diagnoses().iter().any(|diagnosis| diagnosis.harm < Harm::Note);
+        if let Some(thread) = poll.thread.take_if(|thread| thread.is_finished()) {
             let (found, took) = thread.join().unwrap_or_default();
             poll.due = Some(Instant::now() + (took * PAUSE_PER_RUN).clamp(MIN_PAUSE, MAX_PAUSE));
             poll.alert_due = Some(Instant::now() + (took * ALERT_PAUSE_PER_RUN).clamp(MIN_ALERT_PAUSE, MIN_PAUSE));
@@ -59,12 +60,13 @@ impl Dashboard {
             && poll.thread.is_none()
             && (poll.due <= Some(Instant::now()) || is_alert && poll.alert_due <= Some(Instant::now()))
         {
-            let (context, candidate) = (with_current_time(&self.context), running.candidate.clone());
+            let context = with_current_time(&self.context);
+            let candidate = running.candidate.clone();
             poll.thread = Some(std::thread::spawn(move || {
                 let begin = Instant::now();
                 let host = Host::open_in_any_state(&context, candidate, HostAccess::FILES);
-                let running = host.ok().filter(|it| it.presence.is_running());
-                (running.map(|it| diagnose(&context, &it)), begin.elapsed())
+                let running = host.ok().filter(|host| host.presence.is_running());
+                (running.map(|host| diagnose(&context, &host)), begin.elapsed())
             }));
         }
     }

@@ -58,7 +58,8 @@ impl Dashboard {
         if effect.leads_to_change() {
             self.leave_unusable_state_dir();
         }
-        let (context, messages) = (&self.context, &self.messages);
+        let context = &self.context;
+        let messages = &self.messages;
         let candidate = || self.candidates.get(self.chosen).cloned();
         match effect {
             Effect::OpenBroker(index) => {
@@ -199,23 +200,25 @@ impl Dashboard {
         };
         let amount = Amount {
             bytes: target,
-            is_given: matches!(self.state.view.top(), Some(Overlay::FreeSpace(it)) if it.is_given && it.target.is_some()),
+            is_given: matches!(self.state.view.top(), Some(Overlay::FreeSpace(form)) if form.is_given && form.target.is_some()),
         };
         offer(&self.context, host, dir, amount, &self.messages);
     }
 
     /// Asks the gate and starts the job, in a thread: the gate reads the disk and waits for other brokers.
     fn apply(&mut self, hash: String) {
-        let shown = self.state.world.plan.as_ref().filter(|it| it.hash == hash);
+        let shown = self.state.world.plan.as_ref().filter(|shown| shown.hash == hash);
         let (Some(shown), Some(host), None) = (shown, self.host.clone(), &self.gate) else {
             return self.update(Event::ApplyFailed("A newer plan replaced this one.".to_owned()));
         };
-        let (context, plan, name) = (Arc::clone(&self.context), Arc::clone(&shown.plan), hash.clone());
+        let context = Arc::clone(&self.context);
+        let plan = Arc::clone(&shown.plan);
+        let name = hash.clone();
         self.abandon_inspection();
         self.stop_check();
         let thread = std::thread::spawn(move || {
             let token = offline::gate::pass(&context, &host, (&plan, &name), false);
-            offline::start_job(&context, token.map_err(|it| it.error)?, Confirmed::Typed)
+            offline::start_job(&context, token.map_err(|refusal| refusal.error)?, Confirmed::Typed)
         });
         self.gate = Some(RunningGate { hash, thread });
         self.update(Event::GateStarted);
@@ -226,7 +229,7 @@ impl Dashboard {
         let Some(RunningGate { hash, thread }) = self.gate.take() else {
             return;
         };
-        match thread.join().unwrap_or_else(|it| std::panic::resume_unwind(it)) {
+        match thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
             Ok(job) => {
                 let kind = kind(job.id(), &hash);
                 self.job = Some(WatchedJob::new(job));

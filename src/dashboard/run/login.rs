@@ -47,7 +47,8 @@ impl Dashboard {
         let Some(node) = self.candidates.get(self.chosen).cloned() else {
             return;
         };
-        let (context, messages) = (Arc::clone(&self.context), self.messages.clone());
+        let context = Arc::clone(&self.context);
+        let messages = self.messages.clone();
         std::thread::spawn(move || {
             let identity = broker_identity(&context, &node).map_err(|error| error_text(&error));
             // Sending fails only after the dashboard has closed.

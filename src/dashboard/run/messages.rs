@@ -37,8 +37,10 @@ impl Dashboard {
     /// Inspects the broker and lists its log dirs in a thread. For a stopped broker this begins the automatic check.
     pub(super) fn start_inspection(&mut self, purpose: Purpose) {
         // The job that the gate starts would be mistaken for a broker. An inspection follows in any case.
-        let candidate = self.candidates.get(self.chosen).filter(|_| self.gate.is_none());
-        let Some(candidate) = candidate.cloned() else {
+        if self.gate.is_some() {
+return;
+}
+let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
             return;
         };
         self.discard_check_result();
@@ -128,7 +130,7 @@ impl Dashboard {
         }
         // The state of each log dir comes from these two, so the volumes are read again with the new ones.
         let has_changed =
-            self.host.as_ref().is_some_and(|it| it.presence != host.presence || it.log_dirs != host.log_dirs);
+            self.host.as_ref().is_some_and(|known| known.presence != host.presence || known.log_dirs != host.log_dirs);
         let is_first = self.host.replace(host).is_none();
         if is_first || has_changed {
             self.find_kafka_log();
@@ -168,7 +170,7 @@ impl Dashboard {
 
     /// Starts a poll if one is due. A running job holds the locks, and would be mistaken for a broker.
     pub(super) fn poll_presence(&mut self) {
-        let verdict = self.state.world.logs.report().map(|it| it.assessment.verdict);
+        let verdict = self.state.world.logs.report().map(|report| report.assessment.verdict);
         let is_forbidden = self.is_broker_down() && verdict == Some(StartVerdict::DoNotStart);
         let interval = if is_forbidden { GUARD_INTERVAL } else { PRESENCE_INTERVAL };
         // Without the margin, a tick that comes slightly early would delay the poll until the next one.

@@ -97,7 +97,8 @@ pub(crate) fn run(opening: Opening, start: Start) -> io::Result<Option<String>> 
         dashboard.state.view.hint_after_job = start.hint_after_job;
         dashboard.state.view.is_mouse_off = !dashboard.context.settings.mouse;
         if let Some(pane) = start.pane {
-            let (action, at) = (Action::ShowPane(pane), dashboard.now());
+            let action = Action::ShowPane(pane);
+            let at = dashboard.now();
             dashboard.update(Event::Action { action, at });
         }
         let shown = dashboard.show(&mut screen, messages).await;
@@ -295,7 +296,8 @@ impl Dashboard {
             self.tell(Level::Warn, text);
         }
         if recording.is_of_a_cluster() {
-            let (action, at) = (Action::ShowPane(PaneId::Replicas), clock.now());
+            let action = Action::ShowPane(PaneId::Replicas);
+            let at = clock.now();
             self.update(Event::Action { action, at });
         }
         spawn_replay(recording.facts, clock, &self.messages);
@@ -321,7 +323,8 @@ impl Dashboard {
     async fn show(&mut self, screen: &mut Screen, mut messages: UnboundedReceiver<Message>) -> io::Result<()> {
         let mut input = spawn_input()?;
         let mut signals = Signals::new()?;
-        let (mut ticked_at, mut typed_at) = (Instant::now(), Instant::now());
+        let mut ticked_at = Instant::now();
+        let mut typed_at = Instant::now();
         let mut next_second = ticked_at;
         self.draw(screen)?;
         while !self.flags.quit {
@@ -415,7 +418,7 @@ impl Dashboard {
     }
 
     fn on_tick(&mut self) {
-        if self.gate.as_ref().is_some_and(|it| it.thread.is_finished()) {
+        if self.gate.as_ref().is_some_and(|gate| gate.thread.is_finished()) {
             self.finish_gate();
         }
         self.poll_presence();
@@ -446,14 +449,17 @@ impl Dashboard {
 
     fn draw(&mut self, screen: &mut Screen) -> io::Result<()> {
         // Log lines carry the system's time, which differs from that of a demo or a replay.
-        let (wall, shown) = (Timestamp(jiff::Timestamp::now().as_millisecond()), self.now());
+        let wall = Timestamp(jiff::Timestamp::now().as_millisecond());
+        let shown = self.now();
         self.state.view.event_clock.observe(wall, shown);
         self.state.refresh();
         if let Some(line) = self.verdicts.observe(&mut self.state) {
             self.run_effect(line);
         }
         workers::log_view::flush();
-        let (root, state, drawn) = (&mut self.root, &self.state, &mut self.drawn);
+        let root = &mut self.root;
+        let state = &self.state;
+        let drawn = &mut self.drawn;
         screen.use_mouse(!state.view.is_mouse_off)?;
         screen.terminal().draw(|frame| {
             let area = frame.area();

@@ -30,12 +30,13 @@ impl Dashboard {
     pub(crate) fn answer_query(&mut self, question: Question) {
         match question {
             Question::Records { id, partition, anchor, grain } => {
-                let (open, task) = (self.opener(partition), Task::default());
+                let open = self.opener(partition);
+                let task = Task::default();
                 let stop = Arc::clone(&task.0);
                 self.reading = Some(task);
                 spawn_event(&self.messages, move || {
-                    let window = open().map(|it| it.window(&anchor, grain, &stop).map(Arc::new));
-                    Event::Answered(Answer::Records(id, window.map_err(|it| error_text(&it))))
+                    let window = open().map(|records| records.window(&anchor, grain, &stop).map(Arc::new));
+                    Event::Answered(Answer::Records(id, window.map_err(|error| error_text(&error))))
                 });
             }
             Question::StopReading => self.reading = None,
@@ -44,10 +45,10 @@ impl Dashboard {
             Question::Commits(dir) => self.read_commits(dir),
             Question::Export(partition, from, file) => {
                 let dirs = self.state.world.logs.dirs.iter();
-                let log_dirs: Vec<_> = dirs.map(|it| it.path.clone()).collect();
+                let log_dirs: Vec<_> = dirs.map(|dir| dir.path.clone()).collect();
                 let open = self.opener(partition);
                 spawn_event(&self.messages, move || {
-                    let (level, text) = match open().and_then(|it| it.export(from, &file, &log_dirs)) {
+                    let (level, text) = match open().and_then(|records| records.export(from, &file, &log_dirs)) {
                         Ok(text) => (Level::Note, text),
                         Err(error) => (Level::Error, error_text(&error)),
                     };
@@ -64,7 +65,7 @@ impl Dashboard {
 
     fn opener(&self, dir: PartitionDir) -> impl FnOnce() -> Result<PartitionRecords, OpError> + use<> {
         let context = Arc::clone(&self.context);
-        let is_stopped = self.host.as_ref().is_some_and(|it| it.presence.is_down());
+        let is_stopped = self.host.as_ref().is_some_and(|host| host.presence.is_down());
         move || PartitionRecords::open(&context, (&dir.log_dir, &dir.name), is_stopped)
     }
 
@@ -77,7 +78,8 @@ impl Dashboard {
         let task = Task::default();
         let stop = Arc::clone(&task.0);
         self.key_reading = Some(task);
-        let (context, listener) = (Arc::clone(&self.context), self.messages.clone());
+        let context = Arc::clone(&self.context);
+        let listener = self.messages.clone();
         spawn_event(&self.messages, move || {
             let shown = AtomicU64::new(0);
             let show = |percent| {
@@ -121,7 +123,7 @@ impl Dashboard {
                 Ok(output) => String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
                 Err(error) => format!("Cannot run the command: {error}"),
             };
-            let mut lines: Vec<_> = text.lines().map(|it| printable(it).into_owned()).collect();
+            let mut lines: Vec<_> = text.lines().map(|line| printable(line).into_owned()).collect();
             if let Some(hidden @ 1..) = lines.len().checked_sub(MAX_REPORT_LINES) {
                 let command = report.arguments.join(" ");
                 let note = format!("The first {hidden} lines are hidden. To see all, run: krescue {command}");

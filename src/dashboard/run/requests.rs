@@ -49,14 +49,14 @@ impl Dashboard {
         let step = match &request {
             Submission::Step(arguments) => {
                 let mut offered = self.offered.as_deref().into_iter().chain(advised);
-                offered.find(|it| it.arguments == *arguments)
+                offered.find(|offered| offered.arguments == *arguments)
             }
             Submission::Repairs { .. } | Submission::Recovery { .. } => {
-                advised.filter(|it| matches!(it.step.request, Request::Recover(_)))
+                advised.filter(|advised| matches!(advised.step.request, Request::Recover(_)))
             }
             _ => None,
         };
-        let step = step.map(|it| it.step.clone());
+        let step = step.map(|offered| offered.step.clone());
         self.form = self.start_worker(Asked::Form(request), step);
     }
 

@@ -54,9 +54,9 @@ impl Dashboard {
                 self.warn_about(kept, "Cannot keep the limit for after the start.");
             }
             RouteTask::ForgetLimits(topics) => {
-                let host = self.host.as_ref().filter(|_| context.forbidden().is_none());
+                let host = if context.forbidden().is_none() { self.host.as_ref() } else { None };
                 let forgotten =
-                    host.map(|host| topics.iter().try_for_each(|it| pending::forget(&context, host, it).map(drop)));
+                    host.map(|host| topics.iter().try_for_each(|topic| pending::forget(&context, host, topic).map(drop)));
                 self.warn_about(forgotten, "Cannot drop the limit for after the start.");
             }
             RouteTask::Save(record) => self.save_run(record.as_ref()),
@@ -101,7 +101,7 @@ impl Dashboard {
     }
 
     fn run_dirs(&self) -> Vec<PathBuf> {
-        self.candidates.get(self.chosen).map_or_default(|it| it.broker.log_dirs.value.clone())
+        self.candidates.get(self.chosen).map_or_default(|candidate| candidate.broker.log_dirs.value.clone())
     }
 
     /// A session may have left a full state dir. The next dashboard looks there first, so the record goes to both.
@@ -133,6 +133,8 @@ impl Dashboard {
 }
 
 fn state_dir(context: &Arc<Context>) -> Option<PathBuf> {
-    let dir = context.settings.state_dir.as_ref().filter(|_| context.forbidden().is_none());
-    dir.map(|dir| dir.value.clone())
+    if context.forbidden().is_some() {
+return None;
+}
+context.settings.state_dir.as_ref().map(|dir| dir.value.clone())
 }

@@ -44,12 +44,12 @@ struct DirWorker {
 impl Dashboard {
     /// Begins to sample from the listing of a new inspection. Nothing writes to a stopped broker, so it is not sampled.
     pub(super) fn start_sampling(&mut self, host: &Arc<Host>) {
-        let known = self.state.world.logs.sample.iter().flat_map(|it| &it.dirs);
+        let known = self.state.world.logs.sample.iter().flat_map(|sample| &sample.dirs);
         let worker = |path: &PathBuf| DirWorker {
             path: path.clone(),
             sampler: None,
             thread: None,
-            newest: known.clone().find(|it| it.files.path == *path).cloned(),
+            newest: known.clone().find(|dir| dir.files.path == *path).cloned(),
         };
         self.sampling = (!host.presence.is_down()).then(|| Sampling {
             host: Arc::clone(host),
@@ -77,23 +77,23 @@ impl Dashboard {
 
 impl Sampling {
     fn is_waiting(&self) -> bool {
-        self.dirs.iter().any(|it| it.thread.is_some()) && self.started_at.is_some_and(|at| at.elapsed() < SLOW_DIR_WAIT)
+        self.dirs.iter().any(|dir| dir.thread.is_some()) && self.started_at.is_some_and(|at| at.elapsed() < SLOW_DIR_WAIT)
     }
 
     /// Returns the newest sample of each log dir, if there is something new to show.
     fn collect(&mut self) -> Option<Vec<Arc<SampledDir>>> {
         for dir in &mut self.dirs {
-            if let Some(Ok((sampler, sample))) = dir.thread.take_if(|it| it.is_finished()).map(JoinHandle::join) {
+            if let Some(Ok((sampler, sample))) = dir.thread.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
                 self.has_new_sample |= sample.is_some();
                 (dir.sampler, dir.newest) = (Some(sampler), sample.map(Arc::new).or(dir.newest.take()));
             }
         }
         let is_ready = !self.is_waiting() && std::mem::take(&mut self.has_new_sample);
-        is_ready.then(|| self.dirs.iter().filter_map(|it| it.newest.clone()).collect())
+        is_ready.then(|| self.dirs.iter().filter_map(|dir| dir.newest.clone()).collect())
     }
 
     fn start_if_due(&mut self, detail: SampleDetail) {
-        let partitions: usize = self.dirs.iter().flat_map(|it| &it.newest).map(|it| it.files.partitions.len()).sum();
+        let partitions: usize = self.dirs.iter().flat_map(|dir| &dir.newest).map(|sample| sample.files.partitions.len()).sum();
         let interval = MIN_INTERVAL.max(INTERVAL_PER_PARTITION * partitions.try_into().unwrap_or(u32::MAX));
         let lacks_detail = detail != SampleDetail::Nothing && detail != self.detail;
         // Without the margin, a tick that comes slightly early would delay the sample until the next one.
@@ -101,8 +101,10 @@ impl Sampling {
         if self.is_waiting() || (is_recent && !lacks_detail) {
             return;
         }
-        for dir in self.dirs.iter_mut().filter(|it| it.thread.is_none()) {
-            let (host, path, detail) = (Arc::clone(&self.host), dir.path.clone(), detail.clone());
+        for dir in self.dirs.iter_mut().filter(|dir| dir.thread.is_none()) {
+            let host = Arc::clone(&self.host);
+            let path = dir.path.clone();
+            let detail = detail.clone();
             let sampler = dir.sampler.take();
             dir.thread = Some(std::thread::spawn(move || sample(&host, &path, sampler, &detail)));
         }
@@ -130,8 +132,9 @@ fn sample(
         sampler
     });
     // The files of the open partition must add up to its size, so both come from one listing.
-    let (at, disk) = (now(), if open.is_some() { Snapshot::remembering() } else { Snapshot::default() });
-    let files = sampler.sample(&disk, request).inspect_err(|it| tracing::debug!(target: "volumes", "{}", it.message()));
+    let at = now();
+    let disk = if open.is_some() { Snapshot::remembering() } else { Snapshot::default() };
+    let files = sampler.sample(&disk, request).inspect_err(|error| tracing::debug!(target: "volumes", "{}", error.message()));
     let shows_cost = *detail == SampleDetail::CrashCost && host.presence.is_running();
     let result = files.ok().map(|files| SampledDir {
         at,

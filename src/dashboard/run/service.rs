@@ -18,10 +18,10 @@ use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
 impl Dashboard {
     pub(super) fn offer_service(&mut self, id: u64, action: ServiceAction) {
         self.with_broker(self.host.clone(), move |context, host| {
-            let command = host.as_ref().ok().and_then(|it| control::command(it, action));
-            let kills_entry_script = host.as_ref().is_ok_and(|it| it.launch.engine_container().is_some());
-            let checked = host.and_then(|it| control::check(context, &it, action));
-            let refusal = checked.err().map(|it| error_text(&it));
+            let command = host.as_ref().ok().and_then(|host| control::command(host, action));
+            let kills_entry_script = host.as_ref().is_ok_and(|host| host.launch.engine_container().is_some());
+            let checked = host.and_then(|host| control::check(context, &host, action));
+            let refusal = checked.err().map(|error| error_text(&error));
             ServiceEvent::Offered(id, ServiceOffer { command, kills_entry_script, refusal })
         });
         if action == ServiceAction::Stop {
@@ -40,8 +40,8 @@ impl Dashboard {
 
     pub(super) fn run_service(&self, order: ServiceOrder) {
         self.with_broker(self.host.clone(), move |context, host| {
-            let result = host.and_then(|it| control::run(context, &it, &order));
-            ServiceEvent::Ended(order, result.map_err(|it| error_text(&it)))
+            let result = host.and_then(|host| control::run(context, &host, &order));
+            ServiceEvent::Ended(order, result.map_err(|error| error_text(&error)))
         });
     }
 

@@ -62,7 +62,7 @@ impl Banner {
             prose.line(vec![badge.clone(), Span::styled(format!(" {text}"), theme.title)]);
             prose
         };
-        let shown = fit_reason(&short(&verdict.brief), rows, |it| reason(it).height(width));
+        let shown = fit_reason(&short(&verdict.brief), rows, |text| reason(text).height(width));
         let label = if verdict.has_more_problems {
             Span::styled(" More problems", theme.danger)
         } else {
@@ -94,10 +94,11 @@ impl Banner {
     /// Draws the key for the rest after the reason, or else after the step or the tabs. `area` covers all three.
     pub(crate) fn render_more(&self, area: Rect, buf: &mut Buffer) {
         let Some(more) = &self.more else { return };
-        let (width, height) = (cells(more.width() + 2).min(area.width), self.height(area.width));
+        let width = cells(more.width() + 2).min(area.width);
+        let height = self.height(area.width);
         let ends = [self.reason.height(area.width), height, height + 1];
         let places = ends.map(|end| Rect::new(area.right() - width, area.y + end - 1, width, 1).intersection(area));
-        let is_blank = |place: &Rect| place.positions().all(|at| buf.cell(at).is_some_and(|it| it.symbol() == " "));
+        let is_blank = |place: &Rect| place.positions().all(|at| buf.cell(at).is_some_and(|cell| cell.symbol() == " "));
         if let Some(place) = places.into_iter().find(is_blank) {
             clickable(place, Target::Key(KeyCode::Char(VERDICT_KEY)));
             more.clone().right_aligned().render(place, buf);
@@ -122,17 +123,19 @@ fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> 
         prose.clickable(Target::Key(KeyCode::Char(verdict.key.unwrap_or(VERDICT_KEY))));
         prose
     };
-    // The plan that R opens repeats what a limit deletes.
-    let without_effect = beginnings(text, ", which ").chain(beginnings(text, ", beyond which "));
-    let without_effect = without_effect.filter(|_| verdict.key == Some('R'));
-    let parts = beginnings(text, ". ").chain(beginnings(text, ": ").last()).chain(without_effect);
-    let shortened = parts.map(|it| step(&format!("{it}. Press {VERDICT_KEY} for the rest.")));
+    let opens_plan = verdict.key == Some('R');
+let mut parts: Vec<_> = beginnings(text, ". ").chain(beginnings(text, ": ").last()).collect();
+// The plan that R opens repeats what a limit deletes.
+    if opens_plan {
+parts.extend(beginnings(text, ", which ").chain(beginnings(text, ", beyond which ")));
+}
+let shortened = parts.into_iter().map(|part| step(&format!("{part}. Press {VERDICT_KEY} for the rest.")));
     // The plan that the key opens repeats a remark in brackets.
-    let without_remark = beginnings(text, " (").take(1).filter(|_| verdict.key == Some('R') && text.ends_with(")."));
+    let without_remark = if opens_plan && text.ends_with(").") { beginnings(text, " (").next() } else { None };
     let fitting = std::iter::once(step(text))
-        .chain(without_remark.map(|it| step(&format!("{it}."))))
+        .chain(without_remark.map(|part| step(&format!("{part}."))))
         .chain(shortened)
-        .find(|it| it.height(width) <= rows);
+        .find(|prose| prose.height(width) <= rows);
     fitting.unwrap_or_else(|| step(&format!("press {VERDICT_KEY} to read the step.")))
 }
 
@@ -141,9 +144,9 @@ fn fit_reason(text: &str, rows: u16, height: impl Fn(&str) -> u16) -> String {
     if height(text) <= rows {
         return text.to_owned();
     }
-    let mut sentences = beginnings(text, ". ").map(|it| format!("{it}."));
-    let mut words = beginnings(text, " ").map(|it| format!("{it} …"));
-    sentences.find(|it| height(it) == rows).or_else(|| words.find(|it| height(it) <= rows)).unwrap_or_default()
+    let mut sentences = beginnings(text, ". ").map(|beginning| format!("{beginning}."));
+    let mut words = beginnings(text, " ").map(|beginning| format!("{beginning} …"));
+    sentences.find(|candidate| height(candidate) == rows).or_else(|| words.find(|candidate| height(candidate) <= rows)).unwrap_or_default()
 }
 
 /// Shortens each name or path that would take much of a row of `width` cells.

@@ -23,8 +23,8 @@ pub(super) fn on_key(overlay: &Overlay, state: &State, key: KeyEvent) -> Option<
     if keymap::is_interrupt(key) {
         return Some(Action::Quit);
     }
-    let letter = key.code.as_char().filter(|_| key.modifiers.is_empty());
-    let key = match letter.filter(|it| !is_text(overlay, state, *it)) {
+    let letter = if key.modifiers.is_empty() { key.code.as_char() } else { None };
+    let key = match letter.filter(|letter| !is_text(overlay, state, *letter)) {
         Some('j') => KeyCode::Down.into(),
         Some('k') => KeyCode::Up.into(),
         // There is no screen under the choice of a broker.
@@ -80,8 +80,8 @@ fn is_answer(prompt: &Prompt, state: &State, letter: char) -> bool {
     let review = state.view.dialogs.review.as_ref();
     letter == 'y'
         || !prompt.input.value().is_empty()
-        || matches!(&prompt.phrase, Phrase::Exactly(it) if it.starts_with(letter))
-        || review.is_some_and(|it| it.confirmation.begins_with(&letter.to_string()))
+        || matches!(&prompt.phrase, Phrase::Exactly(phrase) if phrase.starts_with(letter))
+        || review.is_some_and(|review| review.confirmation.begins_with(&letter.to_string()))
 }
 
 fn own_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {

@@ -35,7 +35,8 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     let is_pane_in_front = view.overlays.is_empty() && view.viewer.is_none();
     // The first hint describes the host as it was at launch.
     let hint = match state.world.ended {
-        None => view.hint.as_ref().filter(|_| view.notice.is_none()),
+        None if view.notice.is_some() => None,
+None => view.hint.as_ref(),
         Some(_) => view.hint_after_job.as_ref(),
     };
     let clickable = |text: &mut Prose, shown: &str| {
@@ -46,7 +47,7 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     if let Some(notice) = &view.notice {
         clickable(text.text(&notice.text, theme.level(notice.level)), &notice.text);
     }
-    if let Some(hint) = hint.filter(|_| is_pane_in_front) {
+    if is_pane_in_front && let Some(hint) = hint {
         let mark = Span::styled("▸ ", theme.marked);
         clickable(text.hanging(vec![mark], with_keys(hint, theme)), hint);
     }
@@ -59,7 +60,7 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
         return;
     }
     let viewer = state.view.viewer.as_ref();
-    if viewer.is_some_and(|it| it.input.is_some()) {
+    if viewer.is_some_and(|viewer| viewer.input.is_some()) {
         for line in key_lines(of_pane, area.width, theme).into_iter().take(1) {
             clickable_keys(&line, area);
             line.render(area, buf);
@@ -70,14 +71,17 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
     let mut optional = of_pane.to_vec();
     optional.extend(GLOBAL.into_iter().filter(is_new));
     if state.can_start_and_stop() {
-        let last_stop = state.shown().logs.report().and_then(|it| it.last_stop.as_ref());
+        let last_stop = state.shown().logs.report().and_then(|report| report.last_stop.as_ref());
         // While the next step is a repair, this key must not take the place of the main actions.
         let after_repairs = optional.iter().rposition(|hint| matches!(hint.key, "T" | "W" | "F")).map(|at| at + 1);
-        let place = after_repairs.filter(|_| HostVerdict::of(state).key == Some('R')).unwrap_or(0).max(of_pane.len());
+        let place = match after_repairs {
+Some(place) if HostVerdict::of(state).key == Some('R') => place.max(of_pane.len()),
+_ => of_pane.len(),
+};
         optional.insert(
             place,
             match state.world.presence() {
-                Some(Presence::Down) if last_stop.is_none_or(|it| !it.series.is_restarting) => {
+                Some(Presence::Down) if last_stop.is_none_or(|stop| !stop.series.is_restarting) => {
                     KeyHint::new("B", "Start")
                 }
                 _ => KeyHint::new("H", "Stop"),
@@ -89,8 +93,8 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
     }
     optional.retain(|hint| can_apply(state, hint.key));
     let advice = state.shown().logs.advice();
-    if advice.is_some_and(|it| it.opens().is_some() && !it.is_recovery) {
-        for hint in optional.iter_mut().filter(|it| it.key == NEXT_STEP.key) {
+    if advice.is_some_and(|advice| advice.opens().is_some() && !advice.is_recovery) {
+        for hint in optional.iter_mut().filter(|hint| hint.key == NEXT_STEP.key) {
             *hint = NEXT_STEP;
         }
     }
@@ -110,21 +114,22 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
 
 /// Checks whether the action of a key can apply to what is on screen. The key of a hidden action still explains itself.
 fn can_apply(state: &State, key: &str) -> bool {
-    let (world, pane) = (&state.world, state.view.pane);
+    let world = &state.world;
+    let pane = state.view.pane;
     let is_live = state.setup.subject == Subject::Host;
     let is_host = is_live && world.broker.is_some();
     let is_stopped = is_host && world.presence() == Some(&Presence::Down);
     let advice = world.logs.advice();
     match key {
         "R" => {
-            is_stopped && advice.is_none_or(|it| !it.repairs.is_empty())
-                || is_live && advice.is_some_and(|it| it.opens().is_some())
+            is_stopped && advice.is_none_or(|advice| !advice.repairs.is_empty())
+                || is_live && advice.is_some_and(|advice| advice.opens().is_some())
                 || HostVerdict::of(state).key == Some('R')
         }
         "T" | "W" if world.logs.node_kind.is_controller() => false,
         "T" => is_stopped,
         "U" => {
-            let has_backup = world.ended.as_ref().is_some_and(|it| it.quarantine.is_some());
+            let has_backup = world.ended.as_ref().is_some_and(|job| job.quarantine.is_some());
             is_stopped && has_backup || is_live && !world.changes.all.is_empty()
         }
         "V" | "W" | "F" => is_host,

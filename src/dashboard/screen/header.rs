@@ -34,7 +34,8 @@ fn part(text: impl Into<String>, style: ratatui::style::Style, drop_order: u8) -
 
 /// Draws the first line: the broker on the left, the mode and the clock on the right.
 pub(crate) fn render_title(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let (left, right) = (identity(state, theme, area.width), mode(state, theme, area.width));
+    let left = identity(state, theme, area.width);
+    let right = mode(state, theme, area.width);
     let line = |parts: &[Part], keep: u8| -> Line<'static> {
         let kept = parts.iter().filter(|part| part.drop_order <= keep);
         let spaced = kept.flat_map(|part| [Span::raw(" "), part.span.clone(), Span::raw(" ")]);
@@ -107,7 +108,8 @@ struct Tab {
 
 impl Tab {
     fn line(&self, style: TabStyle, theme: &Theme) -> Line<'static> {
-        let (key, title) = (self.pane.digit(), self.title);
+        let key = self.pane.digit();
+        let title = self.title;
         let first_word = title.split(' ').next().unwrap_or(title);
         if self.is_in_front {
             let title = if style == TabStyle::Tight { first_word } else { title };

@@ -19,7 +19,7 @@ impl Root {
     pub fn on_key(&self, state: &State, key: KeyEvent) -> Action {
         let mut drawn = self.drawn.borrow_mut();
         let action = match state.view.top() {
-            Some(overlay) => dialog_keys::on_key(overlay, state, key).map(|it| drawn.page(it, key.code)),
+            Some(overlay) => dialog_keys::on_key(overlay, state, key).map(|action| drawn.page(action, key.code)),
             None => self.in_pane(state, key, &mut drawn),
         };
         drawn.outdate(action.unwrap_or(Action::Nothing))
@@ -29,7 +29,7 @@ impl Root {
         if keymap::is_interrupt(key) {
             return Some(Action::Quit);
         }
-        if state.view.viewer.as_ref().is_some_and(|it| it.input.is_some()) {
+        if state.view.viewer.as_ref().is_some_and(|viewer| viewer.input.is_some()) {
             return keymap::edit(key);
         }
         let key = keymap::level_key(key);
@@ -44,7 +44,7 @@ impl Root {
         }
         let shared = [&keymap::FORMS[..], &keymap::GLOBAL];
         let action = self.pane(state).on_key(state, key);
-        let action = action.or_else(|| shared.iter().find_map(|it| keymap::find(it, key, 1)))?;
+        let action = action.or_else(|| shared.iter().find_map(|table| keymap::find(table, key, 1)))?;
         Some(drawn.follow_order(action))
     }
 

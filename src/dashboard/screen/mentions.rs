@@ -38,11 +38,11 @@ fn mention(letters: &[char], at: usize) -> Option<(KeyCode, usize)> {
     let (before, rest) = letters.split_at_checked(at)?;
     let (word, rest) = rest.split_at_checked(PRESS.len())?;
     let is_press = word.iter().map(char::to_ascii_lowercase).eq(PRESS);
-    if !is_press || before.last().is_some_and(|it| *it != ' ') {
+    if !is_press || before.last().is_some_and(|letter| *letter != ' ') {
         return None;
     }
     let name = rest.strip_prefix(&[' '])?;
-    let name = name.split(|it| matches!(it, ' ' | '.' | ',' | ';')).next()?;
+    let name = name.split(|letter| matches!(letter, ' ' | '.' | ',' | ';')).next()?;
     let key = match name {
         ['E', 'n', 't', 'e', 'r'] => KeyCode::Enter,
         ['E', 's', 'c'] => KeyCode::Esc,

@@ -34,7 +34,7 @@ impl EventClock {
     /// Returns the time that the screen showed at the wall-clock time `wall`.
     pub(crate) fn shown_at(&self, wall: Timestamp) -> Timestamp {
         let later = self.changes.partition_point(|(since, _)| *since <= wall);
-        let shift = self.changes.get(later.saturating_sub(1)).map(|it| it.1);
+        let shift = self.changes.get(later.saturating_sub(1)).map(|change| change.1);
         Timestamp(wall.0.saturating_add(shift.unwrap_or(0)))
     }
 }

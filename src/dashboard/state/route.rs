@@ -20,7 +20,7 @@ impl State {
     /// Checks whether krescue has set a quota for all producers, and has not lifted it.
     pub(crate) fn has_temporary_quota(&self) -> bool {
         let mut changes = self.world.changes.all.iter().filter(|change| !self.world.is_of_another_cluster(change));
-        changes.any(|it| matches!(it.plan.act, LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. }))
+        changes.any(|change| matches!(change.plan.act, LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. }))
     }
 
     /// Checks whether the check may replace its results. It does not under a dialog that rests on them.
@@ -30,14 +30,18 @@ impl State {
 
     /// Returns why the current startup must not go on.
     pub(crate) fn startup_hazard(&self) -> Option<&Hazard> {
-        let (world, logs) = (&self.world, &self.world.logs);
-        let check = logs.startup_check().filter(|_| matches!(world.presence(), Some(Presence::Running { .. })))?;
+        let world = &self.world;
+        let logs = &self.world.logs;
+        if !matches!(world.presence(), Some(Presence::Running { .. })) {
+return None;
+}
+let check = logs.startup_check()?;
         if let Some(boot) = world.booting() {
-            return check.hazard_at(&boot.report).filter(|_| logs.is_after_own_stop(boot.seen));
+            return if logs.is_after_own_stop(boot.seen) { check.hazard_at(&boot.report) } else { None };
         }
         let Phase::Launching(at) = logs.lifecycle()?.phase else { return None };
         let has_begun = world.boot.as_ref().is_some_and(|boot| boot.seen >= at);
-        check.hazards.first().filter(|_| !has_begun && logs.is_after_own_stop(at))
+        if !has_begun && logs.is_after_own_stop(at) { check.hazards.first() } else { None }
     }
 
     /// Checks whether the route begins with a stop. No check lasts until then, so a preview stands for it.

@@ -31,7 +31,7 @@ pub(crate) struct HostSample {
 
 impl HostSample {
     pub(crate) fn dir(&self, path: &Path) -> Option<&SampledDir> {
-        self.dirs.iter().map(Arc::as_ref).find(|it| it.files.path.as_os_str() == path.as_os_str())
+        self.dirs.iter().map(Arc::as_ref).find(|dir| dir.files.path.as_os_str() == path.as_os_str())
     }
 }
 

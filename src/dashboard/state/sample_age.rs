@@ -14,7 +14,7 @@ impl State {
         let open = match self.view.pane {
             PaneId::Recovery if self.world.booting().is_none() => return SampleDetail::CrashCost,
             PaneId::Segments => self.view.segments.open.clone(),
-            PaneId::Volumes => self.view.volumes.files.as_ref().map(|it| (it.dir.clone(), it.name.clone())),
+            PaneId::Volumes => self.view.volumes.files.as_ref().map(|listing| (listing.dir.clone(), listing.name.clone())),
             _ => None,
         };
         open.map_or(SampleDetail::Nothing, SampleDetail::Partition)
@@ -22,10 +22,11 @@ impl State {
 
     /// Returns the age of the sizes, if they are no longer live. It names the log dir if only one is late.
     pub(crate) fn sample_age(&self) -> Option<String> {
-        let (world, now) = (self.shown(), self.frozen.as_ref().map_or(self.now, |it| it.since));
+        let world = self.shown();
+        let now = self.frozen.as_ref().map_or(self.now, |frozen| frozen.since);
         let dirs = &world.logs.sample.as_ref()?.dirs;
-        let late = dirs.iter().filter(|it| now.0.saturating_sub(it.at.0) > LIVE_MS);
-        let oldest = late.clone().min_by_key(|it| it.at)?;
+        let late = dirs.iter().filter(|dir| now.0.saturating_sub(dir.at.0) > LIVE_MS);
+        let oldest = late.clone().min_by_key(|dir| dir.at)?;
         let age = text::span(oldest.at, now)?;
         Some(if dirs.len() > 1 && late.count() == 1 {
             format!("{} is {age} old", volumes::text::label(world, &oldest.files.path))

@@ -119,7 +119,7 @@ impl View {
 
     /// Returns the open dialogs, and those that wait under the record viewer.
     pub(crate) fn all_overlays(&self) -> impl Iterator<Item = &Overlay> {
-        let covered = self.viewer.iter().flat_map(|it| &it.covered);
+        let covered = self.viewer.iter().flat_map(|viewer| &viewer.covered);
         covered.chain(&self.overlays)
     }
 

@@ -148,7 +148,8 @@ impl Work {
     }
 
     fn slope(&self, first: usize, of: impl Fn(&Sample) -> Option<u64>) -> Option<u64> {
-        let (begin, end) = (self.samples.get(first)?, self.samples.back()?);
+        let begin = self.samples.get(first)?;
+        let end = self.samples.back()?;
         per_second(of(end)?.saturating_sub(of(begin)?), end.at.0.saturating_sub(begin.at.0))
     }
 }

@@ -144,7 +144,7 @@ pub struct World {
 impl World {
     /// Checks whether a change was made to another cluster than the open broker's. A failover always is, so it never counts.
     pub(crate) fn is_of_another_cluster(&self, change: &TemporaryChange) -> bool {
-        let cluster_id = self.broker.as_ref().and_then(|it| it.cluster_id.as_deref());
+        let cluster_id = self.broker.as_ref().and_then(|broker| broker.cluster_id.as_deref());
         change.plan.restore_request().is_some() && change.plan.is_for_another(cluster_id)
     }
 
@@ -164,8 +164,8 @@ impl World {
 
     /// Checks whether the running broker has taken a log dir offline.
     pub(crate) fn is_offline(&self, dir: &std::path::Path) -> bool {
-        let row = (self.volumes.as_ref()).and_then(|it| volumes::state::row_of(&it.report, dir));
-        row.is_some_and(|it| it.state == crate::plan::volumes::DirState::Offline)
+        let row = (self.volumes.as_ref()).and_then(|facts| volumes::state::row_of(&facts.report, dir));
+        row.is_some_and(|row| row.state == crate::plan::volumes::DirState::Offline)
     }
 
     /// Returns the newest plan of a partition.
@@ -190,6 +190,6 @@ impl World {
 
     /// Returns the running scan or job that the operator asked for. The automatic check blocks nothing, so it does not count.
     pub(crate) fn busy(&self) -> Option<&Work> {
-        self.running().filter(|_| !self.logs.is_check_scanning())
+        if self.logs.is_check_scanning() { None } else { self.running() }
     }
 }

@@ -53,7 +53,8 @@ pub(super) fn on_report(state: &mut State, mut report: BootReport, effects: &mut
         state.view.table.touch();
     }
     state.world.logs.measure_startup(&report);
-    let (end, at) = (report.end.clone(), report.at);
+    let end = report.end.clone();
+    let at = report.at;
     let kernel = report.kernel_kill.clone();
     if let Some(boot) = &mut state.world.boot {
         boot.report = report;

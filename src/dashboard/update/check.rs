@@ -33,7 +33,7 @@ const MAX_LOGGED_PROBLEMS: usize = 10;
 /// Takes the newest facts about the broker. A start or a stop makes the results of earlier scans outdated.
 pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Effects) {
     let is_down = broker.presence == Presence::Down;
-    let was_down = state.world.presence().map(|it| *it == Presence::Down);
+    let was_down = state.world.presence().map(|presence| *presence == Presence::Down);
     // A quick restart can fall between two polls.
     let has_restarted = matches!(
         (state.world.presence(), &broker.presence),
@@ -70,7 +70,7 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
 /// Takes the diagnoses of the running broker, and logs each new one with its whole step.
 pub(super) fn on_diagnosed(state: &mut State, found: DiagnosisRun, effects: &mut Effects) {
     let known = state.world.logs.diagnoses();
-    for new in found.diagnoses.iter().filter(|new| known.iter().all(|it| it.step != new.step)) {
+    for new in found.diagnoses.iter().filter(|new| known.iter().all(|old| old.step != new.step)) {
         let level = if new.harm == Harm::Note { Level::Note } else { Level::Warn };
         effects.push(log(Target::Krescue, level, format!("{} {}", new.reason, new.step_text())));
     }
@@ -142,8 +142,8 @@ pub(super) fn on_report(
     advice: Option<Arc<Advice>>,
     effects: &mut Effects,
 ) {
-    if report.stage == Stage::Rules && state.world.presence().is_none_or(|it| *it == Presence::Down) {
-        let problems = report.problems.iter().filter(|it| Impact::of(it) != Impact::Note);
+    if report.stage == Stage::Rules && state.world.presence().is_none_or(|presence| *presence == Presence::Down) {
+        let problems = report.problems.iter().filter(|problem| Impact::of(problem) != Impact::Note);
         on_rules(state, problems.cloned().collect(), effects);
     }
     state.view.volumes.loads.on_pressures(&report.pressure);
@@ -164,7 +164,7 @@ fn on_rules(state: &mut State, problems: Arc<[Problem]>, effects: &mut Effects) 
     let world = &mut state.world;
     effects.extend(new_problems(world.logs.rule_problems().unwrap_or_default(), &problems));
     world.logs.on_rules(problems);
-    let mut measured = world.volumes.iter().flat_map(|it| &it.report.rows);
+    let mut measured = world.volumes.iter().flat_map(|facts| &facts.report.rows);
     // A log dir has left the configuration.
     if measured.any(|row| world.logs.dir_at(&row.facts.dir).is_none()) {
         volumes::update::read(state, effects);

@@ -15,7 +15,7 @@ pub(super) fn on_row(state: &mut State, pane: PaneId, index: usize, name: &str, 
         common::set_filter(state, "");
     }
     let log = selection::find_log(name, state);
-    let world = state.frozen.as_ref().map_or(&state.world, |it| &it.world);
+    let world = state.frozen.as_ref().map_or(&state.world, |frozen| &frozen.world);
     let view = &mut state.view;
     match pane {
         PaneId::Recovery if let Some(log) = log => {
@@ -23,10 +23,10 @@ pub(super) fn on_row(state: &mut State, pane: PaneId, index: usize, name: &str, 
             view.table.select(log);
         }
         PaneId::Segments if let Some(facts) = &world.retention => {
-            let log = facts.host.logs.iter().find(|it| it.facts.dir_name == name);
-            let key = match log.filter(|_| world.logs.topics().iter().all(|topic| topic != name)) {
-                Some(log) => HostKey::Log(log_key(log)),
-                None => HostKey::Topic(name.to_owned()),
+            let log = facts.host.logs.iter().find(|log| log.facts.dir_name == name);
+            let key = match log {
+Some(log) if world.logs.topics().iter().all(|topic| topic != name) => HostKey::Log(log_key(log)),
+_ => HostKey::Topic(name.to_owned()),
             };
             view.segments.select(facts, key);
         }

@@ -20,8 +20,9 @@ pub(super) fn shows_cluster(state: &State) -> bool {
 }
 
 pub(super) fn expire_notice(state: &mut State) {
-    let (now, notice) = (state.now, &mut state.view.notice);
-    notice.take_if(|it| now.0.saturating_sub(it.at.0) > NOTICE_MS);
+    let now = state.now;
+    let notice = &mut state.view.notice;
+    notice.take_if(|notice| now.0.saturating_sub(notice.at.0) > NOTICE_MS);
 }
 
 /// Shows a notice and writes it to the log.

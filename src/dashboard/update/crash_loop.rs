@@ -27,7 +27,7 @@ pub(super) fn follow(state: &mut State, effects: &mut Effects) {
     if !state.world.logs.has_check() {
         return;
     }
-    if let Some(Phase::Launching(at)) = state.world.logs.lifecycle().map(|it| it.phase) {
+    if let Some(Phase::Launching(at)) = state.world.logs.lifecycle().map(|lifecycle| lifecycle.phase) {
         state.world.logs.on_launch(at);
     }
     let known = state.world.logs.crash_loop().cloned();
@@ -38,7 +38,8 @@ pub(super) fn follow(state: &mut State, effects: &mut Effects) {
         (None, Some(known)) => still_looping(state, known),
         (None, None) => resumed(state),
     };
-    let (has_begun, has_ended) = (known.is_none() && current.is_some(), known.is_some() && current.is_none());
+    let has_begun = known.is_none() && current.is_some();
+    let has_ended = known.is_some() && current.is_none();
     state.world.logs.set_crash_loop(current);
     if has_ended && state.world.presence() != Some(&Presence::Down) {
         state.world.logs.pause_crash_loop(known);
@@ -58,7 +59,8 @@ pub(super) fn follow(state: &mut State, effects: &mut Effects) {
 
 /// Returns the loop that the newest check of the stopped or the starting broker shows.
 fn sign_of_loop(state: &State) -> Option<CrashLoop> {
-    let (world, logs) = (&state.world, &state.world.logs);
+    let world = &state.world;
+    let logs = &state.world.logs;
     if let Some(advice) = logs.advice().filter(|advice| logs.is_after_own_stop(advice.at))
         && let StepKind::EndCrashLoop(stop) = &advice.step.kind
     {
@@ -97,7 +99,7 @@ fn quick_failures(state: &State) -> Option<CrashLoop> {
 
 /// Returns a log dir that has no more room than a failed startup frees by itself.
 fn full_dir(state: &State) -> Option<&Path> {
-    let mut dirs = state.world.volumes.iter().flat_map(|it| &it.report.rows).map(|row| &row.facts);
+    let mut dirs = state.world.volumes.iter().flat_map(|facts| &facts.report.rows).map(|row| &row.facts);
     let full = dirs.find(|facts| facts.space.is_some_and(|space| space.free < freed_threshold(space.total)))?;
     Some(&full.dir)
 }
@@ -115,10 +117,11 @@ fn resumed(state: &State) -> Option<CrashLoop> {
 
 /// Returns the loop unless its cause is gone, or its broker has stayed down or up.
 fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
-    let (world, logs) = (&state.world, &state.world.logs);
+    let world = &state.world;
+    let logs = &state.world.logs;
     let is_quiet = state.now.0 - known.seen_at.0 >= QUIET_MS;
     if world.presence() == Some(&Presence::Down) {
-        let is_cured = known.is_forbidden && logs.start_verdict().is_some_and(|it| it != StartVerdict::DoNotStart);
+        let is_cured = known.is_forbidden && logs.start_verdict().is_some_and(|verdict| verdict != StartVerdict::DoNotStart);
         let has_step = logs.advice().is_some();
         return if has_step && (is_quiet || is_cured) { None } else { Some(known) };
     }

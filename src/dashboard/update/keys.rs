@@ -128,7 +128,7 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
         FormKind::FirstStep => next_step::update::open_first_step(state, partition, effects),
         FormKind::Truncate => {
             // On the row of a topic, the form lists its partitions.
-            let of_topic = selection::selected_topic(state).map(|it| format!("{it}-"));
+            let of_topic = selection::selected_topic(state).map(|topic| format!("{topic}-"));
             truncate::update::open_truncate(state, of_topic.or(partition), effects);
         }
         FormKind::Retention => retention::update::open_form(state, partition, None, effects),

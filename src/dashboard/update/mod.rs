@@ -212,8 +212,9 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     route::run::advance(state, effects);
     segments::reading::on_tick(state, now, effects);
     // The result of a job waits for a key, however long the next check takes.
-    let (world, notice) = (&state.world, state.view.notice.as_ref());
-    let is_result = notice.zip(world.ended.as_ref()).is_some_and(|(it, job)| it.at == job.at);
+    let world = &state.world;
+    let notice = state.view.notice.as_ref();
+    let is_result = notice.zip(world.ended.as_ref()).is_some_and(|(notice, job)| notice.at == job.at);
     if !is_result || world.presence() != Some(&Presence::Down) {
         expire_notice(state);
     }

@@ -123,7 +123,7 @@ fn balance(state: &mut State, effects: &mut Effects) {
     if matches!(state.world.presence(), Some(Presence::Down)) {
         return plan(state, request_without_hand_over(Scope::Balance), effects);
     }
-    let Some(broker) = state.world.broker.as_ref().and_then(|it| it.node_id) else {
+    let Some(broker) = state.world.broker.as_ref().and_then(|broker| broker.node_id) else {
         return notify(state, effects, Level::Warn, "The id of this broker is unknown.");
     };
     let tolerance = DEFAULT_TOLERANCE;

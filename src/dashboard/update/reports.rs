@@ -36,7 +36,7 @@ pub(super) fn on_answer(state: &mut State, answer: Answer) {
         Answer::Keys(id, result) => segments::keys::on_result(state, id, result),
         Answer::Commits(partition, commits) => {
             let viewer = state.view.viewer.as_mut();
-            if let Some(viewer) = viewer.filter(|it| it.partition == partition) {
+            if let Some(viewer) = viewer.filter(|viewer| viewer.partition == partition) {
                 viewer.commits = commits;
             }
         }

@@ -11,17 +11,17 @@ use crate::plan::volumes::{DirState, VolumeFacts, VolumeReport};
 use crate::present::facts::Presence;
 
 pub(super) fn on_sample(state: &mut State, sample: HostSample) {
-    if state.world.presence().is_none_or(|it| *it == Presence::Down) {
+    if state.world.presence().is_none_or(|presence| *presence == Presence::Down) {
         return;
     }
     if let Some(shown) = &mut state.view.volumes.files
         && state.frozen.is_none()
-        && let Some(new) = sample.dir(&shown.dir).and_then(|it| it.open_files.as_ref())
+        && let Some(new) = sample.dir(&shown.dir).and_then(|dir| dir.open_files.as_ref())
         && new.name == shown.name
     {
         shown.clone_from(new);
     }
-    state.world.logs.on_crash_costs(sample.dirs.iter().filter_map(|it| it.crash_cost.clone()).collect());
+    state.world.logs.on_crash_costs(sample.dirs.iter().filter_map(|dir| dir.crash_cost.clone()).collect());
     state.world.logs.on_sample(sample);
     join_rows(state);
     join_segments(state);
@@ -41,7 +41,7 @@ pub(crate) fn join_segments(state: &mut State) {
     };
     let facts = Arc::make_mut(facts);
     facts.host.now = facts.host.now.max(sample.now);
-    facts.sources.checkpoints.extend(sample.dirs.iter().map(|it| (it.files.path.clone(), it.files.checkpoints)));
+    facts.sources.checkpoints.extend(sample.dirs.iter().map(|dir| (dir.files.path.clone(), dir.files.checkpoints)));
     facts.host.logs.retain_mut(|log| {
         let Some(dir) = sample.dir(&log.facts.log_dir) else { return true };
         match dir.files.partition(&log.facts.dir_name) {
@@ -57,18 +57,21 @@ pub(crate) fn join_volumes(state: &mut State) {
     let (Some(sample), Some(facts)) = (&state.world.logs.sample, &mut state.world.volumes) else {
         return;
     };
-    let (report, view) = (&mut Arc::make_mut(facts).report, &mut state.view.volumes);
+    let report = &mut Arc::make_mut(facts).report;
+    let view = &mut state.view.volumes;
     let of = |dirs: Vec<VolumeFacts>| VolumeReport::of(dirs, &[], report.at, report.full_at);
     let dirs = report.rows.iter_mut().map(|row| {
-        let Some(dir) =
-            sample.dir(&row.facts.dir).filter(|_| !matches!(row.state, DirState::Missing | DirState::Unknown))
+        if matches!(row.state, DirState::Missing | DirState::Unknown) {
+return row.facts.clone();
+}
+let Some(dir) = sample.dir(&row.facts.dir)
         else {
             return row.facts.clone();
         };
         row.facts.usage.logs.clear();
         // What is not Kafka's is a difference, so the space must be from the same moment as the files.
         let mut facts = VolumeFacts { space: dir.space, ..row.facts.clone() };
-        facts.usage.logs = dir.files.partitions.iter().map(|it| it.usage.clone()).collect();
+        facts.usage.logs = dir.files.partitions.iter().map(|partition| partition.usage.clone()).collect();
         view.add_writes(&mut facts);
         facts
     });

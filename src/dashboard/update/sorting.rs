@@ -9,8 +9,10 @@ use crate::dashboard::state::State;
 /// Sorts the table of the pane in front.
 pub(super) fn on_action(state: &mut State, action: &Action) {
     let pane = state.view.pane;
-    let (table, replicas, volumes, mirror) =
-        (&mut state.view.table, &mut state.view.replicas, &mut state.view.volumes, &mut state.view.mirror);
+    let table = &mut state.view.table;
+    let replicas = &mut state.view.replicas;
+    let volumes = &mut state.view.volumes;
+    let mirror = &mut state.view.mirror;
     match (action, pane) {
         (Action::SortBeside(step), PaneId::Volumes) => volumes.sort_beside(*step),
         (Action::SortBeside(step), PaneId::Mirror) => mirror.sort_beside(*step),

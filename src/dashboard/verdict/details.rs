@@ -19,14 +19,14 @@ pub(crate) fn details(state: &State) -> Overlay {
         lines.extend([String::new(), format!("Next: {}", verdict.step)]);
     }
     if let (Label::Start(_), Some(report)) = (verdict.kind, state.shown().logs.report()) {
-        let mut problems: Vec<_> = report.problems_and_skipped().filter(|it| Impact::of(it) < Impact::Note).collect();
-        problems.order_by_key(|it| Impact::of(it));
+        let mut problems: Vec<_> = report.problems_and_skipped().filter(|problem| Impact::of(problem) < Impact::Note).collect();
+        problems.order_by_key(|problem| Impact::of(problem));
         if !problems.is_empty() {
             lines.extend([String::new(), "# Problems".to_owned()]);
         }
-        lines.extend(problems.into_iter().map(|it| {
-            let place = subject(it).map_or_default(|name| format!("{name}: "));
-            format!("{place}{}", finding_sentence(it.finding.statement()))
+        lines.extend(problems.into_iter().map(|problem| {
+            let place = subject(problem).map_or_default(|name| format!("{name}: "));
+            format!("{place}{}", finding_sentence(problem.finding.statement()))
         }));
     }
     let scope = match verdict.kind {

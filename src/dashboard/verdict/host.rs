@@ -72,8 +72,8 @@ fn note(state: &State) -> Option<(&str, &(Option<char>, String))> {
         Presence::Running { .. } => world.logs.diagnoses(),
         _ => world.logs.report()?.diagnoses.as_slice(),
     };
-    let mut notes = all.iter().filter(|it| it.harm == Harm::Note);
-    notes.find_map(|it| Some((it.reason.as_str(), it.on_screen.as_ref()?)))
+    let mut notes = all.iter().filter(|diagnosis| diagnosis.harm == Harm::Note);
+    notes.find_map(|diagnosis| Some((diagnosis.reason.as_str(), diagnosis.on_screen.as_ref()?)))
 }
 
 /// Gives the age of the facts that the verdict rests on, if they are old.
@@ -122,7 +122,7 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
     let phase = running::phase(state);
     let (text, urgency) = match world.presence()? {
         _ if world.logs.crash_loop().is_some() => ("RESTARTING", Urgency::Danger),
-        Presence::Down if let Some(start) = world.logs.last_stop().and_then(|it| it.series.pending.as_ref()) => {
+        Presence::Down if let Some(start) = world.logs.last_stop().and_then(|stop| stop.series.pending.as_ref()) => {
             match start.phase {
                 StartPhase::EntryScript => ("STARTING (entry script)", Urgency::Busy),
                 StartPhase::Restarting => ("RESTARTING", Urgency::Danger),
@@ -145,7 +145,7 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
                 ("STOPPED (crashed)", Urgency::Danger)
             } else if stops().next().is_some() && stops().all(|stop| stop.is_some()) {
                 let mut dirs = world.logs.dirs.iter();
-                if dirs.any(|it| world.logs.has_own_marker(&it.path)) {
+                if dirs.any(|dir| world.logs.has_own_marker(&dir.path)) {
                     ("STOPPED (recovered)", Urgency::Work)
                 } else {
                     ("STOPPED (clean)", Urgency::Work)

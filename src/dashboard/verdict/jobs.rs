@@ -23,7 +23,7 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         Some((PlanKind::CleanUp, _)) => "freeing space",
         _ => "applying a plan",
     };
-    let reason = match work.map(|it| (it, it.progress.phase)) {
+    let reason = match work.map(|work| (work, work.progress.phase)) {
         None => "krescue is comparing the plan with the disk.".to_owned(),
         Some((work, _)) if work.stopping => "krescue is stopping the job after its current step.".to_owned(),
         Some((_, Phase::Syncing | Phase::HandingOver | Phase::Ended)) => {
@@ -31,7 +31,7 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         }
         Some((work, _)) => format!("krescue is {action}{}.", work_progress(work)),
     };
-    let label = Label::during_job(plan.map(|it| &**it), matches!(world.presence(), Some(Presence::Running { .. })));
+    let label = Label::during_job(plan.map(|shown| &**shown), matches!(world.presence(), Some(Presence::Running { .. })));
     Some(HostVerdict::new(label, reason).with_words("wait for the job.", None).with_urgency(Urgency::Busy))
 }
 
@@ -47,8 +47,11 @@ pub(crate) struct Unfinished {
 
 /// Returns the last job if it did not finish. A refused one has not begun.
 pub(crate) fn unfinished(world: &World) -> Option<Unfinished> {
-    let killed = world.killed.as_ref().and_then(|job| killed(world, job));
-    killed.or_else(|| interrupted(world, world.ended.as_ref()?)).filter(|_| refusal(world).is_none())
+    if refusal(world).is_some() {
+return None;
+}
+let killed = world.killed.as_ref().and_then(|job| killed(world, job));
+    killed.or_else(|| interrupted(world, world.ended.as_ref()?))
 }
 
 /// Names the last job before the reason of `verdict`, if that job was refused or did not finish.

@@ -136,7 +136,7 @@ pub(crate) enum CauseKind {
 
 impl CauseKind {
     pub(super) fn of_start(assessment: &Assessment) -> Self {
-        Self::Start(discriminant(&assessment.cause), assessment.problem.as_ref().map(|it| it.finding.code))
+        Self::Start(discriminant(&assessment.cause), assessment.problem.as_ref().map(|problem| problem.finding.code))
     }
 
     pub(super) fn of_health(cause: &HealthCause) -> Self {

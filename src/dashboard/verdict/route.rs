@@ -37,7 +37,7 @@ pub(super) fn with_route(state: &State, verdict: HostVerdict) -> HostVerdict {
         return verdict.with_words("wait for the run, or press R to watch it.", Some('R'));
     }
     let is_current = state.world.logs.advice().is_some() && state.world.logs.crash_loop().is_none();
-    if !is_current || left < MIN_COUNTED_STEPS || !route.current().is_some_and(|it| it.has_several_steps()) {
+    if !is_current || left < MIN_COUNTED_STEPS || !route.current().is_some_and(|outline| outline.has_several_steps()) {
         return verdict;
     }
     let aside = match verdict.key {
@@ -62,7 +62,7 @@ fn countdown(state: &State) -> Option<String> {
     if !matches!(world.presence(), Some(Presence::Running { .. })) {
         return None;
     }
-    let limits = world.changes.all.iter().filter(|it| it.plan.frees().is_some() && !world.is_of_another_cluster(it));
+    let limits = world.changes.all.iter().filter(|change| change.plan.frees().is_some() && !world.is_of_another_cluster(change));
     let change = limits.max_by_key(|change| change.since)?;
     let freeing = world.freeing.iter().find(|freeing| *freeing.plan == change.plan);
     let left = |ms: u64| {
@@ -71,7 +71,10 @@ fn countdown(state: &State) -> Option<String> {
     };
     if let Some(freeing) = freeing {
         let so_far = &freeing.so_far;
-        let every_ms = so_far.every_ms.filter(|_| freeing.stays.is_none())?;
+        if freeing.stays.is_some() {
+return None;
+}
+let every_ms = so_far.every_ms?;
         return match left(every_ms) {
             Some(time) if change.plan.act.cleaner_wait_ms().is_some() => {
                 Some(format!("The log cleaner begins within {time}."))

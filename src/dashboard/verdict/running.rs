@@ -42,7 +42,7 @@ fn reported_phase(world: &World) -> Option<Phase> {
 
 /// Checks whether the startup of that process has failed. The process then lives for some more seconds.
 pub(super) fn has_failed_to_start(world: &World) -> bool {
-    let failed = world.boot.as_ref().filter(|it| matches!(it.report.end, Some(BootEnd::Died { .. })));
+    let failed = world.boot.as_ref().filter(|startup| matches!(startup.report.end, Some(BootEnd::Died { .. })));
     failed.is_some_and(|boot| match reported_phase(world) {
         Some(Phase::Launching(at)) => boot.seen >= at,
         Some(Phase::Stopping(_)) => true,
@@ -65,7 +65,7 @@ pub(super) fn phase(state: &State) -> Option<Phase> {
     let phase = reported_phase(world)?;
     let is_over = match phase {
         Phase::Launching(at) => {
-            state.now.0 - at.0 > MAX_LAUNCH_MS || world.boot.as_ref().is_some_and(|it| it.seen >= at)
+            state.now.0 - at.0 > MAX_LAUNCH_MS || world.boot.as_ref().is_some_and(|startup| startup.seen >= at)
         }
         Phase::Running => true,
         Phase::Stopping(_) | Phase::OtherKrescue(_) => false,
@@ -97,8 +97,9 @@ pub(super) fn broker_state(world: &World) -> (&'static str, Urgency) {
 }
 
 pub(super) fn verdict(state: &State) -> HostVerdict {
-    let (world, facts) = (state.shown(), samples(state));
-    let health = judge_process(&facts, world.logs.report().map(|it| it.problems.as_slice()));
+    let world = state.shown();
+    let facts = samples(state);
+    let health = judge_process(&facts, world.logs.report().map(|report| report.problems.as_slice()));
     let mut verdict = HostVerdict::of_sentences(health.label, health_sentences(&health, &state.setup.zone));
     verdict.cause = Some(CauseKind::of_health(&health.cause));
     verdict.writes = health.writes;
@@ -121,8 +122,9 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     };
     let verdict = verdict.with_urgency(health.urgency);
     let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);
-    if let Some(Phase::Stopping(at)) = phase(state).filter(|_| health.label == Label::Stopping) {
-        let (time, ago) = (clock(at, &state.setup.zone), recent_age(at, state.now));
+    if health.label == Label::Stopping && let Some(Phase::Stopping(at)) = phase(state) {
+        let time = clock(at, &state.setup.zone);
+        let ago = recent_age(at, state.now);
         let slow = (state.now.0 - at.0 > SLOW_STOP_MS).then_some(Urgency::Work);
         let verdict = verdict.with_urgency(slow.unwrap_or(health.urgency));
         verdict.before(&format!("krescue first saw that at {time}, {ago}."))
@@ -149,7 +151,10 @@ fn sources(world: &World) -> Option<CheckSources> {
         // A recording has no logs to read, so it is judged by its samples.
         return Some(CheckSources::read(HEALTH_SOURCES));
     }
-    let diagnosed = world.logs.diagnosed().filter(|_| !world.logs.awaits_step())?;
+    if world.logs.awaits_step() {
+return None;
+}
+let diagnosed = world.logs.diagnosed()?;
     Some(diagnosed.sources.clone())
 }
 
@@ -162,26 +167,27 @@ fn node_kind(world: &World) -> NodeKind {
 }
 
 fn samples(state: &State) -> HealthFacts<'_> {
-    let (world, phase) = (state.shown(), phase(state));
-    let is_current = |it: &&Boot| phase.is_none() && (it.is_up() || it.goes_on());
+    let world = state.shown();
+    let phase = phase(state);
+    let is_current = |startup: &&Boot| phase.is_none() && (startup.is_up() || startup.goes_on());
     let boot = world.boot.as_ref().filter(is_current);
     // No broker answers while the only one is starting.
     let asked_at = Timestamp(state.now.0 - ANSWER_MS);
-    let lost = world.cluster.lost.as_ref().filter(|_| !world.logs.is_before_startup(asked_at));
-    let volumes = world.volumes.iter().map(|it| &it.report);
+    let lost = if world.logs.is_before_startup(asked_at) { None } else { world.cluster.lost.as_ref() };
+    let volumes = world.volumes.iter().map(|facts| &facts.report);
     let dirs = volumes.flat_map(|all| &all.rows).map(|row| DirSample {
         path: row.facts.dir.clone(),
         name: dir_label(world, &row.facts.dir),
         state: row.state,
-        free: row.facts.space.map(|it| it.free),
+        free: row.facts.space.map(|space| space.free),
         pressure: pressure(state, row),
     });
     let settings = state.emergency_settings();
-    let settings = settings.map(|it| EmergencySetting {
-        plan: it.plan.hash(),
-        since: it.since,
+    let settings = settings.map(|setting| EmergencySetting {
+        plan: setting.plan.hash(),
+        since: setting.since,
         seen_at: state.now,
-        description: readable_description(&it.plan),
+        description: readable_description(&setting.plan),
     });
     HealthFacts {
         node_kind: node_kind(world),
@@ -194,11 +200,11 @@ fn samples(state: &State) -> HealthFacts<'_> {
             Some(Phase::OtherKrescue(pid)) => ProcessPhase::OtherKrescue(pid),
             Some(Phase::Running) | None => ProcessPhase::Running,
         },
-        startup: world.booting().map(|it| Startup {
-            report: &it.report,
-            history: &it.history,
-            problems: &it.once.troubles,
-            watched_since: it.seen,
+        startup: world.booting().map(|startup| Startup {
+            report: &startup.report,
+            history: &startup.history,
+            problems: &startup.once.troubles,
+            watched_since: startup.seen,
             now: state.now,
         }),
         check: world.logs.startup_check(),
@@ -213,8 +219,8 @@ fn samples(state: &State) -> HealthFacts<'_> {
         has_hidden_topics: world.cluster.hidden.affects_verdict(),
         login_offer: state.view.broker_login.offer(),
         in_sync_in: local_broker(state).map(|broker| broker.eta),
-        replicas: world.cluster.facts.as_ref().map_or_default(|it| &*it.rows),
-        volumes: world.cluster.facts.as_ref().map_or_default(|it| &*it.volumes),
+        replicas: world.cluster.facts.as_ref().map_or_default(|facts| &*facts.rows),
+        volumes: world.cluster.facts.as_ref().map_or_default(|facts| &*facts.volumes),
         diagnoses: world.logs.diagnoses(),
         sources: sources(world),
         catch_up: catch_up(world).cloned(),

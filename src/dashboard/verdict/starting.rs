@@ -19,7 +19,7 @@ pub(crate) fn with_failures(state: &State, disk: HostVerdict) -> HostVerdict {
     let last_stop = state.shown().logs.last_stop();
     let is_blocked = disk.is(Label::DO_NOT_START);
     // Only the watch knows of a kill by the kernel, but the report has any error that was logged.
-    let is_reported = last_stop.is_some_and(|it| it.brief.is_some() && (it.is_error || is_blocked));
+    let is_reported = last_stop.is_some_and(|stop| stop.brief.is_some() && (stop.is_error || is_blocked));
     match label {
         Label::CrashLoop => disk.after("The broker is in a crash loop."),
         _ if is_reported => disk,
@@ -31,14 +31,17 @@ pub(crate) fn with_failures(state: &State, disk: HostVerdict) -> HostVerdict {
 /// Returns how the watched startups have failed, unless that is settled.
 pub(crate) fn failure(state: &State) -> Option<(Label, String)> {
     let world = state.shown();
-    if world.logs.last_stop().is_some_and(|it| it.is_cause_gone) {
+    if world.logs.last_stop().is_some_and(|stop| stop.is_cause_gone) {
         return None;
     }
     let repaired =
         world.ended.as_ref().filter(|ended| matches!(ended.outcome, JobOutcome::Done | JobOutcome::DoneButLeft { .. }));
     let settled_at: Option<Timestamp> = repaired.map(|ended| ended.at).max(world.logs.failures_dismissed_at());
     let Some(boot) = world.boot.as_ref().filter(|boot| !boot.is_up()) else {
-        let history = world.failed_boots().filter(|_| settled_at.is_none())?;
+        if settled_at.is_some() {
+return None;
+}
+let history = world.failed_boots()?;
         return Some((Label::CrashLoop, sentence(&failures_in_a_row(history)?)));
     };
     if settled_at.is_some_and(|at| at >= boot.report.at) {

@@ -186,8 +186,8 @@ fn press_after(first: &str, key: char, purpose: &str) -> Words {
 
 /// Words the step for the newest temporary change. Restoring a size limit would fill the volume again.
 fn settle_setting(state: &State) -> Words {
-    let plan = state.emergency_settings().last().map(|it| &it.plan);
-    let Some((plan, keep)) = plan.and_then(|it| Some((it, ClusterRequest::keeping(state.made_with(it))?))) else {
+    let plan = state.emergency_settings().last().map(|setting| &setting.plan);
+    let Some((plan, keep)) = plan.and_then(|plan| Some((plan, ClusterRequest::keeping(state.made_with(plan))?))) else {
         return press('U', "to restore the old value.");
     };
     let keep = match &*state.shown().changes.all {
@@ -206,7 +206,7 @@ pub(super) fn start_command(state: &State) -> String {
         return format!("press {START_KEY} to start the {node}.");
     }
     // The check knows whether the unit is held, and how to release it.
-    if let Some(StepKind::Start(Some(command))) = state.shown().logs.advice().map(|it| &it.step.kind) {
+    if let Some(StepKind::Start(Some(command))) = state.shown().logs.advice().map(|advice| &advice.step.kind) {
         return format!("start the {node}: {command}");
     }
     let broker = state.shown().broker.as_ref();

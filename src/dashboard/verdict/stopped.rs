@@ -44,8 +44,10 @@ pub(super) fn maybe_running(state: &State, why: &str) -> HostVerdict {
 
 /// Returns the verdict of the newest report, or else how far the check is.
 pub(crate) fn of_disk(state: &State) -> HostVerdict {
-    let (world, progress) = (state.shown(), progress(state));
-    let (logs, job) = (&world.logs, jobs::unfinished(world));
+    let world = state.shown();
+    let progress = progress(state);
+    let logs = &world.logs;
+    let job = jobs::unfinished(world);
     if let Some(held) = logs.held_verdict() {
         return held.clone().before(&format!("Still checking{}.", progress.unwrap_or_default()));
     }
@@ -62,13 +64,13 @@ pub(crate) fn of_disk(state: &State) -> HostVerdict {
         }
         (Some(judged), None, _) if so_far == Some(StartVerdict::DoNotStart) => assessed(state, judged),
         (_, Some(progress), _) => {
-            let is_unjudged = job.as_ref().is_some_and(|it| it.needs_check) && !logs.is_checked();
+            let is_unjudged = job.as_ref().is_some_and(|job| job.needs_check) && !logs.is_checked();
             let verdict = checking(
                 state,
                 label(if is_unjudged { CheckProgress::AfterUnfinishedJob } else { CheckProgress::Running }),
                 &progress,
             );
-            if job.is_some_and(|it| it.needs_command) { verdict.with_words(jobs::SEE_JOBS, None) } else { verdict }
+            if job.is_some_and(|job| job.needs_command) { verdict.with_words(jobs::SEE_JOBS, None) } else { verdict }
         }
         _ if logs.dirs.is_empty() => {
             HostVerdict::new(label(CheckProgress::Impossible), "No log dir is known, so nothing was checked.")
@@ -92,9 +94,10 @@ pub(crate) fn of_disk(state: &State) -> HostVerdict {
 /// Returns why the startups of a crash loop fail, in full sentences.
 pub(crate) fn cause_of_loop(state: &State) -> String {
     let logs = &state.world.logs;
-    let of_check = logs.judged().filter(|_| logs.start_verdict() == Some(StartVerdict::DoNotStart));
-    let of_check = of_check.map(|judged| of_report(&state.world, judged).brief);
-    of_check.or_else(|| logs.last_stop()?.brief.clone()).unwrap_or_default()
+    if let Some(judged) = logs.judged() && logs.start_verdict() == Some(StartVerdict::DoNotStart) {
+return of_report(&state.world, judged).brief;
+}
+logs.last_stop().and_then(|stop| stop.brief.clone()).unwrap_or_default()
 }
 
 /// Returns the verdict of a finished check.
@@ -102,7 +105,7 @@ fn assessed(state: &State, (report, text): (&HostReport, &StartText)) -> HostVer
     let mut verdict = with_next_step(state, of_report(state.shown(), (report, text)));
     let second = second_problem(report);
     verdict.has_more_problems |= second.is_some();
-    if let Some((stop, text)) = state.shown().logs.last_stop().and_then(|it| Some((it, it.brief.as_ref()?))) {
+    if let Some((stop, text)) = state.shown().logs.last_stop().and_then(|stop| Some((stop, stop.brief.as_ref()?))) {
         let brief = stop.exception.as_ref().unwrap_or(text);
         if report.assessment.cause == StartCause::LastStop {
             verdict.brief.clone_from(brief);
@@ -117,11 +120,11 @@ fn assessed(state: &State, (report, text): (&HostReport, &StartText)) -> HostVer
 }
 
 fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVerdict {
-    let fatal = report.assessment.problem.as_ref().filter(|it| Impact::of(it) == Impact::Fatal);
-    let brief = match fatal.filter(|it| it.finding.code == FindingCode::NoSpace).and_then(|it| it.dir.as_ref()) {
+    let fatal = report.assessment.problem.as_ref().filter(|problem| Impact::of(problem) == Impact::Fatal);
+    let brief = match fatal.filter(|problem| problem.finding.code == FindingCode::NoSpace).and_then(|problem| problem.dir.as_ref()) {
         Some(dir) => {
-            let mut rows = world.volumes.iter().flat_map(|it| &it.report.rows);
-            let state = if rows.any(|it| it.facts.dir == *dir && it.is_exhausted()) {
+            let mut rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
+            let state = if rows.any(|row| row.facts.dir == *dir && row.is_exhausted()) {
                 "is full"
             } else {
                 "has too little free space"
@@ -133,7 +136,7 @@ fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVe
     HostVerdict {
         brief,
         cause: Some(CauseKind::of_start(&report.assessment)),
-        has_more_problems: fatal.is_some() && report.problems.iter().any(|it| Impact::of(it) == Impact::DataLoss),
+        has_more_problems: fatal.is_some() && report.problems.iter().any(|problem| Impact::of(problem) == Impact::DataLoss),
         ..HostVerdict::of_sentences(
             Label::of_check(Some(report.assessment.verdict), CheckProgress::Done),
             text.sentences.clone(),
@@ -144,16 +147,16 @@ fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVe
 impl StartText {
     pub(crate) fn of(logs: &Logs, report: &HostReport) -> Self {
         let statements = start_statements(&report.assessment, &report.loss);
-        let mut sentences: Vec<_> = statements.iter().map(|it| sentence(it)).collect();
+        let mut sentences: Vec<_> = statements.iter().map(|statement| sentence(statement)).collect();
         let is_safe = report.assessment.verdict == StartVerdict::SafeToStart;
         // The banner has no list of problems below it, so the problem itself follows the main statement.
         sentences.splice(1..1, problem_text(logs, report));
         sentences.extend(is_safe.then(|| startup_cost(logs)).flatten());
-        let has_loss = logs.start_loss().is_some_and(|it| {
-            it.unchecked.contains(&Unchecked::LostWrites) || it.entries.iter().any(LossEntry::is_data_loss)
+        let has_loss = logs.start_loss().is_some_and(|account| {
+            account.unchecked.contains(&Unchecked::LostWrites) || account.entries.iter().any(LossEntry::is_data_loss)
         });
         let problem = report.assessment.problem.as_ref();
-        let shown = match problem.map(|it| (it.kind, Impact::of(it))) {
+        let shown = match problem.map(|problem| (problem.kind, Impact::of(problem))) {
             Some((_, Impact::Fatal)) if problem.and_then(named_cause).is_some() => 1,
             Some((ProblemKind::Log, Impact::DataLoss)) => 1,
             Some((_, Impact::Fatal | Impact::DataLoss)) => 2,
@@ -181,8 +184,8 @@ impl StartText {
 fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
     let problem = report.assessment.problem.as_ref()?;
     let is_in_account = problem.at_boot != StartupEffect::MarksStray
-        && logs.start_loss().is_some_and(|it| it.entries.iter().any(LossEntry::is_data_loss));
-    let is_refetched = |name: &String| logs.start_loss().is_some_and(|it| it.refetched_partitions().contains(name));
+        && logs.start_loss().is_some_and(|account| account.entries.iter().any(LossEntry::is_data_loss));
+    let is_refetched = |name: &String| logs.start_loss().is_some_and(|account| account.refetched_partitions().contains(name));
     let text = finding_sentence(problem.finding.statement());
     match (problem.kind, Impact::of(problem), place(problem)) {
         (ProblemKind::Log, Impact::DataLoss | Impact::Damage, _) | (ProblemKind::LastStop, ..) => None,
@@ -195,7 +198,7 @@ fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
 }
 
 fn startup_cost(logs: &Logs) -> Option<String> {
-    let reads = logs.startup_summary().map(|sum| sum.boot_reads).filter(|it| *it > 0)?;
+    let reads = logs.startup_summary().map(|sum| sum.boot_reads).filter(|bytes| *bytes > 0)?;
     Some(format!("Startup will read {}.", bytes(reads)))
 }
 
@@ -203,7 +206,7 @@ fn startup_cost(logs: &Logs) -> Option<String> {
 fn filled_volume(report: &HostReport) -> Option<String> {
     let volume = report.filled_volume()?;
     let mut cause = report.assessment.problem.iter();
-    let refills = cause.any(|it| it.kind == ProblemKind::Refills && it.dir.iter().any(|dir| volume.holds(dir)));
+    let refills = cause.any(|problem| problem.kind == ProblemKind::Refills && problem.dir.iter().any(|dir| volume.holds(dir)));
     if refills && volume.fastest().is_some() {
         return None;
     }
@@ -215,8 +218,8 @@ fn filled_volume(report: &HostReport) -> Option<String> {
 /// Describes another problem that forbids the start, besides the one that the verdict is about.
 fn second_problem(report: &HostReport) -> Option<String> {
     let first = report.assessment.problem.as_ref()?;
-    let second = report.problems.iter().find(|it| {
-        Impact::of(it) == Impact::Fatal && it.kind != ProblemKind::Log && it.finding.code != first.finding.code
+    let second = report.problems.iter().find(|problem| {
+        Impact::of(problem) == Impact::Fatal && problem.kind != ProblemKind::Log && problem.finding.code != first.finding.code
     })?;
     let place = place(second).map_or_else(String::new, |place| format!(" in {place}"));
     Some(format!("Also{place}: {}", gist(&second.finding)))
@@ -226,11 +229,11 @@ fn second_problem(report: &HostReport) -> Option<String> {
 pub(crate) fn progress(state: &State) -> Option<String> {
     let world = state.shown();
     let scan = world.running().filter(|work| work.kind != WorkKind::Preflight);
-    if let Some(work) = scan.filter(|_| world.logs.reaches_all()) {
+    if let Some(work) = scan && world.logs.reaches_all() {
         return Some(work_progress(work));
     }
     let is_due = state.setup.subject == Subject::Host || world.listed.is_none();
-    let is_complete = world.logs.report().is_some_and(|it| it.stage == Stage::Complete);
+    let is_complete = world.logs.report().is_some_and(|report| report.stage == Stage::Complete);
     (is_due && !is_complete && *world.logs.check_stage() == CheckStage::Preparing).then(String::new)
 }
 
@@ -241,7 +244,7 @@ fn checking(state: &State, label: Label, progress: &str) -> HostVerdict {
         0 => "Checking the configuration and the files.".to_owned(),
         _ => format!("Scanning the partitions for damage{progress}."),
     };
-    let risk = world.logs.report().and_then(|it| it.start_risk);
+    let risk = world.logs.report().and_then(|report| report.start_risk);
     let step = match risk {
         Some(StartRisk::Nothing) => format!("wait for the verdict, or {}", start_command(state)),
         _ => "wait for the verdict.".to_owned(),

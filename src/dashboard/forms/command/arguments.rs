@@ -74,7 +74,7 @@ pub(super) fn target(name: &str, state: &State) -> Result<Target, String> {
 pub(super) fn log(words: &[&str], state: &State) -> Result<LogId, String> {
     match words {
         [] => selection::selected_partition(state)
-            .or_else(|| state.selected_log().filter(|_| state.view.pane == PaneId::Overview))
+            .or_else(|| if state.view.pane == PaneId::Overview { state.selected_log() } else { None })
             .map(|row| row.id)
             .ok_or_else(|| "No partition is selected. Type its name after the command.".to_owned()),
         [name] => find_log(name, state).ok_or_else(|| format!("There is no partition named {name}.")),

@@ -108,5 +108,5 @@ pub(super) fn without_dashes(word: &str) -> &str {
     const OPTIONS: &str = "fix past-retention reset stale-files strays to to-epoch to-high-watermark to-last-stable \
                            to-offset delete-from delete-before delete-before-time";
     let bare = word.strip_prefix("--");
-    bare.filter(|bare| OPTIONS.split(' ').any(|it| it == *bare)).unwrap_or(word)
+    bare.filter(|bare| OPTIONS.split(' ').any(|option| option == *bare)).unwrap_or(word)
 }

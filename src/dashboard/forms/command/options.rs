@@ -17,13 +17,13 @@ impl<'a> Arguments<'a> {
         let mut words = words.iter().map(String::as_str);
         while let Some(word) = words.next() {
             let (name, value) = match word.strip_prefix("--") {
-                Some(rest) => rest.split_once('=').map_or((rest, None), |it| (it.0, Some(it.1))),
+                Some(rest) => rest.split_once('=').map_or((rest, None), |pair| (pair.0, Some(pair.1))),
                 None => (word, None),
             };
-            let option = (known.split_whitespace()).find(|it| it.trim_end_matches('=') == name);
+            let option = (known.split_whitespace()).find(|option| option.trim_end_matches('=') == name);
             match option {
                 Some(option) if option.ends_with('=') => {
-                    let value = value.or_else(|| words.next().filter(|it| !it.starts_with("--")));
+                    let value = value.or_else(|| words.next().filter(|next_word| !next_word.starts_with("--")));
                     let value = value.ok_or_else(|| format!("Type a value after --{name}."))?;
                     parsed.options.push((name, Some(value)));
                 }
@@ -38,12 +38,12 @@ impl<'a> Arguments<'a> {
     }
 
     pub(super) fn has(&self, option: &str) -> bool {
-        self.options.iter().any(|it| it.0 == option)
+        self.options.iter().any(|given| given.0 == option)
     }
 
     pub(super) fn values(&self, option: &str) -> impl Iterator<Item = &'a str> {
-        let given = self.options.iter().filter(move |it| it.0 == option);
-        given.filter_map(|it| it.1)
+        let given = self.options.iter().filter(move |given_option| given_option.0 == option);
+        given.filter_map(|given_option| given_option.1)
     }
 
     pub(super) fn value(&self, option: &str) -> Option<&'a str> {
@@ -56,7 +56,7 @@ impl<'a> Arguments<'a> {
             Some(value) => format!("--{name}={value}"),
             None => format!("--{name}"),
         });
-        let end = self.names.iter().any(|it| it.starts_with('-')).then_some("--");
+        let end = self.names.iter().any(|name| name.starts_with('-')).then_some("--");
         let names = end.into_iter().chain(self.names.iter().copied());
         options.chain(names.map(str::to_owned))
     }

@@ -31,11 +31,11 @@ pub(crate) fn parse(line: &str, state: &State) -> Result<Action, String> {
     if let Some(action) = with_options::parse(line, state)? {
         return Ok(action);
     }
-    let words = rest.split_whitespace().filter(|it| !options::is_implied(it));
+    let words = rest.split_whitespace().filter(|word| !options::is_implied(word));
     let words: Vec<&str> = words.map(help::without_dashes).collect();
     action(name, rest, &words, state).map_err(|why| {
-        let option = words.iter().find(|it| it.starts_with("--") && help_of(name).is_some());
-        option.map_or(why, |it| options::unknown_option(name, it))
+        let option = words.iter().find(|word| word.starts_with("--") && help_of(name).is_some());
+        option.map_or(why, |word| options::unknown_option(name, word))
     })
 }
 

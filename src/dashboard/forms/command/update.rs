@@ -29,7 +29,8 @@ pub(crate) fn on_command(state: &mut State, mut line: CommandLine, action: &Acti
         Action::Complete(step) => complete(&mut line, *step, state),
         Action::MoveBy(rows) => {
             // Unlike Tab, this stops at both ends of the list.
-            let (from, last) = (line.picked.map_or(-1, usize::cast_signed), line.candidates.len().cast_signed() - 1);
+            let from = line.picked.map_or(-1, usize::cast_signed);
+            let last = line.candidates.len().cast_signed() - 1;
             let step = (from + rows).min(last).max(0);
             line.picked = Some(0);
             complete(&mut line, step, state);

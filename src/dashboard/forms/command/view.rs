@@ -31,7 +31,7 @@ pub(crate) fn command(line: &CommandLine, theme: &Theme) -> Dialog {
     let name = line.input.value().split_whitespace().next();
     if let Some(error) = &line.error {
         dialog.pinned.text(error, theme.warn);
-    } else if let Some(help) = name.and_then(help_of).filter(|it| !it.arguments.is_empty()) {
+    } else if let Some(help) = name.and_then(help_of).filter(|help| !help.arguments.is_empty()) {
         dialog.pinned.text(help.usage(), theme.text);
     }
     let colon = Span::styled(":", theme.key);

@@ -58,7 +58,7 @@ pub(super) fn parse(line: &str, state: &State) -> Result<Option<Action>, String>
 
 fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option<Operation>, String> {
     match command {
-        "groups" => (given.options).extend(given.names.drain(..).map(|it| ("group", Some(it)))),
+        "groups" => (given.options).extend(given.names.drain(..).map(|group| ("group", Some(group)))),
         "quarantine" if given.names.is_empty() => given.names.push("ls"),
         _ => {}
     }
@@ -69,7 +69,8 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
         dir.ok_or_else(|| "This partition no longer exists.".to_owned())
     };
     let report = |kind| Operation::Report(Report::new(kind, given.for_command_line()));
-    let (names, has_options) = (given.names.as_slice(), !given.options.is_empty());
+    let names = given.names.as_slice();
+    let has_options = !given.options.is_empty();
     Ok(Some(match (command, names) {
         ("records", _) => {
             let (name, place) = names.split_at(names.len().min(1));
@@ -102,7 +103,7 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
             _ => return Ok(None),
         },
         ("elect", _) if has_options || !names.is_empty() => {
-            let partitions: Result<_, _> = names.iter().map(|it| parse_partition(it)).collect();
+            let partitions: Result<_, _> = names.iter().map(|name| parse_partition(name)).collect();
             let broker = given.value("broker").map(broker_id).transpose()?;
             Operation::Change(ClusterRequest::elect(partitions?, broker).into())
         }
@@ -121,12 +122,12 @@ fn operation(command: &str, mut given: Arguments<'_>, state: &State) -> Result<O
 }
 
 fn broker_id(text: &str) -> Result<i32, &'static str> {
-    let id = text.parse().ok().filter(|it| *it >= 0);
+    let id = text.parse().ok().filter(|id| *id >= 0);
     id.ok_or("The broker id must be a whole number, 0 or more.")
 }
 
 fn offset(text: &str) -> Result<Offset, String> {
-    let number = text.replace(',', "").parse().ok().filter(|it| *it >= 0);
+    let number = text.replace(',', "").parse().ok().filter(|number| *number >= 0);
     Ok(Offset(number.ok_or("The offset must be a whole number, 0 or more.")?))
 }
 

@@ -34,20 +34,23 @@ impl VolumePreview {
     /// Returns the preview of the typed limits, for the worst volume that has one of their topics.
     pub(crate) fn of_limits(state: &State) -> Option<Self> {
         let form = state.view.segments.form.as_ref()?;
-        let (named, (limits, _)) = (form.topic_limits(), form.typed().wish());
+        let named = form.topic_limits();
+        let (limits, _) = form.typed().wish();
         let topics = |volume: &Pressure| -> Vec<String> {
             let is_meant = |topic: &&str| match &form.scope {
                 WhatIfScope::Host => true,
-                WhatIfScope::Topic(_) => named.iter().any(|it| it.0 == *topic),
+                WhatIfScope::Topic(_) => named.iter().any(|limit| limit.0 == *topic),
                 WhatIfScope::Partition(_) => false,
             };
-            volume.shares.iter().filter_map(|it| it.cause.topic()).filter(is_meant).map(str::to_owned).collect()
+            volume.shares.iter().filter_map(|share| share.cause.topic()).filter(is_meant).map(str::to_owned).collect()
         };
-        let rows = state.shown().volumes.iter().flat_map(|it| &it.report.rows);
+        let rows = state.shown().volumes.iter().flat_map(|facts| &facts.report.rows);
         let volumes = rows.filter_map(|row| Some((row, state.view.volumes.loads.of(row)?)));
-        let (row, volume) = volumes.filter(|it| !topics(it.1).is_empty()).min_by_key(|it| it.1.rank())?;
-        let typed = topics(volume).into_iter().filter(|_| !limits.is_empty()).map(|topic| (topic, limits));
-        let mut change = Change { limits: typed.collect(), ..Change::default() };
+        let (row, volume) = volumes.filter(|pair| !topics(pair.1).is_empty()).min_by_key(|pair| pair.1.rank())?;
+        let mut change = Change::default();
+if !limits.is_empty() {
+change.limits = topics(volume).into_iter().map(|topic| (topic, limits)).collect();
+}
         if !volume.is_served {
             // A stopped broker deletes once, and keeps its settings.
             change = Change { records: volume.projection.deleted_by(&change), ..Change::default() };

@@ -31,15 +31,15 @@ pub(crate) fn height(screen: Rect) -> u16 {
 
 pub(crate) fn add(prose: &mut Prose, preview: &VolumePreview, screen: Rect, theme: &Theme) {
     let before = (format!("{} now", cut_middle(&preview.name, 11)), "••••", &*preview.before);
-    let after = preview.after.as_ref().map(|it| ("Afterwards".to_owned(), "────", it));
+    let after = preview.after.as_ref().map(|forecast| ("Afterwards".to_owned(), "────", forecast));
     let lines: Vec<_> = std::iter::once(before).chain(after).collect();
-    let seconds = lines.iter().map(|it| future_span(it.2)).max().unwrap_or(0);
+    let seconds = lines.iter().map(|line| future_span(line.2)).max().unwrap_or(0);
     let style = |forecast: &Forecast| theme.urgency(outlook_urgency(forecast));
     let has_chart = screen.height >= CHART_FROM;
     if has_chart {
-        let curves: Vec<_> = lines.iter().map(|it| (it.2, style(it.2))).collect();
+        let curves: Vec<_> = lines.iter().map(|line| (line.2, style(line.2))).collect();
         for row in chart(&curves, seconds, theme).content.chunks(CHART.width.into()) {
-            let cells = row.iter().map(|it| Span::styled(it.symbol().to_owned(), Style::new().fg(it.fg)));
+            let cells = row.iter().map(|cell| Span::styled(cell.symbol().to_owned(), Style::new().fg(cell.fg)));
             prose.hanging(cells.collect(), vec![Span::raw("")]);
         }
     }
@@ -66,12 +66,12 @@ fn chart(curves: &[(&Forecast, Style)], seconds: u64, theme: &Theme) -> Buffer {
             .zip(forecast.usage(seconds, CHART.width).into_iter().map(percent))
             .collect()
     };
-    let data: Vec<_> = curves.iter().map(|it| points(it.0)).collect();
-    let bottom = (data.iter().flatten().map(|it| it.1).fold(90.0, f64::min) / 10.0).floor() * 10.0;
+    let data: Vec<_> = curves.iter().map(|curve| points(curve.0)).collect();
+    let bottom = (data.iter().flatten().map(|point| point.1).fold(90.0, f64::min) / 10.0).floor() * 10.0;
     let styled = data.iter().zip(curves).zip([Marker::Dot, Marker::Block]);
     let datasets = styled.map(|((data, curve), marker)| Dataset::default().data(data).marker(marker).style(curve.1));
     let axis = |bounds, labels: [String; 2]| {
-        Axis::default().style(theme.border).bounds(bounds).labels(labels.map(|it| Line::styled(it, Style::reset())))
+        Axis::default().style(theme.border).bounds(bounds).labels(labels.map(|label| Line::styled(label, Style::reset())))
     };
     let mut buffer = Buffer::empty(CHART);
     Chart::new(datasets.collect())

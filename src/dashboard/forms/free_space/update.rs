@@ -73,12 +73,13 @@ pub(crate) fn start_if_waiting(state: &mut State, effects: &mut Effects) {
     let is_in_front = state.view.pane == PaneId::Volumes && state.view.cluster_volumes.is_none();
     let report = world.volumes.as_ref().map(|facts| &facts.report);
     let selected = report.and_then(|report| state.view.volumes.dir(report));
-    let selected = selected.filter(|_| is_in_front).map(|row| &*row.facts.dir);
+    let selected = if is_in_front { selected.map(|row| &*row.facts.dir) } else { None };
     let error = state.view.volumes.error.as_ref().or(world.list_error.as_ref());
     let marks = state.view.volumes.marks_in(|_| true);
-    let marked = marks.first().map(|it| it.log_dir.as_path());
+    let marked = marks.first().map(|mark| mark.log_dir.as_path());
     // A next step that asks for this form means the fullest volume, whatever row is selected.
-    let partition = selection::selected_partition(state).filter(|_| HostVerdict::of(state).key != Some('F'));
+    let is_next_step = HostVerdict::of(state).key == Some('F');
+let partition = if is_next_step { None } else { selection::selected_partition(state) };
     let of_partition = partition.and_then(|row| row_of(report?, &world.logs.dir_of(row)?.path));
     match selected.or(marked).or(of_partition.map(|row| &*row.facts.dir)).or_else(|| volumes::text::fullest_dir(world))
     {
@@ -103,7 +104,7 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
         view.reclaimable(view.volume_of(index)?.dirs(report))
     });
     let volume = |dir: &Path| row_of(report?, dir)?.facts.volume.as_ref();
-    let marks = view.marks_in(|it| it == dir || volume(it).is_some() && volume(it) == volume(&dir));
+    let marks = view.marks_in(|other_dir| other_dir == dir || volume(other_dir).is_some() && volume(other_dir) == volume(&dir));
     let Some(dialog) = form(state) else { return };
     (dialog.marks, dialog.left_out) = (marks, None);
     if !dialog.is_given {
@@ -126,8 +127,8 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
 
 /// Takes the facts of the volume. With the ways of a running broker, no offer follows.
 pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effects) {
-    let step = state.world.logs.advice().and_then(|it| it.step.change()).cloned();
-    let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking && it.dir == facts.dir) else {
+    let step = state.world.logs.advice().and_then(|advice| advice.step.change()).cloned();
+    let Some(dialog) = form(state).filter(|dialog| dialog.stage == FreeStage::Looking && dialog.dir == facts.dir) else {
         return;
     };
     dialog.real_dirs = facts.real_dirs;
@@ -164,7 +165,7 @@ pub(crate) fn on_alternatives(state: &mut State, complete: FreeOffer) {
 
 /// Takes the offer, if the form still waits for it.
 pub(crate) fn on_offer(state: &mut State, offer: Result<Arc<FreeOffer>, String>, effects: &mut Effects) {
-    let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking) else {
+    let Some(dialog) = form(state).filter(|dialog| dialog.stage == FreeStage::Looking) else {
         return;
     };
     match offer {
@@ -271,7 +272,7 @@ fn set_focus(dialog: &mut FreeDialog, focus: FreeFocus) {
 const FIELDS: [FreeFocus; 3] = [FreeFocus::Volume, FreeFocus::Amount, FreeFocus::Backup];
 
 fn note_count(dialog: &FreeDialog) -> usize {
-    dialog.offer().map_or(0, |it| cleanup::notes(it).len())
+    dialog.offer().map_or(0, |offer| cleanup::notes(offer).len())
 }
 
 /// Moves the focus through the fields, the lines as a whole and the notes, and wraps around.
@@ -283,7 +284,7 @@ fn next_section(dialog: &mut FreeDialog, step: isize) {
         FreeFocus::Way(_) => FreeFocus::Lines,
         focus => focus,
     };
-    let current = sections.iter().position(|it| *it == focus);
+    let current = sections.iter().position(|section| *section == focus);
     let next = cursor::wrapped(current.unwrap_or(sections.len() - 1), step, sections.len());
     match sections.get(next).copied().unwrap_or_default() {
         FreeFocus::Lines => dialog.focus_row(0),
@@ -297,7 +298,7 @@ fn move_focus(dialog: &mut FreeDialog, rows: isize) {
     let current = match dialog.focus {
         FreeFocus::Lines | FreeFocus::Way(_) => FIELDS.len() + dialog.focused_row().unwrap_or(0),
         FreeFocus::Note(index) => first_note + index,
-        field => FIELDS.iter().position(|it| *it == field).unwrap_or(0),
+        field => FIELDS.iter().position(|candidate| *candidate == field).unwrap_or(0),
     };
     let next = cursor::moved(current, rows, first_note + note_count(dialog));
     match (FIELDS.get(next), next.checked_sub(first_note)) {
@@ -319,7 +320,7 @@ fn next_volume(state: &mut State, step: isize, effects: &mut Effects) {
     let next = state.world.volumes.as_ref().zip(current).and_then(|(facts, dir)| {
         let row = row_of(&facts.report, &dir)?;
         let first = row.shares_with.as_ref().unwrap_or(&dir);
-        let firsts = facts.report.rows.iter().filter(|it| it.shares_with.is_none());
+        let firsts = facts.report.rows.iter().filter(|other_row| other_row.shares_with.is_none());
         let dirs: Vec<&PathBuf> = firsts.map(|row| &row.facts.dir).collect();
         let at = dirs.iter().position(|dir| *dir == first)?;
         let next = *dirs.get(cursor::wrapped(at, step, dirs.len()))?;
@@ -333,7 +334,8 @@ fn next_volume(state: &mut State, step: isize, effects: &mut Effects) {
 /// Asks for the plan of the marked lines, or says why there is none.
 fn submit(state: &mut State, effects: &mut Effects) {
     let Some(dialog) = form(state) else { return };
-    let (amount, target) = (dialog.amount.value(), dialog.target);
+    let amount = dialog.amount.value();
+    let target = dialog.target;
     if target.is_none() && !amount.trim().is_empty() {
         dialog.error = dialog.amount().err();
         return set_focus(dialog, FreeFocus::Amount);
@@ -354,13 +356,13 @@ fn submit(state: &mut State, effects: &mut Effects) {
                 several => request::plan_change(state, several, effects),
             };
         }
-        if live.selected().any(|it| it.fit().is_some()) {
+        if live.selected().any(|way| way.fit().is_some()) {
             dialog.error = Some("The selected topics cannot make the volume fit. Select more of them.".to_owned());
             return;
         }
         offered = Some(target.unwrap_or(0));
     }
-    let Some(offered) = offered.filter(|it| target.is_none_or(|target| target == *it)) else {
+    let Some(offered) = offered.filter(|amount| target.is_none_or(|target| target == *amount)) else {
         dialog.next = AfterRead::Plan;
         if dialog.stage != FreeStage::Looking && !dialog.dir.as_os_str().is_empty() {
             let dir = dialog.dir.clone();

@@ -22,18 +22,19 @@ use crate::terms::Offset;
 /// Returns the dialog with the actions that can apply now. If there is none, it says why.
 pub(crate) fn dialog(state: &State) -> Overlay {
     let mut items = menu(state);
-    let why = items.iter().find_map(|it| it.refused.clone());
-    items.retain(|it| it.refused.is_none() && can_apply(state, &it.act));
+    let why = items.iter().find_map(|item| item.refused.clone());
+    items.retain(|item| item.refused.is_none() && can_apply(state, &item.act));
     for item in &mut items {
         item.letter = shown_key(state, &item.act).unwrap_or(item.letter);
     }
-    Overlay::Acts { refused: why.filter(|_| items.is_empty()), items, cursor: 0 }
+    let refused = if items.is_empty() { why } else { None };
+Overlay::Acts { refused, items, cursor: 0 }
 }
 
 /// Returns the key that agrees with those of the panes. The action's letter in [`menu`] works too.
 fn shown_key(state: &State, act: &Operation) -> Option<char> {
     let advice = state.world.logs.advice();
-    let has_other_step = advice.is_some_and(|it| it.opens().is_some() && !it.is_recovery);
+    let has_other_step = advice.is_some_and(|advice| advice.opens().is_some() && !advice.is_recovery);
     let is_on_this_host = selected_partition(state).is_some() || selected_topic(state).is_some();
     Some(match act {
         Operation::Recover(Target::All) if !has_other_step => 'R',
@@ -65,19 +66,21 @@ fn can_apply(state: &State, act: &Operation) -> bool {
 
 /// Returns the actions for the selected row. Where no row is selected, they are those for the whole broker.
 pub(crate) fn menu(state: &State) -> Vec<MenuItem> {
-    let (view, partition) = (&state.view, selected_partition(state));
+    let view = &state.view;
+    let partition = selected_partition(state);
     let of_partition = || partition.map_or_else(Vec::new, |row| partition_menu(state, row));
     match view.pane {
         _ if view.viewer.is_some() => of_partition(),
         PaneId::Mirror => {
             let requests = operation::failover::menu_requests(state).into_iter();
-            requests.map(|(letter, it)| item(state, letter, Operation::Failover(it))).collect()
+            requests.map(|(letter, request)| item(state, letter, Operation::Failover(request))).collect()
         }
         PaneId::Replicas => operation::admin::items(state),
         PaneId::Segments => {
             let shorten = tried(state, Copies::Kept).map(CleanupAsk::Shorten);
-            let shorten = shorten.map(|it| item(state, 'X', Operation::CleanUp(it)));
-            let (offline, live) = (of_partition(), operation::admin::items(state));
+            let shorten = shorten.map(|request| item(state, 'X', Operation::CleanUp(request)));
+            let offline = of_partition();
+            let live = operation::admin::items(state);
             let is_stopped = state.world.presence() == Some(&Presence::Down);
             let rest = if is_stopped { [offline, live] } else { [live, offline] };
             shorten.into_iter().chain(rest.concat()).collect()
@@ -114,7 +117,7 @@ fn partition_menu(state: &State, row: &LogRow) -> Vec<MenuItem> {
         items.push(item(state, 'r', Operation::RepairMetadata));
         return items;
     }
-    let mut options: Vec<_> = repair_choices(state, row).into_iter().map(|it| it.0).collect();
+    let mut options: Vec<_> = repair_choices(state, row).into_iter().map(|choice| choice.0).collect();
     // Damage below the recovery point needs no decision, but can be salvaged too.
     if !options.contains(&OnLoss::Salvage) {
         options.push(OnLoss::Salvage);
@@ -173,7 +176,8 @@ fn log_dir_menu(state: &State) -> Vec<MenuItem> {
 fn cluster_volumes_menu(state: &State) -> Vec<MenuItem> {
     let cordon = |(letter, on)| {
         let volume = cluster_volumes::rows::selected(state)?;
-        let (broker, dir) = (volume.broker, volume.dir.clone());
+        let broker = volume.broker;
+        let dir = volume.dir.clone();
         let act = Operation::Change(AdminRequest::Cordon { broker, dir, on }.into());
         Some(MenuItem { class: class_word(Some(Class::A)), ..item(state, letter, act) })
     };

@@ -13,7 +13,7 @@ pub(crate) fn choose_action(state: &mut State, action: &Action) {
     };
     let all = items::menu(state);
     let item = match action {
-        Action::Choose(letter) => items.iter().chain(&all).find(|it| it.letter == *letter),
+        Action::Choose(letter) => items.iter().chain(&all).find(|item| item.letter == *letter),
         _ => items.get(*cursor),
     };
     // These rows do what their keys do on a pane. For a recovery, that includes the choice of repairs.
@@ -26,7 +26,7 @@ pub(crate) fn choose_action(state: &mut State, action: &Action) {
         state.view.overlays.pop();
         return state.follow_with(Action::OpenForm(form));
     }
-    let Some(act) = item.map(|it| it.act.clone()) else {
+    let Some(act) = item.map(|item| item.act.clone()) else {
         return;
     };
     // The host may have changed since the menu was opened.

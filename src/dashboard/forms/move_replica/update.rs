@@ -57,7 +57,8 @@ pub(crate) fn open(state: &mut State, partition: TopicPartition, broker: i32) {
 }
 
 fn on_disk<'a>(state: &'a State, partition: &TopicPartition) -> Option<Placement<'a>> {
-    let (logs, volumes) = (&state.world.logs, state.world.volumes.as_ref());
+    let logs = &state.world.logs;
+    let volumes = state.world.volumes.as_ref();
     let row = logs.row(find_log(&partition.to_string(), state)?)?;
     let target = |dir: &DirRow| MoveTarget {
         dir: dir.path.display().to_string(),
@@ -76,11 +77,13 @@ fn as_reported<'a>(state: &'a State, partition: &TopicPartition, broker: i32) ->
 }
 
 pub(crate) fn on_action(state: &mut State, mut form: MoveForm, action: &Action, effects: &mut Effects) {
-    let Some(target) = form.targets.get(form.selected).filter(|_| *action == Action::Enter) else {
+    let chosen = if *action == Action::Enter { form.targets.get(form.selected) } else { None };
+let Some(target) = chosen else {
         stack::shift(&mut form.selected, action, form.targets.len());
         return stack::replace(state, Overlay::Move(form));
     };
-    let (partition, to) = (form.partition.clone(), target.dir.clone());
+    let partition = form.partition.clone();
+    let to = target.dir.clone();
     if form.is_offline {
         let subject = RescueSubject::Move(partition, to);
         let wanted = Rescue { subject, bootstrap: None, choices: SalvageChoices::default() };

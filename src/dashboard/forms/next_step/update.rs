@@ -71,7 +71,7 @@ pub(crate) fn after_refusal(state: &mut State, is_wanted: impl Fn(&NextStep) -> 
         return false;
     };
     let dialogs = &state.view.dialogs;
-    let Some(step) = dialogs.step_after(&dialog.hash).filter(|it| is_wanted(it)).cloned() else {
+    let Some(step) = dialogs.step_after(&dialog.hash).filter(|step| is_wanted(step)).cloned() else {
         return false;
     };
     let then = match dialogs.request_of(&shown.hash) {
@@ -110,9 +110,8 @@ pub(crate) fn open_accept_loss(state: &mut State, effects: &mut Effects) {
 
 /// Opens the plan that copies the log dir that is selected in the Volumes pane to the other disks.
 pub(crate) fn open_evacuation(state: &mut State, effects: &mut Effects) {
-    let volumes = state.shown().volumes.as_ref();
-    let selected = volumes.and_then(|it| state.view.volumes.dir(&it.report));
-    let selected = selected.filter(|_| state.view.pane == PaneId::Volumes);
+    let volumes = if state.view.pane == PaneId::Volumes { state.shown().volumes.as_ref() } else { None };
+let selected = volumes.and_then(|volumes| state.view.volumes.dir(&volumes.report));
     let why = match (operation::rules::refusal(state, &Operation::Recover(Target::All)), selected) {
         (Some(why), _) => why,
         (None, None) => "Select the log dir in the Volumes pane first.".to_owned(),

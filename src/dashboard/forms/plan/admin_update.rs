@@ -33,7 +33,7 @@ pub(super) fn next_throttle(state: &mut State, effects: &mut Effects) {
         && !dialog.applied
         && state.world.live_work.is_none()
     {
-        let is_lower = |rate: &u64| planned.throttle.is_none_or(|it| *rate < it);
+        let is_lower = |rate: &u64| planned.throttle.is_none_or(|throttle| *rate < throttle);
         let request = Effect::PlanBalance { broker: planned.broker, throttle: THROTTLES.into_iter().find(is_lower) };
         // The dialog stays until the new plan replaces it, so that the next key does not reach the pane.
         let overlays = std::mem::take(&mut state.view.overlays);
@@ -58,11 +58,11 @@ pub(crate) fn show(state: &mut State, checked: &Arc<CheckedPlan>, effects: &mut 
 /// Checks whether a volume of this host or of another broker is filling up. A lower limit is then an emergency setting.
 fn is_short_of_space(state: &State) -> bool {
     let world = &state.world;
-    let rows = world.volumes.iter().flat_map(|it| &it.report.rows);
-    let mut others = world.cluster.facts.iter().flat_map(|it| &it.volumes);
-    rows.filter_map(|row| volumes::text::pressure(state, row)).any(|it| it.is_tight())
-        || world.logs.report().is_some_and(|it| it.pressure.iter().any(Pressure::is_tight))
-        || others.any(|it| it.used_percent.is_some_and(|used| used >= NEARLY_FULL))
+    let rows = world.volumes.iter().flat_map(|volumes| &volumes.report.rows);
+    let mut others = world.cluster.facts.iter().flat_map(|facts| &facts.volumes);
+    rows.filter_map(|row| volumes::text::pressure(state, row)).any(|pressure| pressure.is_tight())
+        || world.logs.report().is_some_and(|report| report.pressure.iter().any(Pressure::is_tight))
+        || others.any(|volume| volume.used_percent.is_some_and(|used| used >= NEARLY_FULL))
 }
 
 /// Switches the plan on screen between a lasting and a temporary change.
@@ -135,7 +135,7 @@ pub(crate) fn on_applied(
     };
     effects.push(Effect::Log { target: Target::Audit, level, text: text.clone() });
     let is_combined =
-        state.view.dialogs.checked_plans.get(hash).is_some_and(|it| matches!(it.plan.change, AdminChange::Combined(_)));
+        state.view.dialogs.checked_plans.get(hash).is_some_and(|checked| matches!(checked.plan.change, AdminChange::Combined(_)));
     // The result of several changes does not fit in a notice.
     let needs_dialog = is_combined && state.view.overlays.is_empty() && state.route().run.is_none();
     match result_dialog(state, hash) {
@@ -159,13 +159,13 @@ pub(crate) fn on_applied(
     }
     // The verdict on a stopped broker depends on the leaders.
     let checked = state.view.dialogs.checked_plans.get(hash);
-    let may_change_leaders = checked.is_some_and(|it| it.plan.format() == PlanFormat::Cluster);
+    let may_change_leaders = checked.is_some_and(|checked| checked.plan.format() == PlanFormat::Cluster);
     // A move, a limit or a quota changes the next step for a volume.
     let logs = &state.world.logs;
     let is_about_space = logs
         .advice()
-        .is_some_and(|it| matches!(it.step.change(), Some(ChangeRequest::Live(_) | ChangeRequest::Topics(_))))
-        || logs.report().is_some_and(|it| it.pressure.iter().any(Pressure::is_tight));
+        .is_some_and(|advice| matches!(advice.step.change(), Some(ChangeRequest::Live(_) | ChangeRequest::Topics(_))))
+        || logs.report().is_some_and(|report| report.pressure.iter().any(Pressure::is_tight));
     if is_about_space || may_change_leaders && state.world.presence() == Some(&Presence::Down) {
         state.world.logs.on_check_started();
         effects.push(Effect::List);
@@ -206,7 +206,7 @@ pub(crate) fn on_freed(state: &mut State, freeing: Freeing, brokers: Vec<BrokerR
             state.view.tell(Level::Note, text, state.now);
         }
     }
-    let deleted = |of: &Freeing| of.so_far.brokers.iter().map(|it| it.records).sum::<u64>();
+    let deleted = |of: &Freeing| of.so_far.brokers.iter().map(|broker| broker.records).sum::<u64>();
     let earlier = state.world.freeing.iter().find(|of| of.hash == freeing.hash);
     let has_deleted_more = deleted(&freeing) > earlier.map_or(0, deleted);
     if freeing.stays.is_some() || has_deleted_more && state.world.retention.is_some() {

@@ -27,24 +27,24 @@ impl State {
 
     /// Returns the changes in effect that the operator should restore from this dashboard.
     pub(crate) fn emergency_settings(&self) -> impl Iterator<Item = &TemporaryChange> {
-        self.world.changes.all.iter().filter(|it| {
-            !it.plan.only_keeps_more()
-                && self.world.changes.lasting.iter().all(|lasting| lasting.plan != it.plan)
-                && !self.world.is_of_another_cluster(it)
+        self.world.changes.all.iter().filter(|change| {
+            !change.plan.only_keeps_more()
+                && self.world.changes.lasting.iter().all(|lasting| lasting.plan != change.plan)
+                && !self.world.is_of_another_cluster(change)
         })
     }
 
     /// Checks whether `plan` may be applied as a lasting change. Restoring an emergency setting of its topic would undo it.
     pub(crate) fn may_last(&self, plan: &AdminPlan) -> bool {
         let is_free = |part: &LivePlan| {
-            part.topic().is_some() && self.emergency_settings().all(|it| it.plan.keep_request() != part.keep_request())
+            part.topic().is_some() && self.emergency_settings().all(|setting| setting.plan.keep_request() != part.keep_request())
         };
         plan.parts().iter().any(LivePlan::is_temporary) && plan.parts().iter().all(is_free)
     }
 
     /// Returns the changes in effect that were made together with `change`, including itself.
     pub(crate) fn made_with<'a>(&'a self, change: &'a LivePlan) -> &'a [LivePlan] {
-        let parts = self.world.changes.combined.iter().find(|it| it.contains(change));
+        let parts = self.world.changes.combined.iter().find(|parts| parts.contains(change));
         parts.map_or(std::slice::from_ref(change), Vec::as_slice)
     }
 
@@ -73,17 +73,17 @@ impl State {
         let loss = &checked.plan.loss;
         let freeing = self.freeing(&dialog.hash);
         let mut brokers = freeing.map_or_else(Vec::new, |freeing| self.view.dialogs.results_of(freeing).to_vec());
-        if freeing.is_some_and(|it| it.stays.is_none()) {
+        if freeing.is_some_and(|freeing| freeing.stays.is_none()) {
             // The countdown stands for these brokers.
-            brokers.retain(|it| it.pending.is_some() || it.reason != Some(NothingFreed::CheckPending));
+            brokers.retain(|broker| broker.pending.is_some() || broker.reason != Some(NothingFreed::CheckPending));
         }
-        let freeing = freeing.map(|it| (it, brokers.as_slice()));
+        let freeing = freeing.map(|freeing| (freeing, brokers.as_slice()));
         let mut lines = vec![(OutcomeKind::Act, "Changed", change_text(plan))];
         if !loss.entries.is_empty() {
             lines.push((OutcomeKind::Act, "Records", brief::result_text(loss)));
         }
         let all = result_lines((plan, loss), done, freeing, self.now);
-        lines.extend(all.into_iter().filter(|it| it.0 != OutcomeKind::Act));
+        lines.extend(all.into_iter().filter(|line| line.0 != OutcomeKind::Act));
         lines
     }
 
@@ -114,7 +114,7 @@ impl State {
         ReviewContext {
             undone_title: undone.map(String::as_str),
             tries_limits: tries_limits(shown),
-            later_limits: limits::of_plan(self).filter(|it| it.is_sent).map_or(&[], |it| &it.limits),
+            later_limits: limits::of_plan(self).filter(|wanted| wanted.is_sent).map_or(&[], |wanted| &wanted.limits),
             ..self.review_context()
         }
     }

@@ -51,7 +51,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         }
         Action::Choose('d') => toggle_details(state),
         Action::Choose('c') if !is_applied => {
-            let command = state.view.dialogs.review.iter().map(|it| it.command.clone());
+            let command = state.view.dialogs.review.iter().map(|review| review.command.clone());
             let lines = std::iter::once("# Apply this plan".to_owned()).chain(command);
             shell_commands::update::open_commands(state, lines.collect(), effects);
         }

@@ -92,7 +92,8 @@ impl PlanView<'_> {
         let Some(review) = &self.state.view.dialogs.review else {
             return Dialog::new("Plan", WIDTH);
         };
-        let (text, theme) = (&review.text, self.theme);
+        let text = &review.text;
+        let theme = self.theme;
         let mut dialog = Dialog::new(&text.title, WIDTH);
         let style = theme.tone(text.risk.tone);
         let badge = format!(" {} ", text.risk.label);
@@ -110,16 +111,18 @@ impl PlanView<'_> {
     }
 
     fn add_body(&self, dialog: &mut Dialog, review: &Review) {
-        let (text, theme, body) = (&review.text, self.theme, &mut dialog.body);
+        let text = &review.text;
+        let theme = self.theme;
+        let body = &mut dialog.body;
         let is_unfolded = review.unfolded != Unfolded::Nothing;
-        let details = review.details.iter().filter(|_| is_unfolded);
-        let labels = review.effect().iter().chain(details).map(|it| it.label.len());
+        let details = if is_unfolded { &review.details[..] } else { &[] };
+        let labels = review.effect().iter().chain(details).map(|line| line.label.len());
         let label_width = labels.max().unwrap_or(0);
         for line in review.effect() {
             add_aligned(body, line, label_width, theme);
         }
         let mut lines = review.effect().iter();
-        let last_warning = lines.rposition(|it| matches!(it.tone, Tone::Warn | Tone::Danger));
+        let last_warning = lines.rposition(|line| matches!(line.tone, Tone::Warn | Tone::Danger));
         dialog.essential = last_warning.map_or(0, |index| index + 1);
         dialog.scroll = self.plan.scroll;
         for note in &text.notes {
@@ -155,7 +158,7 @@ impl PlanView<'_> {
             Unfolded::Details | Unfolded::DetailsOnly => "Hide",
         };
         let has_records =
-            self.state.plan_loss().is_some_and(|it| it.entries.iter().any(|it| it.first_offset.is_some()));
+            self.state.plan_loss().is_some_and(|loss| loss.entries.iter().any(|entry| entry.first_offset.is_some()));
         let proceed = if self.state.session.is_armed() {
             KeyHint::new("Enter", "Continue")
         } else {
@@ -166,11 +169,11 @@ impl PlanView<'_> {
             None if let Some(wanted) = limits::of_plan(self.state) => {
                 Some(if wanted.is_sent { "Only this once" } else { "Also set the limit" })
             }
-            _ if self.state.shown_change().is_none_or(|it| !self.state.may_last(&it.plan)) => None,
+            _ if self.state.shown_change().is_none_or(|change| !self.state.may_last(&change.plan)) => None,
             _ if self.state.view.dialogs.is_lasting => Some("Temporary"),
             _ => Some("Lasting"),
         };
-        let recovery = self.state.world.plan.as_ref().filter(|_| review.is_recovery);
+        let recovery = if review.is_recovery { self.state.world.plan.as_ref() } else { None };
         let hand_over = recovery.map(|shown| match shown.request.next_hand_over() {
             HandOver::None => "Let Kafka repeat recovery",
             HandOver::Verify => "Let Kafka repeat a part",
@@ -219,7 +222,7 @@ pub(crate) fn add_prompt(
     dialog.pinned.hanging(vec![label], vec![phrase]);
     let mut typed = input_spans(&prompt.input, theme);
     typed.push(wait);
-    if let Some(meaning) = meaning.filter(|_| !prompt.wrong) {
+    if !prompt.wrong && let Some(meaning) = meaning {
         typed.push(Span::styled(format!("  ({meaning})"), theme.text));
     }
     if prompt.wrong {

@@ -37,7 +37,7 @@ impl RepairChoice {
     /// Returns the selected option if it is available.
     pub(crate) fn available(&self) -> Option<&Repair> {
         let selected = self.repairs.options.get(self.selected);
-        selected.filter(|it| it.outcome.is_ok())
+        selected.filter(|repair| repair.outcome.is_ok())
     }
 
     /// Returns the decision to plan; `None` if it is postponed.

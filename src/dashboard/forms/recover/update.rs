@@ -45,7 +45,7 @@ pub(crate) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
             // The plan may answer an earlier request that was cancelled too late.
             let scan = request::recovery_request(state, Scope::All);
             let newest = state.world.plan.as_ref();
-            let has_options = state.world.logs.advice().is_some_and(|it| !it.repairs.is_empty());
+            let has_options = state.world.logs.advice().is_some_and(|advice| !advice.repairs.is_empty());
             if newest.is_some_and(|shown| shown.request == scan) && !has_options {
                 after_scan(state, form, effects);
             } else {
@@ -58,7 +58,7 @@ pub(crate) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
 }
 
 fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Effects) {
-    let damaged = state.world.plan.iter().flat_map(|it| damaged(&it.plan));
+    let damaged = state.world.plan.iter().flat_map(|shown| damaged(&shown.plan));
     let partitions: Vec<_> =
         damaged.map(|(dir, log, _)| PartitionDir { log_dir: dir.to_owned(), name: log.dir_name.clone() }).collect();
     if partitions.is_empty() {
@@ -77,8 +77,8 @@ fn request_options(state: &mut State, mut form: RecoverForm, partitions: Vec<Par
 
 /// Shows the options that the check has compared.
 pub(crate) fn choose_advised(state: &mut State, form: RecoverForm, advice: &Advice, effects: &mut Effects) {
-    let mut options = advice.repairs.iter().flat_map(|it| &it.options);
-    let can_refetch = options.any(|it| it.decision == OnLoss::SetAside && it.outcome.is_ok());
+    let mut options = advice.repairs.iter().flat_map(|partition| &partition.options);
+    let can_refetch = options.any(|repair| repair.decision == OnLoss::SetAside && repair.outcome.is_ok());
     if can_refetch && state.now.0.saturating_sub(advice.at.0) > MAX_EVIDENCE_AGE_MS {
         let partitions = advice.repairs.iter().map(PartitionDir::of).collect();
         return request_options(state, form, partitions, effects);
@@ -91,7 +91,7 @@ fn choose(state: &mut State, mut form: RecoverForm, mut repairs: Vec<PartitionRe
         return plan_recovery(state, Vec::new(), effects);
     }
     state.frozen = None;
-    repairs.order_by_key(|it| Some(&it.dir_name) != form.first.as_ref());
+    repairs.order_by_key(|partition| Some(&partition.dir_name) != form.first.as_ref());
     let choice = |repairs| RepairChoice { repairs, selected: 0 };
     form.choices = repairs.into_iter().map(choice).collect();
     form.step = Step::Choosing(0);

@@ -69,7 +69,8 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
     let Some(choice) = form.choices.get(index) else {
         return Dialog::new(TITLE, 72);
     };
-    let (repair, count) = (&choice.repairs, form.choices.len());
+    let repair = &choice.repairs;
+    let count = form.choices.len();
     let mut dialog = Dialog::new(format!("Repair {}", repair.dir_name), 120);
     dialog.badge = (count > 1).then(|| Span::raw(format!("Decision {} of {count}", index + 1)));
     let is_wide = dialog.inner_width(screen) >= MIN_WIDTH_OF_THREE_COLUMNS;
@@ -89,7 +90,7 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
             dialog.keep_visible = Some(dialog.body.len() - 1);
         }
     }
-    if let Some(option) = repair.options.get(choice.selected).filter(|_| !is_wide) {
+    if !is_wide && let Some(option) = repair.options.get(choice.selected) {
         dialog.pinned.line(vec![outcome(option, theme)]);
     }
     dialog.essential = dialog.body.len();

@@ -60,7 +60,7 @@ impl RetentionForm {
             return Err(Obstacle::NothingTyped);
         }
         let name = scope_name(&self.scope);
-        let mut topics = facts.host.logs.iter().map(|it| &it.facts.topic_partition.topic);
+        let mut topics = facts.host.logs.iter().map(|log| &log.facts.topic_partition.topic);
         let act = match (presence, &self.scope) {
             (Presence::Unknown { why }, _) => Err(Obstacle::BrokerStateUnknown(why.clone())),
             (Presence::Running { .. }, WhatIfScope::Topic(_)) => Ok(Operation::Change(self.change_request())),

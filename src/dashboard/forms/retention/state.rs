@@ -55,7 +55,8 @@ impl CurrentLimit {
         let values: Vec<i64> = values.collect::<Option<_>>().unwrap_or_default();
         // A negative value means "no limit", which is looser than any other.
         let looseness = |value: &&i64| u64::try_from(**value).unwrap_or(u64::MAX);
-        let (tightest, loosest) = (values.iter(), values.iter());
+        let tightest = values.iter();
+        let loosest = values.iter();
         match (tightest.min_by_key(looseness), loosest.max_by_key(looseness)) {
             (Some(min), Some(max)) if min == max => Self::Same(*min),
             (Some(min), Some(max)) => Self::Between(*min, *max),
@@ -136,7 +137,7 @@ impl RetentionForm {
         let mut sizes = std::collections::BTreeMap::<&str, u64>::new();
         for log in &host.logs {
             let size = sizes.entry(&log.facts.topic_partition.topic).or_default();
-            *size = log.facts.segments.iter().fold(*size, |sum, it| sum.saturating_add(it.bytes));
+            *size = log.facts.segments.iter().fold(*size, |sum, segment| sum.saturating_add(segment.bytes));
         }
         let largest = host.logs.iter().rev().max_by_key(|log| {
             let topic = log.facts.topic_partition.topic.as_str();
@@ -152,17 +153,17 @@ impl RetentionForm {
 
     /// Reads the current limits of the scope and proposes them. A topic without a name is chosen first.
     pub(crate) fn propose(&mut self, host: &HostRetention) {
-        if matches!(&self.scope, WhatIfScope::Topic(it) if it.is_empty()) {
+        if matches!(&self.scope, WhatIfScope::Topic(topic) if topic.is_empty()) {
             self.choose_topic(host);
         }
         let logs = host.logs.iter();
         let in_scope = logs.filter(|log| self.covers(&log.facts.topic_partition));
         let mut limits: Vec<&RetentionLimits> = in_scope.map(|log| &log.limits).collect();
-        if limits.iter().any(|it| it.deletes()) {
-            limits.retain(|it| it.deletes());
+        if limits.iter().any(|log_limits| log_limits.deletes()) {
+            limits.retain(|log_limits| log_limits.deletes());
         }
-        let time = |it: &&RetentionLimits| it.evidence.time_applies().then_some(it.retention_ms);
-        let size = |it: &&RetentionLimits| it.evidence.size_applies().then_some(it.retention_bytes);
+        let time = |limits: &&RetentionLimits| limits.evidence.time_applies().then_some(limits.retention_ms);
+        let size = |limits: &&RetentionLimits| limits.evidence.size_applies().then_some(limits.retention_bytes);
         self.current_time = CurrentLimit::of(limits.iter().map(time));
         self.current_size = CurrentLimit::of(limits.iter().map(size));
         self.current_time.propose(&mut self.time, time_limit_text);
@@ -171,7 +172,7 @@ impl RetentionForm {
 
     /// Compares what the limits delete with the space for its backup.
     pub(crate) fn backup_room(&self, place: Option<&BackupPlace>) -> BackupRoom {
-        let space = place.map(|it| it.space_for(&self.impact.offline_dirs));
+        let space = place.map(|place| place.space_for(&self.impact.offline_dirs));
         BackupRoom { bytes: self.impact.offline.on_disk, space }
     }
 
@@ -208,7 +209,7 @@ impl RetentionForm {
 
     /// Checks whether the scope is `partition` alone.
     pub(crate) fn is_only_for(&self, partition: &TopicPartition) -> bool {
-        matches!(&self.scope, WhatIfScope::Partition(it) if it == partition)
+        matches!(&self.scope, WhatIfScope::Partition(chosen) if chosen == partition)
     }
 
     fn reach(&self) -> WhatIfExtent {
@@ -282,7 +283,7 @@ impl RetentionForm {
                 } else {
                     self.scope_name.edit(request);
                 }
-                if let Some(host) = host.filter(|_| self.scope_name.value() != before) {
+                if self.scope_name.value() != before && let Some(host) = host {
                     self.resolve_scope(host);
                 }
             }
@@ -329,8 +330,8 @@ impl RetentionForm {
 
     fn type_scope(&mut self, text: &str) {
         self.scope_name = Field::default();
-        for it in text.chars() {
-            self.scope_name.edit(InputRequest::InsertChar(it));
+        for character in text.chars() {
+            self.scope_name.edit(InputRequest::InsertChar(character));
         }
     }
 
@@ -342,16 +343,16 @@ impl RetentionForm {
         self.scope_error = None;
         self.choice = choice_for(self.scope_name.value(), host);
         let mut seen = std::collections::BTreeSet::new();
-        let topics: Vec<&str> = name.split(SEPARATORS).filter(|it| !it.is_empty() && seen.insert(*it)).collect();
-        let find = |topic: &str| partitions().find(|it| it.topic == topic);
-        let unknown = topics.iter().copied().find(|it| find(it).is_none());
+        let topics: Vec<&str> = name.split(SEPARATORS).filter(|topic| !topic.is_empty() && seen.insert(*topic)).collect();
+        let find = |topic: &str| partitions().find(|partition| partition.topic == topic);
+        let unknown = topics.iter().copied().find(|topic| find(topic).is_none());
         if unknown.is_none()
-            && let Some(first) = topics.first().and_then(|it| find(it))
+            && let Some(first) = topics.first().and_then(|topic| find(topic))
         {
-            self.more_topics = topics.iter().skip(1).map(|it| (*it).to_owned()).collect();
+            self.more_topics = topics.iter().skip(1).map(|topic| (*topic).to_owned()).collect();
             self.scope = WhatIfScope::Topic(first.topic.clone());
             self.anchor = Some(first.clone());
-        } else if let Some(partition) = named.filter(|named| partitions().any(|it| it == named)) {
+        } else if let Some(partition) = named.filter(|named| partitions().any(|partition| partition == named)) {
             self.scope = WhatIfScope::Partition(partition.clone());
             self.anchor = Some(partition);
             self.more_topics.clear();

@@ -15,7 +15,7 @@ const TO_CHANGE_SETTING: &str = "To set the limit, choose a topic on Scope.";
 
 /// Checks whether a plan deletes by other limits than the topics have.
 pub(crate) fn tries_limits(shown: &ShownPlan) -> bool {
-    matches!(&shown.request.scope, Scope::Cleanup(it) if matches!(it.ask, CleanupAsk::Shorten(_)))
+    matches!(&shown.request.scope, Scope::Cleanup(cleanup) if matches!(cleanup.ask, CleanupAsk::Shorten(_)))
 }
 
 /// Describes the current value of a limit: `now 7 days`.

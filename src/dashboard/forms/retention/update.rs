@@ -37,14 +37,14 @@ pub(crate) fn open_form(state: &mut State, partition: Option<String>, topic: Opt
     }
     let selected = partition.and_then(|name| partition_named(&name, facts.as_deref()));
     let topic = topic.or_else(|| proposed_topic(state, selected.is_some()));
-    let mut partitions = facts.iter().flat_map(|it| &it.host.logs).map(|log| &log.facts.topic_partition);
-    let of_topic = partitions.find(|it| Some(&it.topic) == topic.as_ref());
+    let mut partitions = facts.iter().flat_map(|facts| &facts.host.logs).map(|log| &log.facts.topic_partition);
+    let of_topic = partitions.find(|partition| Some(&partition.topic) == topic.as_ref());
     let selected = of_topic.cloned().or(selected);
     let scope = match topic {
         Some(topic) => WhatIfScope::Topic(topic),
         None => proposed_scope(state, selected.clone(), facts.as_deref()),
     };
-    let of_map = facts.as_ref().and_then(|it| segments::update::selected_or_first(state, it));
+    let of_map = facts.as_ref().and_then(|facts| segments::update::selected_or_first(state, facts));
     let anchor = selected.or(of_map.map(|log| log.facts.topic_partition.clone()));
     // Kafka's log closes when another pane comes to the front, so Esc cannot return to it.
     let opened_from = if state.view.pane == PaneId::KafkaLog { PaneId::Log } else { state.view.pane };
@@ -68,7 +68,8 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let marked = marks.iter().find_map(Mark::topic);
     let chosen = match state.view.pane {
         PaneId::Volumes => marked.or(view.selected_topic()),
-        _ => marked.filter(|_| !has_selection),
+        _ if has_selection => None,
+_ => marked,
     };
     if chosen.is_some() || has_selection {
         return chosen.map(str::to_owned);
@@ -77,20 +78,20 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let selected = selection::selected_volume(state);
     let dir = selected.as_deref().or_else(|| volumes::text::fullest_dir(world))?;
     let rows = &world.volumes.as_ref()?.report.rows;
-    let (index, row) = rows.iter().enumerate().find(|it| it.1.facts.dir == dir)?;
+    let (index, row) = rows.iter().enumerate().find(|row| row.1.facts.dir == dir)?;
     let pressure = volumes::text::pressure(state, row)?;
-    let fastest = pressure.shares.iter().filter_map(|it| match &it.cause {
+    let fastest = pressure.shares.iter().filter_map(|share| match &share.cause {
         Cause::Topic(name) => Some(name.as_str()),
         _ => None,
     });
     // The sizes are known before the rates.
-    let largest = view.volume_of(index)?.largest.iter().map(|it| it.name.as_str());
-    let fastest = fastest.chain(largest).find(|it| !is_internal(it));
+    let largest = view.volume_of(index)?.largest.iter().map(|topic| topic.name.as_str());
+    let fastest = fastest.chain(largest).find(|name| !is_internal(name));
     // Only a stopped broker can apply a limit to all topics. Its verdict blames a topic only if the space lasts under an hour.
     let is_urgent = pressure.is_nearly_full() || pressure.is_soon_full();
     let needs_topic = is_urgent || world.presence() != Some(&Presence::Down);
-    let growing = pressure.flood().map(|it| it.0).or(fastest);
-    growing.filter(|_| needs_topic).map(str::to_owned)
+    let growing = pressure.flood().map(|flood| flood.0).or(fastest);
+    if needs_topic { growing.map(str::to_owned) } else { None }
 }
 
 fn partition_named(dir_name: &str, facts: Option<&RetentionFacts>) -> Option<TopicPartition> {
@@ -119,7 +120,8 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
     let host = facts.as_ref().map(|facts| &facts.host);
     let is_stopped = state.world.presence() == Some(&Presence::Down);
     let view = &mut state.view.segments;
-    let Some(form) = view.form.as_mut().filter(|_| *action != Action::Back) else {
+    let open_form = if *action == Action::Back { None } else { view.form.as_mut() };
+let Some(form) = open_form else {
         state.view.overlays.pop();
         if let Some(form) = discard(state) {
             state.view.pane = form.opened_from;
@@ -140,7 +142,7 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
         Action::MoveBy(_) | Action::Complete(_) => form.step_focus(action, is_stopped),
         Action::Choose('d') => {
             let topic = match &form.scope {
-                WhatIfScope::Partition(it) => it.topic.clone(),
+                WhatIfScope::Partition(partition) => partition.topic.clone(),
                 WhatIfScope::Topic(topic) => topic.clone(),
                 WhatIfScope::Host => return,
             };
@@ -158,7 +160,7 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
 
 /// Closes the form and asks for the plan. If no plan is possible, the form stays open and shows why.
 fn submit(state: &mut State, effects: &mut Effects) {
-    let route = state.view.segments.form.as_ref().map(|it| it.route(state));
+    let route = state.view.segments.form.as_ref().map(|form| form.route(state));
     let limits = state.view.segments.form.as_ref().map_or_default(RetentionForm::pending_limits);
     if matches!(route, Some(Err(Obstacle::OnlyLater))) {
         if let Some(form) = discard(state) {
@@ -232,7 +234,7 @@ pub(crate) fn drop_stale_form(state: &mut State) {
     }
 
     let mut overlays = state.view.overlays.iter();
-    if state.view.segments.form.is_some() && !overlays.any(|it| matches!(it, Overlay::WhatIf)) {
+    if state.view.segments.form.is_some() && !overlays.any(|overlay| matches!(overlay, Overlay::WhatIf)) {
         discard(state);
     }
 }

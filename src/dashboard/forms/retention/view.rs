@@ -66,7 +66,7 @@ pub(crate) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
         (_, Err(obstacle)) => (retention::text::obstacle(form, obstacle), theme.warn),
     };
     let mut spans = with_keys(&text, theme);
-    for span in spans.iter_mut().filter(|it| it.style == theme.text) {
+    for span in spans.iter_mut().filter(|span| span.style == theme.text) {
         span.style = style;
     }
     dialog.keep_visible = (form.status != FormStatus::Editing).then(|| dialog.body.len());
@@ -95,7 +95,8 @@ struct FormView<'a> {
 
 impl FormView<'_> {
     fn add_fields(&self, body: &mut Prose) {
-        let (form, theme) = (self.form, self.theme);
+        let form = self.form;
+        let theme = self.theme;
         let typed = &self.state.view.segments.what_if;
         let partitions = text::plural(form.impact.partitions, "partition", "partitions");
         let scope = match (&form.scope_error, &form.scope) {
@@ -150,7 +151,8 @@ impl FormView<'_> {
     }
 
     fn add_field(&self, body: &mut Prose, row: FormRow, field: &Field, note: Span<'static>) {
-        let (theme, has_focus) = (self.theme, self.form.focus == row);
+        let theme = self.theme;
+        let has_focus = self.form.focus == row;
         let name = match row {
             FormRow::Scope => "Scope",
             FormRow::Time => "Retention time",
@@ -178,7 +180,8 @@ impl FormView<'_> {
         let Some(facts) = &self.state.shown().retention else {
             return;
         };
-        let (theme, impact) = (self.theme, &self.form.impact);
+        let theme = self.theme;
+        let impact = &self.form.impact;
         let is_preview = self.state.view.segments.is_preview();
         let name = if is_preview { "Would delete" } else { "Expired now" };
         let label = |name| vec![Span::styled(format!("  {name:LABEL_WIDTH$}"), theme.title)];

@@ -44,7 +44,8 @@ pub struct WhatIfEdit {
 impl WhatIfEdit {
     /// Returns the parsed limits and the first error. An empty or invalid value keeps the current setting.
     pub(crate) fn wish(&self) -> (WhatIf, Option<String>) {
-        let (time, size) = (self.time(), self.size());
+        let time = self.time();
+        let size = self.size();
         let limits = WhatIf {
             retention_ms: time.clone().unwrap_or_default(),
             retention_bytes: size.clone().unwrap_or_default(),

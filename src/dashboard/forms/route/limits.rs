@@ -19,12 +19,13 @@ pub(crate) fn is_sent_by_default(state: &State) -> bool {
 /// Remembers the `limits` of the cleanup that the form is about to ask for.
 pub(crate) fn on_requested(state: &mut State, limits: Vec<PendingLimit>) {
     let wanted = WantedLimits { limits, is_sent: is_sent_by_default(state) };
-    state.view.route.wanted = Some(wanted).filter(|it| !it.limits.is_empty());
+    state.view.route.wanted = Some(wanted).filter(|wanted| !wanted.limits.is_empty());
 }
 
 /// Returns the limits that can follow the plan on screen.
 pub(crate) fn of_plan(state: &State) -> Option<&WantedLimits> {
-    state.route().wanted.as_ref().filter(|_| state.world.plan.as_ref().is_some_and(tries_limits))
+    let wanted = state.route().wanted.as_ref()?;
+state.world.plan.as_ref().is_some_and(tries_limits).then_some(wanted)
 }
 
 /// Keeps the limits of the plan that the operator has just confirmed. This dashboard sends them without asking again,

@@ -17,7 +17,7 @@ const PREVIEW_MS: i64 = 60_000;
 pub(crate) fn is_worth_showing(state: &State) -> bool {
     let route = state.route();
     let is_known = state.world.logs.advice().is_some();
-    let says_more = route.outline.as_ref().is_some_and(|it| it.has_several_steps() || !it.hints.is_empty());
+    let says_more = route.outline.as_ref().is_some_and(|outline| outline.has_several_steps() || !outline.hints.is_empty());
     // The alarm comes from samples, and so before the check that finds its steps.
     let awaits_steps = HostVerdict::of(state).is(Label::DiskFilling)
         && state.world.logs.advice().is_none_or(|advice| advice.step.kind == StepKind::Nothing);
@@ -46,7 +46,8 @@ pub(crate) fn is_open(state: &State) -> bool {
 /// Keeps the open dialog's route up to date while the broker must be stopped first.
 pub(crate) fn follow_preview(state: &mut State, effects: &mut Effects) {
     let is_open = is_open(state);
-    let (must_stop, is_running) = (state.must_stop(), state.route_run().is_some());
+    let must_stop = state.must_stop();
+    let is_running = state.route_run().is_some();
     let route = &mut state.view.route;
     match route.preview {
         _ if !must_stop || is_running => return route.preview = Preview::Unused,

@@ -81,7 +81,7 @@ impl ActiveRun {
 /// Ends the run at the operator's request. A job that has begun is finished.
 pub(super) fn stop(state: &mut State, effects: &mut Effects) {
     let limits = state.route().outline.iter().flat_map(|outline| outline.limits());
-    let proposed: Vec<String> = limits.filter(|it| it.is_proposed).map(|it| it.topic.clone()).collect();
+    let proposed: Vec<String> = limits.filter(|limit| limit.is_proposed).map(|limit| limit.topic.clone()).collect();
     effects.push(Effect::Route(RouteTask::ForgetLimits(proposed)));
     end(state, RunEnd::Stopped, effects);
 }
@@ -132,7 +132,10 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     let Some(active) = &state.route().run else { return };
     let logs = &state.world.logs;
     let is_fresh = logs.advice().is_some_and(|advice| Some(advice.at) > active.since);
-    let Some((report, outline)) = logs.report().and_then(|it| Some((it, it.outline.clone()?))).filter(|_| is_fresh)
+    if !is_fresh {
+return;
+}
+let Some((report, outline)) = logs.report().and_then(|report| Some((report, report.outline.clone()?)))
     else {
         return;
     };
@@ -192,7 +195,8 @@ fn end_crash_loop(state: &mut State, effects: &mut Effects) {
 
 /// Notes the process, and has it checked from time to time once its startup has ended.
 fn follow_process(state: &mut State, effects: &mut Effects) {
-    let (now, world) = (state.now, &state.world);
+    let now = state.now;
+    let world = &state.world;
     let Some(active) = &mut state.view.route.run else { return };
     let started = active.awaited.take_if(|step| step.task == Task::Start);
     active.run.on_process(now, started.is_some());
@@ -219,7 +223,7 @@ fn follow_process(state: &mut State, effects: &mut Effects) {
 /// Marks the step that the run has waited for as done, once the check names another one.
 fn note_awaited(state: &mut State, first: Option<&OutlineStep>, effects: &mut Effects) {
     let Some(active) = &mut state.view.route.run else { return };
-    let is_same = |awaited: &OutlineStep| first.is_some_and(|it| (it.task, &it.code) == (awaited.task, &awaited.code));
+    let is_same = |awaited: &OutlineStep| first.is_some_and(|step| (step.task, &step.code) == (awaited.task, &awaited.code));
     let done = active.awaited.take().filter(|awaited| !is_same(awaited) && awaited.task != Task::Start);
     let is_outside = |step: &&OutlineStep| step.task == Task::Outside && active.run.consent.has_shown(step);
     active.awaited = first.filter(is_outside).cloned();
@@ -229,7 +233,8 @@ fn note_awaited(state: &mut State, first: Option<&OutlineStep>, effects: &mut Ef
 }
 
 fn take(state: &mut State, step: &OutlineStep, effects: &mut Effects) {
-    let (can_run, verdict) = (state.can_start_and_stop(), HostVerdict::of(state).label);
+    let can_run = state.can_start_and_stop();
+    let verdict = HostVerdict::of(state).label;
     let advised = state.world.logs.advice().and_then(|advice| advice.step.change()).cloned();
     let Some(active) = &mut state.view.route.run else { return };
     let consent = Box::new(active.run.consent.clone());
@@ -279,7 +284,8 @@ pub(crate) fn on_event(state: &mut State, event: RouteEvent, effects: &mut Effec
             }
         }
         RouteEvent::ChangeReady { checked, cost } => {
-            let (hash, format) = (checked.plan.hash.clone(), checked.plan.format());
+            let hash = checked.plan.hash.clone();
+            let format = checked.plan.format();
             if let Some(step) = begin(state, cost, &hash) {
                 let is_lasting = step.cost.limits.iter().any(PendingLimit::deletes_records)
                     || matches!(step.code.as_deref(), Some(PENDING_LIMIT | KEEP_COMPACTED));
@@ -390,7 +396,8 @@ fn on_step_failed(state: &mut State, cause: String, effects: &mut Effects) {
 /// Moves `step` from the outline to the steps that were taken.
 fn add_taken(state: &mut State, step: &OutlineStep, running_plan: Option<String>, effects: &mut Effects) {
     let route = &mut state.view.route;
-    let (title, effect) = (step.title.clone(), step.effect.clone());
+    let title = step.title.clone();
+    let effect = step.effect.clone();
     route.taken.push(TakenStep { task: step.task, title, effect, running_plan });
     if let Some(outline) = &mut route.outline
         && let Some(at) = outline.steps.iter().position(|listed| listed.task == step.task)

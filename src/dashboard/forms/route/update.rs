@@ -39,7 +39,10 @@ pub(crate) fn runnable(state: &State) -> Option<&Arc<Outline>> {
         let mut reached = outline.steps.iter().take_while(|step| step.uncounted().next().is_none());
         reached.any(|step| step.task.is_plan() || matches!(step.task, Task::Stop | Task::Start))
     };
-    state.route().current().filter(has_work).filter(|_| state.route_run().is_none())
+    if state.route_run().is_some() {
+return None;
+}
+state.route().current().filter(has_work)
 }
 
 /// Returns the topics that pay for the space or were spared.

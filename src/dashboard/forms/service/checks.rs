@@ -27,9 +27,13 @@ impl ServiceForm {
 
     /// Returns the order and what confirms it now, or `None` while it is refused or being prepared.
     pub(crate) fn order(&self, state: &State) -> Option<(ServiceOrder, Phrase)> {
-        let command = self.offer.as_ref()?.command.clone().filter(|_| self.refusal(state).is_none())?;
-        let (action, host) = (self.action, HostVerdict::of(state));
-        let risk = state.world.logs.report().and_then(|it| it.start_risk);
+        let command = self.offer.as_ref()?.command.clone()?;
+if self.refusal(state).is_some() {
+return None;
+}
+        let action = self.action;
+        let host = HostVerdict::of(state);
+        let risk = state.world.logs.report().and_then(|report| report.start_risk);
         let (verdict, phrase) = match action {
             // A verdict that stays on screen during a recheck allows nothing.
             ServiceAction::Start if state.world.logs.held_verdict().is_some() && !host.is(Label::DO_NOT_START) => {

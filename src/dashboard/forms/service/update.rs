@@ -80,8 +80,9 @@ fn cancel(state: &mut State, form: &ServiceForm) {
 
 /// Runs the command, or asks again if the verdict has changed so that `given` is not enough.
 fn confirm(state: &mut State, mut form: ServiceForm, given: &Phrase, effects: &mut Effects) {
-    let confirmed = form.order(state).filter(|(_, needed)| needed == given || *needed == Phrase::Yes);
-    let Some((order, _)) = confirmed.filter(|_| state.session.is_armed()) else {
+    let order = if state.session.is_armed() { form.order(state) } else { None };
+let confirmed = order.filter(|(_, needed)| needed == given || *needed == Phrase::Yes);
+    let Some((order, _)) = confirmed else {
         ask(state, &mut form, effects);
         return replace(state, Overlay::Service(Box::new(form)));
     };
@@ -99,7 +100,7 @@ pub(crate) fn on_service(state: &mut State, event: ServiceEvent, effects: &mut E
         (ServiceEvent::StopChecked(id, check), Some(Overlay::Service(form))) if form.id == id => {
             form.stop_check = Some(check);
         }
-        (ServiceEvent::Available(it), _) => state.view.has_service = it,
+        (ServiceEvent::Available(is_available), _) => state.view.has_service = is_available,
         (ServiceEvent::Ended(order, result), _) => on_ended(state, &order, result, effects),
         _ => {}
     }

@@ -17,7 +17,7 @@ pub(crate) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
     let mut dialog = Dialog::new(form.action.title(), 100);
     let is_stop = form.action == ServiceAction::Stop;
     if is_stop && !is_before_serving(state) {
-        let refusal = form.offer.as_ref().and_then(|it| it.refusal.as_deref()).unwrap_or_default();
+        let refusal = form.offer.as_ref().and_then(|offer| offer.refusal.as_deref()).unwrap_or_default();
         add_stop_check(&mut dialog.body, form.stop_check.as_ref(), refusal, theme);
     } else {
         let verdict = HostVerdict::of(state);
@@ -27,14 +27,14 @@ pub(crate) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog
             let text = "The broker serves no clients now. A stop also ends its automatic restarts.";
             dialog.body.blank();
             dialog.body.text(text, theme.title);
-            if form.offer.as_ref().is_some_and(|it| it.kills_entry_script) {
+            if form.offer.as_ref().is_some_and(|offer| offer.kills_entry_script) {
                 let text = "Until Kafka runs, krescue kills the container's entry script. Kafka gets a clean shutdown.";
                 dialog.body.text(text, theme.text);
             }
         }
     }
     (dialog.scroll, dialog.essential) = (form.scroll, 1);
-    if let Some(command) = form.offer.as_ref().and_then(|it| it.command.as_ref()) {
+    if let Some(command) = form.offer.as_ref().and_then(|offer| offer.command.as_ref()) {
         let command = Span::styled(command.to_string(), theme.title);
         dialog.pinned.hanging(vec![Span::styled("$ ", theme.key)], vec![command]);
     }
@@ -59,11 +59,11 @@ fn add_stop_check(body: &mut Prose, check: Option<&StopReport>, refusal: &str, t
         body.text("Checking what a stop would do…", theme.busy);
         return;
     };
-    let findings = check.problems.iter().map(|it| &it.finding);
-    let serious = findings.filter(|it| it.severity > Severity::Routine || it.code == FindingCode::NotLookedAt);
-    let worst = serious.clone().map(|it| it.severity.max(Severity::Warning)).max();
-    body.text(check.headline(), worst.map_or(theme.title, |it| theme.severity(it)));
-    for finding in serious.filter(|it| !refusal.contains(&it.text)) {
+    let findings = check.problems.iter().map(|problem| &problem.finding);
+    let serious = findings.filter(|finding| finding.severity > Severity::Routine || finding.code == FindingCode::NotLookedAt);
+    let worst = serious.clone().map(|finding| finding.severity.max(Severity::Warning)).max();
+    body.text(check.headline(), worst.map_or(theme.title, |severity| theme.severity(severity)));
+    for finding in serious.filter(|finding| !refusal.contains(&finding.text)) {
         let text = format!("{} {}", finding_sentence(&finding.text), finding.next);
         body.hanging(vec![Span::styled("• ", theme.dim)], vec![Span::styled(text, theme.text)]);
     }

@@ -38,7 +38,7 @@ pub(crate) fn lines(state: &State) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(viewer) = &state.view.viewer {
         let dir = &viewer.partition.log_dir.join(&viewer.partition.name);
-        let from = viewer.selected().map_or(0, |it| it.first.0);
+        let from = viewer.selected().map_or(0, |entry| entry.first.0);
         lines.push("# Print these records".to_owned());
         lines.push(CommandLine::export().target(dir).from_offset(from).to_string());
     }
@@ -110,7 +110,7 @@ fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String>
         let mut words = vec!["cleanup", "--past-retention"];
         let names: Vec<String> = match &scope {
             // `a-1` would select a topic of that name.
-            Some(WhatIfScope::Partition(it)) => vec![format!("{}:{}", it.topic, it.partition)],
+            Some(WhatIfScope::Partition(partition)) => vec![format!("{}:{}", partition.topic, partition.partition)],
             _ => of.names.iter().map(|name| shell::name_argument(name)).collect(),
         };
         words.extend(names.iter().map(String::as_str));
@@ -118,12 +118,15 @@ fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String>
         lines.push("# Delete by these limits while the broker is stopped".to_owned());
         lines.push(line(&words));
     }
-    let entity = match scope {
+    if values.is_empty() {
+return lines;
+}
+let entity = match scope {
         Some(WhatIfScope::Partition(partition)) => Some(partition.topic),
         Some(WhatIfScope::Topic(topic)) => Some(topic),
         _ => None,
     };
-    for topic in entity.iter().chain(view.more_topics()).filter(|_| !values.is_empty()) {
+    for topic in entity.iter().chain(view.more_topics()) {
         let entity = format!("topics {}", shell::quote_option("--entity-name", topic));
         lines.push("# Set these limits for the whole topic on the running cluster".to_owned());
         lines.push(format!(

@@ -13,7 +13,8 @@ use crate::dashboard::update::common;
 ///
 /// Only one is copied at a time, because some of them change the host.
 pub(crate) fn open_commands(state: &mut State, lines: Vec<String>, effects: &mut Effects) {
-    let (mut heading, mut commands) = (None, Vec::new());
+    let mut heading = None;
+    let mut commands = Vec::new();
     for line in lines {
         if line.starts_with('#') {
             heading = Some(line);

@@ -21,7 +21,7 @@ pub(crate) fn open_truncate(state: &mut State, partition: Option<String>, effect
     if let Some(why) = operation::rules::refusal(state, &Operation::Recover(Target::All)) {
         let mut lines = vec![why];
         if matches!(state.world.presence(), Some(Presence::Running { .. })) {
-            let whole = partition.as_deref().filter(|it| !it.ends_with('-'));
+            let whole = partition.as_deref().filter(|name| !name.ends_with('-'));
             lines.extend(alternatives(whole.unwrap_or("PARTITION")));
         }
         return explain(state, "Cannot truncate now", lines);
@@ -33,9 +33,9 @@ pub(crate) fn open_truncate(state: &mut State, partition: Option<String>, effect
         form.focus = TruncateField::Offset;
     }
     let selected = selection::selected_partition(state).map(|row| row.id);
-    if let Some(offset) = selection::selected_offset(state).filter(|_| selected == form.log) {
+    if selected == form.log && let Some(offset) = selection::selected_offset(state) {
         // The oldest segment can begin before the log start offset.
-        let offset = form.range(state).map_or(offset, |it| offset.max(it.start));
+        let offset = form.range(state).map_or(offset, |range| offset.max(range.start));
         form.offset = Field::proposed(offset.to_string());
         check(state, &mut form, effects);
     }

@@ -77,13 +77,15 @@ fn range_text(form: &TruncateForm, state: &State) -> String {
         return "Its offsets are not scanned yet.".to_owned();
     };
     if range.ends_at_damage {
-        let (first, damage) = (text::offset(range.start), text::offset(range.end));
+        let first = text::offset(range.start);
+        let damage = text::offset(range.end);
         return format!("Offsets from {first}, with damage at {damage}.");
     }
     if range.start >= range.end {
         return "The partition is empty.".to_owned();
     }
-    let (first, last) = (text::offset(range.start), text::offset(range.end.plus(-1)));
+    let first = text::offset(range.start);
+    let last = text::offset(range.end.plus(-1));
     let high_watermark = range
         .high_watermark
         .map_or_else(String::new, |offset| format!(" Checkpointed high watermark: {}.", text::offset(offset)));

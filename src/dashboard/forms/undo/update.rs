@@ -49,8 +49,8 @@ pub(crate) fn choose_undo(state: &mut State, effects: &mut Effects) {
         return;
     }
     let change = operation::admin::change_of(state, item);
-    let whole = change.and_then(|it| ChangeRequest::restoring(state.made_with(&it.plan)));
-    let restore = change.and_then(|it| it.plan.restore_request());
+    let whole = change.and_then(|change| ChangeRequest::restoring(state.made_with(&change.plan)));
+    let restore = change.and_then(|change| change.plan.restore_request());
     let act = restore.map_or_else(|| Operation::Undo(item.plan.clone()), |request| Operation::Change(request.into()));
     let why = operation::rules::refusal(state, &act);
     if why.is_none() {

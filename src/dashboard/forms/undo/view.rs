@@ -53,7 +53,8 @@ pub(crate) fn applied_plans(
     dialog.keep_visible = Some(cursor + 1);
     dialog.keys = vec![CHOOSE, CANCEL];
     if let Some(item) = items.get(cursor) {
-        let (hash, when) = (short_hash(&item.plan), text::date_time(item.at, &state.setup.zone));
+        let hash = short_hash(&item.plan);
+        let when = text::date_time(item.at, &state.setup.zone);
         let facts = match change_of(state, item) {
             Some(change) => {
                 // The row of several topics has only the hash of one part.

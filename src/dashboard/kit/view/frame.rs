@@ -74,7 +74,7 @@ impl PaneFrame {
     /// Draws the frame and returns the area inside it.
     pub(crate) fn render(self, theme: &Theme, area: Rect, buf: &mut Buffer) -> Rect {
         let area = area.intersection(buf.area);
-        let age = self.age.map_or_default(|it| format!("({it}) "));
+        let age = self.age.map_or_default(|age| format!("({age}) "));
         let available = Self::inner_width(area.width).saturating_sub(width(&age));
         // The headline and the gap before it may shorten a long title down to a third of the frame.
         let least_title = width(&self.title).min(available / 3);

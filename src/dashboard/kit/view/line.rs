@@ -13,12 +13,12 @@ pub(crate) fn thin_line(area: Rect, buf: &mut Buffer) {
     for x in area.left()..area.right() {
         let mut blocks = Vec::new();
         for y in area.top()..area.bottom() {
-            if let Some(cell) = buf.cell_mut((x, y)).filter(|it| it.symbol() == FULL) {
+            if let Some(cell) = buf.cell_mut((x, y)).filter(|cell| cell.symbol() == FULL) {
                 blocks.push((y, cell.fg));
                 cell.reset();
             }
         }
-        let farthest = blocks.into_iter().max_by_key(|it| last.map(|y| y.abs_diff(it.0)));
+        let farthest = blocks.into_iter().max_by_key(|block| last.map(|y| y.abs_diff(block.0)));
         let Some((to, color)) = farthest else {
             continue;
         };

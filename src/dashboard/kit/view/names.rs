@@ -64,7 +64,7 @@ fn shared_prefix(sorted: &[String]) -> &str {
     // In a sorted list, the middle entry has every prefix that more than half of the entries have.
     let middle = topics.get(topics.len() / 2).copied().unwrap_or_default();
     let prefixes = middle.match_indices(SEPARATORS).filter_map(|(at, _)| middle.get(..at));
-    let counted = prefixes.map(|prefix| (prefix, topics.iter().filter(|it| rest_after(it, prefix).is_some()).count()));
+    let counted = prefixes.map(|prefix| (prefix, topics.iter().filter(|topic| rest_after(topic, prefix).is_some()).count()));
     let usable = counted.filter(|(prefix, count)| prefix.len() >= MIN_PREFIX && count * 2 > topics.len());
     usable.max_by_key(|(prefix, count)| prefix.len() * count).map_or("", |(prefix, _)| prefix)
 }
@@ -145,7 +145,7 @@ fn cut_in_half(text: &str, room: u16) -> String {
 /// Shortens the longest word of `text`, and keeps where it differs from the host's topics and from the sorted `neighbors`.
 pub(super) fn shorten(text: &str, room: u16, neighbors: &[String]) -> String {
     let excess = width(text).saturating_sub(room);
-    let name = text.split(' ').max_by_key(|it| it.len()).unwrap_or(text);
+    let name = text.split(' ').max_by_key(|word| word.len()).unwrap_or(text);
     let name_room = width(name).saturating_sub(excess);
     if excess == 0 || name_room < MIN_WIDTH {
         return cut_in_half(text, room);
@@ -157,9 +157,9 @@ pub(super) fn shorten(text: &str, room: u16, neighbors: &[String]) -> String {
     // A cut in the middle is enough unless it hits a word that differs. Both ends always stay.
     let end = usize::from((name_room - 1) / 2);
     let middle = end..name.len().saturating_sub(end);
-    let mut words = parts(name, |it| !it.is_alphanumeric());
-    words.retain(|it| it.end >= middle.start && it.start < middle.end);
-    let hits_difference = words.iter().any(|it| places.range(it.start.max(middle.start)..=it.end).next().is_some());
+    let mut words = parts(name, |character| !character.is_alphanumeric());
+    words.retain(|word| word.end >= middle.start && word.start < middle.end);
+    let hits_difference = words.iter().any(|word| places.range(word.start.max(middle.start)..=word.end).next().is_some());
     let short =
         if hits_difference || is_abbreviated { keep(name, &places, name_room) } else { cut_in_half(name, name_room) };
     text.replacen(name, &short, 1)
@@ -169,8 +169,8 @@ pub(super) fn shorten(text: &str, room: u16, neighbors: &[String]) -> String {
 fn differences(name: &str, mut others: &[String]) -> BTreeSet<usize> {
     let mut places = BTreeSet::new();
     for (at, byte) in name.bytes().enumerate() {
-        let start = others.partition_point(|it| it.as_bytes().get(at) < Some(&byte));
-        let end = others.partition_point(|it| it.as_bytes().get(at) <= Some(&byte));
+        let start = others.partition_point(|other| other.as_bytes().get(at) < Some(&byte));
+        let end = others.partition_point(|other| other.as_bytes().get(at) <= Some(&byte));
         places.extend((end - start < others.len()).then_some(at));
         others = others.get(start..end).unwrap_or_default();
     }
@@ -179,21 +179,21 @@ fn differences(name: &str, mut others: &[String]) -> BTreeSet<usize> {
 
 /// Keeps the characters at `places`, and then as much around them as fits: their words, their dotted parts, and other words.
 fn keep(name: &str, places: &BTreeSet<usize>, room: u16) -> String {
-    let words = parts(name, |it| !it.is_alphanumeric());
-    let dotted = parts(name, |it| matches!(it, '.' | '/'));
-    let letters: Vec<_> = name.char_indices().map(|(at, it)| at..at + it.len_utf8()).collect();
+    let words = parts(name, |character| !character.is_alphanumeric());
+    let dotted = parts(name, |character| matches!(character, '.' | '/'));
+    let letters: Vec<_> = name.char_indices().map(|(at, letter)| at..at + letter.len_utf8()).collect();
     // The last word is the number of a partition, or the state of its dir. The latest difference is that from the most similar name.
-    let mut wanted = Vec::from_iter(words.last().filter(|it| it.len() <= "delete".len()).cloned());
+    let mut wanted = Vec::from_iter(words.last().filter(|word| word.len() <= "delete".len()).cloned());
     wanted.extend(name.starts_with(PREFIX_MARK).then_some(0..2));
     for units in [&letters, &words, &dotted] {
-        let holder = |at: &usize| units.iter().find(|it| it.end > *at).cloned();
+        let holder = |at: &usize| units.iter().find(|unit| unit.end > *at).cloned();
         wanted.extend(places.iter().rev().filter_map(holder));
     }
     // A first word that does not fit is kept as far as possible.
-    let first_end = words.first().map_or(0, |it| it.end);
-    let starts = letters.iter().take_while(|it| it.end < first_end).chain(&words);
-    wanted.extend(starts.map(|it| 0..it.end));
-    wanted.extend(words.iter().rev().map(|it| it.start..name.len()));
+    let first_end = words.first().map_or(0, |word| word.end);
+    let starts = letters.iter().take_while(|letter| letter.end < first_end).chain(&words);
+    wanted.extend(starts.map(|part| 0..part.end));
+    wanted.extend(words.iter().rev().map(|word| word.start..name.len()));
     let mut kept = vec![false; name.len()];
     for range in wanted {
         let mut more = kept.clone();
@@ -213,16 +213,17 @@ fn parts(name: &str, is_separator: fn(char) -> bool) -> Vec<Range<usize>> {
         start += part.len();
         range
     });
-    ranges.filter(|it| !it.is_empty()).collect()
+    ranges.filter(|range| !range.is_empty()).collect()
 }
 
 /// Replaces each run of bytes that are not kept with `…`, unless that saves nothing.
 fn elided(name: &str, kept: &[bool]) -> String {
-    let (mut text, mut start) = (String::new(), 0);
+    let mut text = String::new();
+    let mut start = 0;
     for run in kept.chunk_by(|a, b| a == b) {
         let part = name.get(start..start + run.len());
         let is_shown = matches!(run, [_] | [true, ..]);
-        text.push_str(part.filter(|_| is_shown).unwrap_or("…"));
+        text.push_str(if is_shown { part.unwrap_or("…") } else { "…" });
         start += run.len();
     }
     text
@@ -233,7 +234,7 @@ mod tests {
     use super::*;
 
     fn prefix_of(topics: &[&str]) -> String {
-        let mut topics: Vec<String> = topics.iter().map(|it| (*it).to_owned()).collect();
+        let mut topics: Vec<String> = topics.iter().map(|topic| (*topic).to_owned()).collect();
         topics.sort();
         shared_prefix(&topics).to_owned()
     }

@@ -20,11 +20,11 @@ pub(super) fn changed(sort: Option<Sort>, change: Resort, columns: &[SortColumn]
         SortOrder::Descending => (index, SortOrder::Ascending),
     };
     match change {
-        Resort::Reverse => sort.map(reversed).or(columns.first().map(|it| (it.0, SortOrder::Descending))),
-        Resort::By(index) if sort.is_some_and(|it| it.0 == index) => sort.map(reversed),
-        Resort::By(index) => columns.iter().find(|it| it.0 == index).map(first_order).or(sort),
+        Resort::Reverse => sort.map(reversed).or(columns.first().map(|column| (column.0, SortOrder::Descending))),
+        Resort::By(index) if sort.is_some_and(|sort| sort.0 == index) => sort.map(reversed),
+        Resort::By(index) => columns.iter().find(|column| column.0 == index).map(first_order).or(sort),
         Resort::Beside(step) => {
-            let place = sort.and_then(|sort| columns.iter().position(|it| it.0 == sort.0));
+            let place = sort.and_then(|sort| columns.iter().position(|column| column.0 == sort.0));
             columns.get(cursor::wrapped(place.unwrap_or(columns.len()), step, columns.len() + 1)).map(first_order)
         }
     }
@@ -32,9 +32,9 @@ pub(super) fn changed(sort: Option<Sort>, change: Resort, columns: &[SortColumn]
 
 /// Returns the indexes of `texts` in their order. Texts that are not quantities come last among quantities.
 pub(super) fn sorted(texts: &[String], is_quantity: bool, order: SortOrder) -> Vec<usize> {
-    let key = |(index, text): (usize, &String)| (index, magnitude(text).filter(|_| is_quantity));
+    let key = |(index, text): (usize, &String)| (index, if is_quantity { magnitude(text) } else { None });
     let mut rows: Vec<_> = texts.iter().enumerate().map(key).collect();
-    let text = |index: usize| texts.get(index).map_or("", |it| it.trim());
+    let text = |index: usize| texts.get(index).map_or("", |text| text.trim());
     rows.order_by(|a, b| {
         let ascending = match (a.1, b.1) {
             (Some(a), Some(b)) => a.total_cmp(&b),
@@ -47,7 +47,7 @@ pub(super) fn sorted(texts: &[String], is_quantity: bool, order: SortOrder) -> V
             SortOrder::Descending => ascending.reverse(),
         }
     });
-    rows.into_iter().map(|it| it.0).collect()
+    rows.into_iter().map(|row| row.0).collect()
 }
 
 /// Returns a count, a size in bytes or a duration in seconds.
@@ -56,7 +56,7 @@ fn magnitude(text: &str) -> Option<f64> {
     let number = words.next()?.trim_start_matches(['~', '−', '+', '>']).replace(',', "");
     let digits = number.split(|c: char| !c.is_ascii_digit() && c != '.').next()?;
     let unit = words.next().unwrap_or_default();
-    let size = ["KiB", "MiB", "GiB", "TiB", "PiB"].iter().zip(1..).find(|it| *it.0 == unit);
+    let size = ["KiB", "MiB", "GiB", "TiB", "PiB"].iter().zip(1..).find(|size_unit| *size_unit.0 == unit);
     let factor = match (unit, size) {
         (_, Some((_, power))) => 1024_f64.powi(power),
         ("min", _) => 60.0,

@@ -62,7 +62,7 @@ impl Prose {
 
     /// Records the clickable paragraphs that `area` shows from paragraph `first` on.
     pub(super) fn record_targets(&self, first: usize, area: Rect) {
-        if self.entries.iter().all(|it| it.target.is_none()) {
+        if self.entries.iter().all(|entry| entry.target.is_none()) {
             return;
         }
         let mut y = area.y;
@@ -123,7 +123,7 @@ impl Entry {
     fn wrap(&self, width: usize) -> Vec<Line<'static>> {
         let indent: usize = self.prefix.iter().map(Span::width).sum();
         let whole = self.prefix.iter().chain(&self.body);
-        let is_plain = whole.clone().all(|it| !it.content.contains(char::is_control));
+        let is_plain = whole.clone().all(|span| !span.content.contains(char::is_control));
         if is_plain && whole.clone().map(Span::width).sum::<usize>() <= width {
             return vec![whole.cloned().collect()];
         }

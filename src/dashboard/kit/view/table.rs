@@ -86,7 +86,8 @@ impl Column {
             Some(SortOrder::Descending) => '▼',
             None => return self.title.clone(),
         };
-        let (title, len) = (format!("{}{arrow}", self.title.trim()), self.title.chars().count());
+        let title = format!("{}{arrow}", self.title.trim());
+        let len = self.title.chars().count();
         match self.kind {
             Kind::Number => format!("{title:>len$}"),
             _ => format!("{title:len$}"),
@@ -119,8 +120,8 @@ impl<'a> Cell<'a> {
     fn line(&self, kind: Kind, width: u16, names: &[String]) -> Line<'static> {
         let line = match (self, kind) {
             (Self::Drawn(draw), _) => Line::from(draw(width)),
-            (Self::Text(it), Kind::Name) => Line::styled(names::shorten(&it.content, width, names), it.style),
-            (Self::Text(it), _) => Line::styled(cut(&it.content, width), it.style),
+            (Self::Text(span), Kind::Name) => Line::styled(names::shorten(&span.content, width, names), span.style),
+            (Self::Text(span), _) => Line::styled(cut(&span.content, width), span.style),
         };
         line.alignment(match kind {
             Kind::Number => Alignment::Right,
@@ -148,10 +149,10 @@ impl<'a> Row<'a> {
 
     /// Returns the texts in the columns of names. A table without one has its names in the first column.
     fn names(&self, columns: &[Column]) -> Vec<String> {
-        let has_names = columns.iter().any(|it| it.kind == Kind::Name);
+        let has_names = columns.iter().any(|column| column.kind == Kind::Name);
         let cells = self.cells.iter().zip(columns).enumerate();
         let names = cells.filter_map(|(at, (cell, column))| match cell {
-            Cell::Text(it) if column.kind == Kind::Name || at == 0 && !has_names => Some(it.content.trim().to_owned()),
+            Cell::Text(span) if column.kind == Kind::Name || at == 0 && !has_names => Some(span.content.trim().to_owned()),
             _ => None,
         });
         names.collect()
@@ -256,11 +257,11 @@ impl DataTable {
     ) {
         let area = area.intersection(buf.area);
         let mut columns = content.columns.to_vec();
-        let sorts_itself = content.cursor.is_some() && !columns.iter().any(|it| it.is_ordered);
+        let sorts_itself = content.cursor.is_some() && !columns.iter().any(|column| column.is_ordered);
         let order = if sorts_itself { self.sort(content, &mut columns) } else { Vec::new() };
         let columns = columns.as_slice();
         let index_at = |place: usize| order.get(place).copied().unwrap_or(place);
-        let place = (content.cursor).map(|cursor| order.iter().position(|it| *it == cursor).unwrap_or(cursor));
+        let place = (content.cursor).map(|cursor| order.iter().position(|index| *index == cursor).unwrap_or(cursor));
         let header = u16::from(columns.iter().any(|column| !column.title.is_empty()));
         self.page = area.height.saturating_sub(header);
         self.scroll_to(content.len, place);
@@ -277,14 +278,14 @@ impl DataTable {
         let gutter = if content.cursor.is_some() { 2 } else { 0 }.min(area.width);
         let table_area = Rect { x: area.x + gutter, width: area.width - gutter, ..area };
         let widths = fit(columns, &rows, table_area.width);
-        let mut names: Vec<_> = rows.iter().flat_map(|it| it.names(columns)).collect();
+        let mut names: Vec<_> = rows.iter().flat_map(|row| row.names(columns)).collect();
         names.sort_unstable();
         let lines = |cells: &[Cell<'_>]| -> Vec<widgets::Cell<'static>> {
             let all = cells.iter().zip(columns).zip(&widths);
             all.filter_map(|((cell, column), width)| Some(cell.line(column.kind, (*width)?, &names).into())).collect()
         };
         let body = rows.iter().map(|row| widgets::Row::new(lines(&row.cells)));
-        let constraints = widths.iter().flatten().map(|&it| Constraint::Length(it));
+        let constraints = widths.iter().flatten().map(|&width| Constraint::Length(width));
         let mut table = Table::new(body, constraints).column_spacing(GAP).flex(Flex::Start);
         if header > 0 {
             let title = |column: &Column| Cell::text(column.heading(), theme.heading());
@@ -311,7 +312,7 @@ impl DataTable {
             let table = if sorts_itself {
                 DrawnTable::SelfSorting { order, place }
             } else {
-                DrawnTable::Ordered(columns.iter().position(|it| it.arrow.is_some()))
+                DrawnTable::Ordered(columns.iter().position(|column| column.arrow.is_some()))
             };
             drawn::note(|drawn| drawn.table = Some(table));
         }
@@ -350,7 +351,7 @@ fn highlight(row: Rect, theme: &Theme, buf: &mut Buffer) {
     let inverts = style.add_modifier.contains(Modifier::REVERSED);
     for position in row.positions() {
         let Some(cell) = buf.cell_mut(position) else { continue };
-        let is_block = cell.symbol().starts_with(|it| ('▀'..='▟').contains(&it));
+        let is_block = cell.symbol().starts_with(|character| ('▀'..='▟').contains(&character));
         if inverts && is_block {
             // An inverted bar or map would swap its meaning.
             continue;
@@ -390,7 +391,7 @@ fn fit(columns: &[Column], rows: &[Row<'_>], available: u16) -> Vec<Option<u16>>
     };
     let mut limits: Vec<Option<(u16, u16)>> = columns.iter().enumerate().map(limits).collect();
     let needed = |limits: &[Option<(u16, u16)>]| {
-        let widths = limits.iter().flatten().map(|it| it.0.saturating_add(GAP));
+        let widths = limits.iter().flatten().map(|limit| limit.0.saturating_add(GAP));
         widths.fold(0, u16::saturating_add).saturating_sub(GAP)
     };
     while needed(&limits) > available {
@@ -406,7 +407,8 @@ fn fit(columns: &[Column], rows: &[Row<'_>], available: u16) -> Vec<Option<u16>>
     // Names give way or grow first, then the flexible columns share the rest.
     for (limit, column) in limits.iter_mut().zip(columns) {
         if let (Some((width, max)), Kind::Name) = (limit, column.kind) {
-            let (less, more) = (missing.min(width.saturating_sub(8)), spare.min(*max - *width));
+            let less = missing.min(width.saturating_sub(8));
+            let more = spare.min(*max - *width);
             *width = *width - less + more;
             (missing, spare) = (missing - less, spare - more);
         }
@@ -418,7 +420,7 @@ fn fit(columns: &[Column], rows: &[Row<'_>], available: u16) -> Vec<Option<u16>>
             spare -= 1;
         }
     }
-    limits.into_iter().map(|it| Some(it?.0)).collect()
+    limits.into_iter().map(|limit| Some(limit?.0)).collect()
 }
 
 #[cfg(test)]

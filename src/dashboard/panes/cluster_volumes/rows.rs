@@ -14,29 +14,32 @@ pub(crate) fn is_in_front(state: &State) -> bool {
 
 /// Returns the rows that match the filter, and the position of the cursor among them.
 pub(crate) fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
-    let facts = state.shown().cluster.facts.iter().filter(|it| !it.is_partial);
-    let passes = |it: &&BrokerVolume| {
-        let broker = format!("broker {}", it.broker);
-        let texts = [broker.as_str(), it.dir.as_str(), state_word(it)];
+    let facts = state.shown().cluster.facts.iter().filter(|facts| !facts.is_partial);
+    let passes = |volume: &&BrokerVolume| {
+        let broker = format!("broker {}", volume.broker);
+        let texts = [broker.as_str(), volume.dir.as_str(), state_word(volume)];
         state.view.volumes.filter.lets_pass(texts.into_iter())
     };
     let rows: Vec<_> = facts.flat_map(|facts| &facts.volumes).filter(passes).collect();
     let cursor = state.view.cluster_volumes.as_ref().and_then(|view| {
         let (broker, dir) = view.selected.as_ref()?;
-        rows.iter().position(|it| it.broker == *broker && it.dir == *dir)
+        rows.iter().position(|volume| volume.broker == *broker && volume.dir == *dir)
     });
     (rows, cursor.unwrap_or(0))
 }
 
 /// Returns the log dir under the cursor; `None` unless the table is in front and has a row.
 pub(crate) fn selected(state: &State) -> Option<&BrokerVolume> {
-    let (rows, cursor) = rows(state);
-    rows.get(cursor).copied().filter(|_| is_in_front(state))
+    if !is_in_front(state) {
+return None;
+}
+let (rows, cursor) = rows(state);
+rows.get(cursor).copied()
 }
 
 /// Returns the view with its cursor moved by `step` rows; it stops at both ends.
 pub(crate) fn moved(state: &State, step: isize) -> ClusterVolumesView {
     let (rows, place) = rows(state);
     let row = moved_row(&rows, Some(place), step);
-    ClusterVolumesView { selected: row.map(|it| (it.broker, it.dir.clone())) }
+    ClusterVolumesView { selected: row.map(|volume| (volume.broker, volume.dir.clone())) }
 }

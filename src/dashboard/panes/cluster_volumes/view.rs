@@ -36,7 +36,7 @@ impl Pane for ClusterVolumesPane {
         let (rows, cursor) = rows(state);
         let filter = &state.view.volumes.filter;
         let facts = state.shown().cluster.facts.as_ref();
-        let age = facts.map(|it| Span::raw(format!("updated {}", text::age(it.at, state.now))));
+        let age = facts.map(|facts| Span::raw(format!("updated {}", text::age(facts.at, state.now))));
         let mut frame = PaneFrame::of(PaneId::Volumes).border(theme.key).inside("all brokers").headline(age);
         if filter.is_active() {
             frame = frame.inside(&format!("/{}", filter.text()));
@@ -54,7 +54,7 @@ impl Pane for ClusterVolumesPane {
             columns: &columns(),
             len: rows.len(),
             cursor: Some(cursor),
-            row: |at: usize| Row::new(rows.get(at).map_or_else(Vec::new, |it| row(it, theme))),
+            row: |at: usize| Row::new(rows.get(at).map_or_else(Vec::new, |volume| row(volume, theme))),
         };
         self.table.render(&rows, theme, table, buf);
     }
@@ -109,7 +109,7 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
         plain(dir),
         Cell::text(state, state_style),
         Cell::drawn(bar),
-        Cell::text(used, volume.used_percent.map_or(theme.text, |it| usage_style(it, theme))),
+        Cell::text(used, volume.used_percent.map_or(theme.text, |percent| usage_style(percent, theme))),
         plain(free),
         plain(size),
         plain(kafka),
@@ -121,7 +121,7 @@ fn row<'a>(volume: &'a BrokerVolume, theme: &'a Theme) -> Vec<Cell<'a>> {
 fn status(state: &State, is_empty: bool, theme: &Theme) -> Prose {
     let cluster = &state.shown().cluster;
     let mut prose = Prose::default();
-    let complete = cluster.facts.as_ref().filter(|it| !it.is_partial);
+    let complete = cluster.facts.as_ref().filter(|facts| !facts.is_partial);
     let missing = complete.map(crate::present::replicas::facts::ClusterFacts::without_volumes);
     match (&cluster.lost, missing) {
         (Some(_), _) if state.view.broker_login.offer() == LoginOffer::Connection => {

@@ -144,7 +144,7 @@ impl KafkaLogView {
 
     /// Returns the entry that the page describes. An unfolded one stays on screen when its row gets a newer entry.
     pub(crate) fn current_entry(&self) -> Option<&LogEntry> {
-        let unfolded = self.selected.as_ref().filter(|_| self.unfolded.is_some());
+        let unfolded = if self.unfolded.is_some() { self.selected.as_ref() } else { None };
         unfolded.or(self.rows.get(self.cursor).map(|row| &row.entry)).map(|entry| &**entry)
     }
 

@@ -158,7 +158,7 @@ impl KafkaLogPane {
             return render_folded(&text, page.rows().get(page.cursor()), theme, inner, buf);
         };
         // The innermost exception is at the end of a long stack trace.
-        if let Some(exception) = entry.exception.as_ref().filter(|it| entry.folded.first() != Some(*it)) {
+        if let Some(exception) = entry.exception.as_ref().filter(|exception| entry.folded.first() != Some(*exception)) {
             text.text(format!("Root cause: {exception}"), level_style(entry, theme)).blank();
         }
         for line in &entry.folded {

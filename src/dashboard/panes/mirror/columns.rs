@@ -109,7 +109,7 @@ impl MirrorColumn {
 
     /// Returns the column of `page` whose name starts with `name`, ignoring case. The first page also lists groups.
     pub fn parse(page: &MirrorPage, name: &str) -> Option<Self> {
-        let groups = Self::GROUPS.iter().filter(|_| *page == MirrorPage::Flows);
+        let groups = if *page == MirrorPage::Flows { Self::GROUPS.as_slice() } else { &[] };
         let columns = page.columns().iter().chain(groups).copied();
         column_named(columns, name, Self::command_name)
     }
@@ -135,10 +135,10 @@ impl MirrorColumn {
 
     pub(super) fn compare_partitions(self, a: &PartitionLag, b: &PartitionLag) -> Ordering {
         let end = |lag: &PartitionLag| lag.source.map(|(_, end)| end);
-        let safety = |it: &PartitionLag| {
-            let is_intact = it.headroom.is_none_or(|offsets| offsets >= 0);
-            let deadline = it.retention.first().map_or(i64::MAX, |(at, _)| at.0);
-            (is_intact, deadline, it.behind == Some(0))
+        let safety = |lag: &PartitionLag| {
+            let is_intact = lag.headroom.is_none_or(|offsets| offsets >= 0);
+            let deadline = lag.retention.first().map_or(i64::MAX, |(at, _)| at.0);
+            (is_intact, deadline, lag.behind == Some(0))
         };
         match self {
             Self::Behind => Loss::of_partition(b).rank().cmp(&Loss::of_partition(a).rank()),
@@ -152,8 +152,8 @@ impl MirrorColumn {
 
     /// Compares two groups by any column but the loss, which a position does not hold.
     pub(super) fn compare_groups(self, a: &FailoverPosition, b: &FailoverPosition) -> Ordering {
-        let replayed = |it: &FailoverPosition| it.read_again.unwrap_or(u64::MAX);
-        let oddity = |it: &FailoverPosition| (it.position.is_none(), it.notes.len());
+        let replayed = |position: &FailoverPosition| position.read_again.unwrap_or(u64::MAX);
+        let oddity = |position: &FailoverPosition| (position.position.is_none(), position.notes.len());
         match self {
             Self::OnTarget => natural(&a.remote_topic, &b.remote_topic).then(a.partition.cmp(&b.partition)),
             Self::Commit => a.upstream.cmp(&b.upstream),

@@ -73,8 +73,8 @@ impl Item {
                 MirrorRow::Partition(lag.topic.clone(), lag.partition)
             }
             Self::Group(_, index) => {
-                let it = self.flow(world)?.positions.get(index)?;
-                MirrorRow::Group(it.group.clone(), it.topic.clone(), it.partition)
+                let position = self.flow(world)?.positions.get(index)?;
+                MirrorRow::Group(position.group.clone(), position.topic.clone(), position.partition)
             }
             Self::Lint(index) => {
                 let lint = world.lints.get(index)?;
@@ -86,11 +86,11 @@ impl Item {
     /// Returns the names that a filter is matched against.
     fn names(self, world: &MirrorState) -> Vec<String> {
         let position = match self {
-            Self::Group(_, index) => self.flow(world).and_then(|it| it.positions.get(index)),
+            Self::Group(_, index) => self.flow(world).and_then(|flow| flow.positions.get(index)),
             _ => None,
         };
         match (self.row(world), position) {
-            (_, Some(it)) => vec![it.group.clone(), format!("{}-{}", it.remote_topic, it.partition)],
+            (_, Some(position)) => vec![position.group.clone(), format!("{}-{}", position.remote_topic, position.partition)],
             (Some(MirrorRow::Flow(name)), _) => vec![name.to_string()],
             (Some(MirrorRow::Partition(topic, number)), _) => vec![format!("{topic}-{number}")],
             (Some(MirrorRow::Lint(code, flow, place)), _) => {
@@ -98,7 +98,8 @@ impl Item {
                     Self::Lint(index) => world.lints.get(index),
                     _ => None,
                 };
-                let (title, flow) = (lint.map(title), flow.map(|it| it.to_string()));
+                let title = lint.map(title);
+                let flow = flow.map(|flow| flow.to_string());
                 let names = [Some(code.to_owned()), title, flow, place];
                 names.into_iter().flatten().collect()
             }
@@ -151,7 +152,7 @@ impl MirrorPage {
     /// Returns the rows of the page before the filter.
     fn items(&self, world: &MirrorState) -> Vec<Item> {
         let flows = world.flows.iter().enumerate();
-        let open = flows.clone().find(|(_, it)| Some(&it.name) == self.flow());
+        let open = flows.clone().find(|(_, flow)| Some(&flow.name) == self.flow());
         match (self, open) {
             (Self::Flows, _) => {
                 let active = flows.filter(|(_, flow)| flow.state == FlowState::Active);
@@ -166,7 +167,7 @@ impl MirrorPage {
             }
             (Self::Groups(_, topic), Some((of, flow))) => {
                 let all = flow.positions.iter().enumerate();
-                let shown = all.filter(|(_, it)| topic.as_ref().is_none_or(|name| it.topic == *name));
+                let shown = all.filter(|(_, position)| topic.as_ref().is_none_or(|name| position.topic == *name));
                 shown.map(|(index, _)| Item::Group(of, index)).collect()
             }
             (_, None) => Vec::new(),
@@ -225,16 +226,18 @@ impl MirrorView {
 
     /// Returns the rows of one table, and the cursor's place if it is in that table.
     pub(crate) fn rows(&self, section: Section) -> (&[Item], Option<usize>) {
-        let start = self.items.partition_point(|it| it.section() < section);
-        let end = self.items.partition_point(|it| it.section() <= section);
+        let start = self.items.partition_point(|item| item.section() < section);
+        let end = self.items.partition_point(|item| item.section() <= section);
         let cursor = (start..end).contains(&self.place).then(|| self.place - start);
         (self.items.get(start..end).unwrap_or_default(), cursor)
     }
 
     /// Returns the table that has the cursor.
     pub(crate) fn section(&self) -> Section {
-        let selected = self.selected_item().filter(|_| self.page == MirrorPage::Flows);
-        selected.map_or_else(|| self.page.section(), Item::section)
+        if self.page == MirrorPage::Flows && let Some(item) = self.selected_item() {
+return item.section();
+}
+self.page.section()
     }
 
     /// Returns the order of the table that has the cursor.
@@ -258,7 +261,7 @@ impl MirrorView {
     pub fn sort_by(&mut self, sort: MirrorSort) {
         let groups = (self.page == MirrorPage::Flows).then_some(Section::Groups);
         let mut sections = [self.section(), self.page.section()].into_iter().chain(groups);
-        if let Some(section) = sections.find(|it| it.columns().contains(&sort.column))
+        if let Some(section) = sections.find(|section| section.columns().contains(&sort.column))
             && let Some(chosen) = self.sorts.get_mut(section.sort_slot())
         {
             *chosen = Some(sort);
@@ -297,8 +300,8 @@ impl MirrorView {
         }
         shown.order_by(|a, b| self.compare(world, *a, *b).then(a.cmp(b)));
         self.items = shown;
-        let is_selected = |it: &Item| {
-            it.flow(world).map(|flow| &flow.name) == self.selected_flow.as_ref() && it.row(world) == self.selected
+        let is_selected = |item: &Item| {
+            item.flow(world).map(|flow| &flow.name) == self.selected_flow.as_ref() && item.row(world) == self.selected
         };
         let found = self.selected.as_ref().and_then(|_| self.items.iter().position(is_selected));
         self.select(world, found.unwrap_or(0));
@@ -309,7 +312,8 @@ impl MirrorView {
         let MirrorSort { column, direction } = self.sort_of(a.section());
         let loss = |of: usize, index: usize| Some(self.figures.get(of)?.groups.get(index)?.rank());
         let order = || {
-            let (flow_a, flow_b) = (a.flow(world)?, b.flow(world)?);
+            let flow_a = a.flow(world)?;
+            let flow_b = b.flow(world)?;
             Some(match (a, b) {
                 (Item::Flow(_), Item::Flow(_)) => column.compare_flows(flow_a, flow_b),
                 (Item::Partition(_, i), Item::Partition(_, j)) => {
@@ -317,7 +321,8 @@ impl MirrorView {
                     column.compare_partitions(lags.get(i)?, lags.get(j)?)
                 }
                 (Item::Group(of_a, i), Item::Group(of_b, j)) if column == MirrorColumn::Behind => {
-                    let (a, b) = (flow_a.positions.get(i)?, flow_b.positions.get(j)?);
+                    let a = flow_a.positions.get(i)?;
+                    let b = flow_b.positions.get(j)?;
                     let by_name = || MirrorColumn::Group.compare_groups(a, b);
                     loss(of_b, j).cmp(&loss(of_a, i)).then_with(by_name)
                 }
@@ -333,8 +338,8 @@ impl MirrorView {
     fn select(&mut self, world: &MirrorState, place: usize) {
         self.place = place;
         let item = self.selected_item();
-        self.selected = item.and_then(|it| it.row(world));
-        self.selected_flow = item.and_then(|it| Some(it.flow(world)?.name.clone()));
+        self.selected = item.and_then(|item| item.row(world));
+        self.selected_flow = item.and_then(|item| Some(item.flow(world)?.name.clone()));
     }
 
     /// Moves the cursor by `rows`, and stops at both ends.
@@ -344,7 +349,7 @@ impl MirrorView {
 
     /// Moves the cursor to the first finding, or from the findings back to the top.
     pub(crate) fn toggle_findings(&mut self, world: &MirrorState) {
-        let first = self.items.partition_point(|it| it.section() < Section::Findings);
+        let first = self.items.partition_point(|item| item.section() < Section::Findings);
         let has_target = self.place < first && first < self.items.len();
         self.select(world, if has_target { first } else { 0 });
     }
@@ -403,8 +408,8 @@ impl MirrorView {
     /// Returns the reason if that flow copies no records, or if none does.
     pub(crate) fn active_flow(&self, world: &MirrorState) -> Result<FlowName, String> {
         let chosen = self.page.flow().or(self.selected_flow.as_ref());
-        let mut active = world.flows.iter().filter(|it| it.state == FlowState::Active);
-        match (active.find(|it| chosen.is_none_or(|name| it.name == *name)), chosen) {
+        let mut active = world.flows.iter().filter(|flow| flow.state == FlowState::Active);
+        match (active.find(|flow| chosen.is_none_or(|name| flow.name == *name)), chosen) {
             (Some(flow), _) => Ok(flow.name.clone()),
             (None, Some(name)) => Err(format!("{name} copies no records, so it has no failover")),
             (None, None) => Err("no flow copies records, so there is no failover".to_owned()),

@@ -77,7 +77,8 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
             0 => String::new(),
             number => format!(" Retention deleted {} more before they were copied.", count(number)),
         };
-        let (source, result) = (&name.source, &loss.text);
+        let source = &name.source;
+        let result = &loss.text;
         let text = match stalled {
             Some(age) => {
                 format!("The last heartbeat from {source} arrived {age}. A {result}.{purged}")
@@ -107,9 +108,9 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>)
     notes
 }
 
-fn group_notes(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
+fn group_notes(failover: &FailoverPosition, loss: Loss) -> Vec<Note> {
     let records = |number| plural(number, "record", "records");
-    let replayed = match it.read_again {
+    let replayed = match failover.read_again {
         Some(0) => "Replays no records".to_owned(),
         Some(number) => format!("Replays up to {}", records(number)),
         None => "Replays an unknown number of records".to_owned(),
@@ -120,12 +121,12 @@ fn group_notes(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
         Loss::AtLeast(number) => format!("never sees at least {}", count(number)),
         Loss::Unknown => "may lose an unknown number".to_owned(),
     };
-    let mut notes = vec![Tone::Plain.note(format!("{} {replayed} and {amount}.", position(it)))];
-    notes.extend(it.notes.iter().map(|note| Tone::Warn.note(format!("Note: {note}."))));
+    let mut notes = vec![Tone::Plain.note(format!("{} {replayed} and {amount}.", position(failover)))];
+    notes.extend(failover.notes.iter().map(|note| Tone::Warn.note(format!("Note: {note}."))));
     let known = [
-        ("Commit on the source", it.upstream),
-        ("Commit on the target", it.target_commit),
-        ("Checkpoint", it.checkpoint),
+        ("Commit on the source", failover.upstream),
+        ("Commit on the target", failover.target_commit),
+        ("Checkpoint", failover.checkpoint),
     ];
     let known = known.map(|(label, at)| at.map(|at| format!("{label}: {}.", offset(at))));
     let known: Vec<_> = known.into_iter().flatten().collect();
@@ -135,7 +136,7 @@ fn group_notes(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
 
 /// Checks whether the cluster `alias` was named by an address, so that krescue can set offsets on it.
 pub(crate) fn is_running(state: &State, alias: &str) -> bool {
-    matches!(&state.shown().mirror, Some(Ok(world)) if world.living.iter().any(|it| it == alias))
+    matches!(&state.shown().mirror, Some(Ok(world)) if world.living.iter().any(|running| running == alias))
 }
 
 /// Returns the keys that finish a failover.
@@ -173,7 +174,7 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
             let stalled = world.stalled_since(flow).map(|since| age(since, now));
             let mut notes = flow_notes(flow, figures, stalled);
             let unreached = world.unreached.iter();
-            notes.extend(unreached.map(|it| Tone::Warn.note(format!("Cluster {it}."))));
+            notes.extend(unreached.map(|problem| Tone::Warn.note(format!("Cluster {problem}."))));
             (flow.name.to_string(), notes)
         }
         Item::Lint(index) => {
@@ -191,10 +192,10 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
         }
         Item::Group(of, index) => {
             let (flow, figures) = flow(of)?;
-            let it = flow.positions.get(index)?;
-            let name = format!("{} on {}-{}", it.group, it.topic, it.partition);
-            let mut notes = group_notes(it, *figures.groups.get(index)?);
-            if figures.loss.rank().0 > 0 && it.read_again > Some(0) {
+            let position = flow.positions.get(index)?;
+            let name = format!("{} on {}-{}", position.group, position.topic, position.partition);
+            let mut notes = group_notes(position, *figures.groups.get(index)?);
+            if figures.loss.rank().0 > 0 && position.read_again > Some(0) {
                 let text = "Records that are not copied yet replay only if MirrorMaker 2 still copies them.";
                 notes.push(Tone::Plain.note(text));
             }
@@ -261,9 +262,9 @@ pub(crate) fn details(state: &State) -> Vec<Note> {
     let Some((name, notes)) = selection(state, world) else {
         return why_empty(&state.view.mirror);
     };
-    let flow = state.view.mirror.selected_item().and_then(|it| it.flow(world));
+    let flow = state.view.mirror.selected_item().and_then(|item| item.flow(world));
     let version = flow.map(|flow| format!("MirrorMaker 2 version: {}", version_text(flow.version.0, flow.version.1)));
-    let sources = world.sources.iter().map(|it| format!("Source {it}"));
-    let background = version.into_iter().chain(sources).map(|it| Tone::Plain.note(it));
+    let sources = world.sources.iter().map(|source| format!("Source {source}"));
+    let background = version.into_iter().chain(sources).map(|line| Tone::Plain.note(line));
     [Tone::Plain.note(name)].into_iter().chain(notes).chain(background).collect()
 }

@@ -22,7 +22,7 @@ impl Focus {
 
     /// Moves the focus to `pane` if the overview shows it.
     pub(crate) fn set(&mut self, pane: PaneId) {
-        let index = Self::PANES.iter().position(|&it| it == pane);
+        let index = Self::PANES.iter().position(|&candidate| candidate == pane);
         self.0 = index.unwrap_or(self.0);
     }
 }

@@ -28,7 +28,8 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         on_input(state, action, effects);
         return true;
     }
-    let (here, grain) = (viewer.selected().map_or(Offset::ZERO, |it| it.first), viewer.grain());
+    let here = viewer.selected().map_or(Offset::ZERO, |entry| entry.first);
+    let grain = viewer.grain();
     let mut go = |state: &mut State, offset, purpose| read(state, Anchor::Offset(offset), purpose, effects);
     match (action, &mut viewer.record) {
         (Action::MoveBy(lines), Some(scroll)) => *scroll = scroll.saturating_add_signed(*lines),
@@ -52,7 +53,7 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
                 go(state, here, Purpose::Scroll(grain));
             }
         }
-        (Action::Back, None) if viewer.reading.is_some_and(|it| it.1 == Purpose::Search) => {
+        (Action::Back, None) if viewer.reading.is_some_and(|reading| reading.1 == Purpose::Search) => {
             viewer.reading = None;
             ask(Question::StopReading, effects);
         }
@@ -100,7 +101,7 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ef
         Action::Choose(']') => {
             let next = viewer.loss_index + 1;
             let loss = viewer.plan_loss.as_ref().or(state.world.logs.start_loss()).cloned();
-            if !loss.is_some_and(|it| open_loss(state, &it, next, effects)) {
+            if !loss.is_some_and(|account| open_loss(state, &account, next, effects)) {
                 state.view.tell(
                     Level::Note,
                     "No loss is known. :verify also reads the segments that startup skips.",
@@ -159,7 +160,7 @@ fn on_input(state: &mut State, action: &Action, effects: &mut Effects) {
         return;
     };
     let text = field.value().to_owned();
-    let here = viewer.selected().map_or(Offset::ZERO, |it| it.first);
+    let here = viewer.selected().map_or(Offset::ZERO, |entry| entry.first);
     match (action, kind) {
         (Action::Back, _) => return,
         (Action::Edit(edit), _) => field.edit(*edit),

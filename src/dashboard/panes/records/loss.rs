@@ -15,14 +15,14 @@ impl Viewer {
     /// Returns the loss that includes a row.
     pub(crate) fn loss_of<'a>(&'a self, state: &'a State, entry: &Entry) -> Option<&'a LossEntry> {
         let producer = entry.batch().and_then(Batch::transaction);
-        if self.aborted_producer().is_some_and(|it| Some(it) != producer) {
+        if self.aborted_producer().is_some_and(|aborted| Some(aborted) != producer) {
             return None;
         }
         // A plan's account need not repeat the damage that the verdict has counted.
-        let of_start = state.world.logs.start_loss().filter(|_| entry.batch().is_none());
+        let of_start = if entry.batch().is_none() { state.world.logs.start_loss() } else { None };
         let accounts = self.account(state).into_iter().chain(of_start);
-        let mut losses = accounts.flat_map(|it| &it.entries);
-        losses.find(|it| it.partition == self.partition.name && entry.is_in(it))
+        let mut losses = accounts.flat_map(|account| &account.entries);
+        losses.find(|loss| loss.partition == self.partition.name && entry.is_in(loss))
     }
 
     /// Returns the producer whose transaction the plan aborts. The records of other producers in its range stay.

@@ -100,7 +100,7 @@ pub(crate) enum InputKind {
 
 impl Viewer {
     pub(crate) fn entries(&self) -> &[Entry] {
-        self.page.as_ref().map_or(&[], |it| &it.window.entries)
+        self.page.as_ref().map_or(&[], |page| &page.window.entries)
     }
 
     pub(crate) fn selected(&self) -> Option<&Entry> {
@@ -108,6 +108,6 @@ impl Viewer {
     }
 
     pub(crate) fn grain(&self) -> Grain {
-        self.page.as_ref().map_or(self.top, |it| it.purpose.grain())
+        self.page.as_ref().map_or(self.top, |page| page.purpose.grain())
     }
 }

@@ -60,8 +60,8 @@ fn open(state: &mut State, partition: PartitionDir, (anchor, grain): (Anchor, Gr
 /// Opens the viewer at a typed offset or time. Without one, it opens at the partition's loss, or else at its start.
 pub(crate) fn open_at(state: &mut State, partition: PartitionDir, place: &str, effects: &mut Effects) {
     let losses = state.world.logs.start_loss().map_or_default(ranked);
-    let loss = losses.iter().position(|it| it.partition == partition.name && it.state != RecordState::Expired);
-    let first = loss.and_then(|it| losses.get(it)?.first_offset);
+    let loss = losses.iter().position(|loss| loss.partition == partition.name && loss.state != RecordState::Expired);
+    let first = loss.and_then(|index| losses.get(index)?.first_offset);
     let anchor = match place {
         "" => Ok(Anchor::Offset(first.unwrap_or(Offset::ZERO))),
         place => parse_place(place, state.now, &state.setup.zone),
@@ -94,8 +94,8 @@ pub(crate) fn open_selected(state: &mut State, effects: &mut Effects) {
     if let Some(partition) = row.and_then(|row| PartitionDir::of_row(&state.shown().logs, row)) {
         return open_at(state, partition, "", effects);
     }
-    let loss = state.world.logs.start_loss().filter(|_| state.view.pane == PaneId::Overview);
-    if !loss.cloned().is_some_and(|it| open_loss(state, &it, 0, effects)) {
+    let loss = if state.view.pane == PaneId::Overview { state.world.logs.start_loss() } else { None };
+    if !loss.cloned().is_some_and(|account| open_loss(state, &account, 0, effects)) {
         let text = "Select a partition of this broker first, or type :records PARTITION.";
         state.view.tell(Level::Note, text, state.now);
     }
@@ -103,7 +103,8 @@ pub(crate) fn open_selected(state: &mut State, effects: &mut Effects) {
 
 /// Opens the selected finding at its records, or the selected segment at its `rows`. Returns `false` on any other row.
 pub(crate) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) -> bool {
-    let (view, world) = (&state.view, state.shown());
+    let view = &state.view;
+    let world = state.shown();
     let place = || {
         let row = selection::selected_partition(state)?;
         let (offset, grain) = match (view.pane, &view.detail) {
@@ -126,18 +127,19 @@ pub(crate) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) ->
 
 /// Returns the losses whose offsets are known: the plan's own first, and larger ones before smaller ones.
 fn ranked(account: &LossAccount) -> Vec<&LossEntry> {
-    let is_shown = |it: &&LossEntry| it.first_offset.is_some() && it.cause != Cause::OtherBrokers;
+    let is_shown = |loss: &&LossEntry| loss.first_offset.is_some() && loss.cause != Cause::OtherBrokers;
     let mut losses: Vec<_> = account.entries.iter().filter(is_shown).collect();
-    losses.order_by_key(|it| {
-        let is_expired = it.state == RecordState::Expired;
-        (it.cause != Cause::Plan, is_expired, Reverse(it.count.number()))
+    losses.order_by_key(|loss| {
+        let is_expired = loss.state == RecordState::Expired;
+        (loss.cause != Cause::Plan, is_expired, Reverse(loss.count.number()))
     });
     losses
 }
 
 /// Opens the viewer at a loss on this host, from the one with the index `from` on. Returns `false` if there is none.
 pub(super) fn open_loss(state: &mut State, account: &LossAccount, from: usize, effects: &mut Effects) -> bool {
-    let (losses, logs) = (ranked(account), &state.world.logs);
+    let losses = ranked(account);
+    let logs = &state.world.logs;
     let mut all = losses.iter().enumerate().cycle().skip(from).take(losses.len());
     let found = all.find_map(|(index, loss)| {
         let row = logs.row(selection::find_log(&loss.partition, state)?)?;
@@ -182,17 +184,17 @@ pub(crate) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
     let Some(viewer) = &mut state.view.viewer else {
         return;
     };
-    let Some((_, purpose)) = viewer.reading.take_if(|it| it.0 == id) else {
+    let Some((_, purpose)) = viewer.reading.take_if(|reading| reading.0 == id) else {
         return;
     };
     let sought = viewer.sought.take();
     match window {
         Ok(Some(window)) => {
             // The cursor may have moved on while the window was read.
-            let stays = viewer.selected().filter(|_| matches!(purpose, Purpose::Scroll(_)));
+            let stays = if matches!(purpose, Purpose::Scroll(_)) { viewer.selected() } else { None };
             let cursor = stays.and_then(|row| {
                 let mut entries = window.entries.iter();
-                entries.position(|it| it.first == row.first && it.batch().is_some() == row.batch().is_some())
+                entries.position(|entry| entry.first == row.first && entry.batch().is_some() == row.batch().is_some())
             });
             viewer.cursor = cursor.unwrap_or(window.at);
             let missed = sought.zip(window.entries.get(window.at));
@@ -226,7 +228,7 @@ pub(crate) fn close(state: &mut State, effects: &mut Effects) -> Vec<Overlay> {
 /// Closes the viewer once another pane is in front.
 pub(crate) fn after_event(state: &mut State, effects: &mut Effects) {
     let viewer = state.view.viewer.as_ref();
-    if viewer.is_some_and(|it| it.pane != state.view.pane) {
+    if viewer.is_some_and(|viewer| viewer.pane != state.view.pane) {
         close(state, effects);
     }
 }
@@ -237,7 +239,10 @@ pub(super) fn parse_place(text: &str, day: Timestamp, zone: &TimeZone) -> Result
         return Ok(Anchor::Offset(Offset(offset)));
     }
     let of_day = || {
-        let time: Time = text.parse().ok().filter(|_| text.contains(':'))?;
+        if !text.contains(':') {
+return None;
+}
+let time: Time = text.parse().ok()?;
         let day = jiff::Timestamp::from_millisecond(day.0).ok()?;
         Some(day.to_zoned_datetime(zone.clone()).date().to_datetime(time))
     };

@@ -48,7 +48,7 @@ pub(crate) fn on_stored(state: &mut State, stored: Arc<StoredReplicas>) {
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
 pub(crate) fn on_action(state: &mut State, action: &Action, _effects: &mut Effects) -> bool {
-    let world = state.frozen.as_ref().map_or(&state.world, |it| &it.world);
+    let world = state.frozen.as_ref().map_or(&state.world, |frozen| &frozen.world);
     let view = &mut state.view.replicas;
     let shows_brokers = view.page() == ReplicaPage::Brokers;
     match action {

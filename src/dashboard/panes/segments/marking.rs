@@ -10,8 +10,8 @@ impl State {
     /// Gives the segment map what the other panes and the open plan know.
     pub(crate) fn refresh_marks(&mut self) {
         let world = self.shown();
-        let start =
-            world.logs.start_loss().filter(|_| world.presence() == Some(&Presence::Down) && world.booting().is_none());
+        let is_stopped = world.presence() == Some(&Presence::Down) && world.booting().is_none();
+let start = if is_stopped { world.logs.start_loss() } else { None };
         let plan = match self.view.top() {
             Some(Overlay::Plan(dialog)) if !dialog.applied => Some(dialog.hash.clone()),
             _ => None,

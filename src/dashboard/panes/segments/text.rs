@@ -128,7 +128,7 @@ pub(crate) fn no_facts(state: &State) -> String {
 /// repair of a large stopped broker.
 pub(crate) fn waits_for_pane(state: &State) -> bool {
     const MAX_UNASKED_SEGMENTS: u64 = 2_000;
-    let segments = state.world.logs.rows().filter_map(|it| it.segments);
+    let segments = state.world.logs.rows().filter_map(|row| row.segments);
     state.world.retention.is_none()
         && state.view.pane != PaneId::Segments
         && state.world.presence() == Some(&Presence::Down)
@@ -159,12 +159,12 @@ pub(crate) fn blocker(outlook: &Outlook, row: &HostRow) -> Option<&'static str> 
     match *row {
         HostRow::Topic(number) => {
             let reasons = &outlook.judged.topics.get(number)?.held_by;
-            reasons.iter().map(|it| it.0).find(is_known).map(reason)
+            reasons.iter().map(|blocker| blocker.0).find(is_known).map(reason)
         }
         HostRow::Log(number) => {
             let segments = outlook.judged.logs.get(number)?.segments.iter();
-            let held = segments.filter(|it| it.verdict == RetentionVerdict::Held);
-            held.map(|it| it.reason).find(is_known).map(reason)
+            let held = segments.filter(|segment| segment.verdict == RetentionVerdict::Held);
+            held.map(|segment| segment.reason).find(is_known).map(reason)
         }
     }
 }
@@ -182,7 +182,7 @@ fn leads(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option<boo
         return None;
     }
     // Leaders change far more often than the segments are read.
-    if let Some(cluster) = world.cluster.facts.as_ref().filter(|_| world.cluster.lost.is_none())
+    if world.cluster.lost.is_none() && let Some(cluster) = world.cluster.facts.as_ref()
         && let Some(node_id) = cluster.node_id
         && let Some(row) = cluster.rows.iter().find(|row| row.partition == log.facts.topic_partition)
     {
@@ -200,7 +200,7 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
             .judged
             .topics
             .get(number)
-            .map(|it| format!("{}.", text::plural(it.logs.len() as u64, "partition", "partitions"))),
+            .map(|topic| format!("{}.", text::plural(topic.logs.len() as u64, "partition", "partitions"))),
         HostRow::Log(number) => facts.host.logs.get(number).map(|log| {
             let role = match leads(state.shown(), facts, log) {
                 Some(true) => "Leader, on",
@@ -210,7 +210,8 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
             format!("{role} {}.", volumes::text::label(state.shown(), &log.facts.log_dir))
         }),
     });
-    sentences.push(match limits_of_row(facts, outlook, row).filter(|_| tally.unknown_partitions == 0) {
+    let limits = if tally.unknown_partitions == 0 { limits_of_row(facts, outlook, row) } else { None };
+sentences.push(match limits {
         Some(limits) => format!("Retention: {limits}."),
         None => "The retention settings are unknown.".to_owned(),
     });
@@ -226,7 +227,8 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
 ///
 /// For a topic, it is about the first partition with an unexpected verdict, or else about the largest.
 pub(crate) fn selected(state: &State) -> Option<(String, Vec<Advice>)> {
-    let (view, facts) = (&state.view.segments, state.shown().retention.as_ref()?);
+    let view = &state.view.segments;
+    let facts = state.shown().retention.as_ref()?;
     if view.is_preview() {
         return None;
     }
@@ -254,7 +256,7 @@ pub(crate) fn operation_of(state: &State, step: &Step) -> Option<Operation> {
         return None;
     };
     let world = state.shown();
-    let is_running = world.retention.as_ref().is_some_and(|it| it.host.is_served);
+    let is_running = world.retention.as_ref().is_some_and(|facts| facts.host.is_served);
     let operation = Operation::Change(request.clone().into());
     let is_reachable = is_running || world.cluster.facts.is_some();
     (is_reachable && operation::rules::refusal(state, &operation).is_none()).then_some(operation)
@@ -294,7 +296,8 @@ pub(crate) fn details(all: Vec<Advice>) -> Vec<String> {
 ///
 /// Retention does not count them, because Kafka trims them at startup, but they are part of the size of the `.log` files.
 pub(crate) fn torn_bytes(world: &World, log: &RetainedLog) -> u64 {
-    let (logs, facts) = (&world.logs, &log.facts);
+    let logs = &world.logs;
+    let facts = &log.facts;
     if facts.recovered_from.is_none() || world.presence() != Some(&Presence::Down) {
         return 0;
     }

@@ -37,8 +37,9 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
             let Some((name, found)) = text::selected(state) else {
                 return false;
             };
-            let mut steps = found.iter().flat_map(|advice| &advice.steps).filter(|_| *key == 'f');
-            match steps.find_map(|step| text::operation_of(state, step)) {
+            let mut steps = found.iter().flat_map(|advice| &advice.steps);
+let operation = if *key == 'f' { steps.find_map(|step| text::operation_of(state, step)) } else { None };
+match operation {
                 Some(operation) => state.follow_with(Action::Do(operation)),
                 None => state.view.overlays.push(Overlay::Lines {
                     title: format!("Retention of {name}"),
@@ -102,7 +103,7 @@ pub(crate) fn back(state: &mut State) -> bool {
 /// Shows the settings of the selected topic.
 pub(crate) fn open_settings(state: &mut State) {
     let facts = state.shown().retention.as_ref();
-    if let Some(topic) = facts.and_then(|it| state.view.segments.topic(it)) {
+    if let Some(topic) = facts.and_then(|facts| state.view.segments.topic(facts)) {
         show_settings(state, &topic);
     }
 }
@@ -114,8 +115,8 @@ pub(crate) fn show_settings(state: &mut State, topic: &str) {
     };
     let mut lines = vec![format!("Source: {}", facts.settings_source)];
     let log = state.view.segments.selected_log(&facts);
-    let log = log.filter(|it| it.facts.topic_partition.topic == topic);
-    lines.extend(log.map(|it| retention::sources(it, &facts.sources, state.now)));
+    let log = log.filter(|log| log.facts.topic_partition.topic == topic);
+    lines.extend(log.map(|log| retention::sources(log, &facts.sources, state.now)));
     lines.push(String::new());
     lines.extend(facts.settings.of(topic).iter().map(retention::setting));
     state.view.overlays.push(Overlay::Lines { title: format!("Settings of {topic}"), lines, scroll: 0 });

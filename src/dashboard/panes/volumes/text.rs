@@ -70,7 +70,7 @@ pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
     let space = row.facts.space?;
     // The last writes before a stop say nothing about a log dir that is served again.
     let is_idle = is_stopped(state.shown()) || row.is_exhausted() || row.state == DirState::Offline;
-    Some(match state.view.volumes.loads.of(row).filter(|it| it.is_served || is_idle) {
+    Some(match state.view.volumes.loads.of(row).filter(|known| known.is_served || is_idle) {
         Some(known) => Pressure { space, ..known.clone() },
         None => Pressure::of(&VolumeLoad::new(vec![row.facts.dir.clone()], space, state.now)),
     })
@@ -78,7 +78,7 @@ pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
 
 /// Returns where the volume of `row` is heading, while Kafka writes to it.
 pub(crate) fn forecast<'a>(state: &'a State, row: &VolumeRow) -> Option<&'a Forecast> {
-    let known = state.view.volumes.loads.of(row).filter(|it| it.is_served && it.bytes_per_s() > 0)?;
+    let known = state.view.volumes.loads.of(row).filter(|known| known.is_served && known.bytes_per_s() > 0)?;
     (!is_stopped(state.shown()) && !row.is_exhausted()).then_some(&*known.forecast)
 }
 
@@ -90,7 +90,7 @@ fn is_stopped(world: &World) -> bool {
 pub(crate) fn future_span(forecast: &Forecast) -> u64 {
     let needed = forecast.outlook.level().map_or(forecast.view_s, |(_, seconds)| seconds / 2 * 3);
     let steps = [1, 2, 5, 10, 20, 30, 60, 120, 240, 360, 720, 1_440, 2_880].map(|minutes| minutes * 60);
-    steps.into_iter().find(|it| *it >= needed).unwrap_or(needed.next_multiple_of(86_400))
+    steps.into_iter().find(|step| *step >= needed).unwrap_or(needed.next_multiple_of(86_400))
 }
 
 pub(crate) fn outlook_urgency(forecast: &Forecast) -> Urgency {
@@ -178,23 +178,26 @@ pub(crate) fn state_line(row: &VolumeRow, now: Timestamp) -> Option<String> {
 
 /// Returns the figures of a log dir that the pane has no room for, one sentence each.
 pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
-    let (facts, now) = (&row.facts, state.now);
+    let facts = &row.facts;
+    let now = state.now;
     let mut lines = vec![format!("Path: {}", facts.dir.display())];
     lines.extend(state_line(row, now));
     if let (Some(kind), Some(source), Some(mount)) = (&facts.fs_type, &facts.source, &facts.mount_point) {
-        let (mount, options) = (mount.display(), &facts.options);
+        let mount = mount.display();
+        let options = &facts.options;
         lines.push(format!("File system: {kind} on {source}, mounted at {mount} ({options})"));
     }
-    if let Some((free, all)) = facts.space.and_then(|it| it.free_inodes.zip(it.inodes)) {
-        let (free, all) = (text::count(free), text::count(all));
+    if let Some((free, all)) = facts.space.and_then(|space| space.free_inodes.zip(space.inodes)) {
+        let free = text::count(free);
+        let all = text::count(all);
         lines.push(format!("Inodes: {free} of {all} are free."));
     }
     let contents = volumes::contents(row).into_iter();
     lines.extend(contents.map(|(size, what)| format!("On disk: {}, {what}.", text::bytes(size))));
     lines.push(format!("Other files on the volume: {}.", known(row.foreign)));
     lines.extend(volumes::growth(row, state.view.volumes.loads.of(row), is_stopped(state.shown())));
-    let cause = pressure(state, row).map(|it| cause_text(&it));
-    lines.extend(cause.filter(|it| !it.is_empty()));
+    let cause = pressure(state, row).map(|pressure| cause_text(&pressure));
+    lines.extend(cause.filter(|cause| !cause.is_empty()));
     if row.sparse_indexes() > 0 {
         let sparse = text::bytes(row.sparse_indexes());
         lines.push(format!("Preallocated indexes look {sparse} larger in ls, but use no space for that."));
@@ -244,20 +247,20 @@ pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
         return Some((Urgency::Danger, format!("{name} is {}", condition(row).1)));
     }
     let filling = rows(world).filter_map(|row| Some((forecast(state, row)?.outlook.full_in()?, row)));
-    let soonest = filling.min_by_key(|it| it.0).filter(|it| it.0 <= HORIZON_SECONDS);
+    let soonest = filling.min_by_key(|pair| pair.0).filter(|pair| pair.0 <= HORIZON_SECONDS);
     let full_text = |(seconds, row)| format!("{} is full in {}", volume_label(world, row), rough_duration(seconds));
     if let Some((seconds @ ..=SOON_SECONDS, row)) = soonest {
         let text = full_text((seconds, row));
         let is_nearly_full = used_percent(row) >= Some(NEARLY_FULL);
         return Some((if is_nearly_full { Urgency::Danger } else { Urgency::Work }, text));
     }
-    if let Some(row) = rows(world).find(|it| it.state == DirState::Unknown || it.facts.space.is_none()) {
+    if let Some(row) = rows(world).find(|row| row.state == DirState::Unknown || row.facts.space.is_none()) {
         let name = label(world, &row.facts.dir);
         return Some((Urgency::Work, format!("{name} cannot be read")));
     }
     let row = rows(world).rev().max_by_key(|row| used_percent(row))?;
     let percent = used_percent(row)?;
-    let is_only_volume = rows(world).filter(|it| it.shares_with.is_none()).count() == 1;
+    let is_only_volume = rows(world).filter(|row| row.shares_with.is_none()).count() == 1;
     let usage = if is_only_volume && rows(world).count() > 1 {
         format!("the shared disk is {percent}% full")
     } else {

@@ -81,16 +81,17 @@ pub(crate) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
 /// Checks whether the usage of a volume is far from what it was when its files were counted.
 fn has_changed_much(state: &State) -> bool {
     let has_changed = |row: &VolumeRow| {
-        let (space, counted) = (row.facts.space?, state.view.volumes.counted.get(&row.facts.dir)?);
+        let space = row.facts.space?;
+        let counted = state.view.volumes.counted.get(&row.facts.dir)?;
         Some(space.used().abs_diff(*counted) > space.total / VolumesView::RECOUNT_SHARE)
     };
-    let mut rows = state.world.volumes.iter().flat_map(|it| &it.report.rows);
+    let mut rows = state.world.volumes.iter().flat_map(|facts| &facts.report.rows);
     rows.any(|row| has_changed(row) == Some(true))
 }
 
 /// Takes the partial or complete result of a walk.
 pub(crate) fn on_read(state: &mut State, result: Result<Arc<VolumesFacts>, String>, effects: &mut Effects) {
-    let is_done = result.as_ref().map_or(true, |it| it.report.is_whole());
+    let is_done = result.as_ref().map_or(true, |facts| facts.report.is_whole());
     state.view.volumes.is_reading = !is_done;
     state.view.volumes.error = result.as_ref().err().cloned();
     match result {
@@ -143,8 +144,8 @@ fn join_writes(state: &mut State) {
 
 /// Puts the cursor on a failed log dir, or else on the fullest, until the operator moves it.
 fn select_worst(state: &mut State) {
-    let mut rows = state.world.volumes.iter().flat_map(|it| &it.report.rows);
-    let failed = rows.find(|it| text::needs_repair(it)).map(|it| it.facts.dir.as_path());
+    let mut rows = state.world.volumes.iter().flat_map(|facts| &facts.report.rows);
+    let failed = rows.find(|row| text::needs_repair(row)).map(|row| row.facts.dir.as_path());
     if !state.view.volumes.has_selection()
         && let Some(dir) = failed.or_else(|| text::fullest_dir(&state.world))
     {
@@ -271,7 +272,8 @@ pub(crate) fn on_action(state: &mut State, action: &Action, _effects: &mut Effec
 
 /// Returns a dialog with every finding and figure of the selected log dir.
 fn details(state: &State) -> Option<Overlay> {
-    let (world, view) = (state.shown(), &state.view.volumes);
+    let world = state.shown();
+    let view = &state.view.volumes;
     let report = &world.volumes.as_ref()?.report;
     let index = view.dir_index(report)?;
     let row = report.rows.get(index)?;
@@ -287,6 +289,9 @@ fn details(state: &State) -> Option<Overlay> {
 
 /// Returns the dir name of the selected partition, or of the first partition of the selected topic.
 pub(crate) fn selected_partition(state: &State) -> Option<String> {
+if cluster_volumes::rows::is_in_front(state) {
+return None;
+}
     let view = &state.view.volumes;
     let selected = view.item_cursor().and_then(|at| view.items().get(at));
     let keys = view.path.iter().chain(selected.map(|item| &item.key));
@@ -298,6 +303,5 @@ pub(crate) fn selected_partition(state: &State) -> Option<String> {
         UsageKey::Topic(topic) => logs().find(|log| log.topic().as_ref() == Some(topic)),
         _ => None,
     });
-    let found = found.filter(|_| !cluster_volumes::rows::is_in_front(state));
     found.map(|log| log.name.clone())
 }

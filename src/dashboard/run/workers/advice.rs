@@ -28,7 +28,8 @@ impl Offered {
 impl Advice {
     /// Returns the first step of a check, if it has one yet.
     pub(super) fn of(checked: &Checked) -> Option<Self> {
-        let (step, request) = (checked.report.next.clone()?, checked.step.as_ref());
+        let step = checked.report.next.clone()?;
+        let request = checked.step.as_ref();
         Some(Self {
             can_open: request.is_some() && step.action().is_some()
                 || step.change().is_some()
@@ -36,7 +37,7 @@ impl Advice {
             step,
             planned: checked.planned,
             repairs: checked.repairs.clone(),
-            is_recovery: request.is_some_and(|it| matches!(it.request, Request::Recover(_))),
+            is_recovery: request.is_some_and(|step| matches!(step.request, Request::Recover(_))),
             at: now(),
         })
     }
@@ -44,7 +45,8 @@ impl Advice {
 
 /// Words a refusal with the step that leads on from it.
 pub(super) fn refused(refusal: &Refusal, next: &NextStep) -> Refused {
-    let (error, step) = (&refusal.error, next.action().map(|_| next.clone()));
+    let error = &refusal.error;
+    let step = next.action().map(|_| next.clone());
     let cause = sentence(&error.to_string());
     let cause = match next.text() {
         _ if step.is_some() => cause,

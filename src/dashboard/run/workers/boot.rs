@@ -42,21 +42,23 @@ impl BootObserver {
     ) -> Option<Self> {
         if simulation::is_active() && host.presence.is_running() {
             let messages = messages.clone();
-            simulation::watch_startup(move |it| drop(messages.send(Message::Event(Event::Boot(Box::new(it))))));
+            simulation::watch_startup(move |startup| drop(messages.send(Message::Event(Event::Boot(Box::new(startup))))));
         }
         let process = broker_process(host.presence.pid())?;
         let stop = Arc::new(AtomicBool::new(false));
         let observer = Self { process, stop: Arc::clone(&stop) };
-        let (context, host, messages) = (Arc::clone(context), Arc::clone(host), messages.clone());
-        let [has_ended, has_failed] = [false; 2].map(|it| Arc::new(AtomicBool::new(it)));
+        let context = Arc::clone(context);
+        let host = Arc::clone(host);
+        let messages = messages.clone();
+        let [has_ended, has_failed] = [false; 2].map(|is_set| Arc::new(AtomicBool::new(is_set)));
         watch_lifecycle(process, Arc::clone(&host), [&has_ended, &has_failed, &stop].map(Arc::clone), messages.clone());
         std::thread::spawn(move || {
             // The receiver is dropped when the dashboard ends.
             let send = |event: Event| drop(messages.send(Message::Event(event)));
             let checks = messages.clone();
             let checker = Cell::new(launched_at(&host, process).map(|_| {
-                StartupChecker::start(&context, &host, bans, move |it| {
-                    drop(checks.send(Message::Event(Event::StartupChecked(it))));
+                StartupChecker::start(&context, &host, bans, move |check| {
+                    drop(checks.send(Message::Event(Event::StartupChecked(check))));
                 })
             }));
             let watch = BackgroundWatch {
@@ -99,7 +101,8 @@ fn watch_lifecycle(
 ) {
     std::thread::spawn(move || {
         let launched_at = launched_at(&host, process);
-        let (mut watch, mut last) = (ShutdownWatch::new(process), None);
+        let mut watch = ShutdownWatch::new(process);
+        let mut last = None;
         while !stop.load(Ordering::Relaxed) {
             let phase = match (watch.poll() || has_failed.load(Ordering::Relaxed), last, launched_at) {
                 (true, Some(Phase::Stopping(since)), _) => Phase::Stopping(since),

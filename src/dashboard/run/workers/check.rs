@@ -108,7 +108,7 @@ impl CheckWorker {
         let unasked = opened.at(&self.context, HostAccess::DASHBOARD.limited_to(Network::Offline));
         let facts = unasked.startup();
         if opened.presence.is_down() {
-            let files = facts.dirs.iter().flat_map(|it| &it.partitions).map(|it| it.entries.len()).sum();
+            let files = facts.dirs.iter().flat_map(|dir| &dir.partitions).map(|partition| partition.entries.len()).sum();
             self.send(CheckMessage::Digest(Box::new(RuleDigest::of(&unasked)), files));
         }
         let asked = answer.recv_timeout(deadline.saturating_duration_since(Instant::now()));
@@ -145,7 +145,8 @@ impl CheckWorker {
             if is_shown {
                 let events = first.into_iter().chain(handle.events().try_iter());
                 let mut events: Vec<Event> = events.map(Event::Work).collect();
-                let (progress, at) = (handle.progress(), now());
+                let progress = handle.progress();
+                let at = now();
                 events.push(Event::Progress { progress, at });
                 self.send(CheckMessage::Progress(events));
             }
@@ -179,7 +180,7 @@ impl CheckObserver for CheckWorker {
             self.send(CheckMessage::PresenceChanged);
             return Err(EngineError::Cancelled.into());
         }
-        for log in made.plan.log_dirs.iter_mut().flat_map(|it| &mut it.partitions) {
+        for log in made.plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
             let mut known = self.unrecorded.remove(&log.dir_name).unwrap_or_default();
             known.retain(|old| log.findings.iter().all(|new| new.damage != old.damage));
             log.findings.extend(known);
@@ -208,7 +209,7 @@ impl CheckObserver for CheckWorker {
         self.send(CheckMessage::Report(Reported {
             report: Arc::new(checked.report.clone()),
             advice: Advice::of(checked).map(Arc::new),
-            offered: next.and_then(|it| Offered::of(it, checked.step.clone())),
+            offered: next.and_then(|next| Offered::of(next, checked.step.clone())),
             plan: checked.plan.clone(),
             bans: checked.bans.clone(),
             basis: basis_of(&self.host),
@@ -218,7 +219,8 @@ impl CheckObserver for CheckWorker {
 }
 
 fn basis_of(host: &Host) -> Option<ClusterBasis> {
-    let (id, metadata) = (host.node_id()?, &host.has_cluster_answer().then(|| host.cluster())??.metadata);
-    let own = metadata.partitions.values().filter(|it| it.replicas.contains(&id));
-    Some(ClusterBasis::of(id, metadata.brokers.len(), own.map(|it| (it.leader, it.isr.as_slice()))))
+    let id = host.node_id()?;
+    let metadata = &host.has_cluster_answer().then(|| host.cluster())??.metadata;
+    let own = metadata.partitions.values().filter(|partition| partition.replicas.contains(&id));
+    Some(ClusterBasis::of(id, metadata.brokers.len(), own.map(|partition| (partition.leader, partition.isr.as_slice()))))
 }

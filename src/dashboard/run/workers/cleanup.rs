@@ -79,7 +79,7 @@ fn send_offer(
 
 fn facts(context: &Context, host: &Host, dir: &Path, amount: Amount) -> Result<FreeFacts, OpError> {
     let dirs = dirs_of_volume(host, Some(dir))?;
-    let real = |it: &PathBuf| Some((it.clone(), it.canonicalize().ok()?));
+    let real = |path: &PathBuf| Some((path.clone(), path.canonicalize().ok()?));
     let amount = amount.is_given.then_some(amount.bytes);
     let live = is_served(host, dir).then(|| live_ways(context, host, dir, amount));
     Ok(FreeFacts {

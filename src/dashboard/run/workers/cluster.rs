@@ -50,9 +50,9 @@ impl ClusterWatch {
         let sampler = Sampler {
             context: Arc::clone(context),
             candidate,
-            image: host.and_then(|it| it.topics().image.clone()),
+            image: host.and_then(|host| host.topics().image.clone()),
             live: None,
-            snapshot: host.filter(|it| it.presence.is_down()).map_or_default(|it| it.disk().clone()),
+            snapshot: host.filter(|host| host.presence.is_down()).map_or_default(|host| host.disk().clone()),
         };
         let messages = messages.clone();
         std::thread::spawn(move || run(sampler, &messages, demands));
@@ -90,8 +90,8 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
     let send = |event: Event| messages.send(Message::Event(event)).is_ok();
     let lost = |cause: String| Event::ClusterLost { cause, at: now() };
     // A running broker is asked first: it is expected to answer, and it is still writing its metadata log.
-    let is_stopped = sampler.candidate.as_ref().is_some_and(|it| it.pid.is_none());
-    let is_controller = sampler.candidate.as_ref().is_some_and(|it| is_dedicated_controller(&it.broker));
+    let is_stopped = sampler.candidate.as_ref().is_some_and(|candidate| candidate.pid.is_none());
+    let is_controller = sampler.candidate.as_ref().is_some_and(|candidate| is_dedicated_controller(&candidate.broker));
     let mut stored = sampler.candidate.clone().map(|candidate| {
         StoredWatch::new(Arc::clone(&sampler.context), candidate, sampler.image.clone(), messages.clone())
     });
@@ -105,9 +105,10 @@ fn run(mut sampler: Sampler, messages: &UnboundedSender<Message>, mut demands: w
     };
     runtime.block_on(async {
         // An earlier thread may have reported hidden topics, so the first answer is always sent.
-        let (mut reported, mut refreshes) = (None, 0);
+        let mut reported = None;
+        let mut refreshes = 0;
         // A closed channel means that the dashboard has ended.
-        while let Ok(demand) = demands.wait_for(|it| it.is_watching).await.map(|it| *it) {
+        while let Ok(demand) = demands.wait_for(|demand| demand.is_watching).await.map(|demand| *demand) {
             if is_stored_wanted && let Some(stored) = &mut stored {
                 stored.request(demand.is_widened);
             }

@@ -21,8 +21,9 @@ pub(crate) fn make_checklist(
     request: ChecklistRequest,
     messages: &UnboundedSender<Message>,
 ) {
-    let log_dirs: Vec<PathBuf> = broker.map_or_default(|it| it.log_dirs.clone());
-    let (context, listener) = (with_current_time(context), messages.clone());
+    let log_dirs: Vec<PathBuf> = broker.map_or_default(|broker| broker.log_dirs.clone());
+    let context = with_current_time(context);
+    let listener = messages.clone();
     spawn_event(messages, move || match failover_checklist(&context, &log_dirs, &request.flow, request.files) {
         Ok(checklist) => {
             if let Some(text) = checklist.written {

@@ -37,16 +37,16 @@ impl Modified {
     pub(crate) fn read(candidate: &Candidate, is_running: bool) -> Self {
         let broker = &candidate.broker;
         let dirs = &broker.log_dirs.value;
-        let time = |path: &PathBuf| unless_hung(path, |it| it.metadata().ok()?.modified().ok())?;
+        let time = |path: &PathBuf| unless_hung(path, |path| path.metadata().ok()?.modified().ok())?;
         Self {
             layout: dirs.iter().map(|dir| unless_hung(dir, layout)?).collect(),
             times: dirs.iter().chain(&broker.path).map(time).collect(),
-            partition_times: dirs.iter().filter(|_| !is_running).map(|dir| unless_hung(dir, partition_time)?).collect(),
+            partition_times: if is_running { Vec::new() } else { dirs.iter().map(|dir| unless_hung(dir, partition_time)?).collect() },
         }
     }
 
     pub(crate) fn has_same_disks(&self, other: &Self) -> bool {
-        let disk = |layout: &Option<Layout>| layout.map(|it| it.disk);
+        let disk = |layout: &Option<Layout>| layout.map(|layout| layout.disk);
         self.layout.iter().map(disk).eq(other.layout.iter().map(disk))
     }
 
@@ -63,16 +63,16 @@ fn partition_time(dir: &Path) -> Option<SystemTime> {
     if entries.len() > MAX_ENTRIES {
         return None;
     }
-    entries.iter().filter_map(|it| it.metadata().ok().filter(std::fs::Metadata::is_dir)?.modified().ok()).max()
+    entries.iter().filter_map(|entry| entry.metadata().ok().filter(std::fs::Metadata::is_dir)?.modified().ok()).max()
 }
 
 fn layout(dir: &Path) -> Option<Layout> {
     let meta = dir.metadata().ok()?;
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    let partitions = entries.filter(|it| it.file_type().is_ok_and(|it| it.is_dir()));
-    let mut names: Vec<_> = partitions.map(|it| it.file_name()).collect();
+    let partitions = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+    let mut names: Vec<_> = partitions.map(|entry| entry.file_name()).collect();
     names.sort_unstable();
-    let is_read_only = Volume::of(dir).ok().map(|it| it.read_only);
+    let is_read_only = Volume::of(dir).ok().map(|volume| volume.read_only);
     let mut hasher = DefaultHasher::new();
     (meta.dev(), meta.ino(), meta.uid(), meta.mode(), is_read_only).hash(&mut hasher);
     let disk = hasher.finish();
@@ -89,19 +89,19 @@ pub(crate) struct RuleDigest {
 
 impl RuleDigest {
     pub(crate) fn expects_restart(&self) -> bool {
-        self.last_stop.as_ref().is_some_and(|it| it.series.is_restarting)
+        self.last_stop.as_ref().is_some_and(|stop| stop.series.is_restarting)
     }
 
     pub(crate) fn of(host: &Host) -> Self {
         let run = check_rules(host);
-        let serious = run.problems.iter().filter(|it| it.finding.severity > Severity::Routine);
-        let key = |it: &Problem| {
+        let serious = run.problems.iter().filter(|problem| problem.finding.severity > Severity::Routine);
+        let key = |problem: &Problem| {
             (
-                it.finding.code,
-                it.finding.severity,
-                it.dir.clone(),
+                problem.finding.code,
+                problem.finding.severity,
+                problem.dir.clone(),
                 // The problems of a unit share their code.
-                if it.kind == ProblemKind::Unit { Some(it.finding.text.clone()) } else { it.partition.clone() },
+                if problem.kind == ProblemKind::Unit { Some(problem.finding.text.clone()) } else { problem.partition.clone() },
             )
         };
         Self { problems: serious.map(key).collect(), last_stop: run.last_stop }
@@ -111,24 +111,24 @@ impl RuleDigest {
 /// Reads the configuration of `candidate` again, and takes the process that has started on its log dirs. A broker that is no
 /// longer found in the same way stays as it was, because its command line may have changed its settings.
 pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
-    let is_same = |it: &Candidate| {
-        let has_same_dirs = it.real_log_dirs() == candidate.real_log_dirs();
-        let has_started = it.pid.is_some() && has_same_dirs;
-        let is_found_alike = (it.pid, &it.unit) == (candidate.pid, &candidate.unit);
+    let is_same = |other: &Candidate| {
+        let has_same_dirs = other.real_log_dirs() == candidate.real_log_dirs();
+        let has_started = other.pid.is_some() && has_same_dirs;
+        let is_found_alike = (other.pid, &other.unit) == (candidate.pid, &candidate.unit);
         // A container takes its configuration with it, and one that is derived from its variables is no file.
         let is_no_file = |path: &PathBuf| !path.exists();
         let is_replaced =
-            has_same_dirs && (candidate.broker.path.iter().all(is_no_file) || it.broker.path.iter().any(is_no_file));
-        is_replaced || it.broker.path == candidate.broker.path && (has_started || is_found_alike)
+            has_same_dirs && (candidate.broker.path.iter().all(is_no_file) || other.broker.path.iter().any(is_no_file));
+        is_replaced || other.broker.path == candidate.broker.path && (has_started || is_found_alike)
     };
-    let mut found: Vec<Candidate> = find_candidates(context).into_iter().flat_map(|it| it.candidates).collect();
+    let mut found: Vec<Candidate> = find_candidates(context).into_iter().flat_map(|discovery| discovery.candidates).collect();
     if let Some(same) = found.iter().position(is_same) {
         return found.swap_remove(same);
     }
     // A recreated container can have a new volume too. It is then known by its node id, unless another node has that.
     let is_removed = candidate.broker.path.as_ref().is_some_and(|path| !path.exists());
     let id = |node: &Candidate| node.broker.node_id.as_ref().map(|id| id.value);
-    found.retain(|it| it.pid.is_some() && id(it).is_some() && id(it) == id(&candidate));
+    found.retain(|other| other.pid.is_some() && id(other).is_some() && id(other) == id(&candidate));
     match found.pop() {
         Some(successor) if is_removed && found.is_empty() && successor.container_name().is_some() => successor,
         _ => candidate,

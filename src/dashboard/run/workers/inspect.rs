@@ -120,7 +120,8 @@ impl InspectionThread {
         if let Some(process) = broker_process(host.presence.pid())
             && let Some(at) = launched_at(&host, process)
         {
-            let (pid, phase) = (Some(process.pid), Phase::Launching(at));
+            let pid = Some(process.pid);
+            let phase = Phase::Launching(at);
             self.emit(Event::Lifecycle(Lifecycle { pid, phase }));
         }
         self.send(Message::Inspected(Arc::clone(&host)));
@@ -176,7 +177,8 @@ impl InspectionThread {
 
 /// Inspects the broker for a requested scan, in a thread. Who uses the log dirs decides how fast batches may be read.
 pub(crate) fn inspect_for_scan(context: &Arc<Context>, candidate: Candidate, messages: &UnboundedSender<Message>) {
-    let (context, messages) = (Arc::clone(context), messages.clone());
+    let context = Arc::clone(context);
+    let messages = messages.clone();
     std::thread::spawn(move || {
         let host = Host::open(&context, candidate, HostAccess::PLAN_WITH_METADATA).map(|host| {
             if let Some(finding) = host.cluster_error() {
@@ -200,10 +202,12 @@ pub(crate) fn poll_presence(
     compares: bool,
     messages: &UnboundedSender<Message>,
 ) {
-    let (candidate, host, messages) = (candidate.clone(), host.cloned(), messages.clone());
+    let candidate = candidate.clone();
+    let host = host.cloned();
+    let messages = messages.clone();
     std::thread::spawn(move || {
-        let is_running = host.as_ref().is_some_and(|it| !it.presence.is_down());
-        let presence = host.map(|it| crate::host::presence_of(&it.candidate, &it.guarded));
+        let is_running = host.as_ref().is_some_and(|host| !host.presence.is_down());
+        let presence = host.map(|host| crate::host::presence_of(&host.candidate, &host.guarded));
         let _ = messages.send(Message::Presence(presence, compares.then(|| Modified::read(&candidate, is_running))));
     });
 }

@@ -56,7 +56,8 @@ fn watch(hosts: &Receiver<Arc<Host>>, send: impl Fn(LogRead)) {
     let Ok(mut host) = hosts.recv() else {
         return;
     };
-    let (mut open, mut must_search) = (None, true);
+    let mut open = None;
+    let mut must_search = true;
     loop {
         match read(&host, &mut open, must_search) {
             Ok(Some(log)) => send(Ok(Arc::new(log))),

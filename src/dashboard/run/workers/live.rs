@@ -98,7 +98,7 @@ pub(super) async fn store_and_check(route: Route<'_>, plan: AdminPlan) -> Result
         Some(request) => krescue_command(route.context, &shell::join(request.arguments())),
         None => route.kafka_command(&plan),
     };
-    let refusal = refusal.map(|it| format!("This plan cannot be applied: {}", one_line(&it)));
+    let refusal = refusal.map(|reason| format!("This plan cannot be applied: {}", one_line(&reason)));
     Ok(CheckedPlan { plan, command, refusal })
 }
 
@@ -111,7 +111,8 @@ pub(crate) fn apply_change(
     is_lasting: bool,
     messages: &UnboundedSender<Message>,
 ) {
-    let (context, listener) = (Arc::clone(context), messages.clone());
+    let context = Arc::clone(context);
+    let listener = messages.clone();
     spawn_event(messages, move || {
         let applied = find_plan(&context, format, &hash)
             .and_then(|plan| apply(&context, candidate.clone(), &plan, is_lasting, &listener));
@@ -159,7 +160,7 @@ fn apply(
         return Err(OpError::failed(format!("Not finished: {}", left.join("; "))));
     }
     let store = LiveStore::new(&context.state_dir()?.value);
-    if is_lasting && let Err(error) = plan.parts().iter().try_for_each(|it| store.mark_lasting(&it.hash())) {
+    if is_lasting && let Err(error) = plan.parts().iter().try_for_each(|part| store.mark_lasting(&part.hash())) {
         left.push(format!("the change counts as temporary: {}", error.sentence()));
     }
     Ok(applied)
@@ -188,7 +189,8 @@ fn follow_freed(
     if change.applied.measurable().is_none() {
         return;
     }
-    let (context, messages) = (Arc::clone(context), messages.clone());
+    let context = Arc::clone(context);
+    let messages = messages.clone();
     std::thread::spawn(move || {
         let own = candidate.clone();
         let followed = with_cluster(&context, candidate, async |live| {
@@ -242,7 +244,8 @@ async fn why_segments_remain(
 
 /// Reports the temporary changes in effect, from a thread.
 pub(crate) fn list_in_force(context: &Arc<Context>, messages: &UnboundedSender<Message>) {
-    let (context, notices) = (Arc::clone(context), messages.clone());
+    let context = Arc::clone(context);
+    let notices = messages.clone();
     spawn_event(messages, move || {
         let dir = context.settings.state_dir.iter();
         let unreadable = dir.flat_map(|dir| LiveStore::new(&dir.value).unreadable());
@@ -261,7 +264,7 @@ pub(crate) fn active_changes(context: &Context) -> ActiveChanges {
     };
     let store = LiveStore::new(&dir.value);
     let all = store.active_changes();
-    changes.combined = store.by_plan(&all).into_iter().filter(|it| it.len() > 1).collect();
+    changes.combined = store.by_plan(&all).into_iter().filter(|parts| parts.len() > 1).collect();
     for active in all {
         let change = TemporaryChange { plan: active.plan, since: Timestamp(active.since) };
         if store.is_lasting(&active.hash) {

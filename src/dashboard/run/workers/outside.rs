@@ -15,14 +15,14 @@ use crate::terms::Timestamp;
 ///
 /// The rotated logs are one entry, as they are one row of a cleanup.
 pub(super) fn list(dir: &Path, log_dirs: &[PathBuf]) -> std::io::Result<Vec<FileUsage>> {
-    if log_dirs.iter().any(|it| it == dir) {
+    if log_dirs.iter().any(|log_dir| log_dir == dir) {
         return Ok(Vec::new());
     }
     let device = std::fs::metadata(dir)?.dev();
     let mut found = Vec::new();
     let mut rotated: Option<FileUsage> = None;
     for entry in std::fs::read_dir(dir)?.flatten() {
-        let Some(metadata) = entry.metadata().ok().filter(|it| it.dev() == device) else {
+        let Some(metadata) = entry.metadata().ok().filter(|metadata| metadata.dev() == device) else {
             continue;
         };
         let path = entry.path();
@@ -56,8 +56,8 @@ pub(super) fn list(dir: &Path, log_dirs: &[PathBuf]) -> std::io::Result<Vec<File
 
 /// Returns `None` for a directory that holds nothing but log dirs.
 fn usage_of(path: &Path, log_dirs: &[PathBuf]) -> Option<Usage> {
-    if log_dirs.iter().any(|it| it.starts_with(path)) {
-        let parts = list(path, log_dirs).ok()?.into_iter().map(|it| it.usage);
+    if log_dirs.iter().any(|log_dir| log_dir.starts_with(path)) {
+        let parts = list(path, log_dirs).ok()?.into_iter().map(|file| file.usage);
         return parts.reduce(|mut sum, part| {
             sum.add(part);
             sum

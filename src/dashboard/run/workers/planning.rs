@@ -91,7 +91,7 @@ impl Worker {
                 Ok(Request::Evacuate(EvacuationRequest::new(dir.clone(), Vec::new())))
             }
             (Asked::Form(Submission::Rescue(rescue)), _) => rescue_request(rescue),
-            (Asked::Form(Submission::Cleanup(it)), _) => Ok(cleanup_request(host, &it.request, &it.rows)),
+            (Asked::Form(Submission::Cleanup(cleanup)), _) => Ok(cleanup_request(host, &cleanup.request, &cleanup.rows)),
             (Asked::Form(Submission::Step(_)), Some(step)) => Ok(step.clone()),
             (Asked::Form(Submission::Recovery { .. } | Submission::Repairs { .. }), _) => {
                 Ok(Request::Recover(self.recovery()))
@@ -108,7 +108,7 @@ impl Worker {
         };
         if let Asked::Form(Submission::Recovery { decisions, hand_over }) = &self.asked {
             let decisions = decisions.iter();
-            let decisions = decisions.filter_map(|(dir, it)| Some((partition_of(dir)?, *it)));
+            let decisions = decisions.filter_map(|(dir, decision)| Some((partition_of(dir)?, *decision)));
             recovery.decisions = decisions.collect();
             return recovery.preferring(*hand_over);
         }
@@ -154,7 +154,7 @@ impl Worker {
             PreparedPlan::Shown { plan, hash } => (*plan, hash, Some(unstored_cause(context))),
         };
         let gate = if has_work(&plan) {
-            Some(gate::check_plan(context, &host, &plan, false).map_err(|it| self.refused(&host, &request, &it)))
+            Some(gate::check_plan(context, &host, &plan, false).map_err(|refusal| self.refused(&host, &request, &refusal)))
         } else {
             None
         };
@@ -186,16 +186,17 @@ impl Worker {
 
     /// Tries each repair option of `partitions`.
     fn compare(&self, partitions: &[PartitionDir]) -> Result<(), OpError> {
-        let (context, base) = (&self.context, self.recovery());
+        let context = &self.context;
+        let base = self.recovery();
         let (host, request) = self.open()?;
         prepare::check_before_planning(&host, &request, Purpose::Review)?;
         let mut planner =
             Planner { context, host: &host, purpose: Purpose::Trial, earlier: None, observer: &mut Progress(self) };
-        let scan = match self.scan.clone().filter(|_| !base.distrusts_marker) {
-            Some(scan) => scan,
-            None => Arc::new(planner.recovery(&base)?.plan),
+        let scan = match &self.scan {
+Some(scan) if !base.distrusts_marker => Arc::clone(scan),
+_ => Arc::new(planner.recovery(&base)?.plan),
         };
-        let is_wanted = |log: &PartitionPlan| partitions.iter().any(|it| it.name == log.dir_name);
+        let is_wanted = |log: &PartitionPlan| partitions.iter().any(|partition| partition.name == log.dir_name);
         let repairs = repair_options((context, &host), (&scan, &base), is_wanted, planner.observer)?;
         self.answer(FormResult::Choices(RepairChoices(repairs)));
         Ok(())
@@ -286,15 +287,15 @@ impl Observer for Progress<'_> {
 
     fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
         // The free-space form shows the warnings of its own requests.
-        let is_by_retention = matches!(&self.0.asked, Asked::Plan(PlanRequest { scope: Scope::Cleanup(it), .. })
-            if matches!(it.ask, CleanupAsk::PastRetention(_) | CleanupAsk::Shorten(_)));
-        let warnings = read.warnings.iter().filter(|_| is_by_retention).cloned();
+        let is_by_retention = matches!(&self.0.asked, Asked::Plan(PlanRequest { scope: Scope::Cleanup(cleanup), .. })
+            if matches!(cleanup.ask, CleanupAsk::PastRetention(_) | CleanupAsk::Shorten(_)));
+        let warnings = if is_by_retention { read.warnings.clone() } else { Vec::new() };
         let too_full = read.missing_after(made);
-        let too_full = too_full.filter_map(|it| still_missing("After this cleanup", it, "", false));
-        let sizes = made.made.plan.partitions().flat_map(|it| &it.findings);
-        let sizes = sizes.filter(|it| it.code == crate::log::FindingCode::Volume && !is_by_retention).cloned();
-        let why_empty = read.shortfall_text().filter(|_| read.selection.is_empty());
-        for text in warnings.chain(sizes.chain(too_full).map(|it| it.text)).chain(why_empty) {
+        let too_full = too_full.filter_map(|missing| still_missing("After this cleanup", missing, "", false));
+        let sizes = made.made.plan.partitions().flat_map(|log| &log.findings);
+        let sizes = sizes.filter(|finding| finding.code == crate::log::FindingCode::Volume && !is_by_retention).cloned();
+        let why_empty = if read.selection.is_empty() { read.shortfall_text() } else { None };
+        for text in warnings.into_iter().chain(sizes.chain(too_full).map(|finding| finding.text)).chain(why_empty) {
             let level = Level::Warn;
             self.0.emit(Event::Notice { level, text });
         }

@@ -36,8 +36,8 @@ pub(super) fn request_of(context: &Context, host: &Host, wanted: &PlanRequest) -
         Scope::Skipped => return Err(OpError::usage("skipped batches can only be verified")),
         Scope::Logs(logs) => {
             let names = logs.iter().map(|(_, name)| DirName::parse(name));
-            let names = names.filter(|it| logs.len() == 1 || !it.is_cluster_metadata());
-            let mut partitions: Vec<_> = names.filter_map(|it| it.partition().cloned()).collect();
+            let names = names.filter(|name| logs.len() == 1 || !name.is_cluster_metadata());
+            let mut partitions: Vec<_> = names.filter_map(|name| name.partition().cloned()).collect();
             partitions.sort();
             partitions.dedup();
             if partitions.is_empty() {
@@ -49,10 +49,10 @@ pub(super) fn request_of(context: &Context, host: &Host, wanted: &PlanRequest) -
     if let (Some(target), [partition]) = (wanted.truncation, partitions.as_slice()) {
         return Ok(Request::Truncate { partition: partition.clone(), target, hand_over: Some(wanted.hand_over) });
     }
-    let decided = partitions.iter().filter(|_| wanted.on_loss != OnLoss::Ask);
+    let decided = if wanted.on_loss == OnLoss::Ask { &[] } else { partitions.as_slice() };
     Ok(Request::Recover(
         Recovery {
-            decisions: decided.map(|it| (it.clone(), wanted.on_loss)).collect(),
+            decisions: decided.iter().map(|partition| (partition.clone(), wanted.on_loss)).collect(),
             partitions,
             ..Recovery::default()
         }

@@ -26,7 +26,8 @@ pub(crate) fn read_retention(
     sampled: Option<Arc<RetentionFacts>>,
     messages: &UnboundedSender<Message>,
 ) {
-    let (context, listener) = (Arc::clone(context), messages.clone());
+    let context = Arc::clone(context);
+    let listener = messages.clone();
     spawn_event(messages, move || {
         let host = opened.for_pane(&context);
         let _ = listener.send(Message::Event(Event::BackupPlace(backup_place(&context, &host))));
@@ -38,7 +39,7 @@ pub(crate) fn read_retention(
                 Err(error) => (None, Some(error.in_one_line())),
             },
         };
-        let earlier: Vec<_> = sampled.iter().flat_map(|it| &it.host.logs).map(|it| &it.facts).collect();
+        let earlier: Vec<_> = sampled.iter().flat_map(|facts| &facts.host.logs).map(|log| &log.facts).collect();
         let read = read_logs(&context, &host, (None, answer.as_ref()), Extent::Since(&earlier), &is_wanted);
         Event::Retention(
             read.map(|mut read| {

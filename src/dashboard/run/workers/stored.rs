@@ -62,7 +62,7 @@ impl Reader {
     fn run(mut self) {
         let is_controller = is_dedicated_controller(&self.candidate.broker);
         let node_id = self.candidate.node_id(&Identity::read(&self.candidate.broker.log_dirs.value));
-        let node_id = node_id.filter(|_| !is_controller);
+        let node_id = if is_controller { None } else { node_id };
         let mut sampler = if is_controller { self.controller_sampler() } else { None };
         let mut follower = None;
         // What the inspection has read of a stopped broker holds until the log changes.

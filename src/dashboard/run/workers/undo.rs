@@ -17,7 +17,8 @@ use crate::present::offline::review::title;
 
 /// Lists the applied plans in a thread, and checks for each whether it can still be undone.
 pub(crate) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Message>) {
-    let (context, sender) = (Arc::clone(context), messages.clone());
+    let context = Arc::clone(context);
+    let sender = messages.clone();
     spawn_event(messages, move || {
         // A command may have changed a setting since the dashboard was opened.
         let _ = sender.send(Message::Event(Event::ChangesListed(active_changes(&context))));

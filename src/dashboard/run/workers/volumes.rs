@@ -41,7 +41,8 @@ pub(crate) fn read_volumes(
     failures: &Arc<Mutex<FailureLog>>,
     messages: &UnboundedSender<Message>,
 ) {
-    let (context, messages) = (with_current_time(context), messages.clone());
+    let context = with_current_time(context);
+    let messages = messages.clone();
     let failures = Arc::clone(failures);
     send(&messages, Event::ProjectionBegun);
     std::thread::spawn(move || {
@@ -89,7 +90,7 @@ pub(crate) fn list_files(
     let dirs = walked_dirs(volumes);
     spawn_event(messages, move || {
         let files = if is_outside_dir(name.as_ref()) {
-            let real: Vec<_> = dirs.iter().filter_map(|it| it.canonicalize().ok()).collect();
+            let real: Vec<_> = dirs.iter().filter_map(|dir| dir.canonicalize().ok()).collect();
             outside::list(name.as_ref(), &real).map_err(|error| error.to_string())
         } else {
             log_files(&RealStorage, &dir, &name)
@@ -100,12 +101,13 @@ pub(crate) fn list_files(
 
 /// Measures the free space of all log dirs in a thread.
 pub(crate) fn sample_volumes(context: &Context, volumes: Option<&VolumesFacts>, messages: &UnboundedSender<Message>) {
-    let (dirs, at) = (walked_dirs(volumes), with_current_time(context).now);
+    let dirs = walked_dirs(volumes);
+    let at = with_current_time(context).now;
     spawn_event(messages, move || measure(dirs.into_iter(), at));
 }
 
 fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> Event {
-    let dirs: BTreeMap<PathBuf, SpaceFacts> = dirs.filter_map(|dir| space_of(&dir).map(|it| (dir, it))).collect();
+    let dirs: BTreeMap<PathBuf, SpaceFacts> = dirs.filter_map(|dir| space_of(&dir).map(|space| (dir, space))).collect();
     Event::SpaceMeasured { at, dirs }
 }
 

@@ -37,7 +37,7 @@ impl RunningScan {
         let mut spec = scan_spec(&with_current_time(context), host);
         if let Scope::Logs(logs) = &request.scope {
             let names = logs.iter().map(|(_, name)| DirName::parse(name));
-            spec.selection = Some(names.filter_map(|it| it.partition().cloned()).collect());
+            spec.selection = Some(names.filter_map(|name| name.partition().cloned()).collect());
         }
         if request.verifies {
             (spec.reading, spec.verify) = (Reading::Everything, true);
@@ -200,7 +200,7 @@ impl WatchedJob {
             JobState::Ended(outcome) => Some(outcome),
             JobState::Killed => Some(JobOutcome::Failed { cause: offline::killed_cause(&self.handle.stderr_path()) }),
         };
-        if let Some(outcome) = outcome.filter(|_| !self.ended) {
+        if !self.ended && let Some(outcome) = outcome {
             self.ended = true;
             events.push(Event::Work(JobEvent::Ended { outcome }));
         }

@@ -148,7 +148,7 @@ impl Logs {
 
     /// Checks whether the next step is to wait until Kafka has moved or deleted segments.
     pub(crate) fn is_kafka_freeing_space(&self) -> bool {
-        self.report().and_then(|it| it.next_step().on_volume()).is_some_and(SpaceStep::is_wait)
+        self.report().and_then(|report| report.next_step().on_volume()).is_some_and(SpaceStep::is_wait)
     }
 
     /// Makes the verdict wait for the reports of the check.
@@ -163,7 +163,7 @@ impl Logs {
 
     pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<Advice>>) {
         let check = &mut self.results.check;
-        check.held.take_if(|it| advice.is_some() || !it.outlasts(&report));
+        check.held.take_if(|held| advice.is_some() || !held.outlasts(&report));
         check.last_stop.clone_from(&report.last_stop);
         check.recovered_dirs.clone_from(&report.recovered_dirs);
         (check.source, check.advice) = (Source::Report(Some(report)), advice);
@@ -172,20 +172,21 @@ impl Logs {
 
     /// Keeps the `verdict` of a complete report for the time of the next check.
     pub(crate) fn hold_verdict(&mut self, verdict: HostVerdict) {
-        if let Some(report) = self.report().filter(|it| it.stage == Stage::Complete) {
-            let needs_scan = report.assessment.problem.as_ref().is_some_and(|it| it.kind == ProblemKind::Log);
+        if let Some(report) = self.report().filter(|report| report.stage == Stage::Complete) {
+            let needs_scan = report.assessment.problem.as_ref().is_some_and(|problem| problem.kind == ProblemKind::Log);
             self.results.check.held = Some(HeldVerdict { verdict, needs_scan });
         }
     }
 
     /// Returns the earlier verdict, until the running check has a step or another verdict.
     pub(crate) fn held_verdict(&self) -> Option<&HostVerdict> {
-        Some(&self.results.check.held.as_ref().filter(|_| self.awaits_verdict())?.verdict)
+        let held = self.results.check.held.as_ref()?;
+self.awaits_verdict().then_some(&held.verdict)
     }
 
     /// Returns what a start of the broker would lose, once the check knows it.
     pub(crate) fn start_loss(&self) -> Option<&crate::plan::loss::LossAccount> {
-        Some(&self.report().filter(|it| it.stage > Stage::Rules && self.is_checked())?.loss)
+        Some(&self.report().filter(|report| report.stage > Stage::Rules && self.is_checked())?.loss)
     }
 
     /// Checks whether the leader is proved to have every record that Kafka's recovery would delete from `row`.
@@ -218,7 +219,7 @@ impl Logs {
 
     /// Checks whether the clean shutdown marker of `dir` is krescue's.
     pub(crate) fn has_own_marker(&self, dir: &Path) -> bool {
-        self.results.check.recovered_dirs.iter().any(|it| it == dir)
+        self.results.check.recovered_dirs.iter().any(|recovered| recovered == dir)
     }
 
     /// Returns why the stopped broker stopped.
@@ -234,7 +235,7 @@ impl Logs {
     /// Returns the newest check of the current process's startup.
     pub(crate) fn startup_check(&self) -> Option<&StartupCheck> {
         let pid = self.lifecycle()?.pid;
-        self.results.check.startup.as_ref().filter(|it| it.pid == pid)
+        self.results.check.startup.as_ref().filter(|check| check.pid == pid)
     }
 
     pub(crate) fn on_startup_checked(&mut self, check: StartupCheck) {
@@ -265,7 +266,7 @@ impl Logs {
     pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {
         let known = &mut self.results.check.lifecycle;
         // A process that has closed its ports looks like a new one, but it launches only once.
-        let is_known = known.is_some_and(|it| it.pid == seen.pid);
+        let is_known = known.is_some_and(|known| known.pid == seen.pid);
         if !(is_known && matches!(seen.phase, Phase::Launching(_))) {
             *known = Some(seen);
         }
@@ -282,7 +283,7 @@ impl Logs {
 
     /// Returns when the partitions were read, if the verdict rests on that.
     pub(crate) fn checked_at(&self) -> Option<Timestamp> {
-        self.results.check.checked_at.filter(|_| self.is_checked())
+        if self.is_checked() { self.results.check.checked_at } else { None }
     }
 
     pub(crate) fn on_check_started(&mut self) {
@@ -339,11 +340,11 @@ impl Logs {
     fn derived(&self) -> &Derived {
         self.results.check.cache.0.get_or_init(|| {
             let of_rows = (!self.has_check()).then(|| recorded::report(self));
-            let report = self.report().or(of_rows.as_ref()).filter(|it| it.verdict().is_some());
+            let report = self.report().or(of_rows.as_ref()).filter(|report| report.verdict().is_some());
             Derived {
-                text: report.map(|it| StartText::of(self, it)),
+                text: report.map(|report| StartText::of(self, report)),
                 damage: DiskDamage::of(&self.row_problems(&[])),
-                refetched: self.report().map_or_default(|it| it.loss.refetched_partitions()),
+                refetched: self.report().map_or_default(|report| report.loss.refetched_partitions()),
                 of_rows,
             }
         })

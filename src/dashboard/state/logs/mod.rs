@@ -121,7 +121,7 @@ impl Logs {
                 if let Some(row) = self.row_mut(id) {
                     row.place = Place::Listed;
                     // A listing skips the metadata log and what Kafka cannot load, so its zeros are not sizes.
-                    let is_fatal = |it: &Finding| it.severity == Severity::Fatal;
+                    let is_fatal = |finding: &Finding| finding.severity == Severity::Fatal;
                     let is_skipped = row.is_metadata_log() || partition.findings.iter().any(is_fatal);
                     let is_counted = partition.segments > 0 || !is_skipped;
                     row.segments = is_counted.then_some(partition.segments);
@@ -152,23 +152,23 @@ impl Logs {
     /// that its progress is measured against.
     pub(crate) fn take_sampled_sizes(&mut self, is_starting: bool) -> bool {
         let mut has_new = false;
-        for sampled in self.sample.clone().iter().flat_map(|it| &it.dirs) {
+        for sampled in self.sample.clone().iter().flat_map(|sample| &sample.dirs) {
             let files = &sampled.files;
             let Some(dir) = self.dir_at(&files.path) else { continue };
-            for row in self.rows.iter_mut().filter(|it| it.dir == dir && !is_starting) {
+            for row in self.rows.iter_mut().filter(|row| row.dir == dir && !is_starting) {
                 // The sample leaves out a dir with an invalid name, which has a row for its finding.
                 if row.severity() != Some(Severity::Fatal) && files.partition(&row.dir_name).is_none() {
                     row.place = Place::Gone;
                 }
             }
-            for log in files.partitions.iter().filter(|it| it.partition.is_some()) {
+            for log in files.partitions.iter().filter(|log| log.partition.is_some()) {
                 let known = self.id(dir, &log.usage.name);
                 let id = known.unwrap_or_else(|| self.add(dir, &log.usage.name));
                 let Some(row) = self.row_mut(id) else { continue };
                 has_new |= known.is_none() || row.place == Place::Gone;
                 (row.place, row.segments, row.bytes) = (Place::Listed, Some(log.usage.segments), Some(log.bytes()));
                 if !is_starting {
-                    row.boot_reads = Some(log.unflushed().map(|it| it.bytes).sum());
+                    row.boot_reads = Some(log.unflushed().map(|segment| segment.bytes).sum());
                 }
             }
         }
@@ -177,13 +177,13 @@ impl Logs {
 
     /// Removes the log dirs that the broker no longer has. Their rows keep their ids, and belong to no log dir.
     fn forget_dirs_not_in(&mut self, listing: &[LogDirFacts]) {
-        let is_listed = |dir: &DirRow| listing.iter().any(|it| it.path == dir.path);
+        let is_listed = |dir: &DirRow| listing.iter().any(|listed| listed.path == dir.path);
         if self.dirs.iter().all(is_listed) {
             return;
         }
         let old = std::mem::take(&mut self.dirs);
-        self.dirs = old.iter().filter(|it| is_listed(it)).cloned().collect();
-        let moved: Vec<_> = old.iter().map(|it| self.dir_at(&it.path)).collect();
+        self.dirs = old.iter().filter(|dir| is_listed(dir)).cloned().collect();
+        let moved: Vec<_> = old.iter().map(|dir| self.dir_at(&dir.path)).collect();
         self.by_name.clear();
         for row in &mut self.rows {
             let dir = moved.get(row.dir).copied().flatten();

@@ -53,16 +53,16 @@ impl Rates {
     }
 
     pub(crate) fn job_ms(&self, job: &str) -> Option<i64> {
-        self.job(job).map(|it| it.elapsed_ms)
+        self.job(job).map(|job| job.elapsed_ms)
     }
 
     /// Returns the name and the size of each partition that a job moved to the quarantine.
     pub(crate) fn quarantined(&self, job: &str) -> &[(String, u64)] {
-        self.job(job).map_or_default(|it| it.quarantined.as_slice())
+        self.job(job).map_or_default(|job| job.quarantined.as_slice())
     }
 
     fn job(&self, id: &str) -> Option<&Job> {
-        self.job.as_ref().filter(|it| it.id == id)
+        self.job.as_ref().filter(|job| job.id == id)
     }
 
     /// Adds a sample if one is due. Without a `rate`, the sample is the slope since the previous one.
@@ -95,8 +95,8 @@ impl Logs {
         match &work.kind {
             WorkKind::Preflight => {}
             WorkKind::Apply { job, .. } => {
-                let known = self.rates.job.take().filter(|it| it.id == *job);
-                let quarantined = known.map_or_else(|| self.to_quarantine(), |it| it.quarantined);
+                let known = self.rates.job.take().filter(|known| known.id == *job);
+                let quarantined = known.map_or_else(|| self.to_quarantine(), |known| known.quarantined);
                 self.rates.job =
                     Some(Job { id: job.clone(), elapsed_ms: work.at.0.saturating_sub(work.started.0), quarantined });
             }
@@ -105,7 +105,8 @@ impl Logs {
                     self.rates.restart();
                     self.rates.scan_started = Some(work.started);
                 }
-                let (at, bytes) = (work.at, work.progress.bytes().0);
+                let at = work.at;
+                let bytes = work.progress.bytes().0;
                 self.rates.sample(Reading { at, bytes }, None);
                 self.measure_partitions(at);
             }
@@ -120,8 +121,8 @@ impl Logs {
             self.rates.startup_ms = report.began.map(|began| at.0.saturating_sub(began.0));
         }
         if report.end.is_none() {
-            let bytes = report.progress.map_or(0, |it| it.bytes_done);
-            let rate = report.progress.and_then(|it| it.bytes_per_s);
+            let bytes = report.progress.map_or(0, |progress| progress.bytes_done);
+            let rate = report.progress.and_then(|progress| progress.bytes_per_s);
             let reading = Reading { at, bytes };
             self.rates.last.get_or_insert(reading);
             if report.phase == BootPhase::Loading && rate.is_some() {

@@ -218,7 +218,7 @@ impl Logs {
                     && row.state.is_some()
                 {
                     row.findings.retain(|finding| !finding.survives_startup());
-                    let known = log.findings.iter().filter(|it| it.survives_startup());
+                    let known = log.findings.iter().filter(|finding| finding.survives_startup());
                     row.findings.extend(known.cloned());
                 }
             }
@@ -284,8 +284,8 @@ impl Logs {
             };
             dir.stop = Some(planned.stop);
             dir.hand_over = Some(planned.hand_over);
-            dir.findings.retain(|it| is_problem(it) && !planned.findings.contains(it));
-            let new = planned.findings.iter().filter(|it| !is_reported(&dir.findings, it));
+            dir.findings.retain(|finding| is_problem(finding) && !planned.findings.contains(finding));
+            let new = planned.findings.iter().filter(|finding| !is_reported(&dir.findings, finding));
             let new: Vec<Finding> = new.cloned().collect();
             dir.findings.splice(..0, new);
         }
@@ -308,7 +308,7 @@ fn take_partition(row: &mut LogRow, log: &PartitionPlan) {
         row.segments = Some(log.segments.len() as u64);
         row.bytes = Some(log.segments.iter().map(|segment| segment.bytes).sum());
         row.boot_reads = Some(log.scan_bytes);
-        row.segments_read = log.segments.iter().filter(|it| it.scanned).count() as u64;
+        row.segments_read = log.segments.iter().filter(|segment| segment.scanned).count() as u64;
     }
 }
 
@@ -321,7 +321,7 @@ fn keep_damage(row: &mut LogRow, mut before: Vec<Finding>) {
 
 /// Checks whether `known` has a finding about the same file with the same severity. The rules word theirs differently.
 fn is_reported(known: &[Finding], finding: &Finding) -> bool {
-    let is_same = |it: &Finding| (&it.file, it.severity) == (&finding.file, finding.severity);
+    let is_same = |other: &Finding| (&other.file, other.severity) == (&finding.file, finding.severity);
     is_problem(finding) && finding.file.is_some() && known.iter().any(is_same)
 }
 

@@ -59,17 +59,17 @@ impl Logs {
         if !matches!(row.verdict, Some(Verdict::Ask(_))) || own.bytes == 0 && !is_open {
             return own;
         }
-        let entries = self.report().map_or_default(|it| it.loss.entries.as_slice());
+        let entries = self.report().map_or_default(|report| report.loss.entries.as_slice());
         let key = (Cause::StartupRecovery, &row.dir_name);
-        let rest = entries.iter().skip(entries.partition_point(|it| (it.cause, &it.partition) < key));
-        let cuts = rest.take_while(|it| (it.cause, &it.partition) == key);
+        let rest = entries.iter().skip(entries.partition_point(|entry| (entry.cause, &entry.partition) < key));
+        let cuts = rest.take_while(|entry| (entry.cause, &entry.partition) == key);
         match Count::total(cuts.clone()).number() {
-            records @ (None | Some(1..)) if is_open => Loss { records, bytes: cuts.map(|it| it.bytes).sum() },
+            records @ (None | Some(1..)) if is_open => Loss { records, bytes: cuts.map(|entry| entry.bytes).sum() },
             _ if !self.has_check() || is_open && !self.awaits_verdict() => own,
             // The row counts only valid records, so its number would differ from the account's.
             _ => {
-                let cuts = row.findings.iter().filter(|it| it.is_cut());
-                Loss { records: None, bytes: own.bytes.max(cuts.map(|it| it.lost_bytes).sum()) }
+                let cuts = row.findings.iter().filter(|finding| finding.is_cut());
+                Loss { records: None, bytes: own.bytes.max(cuts.map(|finding| finding.lost_bytes).sum()) }
             }
         }
     }
@@ -81,9 +81,9 @@ impl Logs {
             records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),
             bytes: sum.bytes.saturating_add(loss.bytes),
         })?;
-        let cuts = self.report().into_iter().flat_map(|it| it.loss.of_cause(Cause::StartupRecovery));
-        let lost = Count::total(cuts.filter(|it| it.is_data_loss())).number();
-        Some(Loss { records: lost.filter(|it| *it > 0).or(sum.records), ..sum })
+        let cuts = self.report().into_iter().flat_map(|report| report.loss.of_cause(Cause::StartupRecovery));
+        let lost = Count::total(cuts.filter(|entry| entry.is_data_loss())).number();
+        Some(Loss { records: lost.filter(|records| *records > 0).or(sum.records), ..sum })
     }
 }
 
@@ -219,8 +219,8 @@ impl LogRow {
             Some(Verdict::Salvage(salvage)) => (Some(salvage.lost_records()), salvage.lost_bytes()),
             Some(Verdict::Delete(deletion)) => (deletion.lost_offsets, deletion.lost_bytes),
             _ => {
-                let removed = self.findings.iter().filter(|it| !it.survives_startup());
-                let bytes = removed.map(|it| it.lost_bytes).fold(0, u64::saturating_add);
+                let removed = self.findings.iter().filter(|finding| !finding.survives_startup());
+                let bytes = removed.map(|finding| finding.lost_bytes).fold(0, u64::saturating_add);
                 (Some(0), bytes)
             }
         };
@@ -229,8 +229,8 @@ impl LogRow {
 
     /// Returns how many records the corrupt batch at the trimmed end had, by its header. More may follow it.
     pub(crate) fn corrupt_records(&self) -> Option<u64> {
-        let mut places = self.findings.iter().filter_map(|it| it.damage);
-        let damage = places.find(|it| !it.survives_startup && it.resume_offset.is_none())?;
+        let mut places = self.findings.iter().filter_map(|finding| finding.damage);
+        let damage = places.find(|damage| !damage.survives_startup && damage.resume_offset.is_none())?;
         let delta = damage.last_offset?.0.checked_sub(damage.first_offset.0)?;
         u64::try_from(delta).ok()?.checked_add(1)
     }

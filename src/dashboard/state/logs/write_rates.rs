@@ -70,7 +70,7 @@ impl WriteRates {
         let Some(end) = self.end() else { return };
         self.periods.retain(|period| period.to.0 > end.0 - MAX_GRAPH_MS);
         for appends in self.recent.values_mut() {
-            appends.retain(|it| it.period.to.0 > end.0 - WINDOW_MS);
+            appends.retain(|append| append.period.to.0 > end.0 - WINDOW_MS);
         }
         self.sum_up();
     }
@@ -82,9 +82,9 @@ impl WriteRates {
     fn sum_up(&mut self) {
         self.partitions.clear();
         for appends in self.recent.values() {
-            let ms: i64 = appends.iter().map(|it| it.period.to.0 - it.period.from.0).sum();
+            let ms: i64 = appends.iter().map(|append| append.period.to.0 - append.period.from.0).sum();
             let mut bytes: HashMap<&TopicPartition, u64> = HashMap::new();
-            for (partition, appended) in appends.iter().flat_map(|it| &it.by_partition) {
+            for (partition, appended) in appends.iter().flat_map(|append| &append.by_partition) {
                 *bytes.entry(partition).or_default() += appended;
             }
             let rates = bytes.into_iter().map(|(partition, bytes)| (partition.clone(), per_second(bytes, ms)));
@@ -125,11 +125,12 @@ impl WriteRates {
     /// Returns the rate of the host in this many steps.
     pub(crate) fn graph(&self, steps: u16) -> WriteGraph {
         let start = self.periods.iter().map(|period| period.from.0).min().unwrap_or(0);
-        let end = self.end().map_or(0, |it| it.0);
-        let minutes = GRAPH_MINUTES.into_iter().find(|it| it * 60_000 >= end - start).unwrap_or(MAX_GRAPH_MS / 60_000);
+        let end = self.end().map_or(0, |time| time.0);
+        let minutes = GRAPH_MINUTES.into_iter().find(|minutes| minutes * 60_000 >= end - start).unwrap_or(MAX_GRAPH_MS / 60_000);
         let time_of = |step: u16| end - minutes * 60_000 * i64::from(steps - step) / i64::from(steps);
         let rate = |step: u16| {
-            let (from, to) = (time_of(step).max(start), time_of(step + 1));
+            let from = time_of(step).max(start);
+            let to = time_of(step + 1);
             let bytes = self.periods.iter().map(|period| period.bytes_between(from, to)).sum();
             (to > from).then(|| per_second(bytes, to - from))
         };
@@ -152,7 +153,7 @@ impl Appends {
     /// A copy for a move between log dirs is no new data, and a partition that has just appeared may have brought its own.
     fn between(old: &SampledDir, new: &SampledDir) -> Self {
         let mut by_partition = Vec::new();
-        for sampled in new.files.partitions.iter().filter(|it| it.usage.kind != UsageKind::FutureDirs) {
+        for sampled in new.files.partitions.iter().filter(|partition| partition.usage.kind != UsageKind::FutureDirs) {
             if let Some(partition) = &sampled.partition
                 && let Some(before) = old.files.partition(&sampled.usage.name)
                 && let bytes @ 1.. = appended(before, sampled)

@@ -30,7 +30,7 @@ pub(super) fn job_ended(
     applied: Option<(&ShownPlan, &LossAccount)>,
     freed: Option<u64>,
 ) -> (Level, String) {
-    let done = || applied.map_or_else(|| "The job finished.".to_owned(), |it| changes(it, freed));
+    let done = || applied.map_or_else(|| "The job finished.".to_owned(), |applied| changes(applied, freed));
     let undo = match applied {
         Some((shown, _)) if shown.plan.keeps_backup() && shown.plan.beside_broker => " An undo needs a stopped broker.",
         Some((shown, _)) if shown.plan.keeps_backup() => " Press U to undo.",
@@ -54,7 +54,8 @@ pub(super) fn job_ended(
 
 /// Describes what an applied plan changed.
 fn changes((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -> String {
-    let (plan, sum) = (&shown.plan, &shown.sum);
+    let plan = &shown.plan;
+    let sum = &shown.sum;
     let mut changed = plan.partitions().filter(|log| log.verdict.is_applied() && !log.steps.is_empty());
     let subject = match (changed.next(), changed.next()) {
         (Some(only), None) => only.dir_name.clone(),

@@ -27,7 +27,7 @@ pub(crate) enum LiveRow<'a> {
 impl LiveList {
     pub(crate) fn rows(&self) -> impl Iterator<Item = LiveRow<'_>> {
         self.all.ways.iter().enumerate().flat_map(|(at, way)| {
-            let topics = way.fit().into_iter().flat_map(|it| &it.topics).map(move |it| LiveRow::Topic(at, it));
+            let topics = way.fit().into_iter().flat_map(|fit| &fit.topics).map(move |topic| LiveRow::Topic(at, topic));
             std::iter::once(LiveRow::Way(at, way)).chain(topics)
         })
     }
@@ -57,7 +57,7 @@ impl LiveList {
         for topic in &mut fit.topics {
             (topic.is_chosen, topic.after) = (topic.is_chosen != (topic.name == name), None);
         }
-        let choices = fit.topics.iter().map(|it| (it.name.clone(), it.is_chosen)).collect();
+        let choices = fit.topics.iter().map(|topic| (topic.name.clone(), topic.is_chosen)).collect();
         let projection = &self.all.pressure.projection;
         if let Some(new) = projection.fit(&choices, self.asked) {
             *fit = new;

@@ -19,10 +19,10 @@ impl FreeDialog {
     /// Returns the rows inside the marks, up to a given amount, and notes the marks that contain no row.
     pub(super) fn rows_of_marks(&mut self, list: &Candidates<'_>) -> Marks {
         let mut used = BTreeSet::new();
-        let mut missing = self.target.filter(|_| self.is_given).unwrap_or(u64::MAX);
+        let mut missing = if self.is_given { self.target.unwrap_or(u64::MAX) } else { u64::MAX };
         let mut take = |contains: &dyn Fn(&Mark) -> bool, freed: u64| {
             let marks = self.marks.iter().enumerate();
-            let found: Vec<_> = marks.filter(|it| contains(it.1)).map(|it| it.0).collect();
+            let found: Vec<_> = marks.filter(|mark| contains(mark.1)).map(|mark| mark.0).collect();
             let is_taken = !found.is_empty() && missing > 0;
             used.extend(found);
             if is_taken {
@@ -35,9 +35,9 @@ impl FreeDialog {
         let names: Vec<_> = ways.filter_map(Remedy::name).collect();
         let mut rows = list.marks(&names).unwrap_or_default();
         let mut take_path = |dir: &Path, path: &[UsageKey], freed| take(&|mark| mark.contains(dir, path), freed);
-        for (at, it) in list.stale.iter().enumerate() {
-            let is_offered = it.proof == StaleProof::Proved && it.kind != UsageKind::StrayDirs;
-            if is_offered && take_path(&it.log_dir, &path_of_dir(it.kind, &it.dir_name), it.allocated) {
+        for (at, stale) in list.stale.iter().enumerate() {
+            let is_offered = stale.proof == StaleProof::Proved && stale.kind != UsageKind::StrayDirs;
+            if is_offered && take_path(&stale.log_dir, &path_of_dir(stale.kind, &stale.dir_name), stale.allocated) {
                 rows.stale.insert(at);
             }
         }
@@ -46,9 +46,9 @@ impl FreeDialog {
             for (at, log) in list.logs.iter().enumerate() {
                 let dir = path_of_dir(UsageKind::Topics, &log.dir_name);
                 let count = rows.segments.entry(at).or_default();
-                let more = log.segments.iter().skip(*count).take_while(|it| {
-                    let path = [dir.as_slice(), &[UsageKey::Segment(it.base_offset.0)]].concat();
-                    (takes_records || it.past_retention) && take_path(&log.log_dir, &path, it.freed)
+                let more = log.segments.iter().skip(*count).take_while(|segment| {
+                    let path = [dir.as_slice(), &[UsageKey::Segment(segment.base_offset.0)]].concat();
+                    (takes_records || segment.past_retention) && take_path(&log.log_dir, &path, segment.freed)
                 });
                 *count += more.count();
             }
@@ -60,7 +60,7 @@ impl FreeDialog {
     /// Says which marks select nothing, and why.
     pub(super) fn note_unused_marks(&mut self, is_unused: impl Fn(usize) -> bool) {
         let marks = self.marks.iter().enumerate();
-        let mut unused = marks.filter(|it| is_unused(it.0)).map(|it| it.1);
+        let mut unused = marks.filter(|mark| is_unused(mark.0)).map(|mark| mark.1);
         self.left_out = unused.next().and_then(|mark| {
             let key = mark.path.last()?;
             let why = match key {

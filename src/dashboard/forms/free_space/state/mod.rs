@@ -138,7 +138,7 @@ impl FreeDialog {
         let text = self.amount.value();
         let parsed = self.amount();
         self.target = parsed.as_ref().ok().copied();
-        self.error = parsed.err().filter(|_| !text.trim().is_empty());
+        self.error = if text.trim().is_empty() { None } else { parsed.err() };
     }
 
     /// Returns the bytes that the amount field stands for.
@@ -156,7 +156,7 @@ impl FreeDialog {
 
     /// Returns the bytes that the marked lines free.
     pub(crate) fn freed(&self) -> u64 {
-        let ways = self.marked_ways().map(|it| it.freed);
+        let ways = self.marked_ways().map(|way| way.freed);
         self.lines.iter().map(FreeLine::freed).chain(ways).sum()
     }
 
@@ -188,7 +188,8 @@ impl FreeDialog {
         let wanted = match line.cost {
             _ if line.marked > 0 => 0,
             DeletionCost::Records => {
-                let (mut count, mut freed) = (0, 0_u64);
+                let mut count = 0;
+                let mut freed = 0_u64;
                 for piece in &line.pieces {
                     if count > 0 && freed >= missing {
                         break;
@@ -293,25 +294,26 @@ impl FreeDialog {
     pub(crate) fn show_live(&mut self, all: RemedyList, amount: Option<u64>, step: Option<&ChangeRequest>) {
         self.stage = FreeStage::Asking;
         if !self.is_given {
-            self.propose(Some(all.target).filter(|it| *it > 0));
+            self.propose(Some(all.target).filter(|target| *target > 0));
         }
         let amount = if self.is_given { amount } else { self.target };
-        let step = step.filter(|_| !self.is_given);
-        let may_select = |way: &Remedy| way.is_harmless() || step.is_some_and(|it| is_named_by(way, it));
-        let mut list = LiveList { all, marked: BTreeSet::new(), amount, asked: amount.filter(|_| self.is_given) };
+        let step = if self.is_given { None } else { step };
+        let may_select = |way: &Remedy| way.is_harmless() || step.is_some_and(|request| is_named_by(way, request));
+        let asked = if self.is_given { amount } else { None };
+let mut list = LiveList { all, marked: BTreeSet::new(), amount, asked };
         let marks = &self.marks;
         let rows = list.all.ways.iter().enumerate().filter(|(at, way)| match marks.as_slice() {
             [] => list.all.recommended() == Some(*at) && may_select(way),
             marks => marks.iter().any(|mark| self.is_live_way_in(mark, way)),
         });
         // Of the rows that exclude each other, the one with the least loss comes last and stays.
-        for at in rows.map(|it| it.0).rev().collect::<Vec<_>>() {
+        for at in rows.map(|row| row.0).rev().collect::<Vec<_>>() {
             list.toggle(at);
         }
         let is_used = |mark| list.selected().any(|way| self.is_live_way_in(mark, way));
         let used: Vec<bool> = marks.iter().map(is_used).collect();
         let way = list.marked.first().copied().or(list.all.recommended());
-        let focused = list.rows().position(|it| matches!(it, LiveRow::Way(at, _) if Some(at) == way));
+        let focused = list.rows().position(|row| matches!(row, LiveRow::Way(at, _) if Some(at) == way));
         let is_typing = self.target != amount;
         self.focus = if list.all.ways.is_empty() || is_typing {
             FreeFocus::Amount

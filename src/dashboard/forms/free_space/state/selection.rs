@@ -20,7 +20,10 @@ impl FreeDialog {
         self.is_changed = false;
         self.stage = FreeStage::Ranked(offer);
         self.choices = Choices::all(true);
-        let Some(all) = self.candidates.clone().filter(|_| !self.is_given && self.marks.is_empty()) else {
+        if self.is_given || !self.marks.is_empty() {
+return;
+}
+let Some(all) = self.candidates.clone() else {
             return;
         };
         let missing = all.missing.max(all.others.budget.missing());
@@ -32,7 +35,7 @@ impl FreeDialog {
         self.propose(Some(proposal.target));
         self.choices = proposal.choices;
         let mut ways = all.others.ways.iter();
-        if let Some(at) = ways.position(|it| Some(it) == proposal.files.first() && !it.is_unrecognized()) {
+        if let Some(at) = ways.position(|way| Some(way) == proposal.files.first() && !way.is_unrecognized()) {
             self.focus = FreeFocus::Way(at);
         }
     }
@@ -42,23 +45,27 @@ impl FreeDialog {
         let all = self.candidates.as_ref();
         let choices = &mut self.choices;
         (choices.also, choices.is_lossless) = (Also::ALL.into(), !is_allowed);
-        choices.topic = all.and_then(|it| it.others.budget.growing_topic()).map(str::to_owned);
+        choices.topic = all.and_then(|candidates| candidates.others.budget.growing_topic()).map(str::to_owned);
     }
 
     /// Checks whether valid records could make up what the selection lacks.
     pub(crate) fn can_add_records(&self) -> bool {
         self.choices.is_lossless
             && self.marks.is_empty()
-            && self.offer().is_some_and(|it| self.gain() < it.target)
-            && self.lines.iter().any(|it| it.cost == DeletionCost::Records)
+            && self.offer().is_some_and(|offer| self.gain() < offer.target)
+            && self.lines.iter().any(|line| line.cost == DeletionCost::Records)
     }
 
     /// Selects what is marked in the Volumes pane, or else rows for the amount, without reading the files again.
     pub(crate) fn reselect(&mut self) {
-        let Some(all) = self.candidates.clone().filter(|_| self.offer().is_some()) else {
+        if self.offer().is_none() {
+return;
+}
+let Some(all) = self.candidates.clone() else {
             return;
         };
-        let (list, choices) = (all.list(), self.choices.clone());
+        let list = all.list();
+        let choices = self.choices.clone();
         self.is_changed = !self.marks.is_empty();
         let selection = if self.is_changed {
             list.select(0, &choices, &self.rows_of_marks(&list))
@@ -67,9 +74,9 @@ impl FreeDialog {
             list.select(self.target.unwrap_or(0), &choices, &marks)
         };
         if self.is_changed && !self.is_given {
-            self.propose(Some(selection.gain).filter(|it| *it > 0));
+            self.propose(Some(selection.gain).filter(|gain| *gain > 0));
         }
-        self.lines = ranked_lines(&list, &selection.plan, |it| all.elsewhere.get(it).cloned());
+        self.lines = ranked_lines(&list, &selection.plan, |partition| all.elsewhere.get(partition).cloned());
         if let FreeStage::Ranked(offer) = &mut self.stage {
             let offer = Arc::make_mut(offer);
             offer.target = self.target.unwrap_or(0);
@@ -90,8 +97,10 @@ impl FreeDialog {
         };
         if way.also().is_none() {
             let rows = &mut self.choices.rows;
-            rows.retain(|it| Some(it) != way.name().as_ref());
-            rows.extend(way.name().filter(|_| !way.is_marked));
+            rows.retain(|name| Some(name) != way.name().as_ref());
+            if !way.is_marked {
+rows.extend(way.name());
+}
             if !self.is_changed {
                 return self.reselect();
             }
@@ -113,7 +122,7 @@ impl FreeDialog {
 
     pub(crate) fn marked_ways(&self) -> impl Iterator<Item = &Remedy> + Clone {
         let live = self.live.iter().flat_map(LiveList::selected);
-        let offline = self.ways.iter().filter(|it| it.is_marked);
+        let offline = self.ways.iter().filter(|way| way.is_marked);
         offline.chain(live.filter(|way| way.is_outside_kafka()))
     }
 
@@ -125,7 +134,7 @@ impl FreeDialog {
 
     /// Checks whether `cleanup --free` selects the same. It reads the consumer groups before it ranks valid records.
     pub(super) fn is_automatic(&self) -> bool {
-        let is_unranked = |it: &FreeLine| it.cost == DeletionCost::Records && it.marked > 0 && it.groups_unasked;
+        let is_unranked = |line: &FreeLine| line.cost == DeletionCost::Records && line.marked > 0 && line.groups_unasked;
         !self.is_changed
             && self.marked_ways().next().is_none()
             && (self.choices.topic.is_none() || self.lost() == 0)
@@ -145,7 +154,7 @@ impl FreeDialog {
     }
 
     pub(crate) fn backup_room(&self) -> BackupRoom {
-        let is_here = self.offer().is_some_and(|it| it.copies_here);
+        let is_here = self.offer().is_some_and(|offer| offer.copies_here);
         BackupRoom { bytes: self.freed(), space: is_here.then_some(0).or(self.backup_space) }
     }
 
@@ -169,7 +178,7 @@ impl FreeDialog {
 
     /// Returns why the selection cannot be planned with the chosen backup.
     pub(crate) fn backup_obstacle(&self) -> Option<BackupObstacle> {
-        let has_quarantine = self.candidates.as_ref().is_none_or(|it| it.quarantine.is_some());
+        let has_quarantine = self.candidates.as_ref().is_none_or(|candidates| candidates.quarantine.is_some());
         if self.copies == Copies::None || !has_quarantine {
             return None;
         }
@@ -181,8 +190,8 @@ impl FreeDialog {
         List {
             lines: &self.lines,
             ways: &self.ways,
-            candidates: self.candidates.as_ref().map(|it| it.list()),
-            now: self.offer().map_or(Timestamp(0), |it| it.at),
+            candidates: self.candidates.as_ref().map(|candidates| candidates.list()),
+            now: self.offer().map_or(Timestamp(0), |offer| offer.at),
         }
     }
 
@@ -214,7 +223,7 @@ impl FreeDialog {
     }
 
     pub(crate) fn row_count(&self) -> usize {
-        let live = self.live.as_ref().map_or(0, |it| it.rows().count());
+        let live = self.live.as_ref().map_or(0, |live| live.rows().count());
         self.lines.len() + self.ways.len() + live
     }
 }

@@ -21,7 +21,8 @@ impl Page<'_> {
     }
 
     pub(super) fn fields(&mut self) {
-        let (form, theme) = (self.form, self.theme);
+        let form = self.form;
+        let theme = self.theme;
         let focus = form.focus;
         self.entry("Volume", focus == FreeFocus::Volume, self.volume());
         self.clickable_field(0, FreeFocus::Volume);
@@ -56,15 +57,17 @@ impl Page<'_> {
     }
 
     fn volume(&self) -> Vec<Span<'static>> {
-        let (world, dir) = (&self.state.world, &self.form.dir);
-        let row = world.volumes.as_ref().and_then(|it| row_of(&it.report, dir));
+        let world = &self.state.world;
+        let dir = &self.form.dir;
+        let row = world.volumes.as_ref().and_then(|volumes| row_of(&volumes.report, dir));
         let name = match row {
             Some(row) => volumes::text::volume_label(world, row),
             None if dir.as_os_str().is_empty() => "not known yet".to_owned(),
             None => volumes::text::label(world, dir),
         };
         let usage = row.and_then(|row| row.facts.space).map(|space| {
-            let (free, total) = (text::bytes(space.free), text::bytes(space.total));
+            let free = text::bytes(space.free);
+            let total = text::bytes(space.total);
             Span::raw(format!("  {}% used, {free} free of {total}", space.used_percent()))
         });
         let name = self.choice(&name, FreeFocus::Volume);
@@ -74,7 +77,7 @@ impl Page<'_> {
     fn backup(&self) -> Vec<Span<'static>> {
         let form = self.form;
         let mut live = form.live.iter().flat_map(LiveList::selected);
-        let field = if live.any(|it| it.request().is_some()) {
+        let field = if live.any(|way| way.request().is_some()) {
             BackupField::of_admin_change()
         } else {
             BackupField::of_selection(form.copies, form.backup_room(), form.class().map(|_| form.backup()))

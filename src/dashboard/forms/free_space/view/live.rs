@@ -18,7 +18,9 @@ use crate::present::text::bytes;
 impl Page<'_> {
     /// Adds the rows around the focus. A way has two lines, and a topic has one.
     pub(super) fn live_rows(&mut self, list: &LiveList, screen: Rect) {
-        let (theme, all, focused) = (self.theme, list.rows().collect::<Vec<_>>(), self.form.focused_row());
+        let theme = self.theme;
+        let all = list.rows().collect::<Vec<_>>();
+        let focused = self.form.focused_row();
         self.dialog.body.blank();
         for text in &list.all.warnings {
             self.dialog.body.text(text.clone(), theme.warn);
@@ -30,7 +32,7 @@ impl Page<'_> {
         }
         let height = usize::from((screen.height.saturating_sub(OTHER_LINES) / 2).clamp(4, 12))
             + (all.len() - list.all.ways.len()).min(3) / 2;
-        let first = focused.map_or(0, |it| (it + 2).min(all.len()).saturating_sub(height));
+        let first = focused.map_or(0, |index| (index + 2).min(all.len()).saturating_sub(height));
         let header = format!("{:>14}  {:<13}  WHAT", "FREES", "RISK");
         self.dialog.body.text(header, theme.heading());
         for (at, row) in all.iter().enumerate().skip(first).take(height) {
@@ -71,7 +73,8 @@ impl Page<'_> {
 
     /// Pins what the selection frees and loses.
     pub(super) fn live_effect(&mut self, list: &LiveList) {
-        let (theme, dialog) = (self.theme, &mut self.dialog);
+        let theme = self.theme;
+        let dialog = &mut self.dialog;
         if list.all.pending > 0 {
             let text = format!("Kafka is already freeing {}.", bytes(list.all.pending));
             dialog.pinned.text(text, theme.busy);
@@ -101,7 +104,7 @@ impl Page<'_> {
                 LossClaim::Risk(Class::C) => "Every replica loses valid records.",
                 LossClaim::Risk(_) => "Only expired or replaced records are deleted.",
             };
-            let only = list.selected().next().filter(|_| list.marked.len() == 1);
+            let only = if list.marked.len() == 1 { list.selected().next() } else { None };
             let freed = only.map_or_else(|| bytes(self.form.freed()), frees);
             let style = risk_style(claim.class(), theme);
             dialog.badge = Some(Span::styled(claim::label(&claim), style));

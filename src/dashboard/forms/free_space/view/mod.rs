@@ -69,7 +69,7 @@ pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, t
     if let Some(preview) = &preview {
         forecast::view::add(&mut page.dialog.pinned, preview, tall, theme);
     }
-    page.dialog.badge = claim_of(form).map(|it| Span::styled(claim::label(&it), risk_style(it.class(), theme)));
+    page.dialog.badge = claim_of(form).map(|claim| Span::styled(claim::label(&claim), risk_style(claim.class(), theme)));
     page.dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
     if let Some(list) = &form.live {
         page.live_rows(list, rest);
@@ -93,7 +93,7 @@ pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, t
 
 fn key_hints(form: &FreeDialog) -> Vec<KeyHint> {
     let focus = form.focus;
-    let is_stale = form.lines.get(form.cursor).is_some_and(|it| it.log_start.is_none());
+    let is_stale = form.lines.get(form.cursor).is_some_and(|line| line.log_start.is_none());
     let mut keys = vec![("Enter", "Review the plan"), ("↑↓", "Move")];
     match focus {
         FreeFocus::Volume | FreeFocus::Backup => keys.push(("←→", "Change")),
@@ -154,8 +154,10 @@ impl Page<'_> {
 
     /// Adds the rows around the focus as a table, and what the focused row costs.
     fn rows(&mut self, screen: Rect) {
-        let (form, theme) = (self.form, self.theme);
-        let (list, focused) = (form.list(), form.focused_row());
+        let form = self.form;
+        let theme = self.theme;
+        let list = form.list();
+        let focused = form.focused_row();
         let all = list.rows();
         self.dialog.body.blank();
         if all.is_empty() {
@@ -165,7 +167,7 @@ impl Page<'_> {
         }
         let other = OTHER_LINES + focused.map_or(0, |_| DETAIL_LINES);
         let height = usize::from(screen.height.saturating_sub(other).clamp(5, 24));
-        let first = focused.map_or(0, |it| (it + 2).min(all.len()).saturating_sub(height));
+        let first = focused.map_or(0, |index| (index + 2).min(all.len()).saturating_sub(height));
         let shown: Vec<usize> = match focused {
             Some(_) => (first..all.len()).take(height).collect(),
             None => digest(&all, height),
@@ -191,11 +193,12 @@ impl Page<'_> {
         }
         if !hidden.is_empty() {
             let selected = hidden.iter().filter(|row| row.is_marked()).count();
-            let (count, kinds) = (hidden.len(), counts_text(&hidden));
+            let count = hidden.len();
+            let kinds = counts_text(&hidden);
             let text = format!("{count} more ({selected} selected): {kinds}");
             self.dialog.body.hanging(vec![Span::raw("  ↓ ")], vec![Span::raw(text)]);
         }
-        let Some(row) = focused.and_then(|it| all.get(it)) else {
+        let Some(row) = focused.and_then(|index| all.get(index)) else {
             return;
         };
         let loses_records = row.risk().1 == Class::C && row.is_marked();
@@ -230,11 +233,12 @@ impl Page<'_> {
         let mut spans = self.row_start(row.is_marked(), has_focus, row.freed());
         spans.push(Span::styled(format!("{risk:<15}"), risk_style(class, theme)));
         spans.push(Span::raw(format!("{:<18}  ", row.what())));
-        let left = available.saturating_sub(spans.iter().map(|it| width(&it.content)).sum());
-        let (place, remark) = (row.place(), list.remark(row).map(|it| format!(", {it}")));
+        let left = available.saturating_sub(spans.iter().map(|span| width(&span.content)).sum());
+        let place = row.place();
+        let remark = list.remark(row).map(|remark| format!(", {remark}"));
         // The details have the remark too, so it gives way to the name.
         let least = width(&place).min(MIN_NAME_WIDTH);
-        let remark = remark.filter(|it| width(it) + least <= left).unwrap_or_default();
+        let remark = remark.filter(|remark| width(remark) + least <= left).unwrap_or_default();
         let name_width = left.saturating_sub(width(&remark)).max(MIN_NAME_WIDTH);
         spans.push(Span::styled(cut_middle(&place, name_width), style));
         spans.push(Span::raw(remark));
@@ -244,9 +248,9 @@ impl Page<'_> {
     /// Checks whether a note bears on the selection. The others are folded until `d` or the focus opens them.
     fn is_relevant(&self, note: &Note, offer: &FreeOffer) -> bool {
         let form = self.form;
-        let unknown_groups = form.candidates.as_ref().and_then(|it| it.groups.gaps());
+        let unknown_groups = form.candidates.as_ref().and_then(|candidates| candidates.groups.gaps());
         match note.label {
-            _ if unknown_groups.is_some_and(|it| finding_sentence(&it) == note.text) => form.class() > Some(Class::A),
+            _ if unknown_groups.is_some_and(|gaps| finding_sentence(&gaps) == note.text) => form.class() > Some(Class::A),
             Note::WARNING => true,
             Note::STARTUP => false,
             // Other ways matter unless the selection is enough and loses nothing.
@@ -262,7 +266,7 @@ impl Page<'_> {
         let form = self.form;
         let is_open = form.is_unfolded || matches!(form.focus, FreeFocus::Note(_));
         let (shown, folded): (Vec<_>, Vec<_>) =
-            words::notes(offer).into_iter().partition(|it| is_open || self.is_relevant(it, offer));
+            words::notes(offer).into_iter().partition(|note| is_open || self.is_relevant(note, offer));
         self.dialog.body.blank();
         for (index, note) in shown.into_iter().enumerate() {
             let has_focus = self.form.focus == FreeFocus::Note(index);
@@ -286,7 +290,8 @@ impl Page<'_> {
 
     /// Pins what the selection frees and loses.
     fn effect(&mut self, offer: &FreeOffer) {
-        let (form, theme) = (self.form, self.theme);
+        let form = self.form;
+        let theme = self.theme;
         let pinned: &mut Prose = &mut self.dialog.pinned;
         let Some(claim) = claim_of(form) else {
             let text = match form.focus {
@@ -299,7 +304,8 @@ impl Page<'_> {
             }
             return;
         };
-        let (freed, gain) = (form.freed(), form.gain());
+        let freed = form.freed();
+        let gain = form.gain();
         let loss = match claim {
             LossClaim::NoLoss | LossClaim::NotChecked(_) | LossClaim::OtherLoss => "No record is deleted.".to_owned(),
             LossClaim::DeletesBackup => DELETED_BACKUP.to_owned(),
@@ -312,7 +318,7 @@ impl Page<'_> {
             Span::styled(loss, risk_style(claim.class(), theme)),
         ];
         let all = form.candidates.as_ref();
-        let blocking = all.filter(|it| it.missing > 0).map(|it| it.blocking);
+        let blocking = all.filter(|candidates| candidates.missing > 0).map(|candidates| candidates.blocking);
         let missing = words::still_missing(offer, blocking, gain);
         if gain < offer.target && missing.is_none() {
             let short = text::bytes(offer.target - gain);
@@ -324,7 +330,7 @@ impl Page<'_> {
             spans.push(Span::styled(text, theme.warn));
         }
         pinned.line(spans);
-        if let Some(text) = all.and_then(|it| shared_cost_text(&it.list(), &form.lines)) {
+        if let Some(text) = all.and_then(|candidates| shared_cost_text(&candidates.list(), &form.lines)) {
             pinned.text(text, theme.text);
         }
         if let Some(missing) = missing {
@@ -332,7 +338,7 @@ impl Page<'_> {
         }
         if let FreeFocus::Way(at) = form.focus
             && gain < offer.target
-            && form.ways.get(at).is_some_and(|it| !it.is_marked)
+            && form.ways.get(at).is_some_and(|way| !way.is_marked)
         {
             pinned.text(ADD_WAY, theme.title);
         }
@@ -348,7 +354,7 @@ impl Page<'_> {
             pinned.text(format!("Press {ADD_RECORDS} to add the oldest valid records."), self.theme.text);
         }
         let world = &self.state.world;
-        let reported = world.logs.report().is_some_and(|it| it.is_offline(&self.form.dir));
+        let reported = world.logs.report().is_some_and(|report| report.is_offline(&self.form.dir));
         // krescue can clean up an offline log dir of a running broker, and retention cannot.
         let is_offline = world.is_offline(&self.form.dir) || reported;
         let is_running = matches!(world.presence(), Some(Presence::Running { .. }));

@@ -81,7 +81,7 @@ impl Pane for MirrorPane {
             notes::render(&text::why_unread(state), theme, frame.render(theme, area, buf), buf);
             return;
         };
-        let frame = frame.headline(text::headline(world, view).map(|it| notes::span(it, theme)));
+        let frame = frame.headline(text::headline(world, view).map(|note| notes::span(note, theme)));
         let Some((name, details)) = text::selection(state, world) else {
             notes::render(&text::why_empty(view), theme, frame.render(theme, area, buf), buf);
             return;
@@ -113,7 +113,7 @@ impl Pane for MirrorPane {
             Section::Findings => self.findings.page(),
         };
         let tables = [&KEYS[..], &keymap::MOVES];
-        tables.iter().find_map(|it| keymap::find(it, key, page))
+        tables.iter().find_map(|table| keymap::find(table, key, page))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
@@ -125,7 +125,7 @@ impl Pane for MirrorPane {
         const CHECKLIST: (&str, &str) = ("C", "Checklist");
         const BACK: (&str, &str) = ("Esc", "Back");
         let view = &state.view.mirror;
-        let has_rows = matches!(&state.shown().mirror, Some(Ok(it)) if it.flows.len() + it.lints.len() > 0);
+        let has_rows = matches!(&state.shown().mirror, Some(Ok(world)) if world.flows.len() + world.lints.len() > 0);
         let hints: &[_] = match (&view.page, view.section()) {
             _ if !has_rows => &[("r", "Read"), BACK],
             (_, Section::Findings) => &[PLAN, ("n", "Flows"), ("d", "Details"), ("/", "Filter")],

@@ -51,7 +51,7 @@ impl<'a> Tables<'a> {
         let flows = self.world.flows.iter().zip(self.view.figures()).enumerate();
         let selected = flows.filter(|(_, (flow, _))| flow.name == name);
         let worst =
-            selected.flat_map(|(of, (_, figures))| figures.worst.iter().map(move |&it| Item::Partition(of, it)));
+            selected.flat_map(|(of, (_, figures))| figures.worst.iter().map(move |&index| Item::Partition(of, index)));
         worst.collect()
     }
 
@@ -107,7 +107,7 @@ impl<'a> Tables<'a> {
     fn cells(self, item: Item) -> Option<Vec<Cell<'a>>> {
         let flow = |of: usize| self.world.flows.get(of).zip(self.view.figures().get(of));
         let cells =
-            |labels: Vec<Note>| -> Vec<Cell<'a>> { labels.into_iter().map(|it| notes::cell(it, self.theme)).collect() };
+            |labels: Vec<Note>| -> Vec<Cell<'a>> { labels.into_iter().map(|label| notes::cell(label, self.theme)).collect() };
         Some(match item {
             Item::Flow(of) => flow(of).map(|(flow, figures)| cells(self.flow(flow, figures)))?,
             Item::Partition(of, index) => {
@@ -143,7 +143,8 @@ impl<'a> Tables<'a> {
     }
 
     fn flow(self, flow: &MirrorFlow, figures: &FlowFigures) -> Vec<Note> {
-        let (status, is_stalled) = (&flow.status, self.world.stalled_since(flow).is_some());
+        let status = &flow.status;
+        let is_stalled = self.world.stalled_since(flow).is_some();
         let if_active = |note: Note| match flow.state {
             FlowState::Active => note,
             _ => plain("-"),
@@ -187,7 +188,7 @@ impl<'a> Tables<'a> {
             },
             plain(offset_label(lag.source.map(|(_, end)| end))),
             match lag.retention.first() {
-                _ if lag.headroom.is_some_and(|it| it < 0) => Tone::Danger.note("deleted"),
+                _ if lag.headroom.is_some_and(|offsets| offsets < 0) => Tone::Danger.note("deleted"),
                 Some((at, _)) => plain(format!("{about}{}", until(at, self.now))),
                 None if lag.behind == Some(0) => plain("-"),
                 None => plain(UNKNOWN),
@@ -201,8 +202,8 @@ fn plain(text: impl Into<String>) -> Note {
     Tone::Plain.note(text)
 }
 
-fn group(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
-    let note = it.notes.first().map_or("", |note| match note {
+fn group(failover: &FailoverPosition, loss: Loss) -> Vec<Note> {
+    let note = failover.notes.first().map_or("", |note| match note {
         PositionNote::Active => "active on target",
         PositionNote::Rewound => "rewound",
         PositionNote::TargetAhead => "target ahead",
@@ -213,11 +214,11 @@ fn group(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
         PositionNote::NotOnTarget => "not on target",
     });
     vec![
-        plain(&it.group),
-        plain(format!("{}-{}", it.remote_topic, it.partition)),
-        plain(offset_label(it.upstream)),
-        it.position.map_or_else(|| Tone::Warn.note(UNKNOWN), |at| plain(offset(at))),
-        it.read_again.map_or_else(|| Tone::Warn.note(UNKNOWN), |it| plain(replayed(Some(it)))),
+        plain(&failover.group),
+        plain(format!("{}-{}", failover.remote_topic, failover.partition)),
+        plain(offset_label(failover.upstream)),
+        failover.position.map_or_else(|| Tone::Warn.note(UNKNOWN), |at| plain(offset(at))),
+        failover.read_again.map_or_else(|| Tone::Warn.note(UNKNOWN), |records| plain(replayed(Some(records)))),
         loss_label(loss),
         Tone::Warn.note(note),
     ]

@@ -39,7 +39,7 @@ pub(super) fn arrange(area: Rect, writes: Option<Height>, heights: [Height; 4]) 
     }
     let column: Vec<Height> = writes.into_iter().chain(heights).collect();
     let (area, events) = split_events(area, &[&column]);
-    let has_own_borders = total(&column, |it| it.min) <= area.height;
+    let has_own_borders = total(&column, |height| height.min) <= area.height;
     let mut areas = stack(area, &column, has_own_borders).into_iter();
     let writes = writes.and_then(|_| areas.next());
     let panes = heights.map(|_| areas.next().unwrap_or_default());
@@ -50,13 +50,13 @@ fn in_two_columns(area: Rect, writes: Option<Height>, heights: [Height; 4]) -> A
     let [recovery, segments, volumes, replicas] = heights;
     // The rows line up unless that would take lines from a pane that needs them.
     let rows = [larger(recovery, volumes), larger(segments, replicas)];
-    let band = writes.map_or(0, |it| {
+    let band = writes.map_or(0, |height| {
         // The graph grows into the lines that no other pane can fill.
-        let unused = area.height.saturating_sub(total(&rows, |it| it.wanted).saturating_add(MAX_EVENTS + BORDERS));
-        (area.height / 5).clamp(it.min, it.wanted.max(it.min)).max(unused.min(MAX_GRAPH)) + BORDERS
+        let unused = area.height.saturating_sub(total(&rows, |height| height.wanted).saturating_add(MAX_EVENTS + BORDERS));
+        (area.height / 5).clamp(height.min, height.wanted.max(height.min)).max(unused.min(MAX_GRAPH)) + BORDERS
     });
     let [top, area] = Layout::vertical([Constraint::Length(band), Constraint::Fill(1)]).areas(area);
-    let is_aligned = total(&rows, |it| it.wanted).saturating_add(MIN_EVENTS) <= area.height;
+    let is_aligned = total(&rows, |height| height.wanted).saturating_add(MIN_EVENTS) <= area.height;
     let [left, right] = if is_aligned { [rows; 2] } else { [[recovery, segments], [volumes, replicas]] };
     let (area, events) = split_events(area, &[&left, &right]);
     let [left_area, right_area] = Layout::horizontal([Constraint::Fill(1); 2]).areas(area);
@@ -71,20 +71,20 @@ fn larger(a: Height, b: Height) -> Height {
 
 /// Returns the lines of a column of panes with their borders.
 fn total(heights: &[Height], lines: impl Fn(&Height) -> u16) -> u16 {
-    let framed = heights.iter().map(|it| lines(it).saturating_add(BORDERS));
+    let framed = heights.iter().map(|height| lines(height).saturating_add(BORDERS));
     framed.fold(0, u16::saturating_add)
 }
 
 /// Takes the Events pane off the bottom of `area` if the `columns` of summaries can spare the lines.
 fn split_events(area: Rect, columns: &[&[Height]]) -> (Rect, Option<Rect>) {
     let spare = |lines: fn(&Height) -> u16| {
-        let needed = columns.iter().map(|it| total(it, lines)).max();
+        let needed = columns.iter().map(|column| total(column, lines)).max();
         area.height.saturating_sub(needed.unwrap_or(0))
     };
-    if spare(|it| it.wanted.min(COMFORTABLE).max(it.min)) < MIN_EVENTS {
+    if spare(|height| height.wanted.min(COMFORTABLE).max(height.min)) < MIN_EVENTS {
         return (area, None);
     }
-    let height = spare(|it| it.wanted).clamp(MIN_EVENTS, MAX_EVENTS);
+    let height = spare(|height| height.wanted).clamp(MIN_EVENTS, MAX_EVENTS);
     let [rest, events] = Layout::vertical([Constraint::Fill(1), Constraint::Length(height)]).areas(area);
     (rest, Some(events))
 }
@@ -107,7 +107,7 @@ fn stack(area: Rect, heights: &[Height], has_own_borders: bool) -> Vec<Rect> {
 /// most gets the rest, because it is the likeliest to have more to show.
 fn share(mut lines: u16, heights: &[Height]) -> Vec<u16> {
     let mut given = vec![0; heights.len()];
-    let limits: [fn(&Height) -> u16; 2] = [|it| it.min, |it| it.wanted];
+    let limits: [fn(&Height) -> u16; 2] = [|height| height.min, |height| height.wanted];
     for limit in limits {
         loop {
             let steps = given.iter_mut().zip(heights).filter(|(given, height)| **given < limit(height));
@@ -140,14 +140,14 @@ mod tests {
     fn no_pane_is_left_empty_while_another_needs_lines() {
         assert_eq!(share(20, &heights([2, 30, 3, 4])), [2, 11, 3, 4]);
         let layout = arrange(Rect::new(0, 0, 120, 27), None, heights([3, 40, 40, 3]));
-        assert_eq!(layout.panes.map(|it| it.height), [5, 18, 18, 5]);
+        assert_eq!(layout.panes.map(|pane| pane.height), [5, 18, 18, 5]);
     }
 
     #[test]
     fn a_pane_with_little_to_show_gets_no_more_lines() {
         let layout = arrange(Rect::new(0, 0, 160, 39), Some(Height::new(3, 6)), heights([7, 24, 14, 3]));
-        assert_eq!(layout.writes.map(|it| it.height), Some(8));
-        assert_eq!(layout.panes.map(|it| it.height), [9, 18, 22, 5]);
+        assert_eq!(layout.writes.map(|area| area.height), Some(8));
+        assert_eq!(layout.panes.map(|pane| pane.height), [9, 18, 22, 5]);
     }
 
     #[test]
@@ -159,14 +159,14 @@ mod tests {
     #[test]
     fn rows_line_up_when_everything_fits() {
         let layout = arrange(Rect::new(0, 0, 120, 27), None, heights([3, 8, 6, 4]));
-        assert_eq!(layout.panes.map(|it| it.height), [8, 10, 8, 10]);
-        assert_eq!(layout.events.map(|it| it.height), Some(9));
+        assert_eq!(layout.panes.map(|pane| pane.height), [8, 10, 8, 10]);
+        assert_eq!(layout.events.map(|area| area.height), Some(9));
     }
 
     #[test]
     fn a_low_screen_shares_borders_to_keep_two_lines_for_each_pane() {
         let layout = arrange(Rect::new(0, 0, 80, 13), None, heights([9; 4]));
         assert!(!layout.has_own_borders);
-        assert_eq!(layout.panes.map(|it| (it.y, it.height)), [(0, 4), (3, 4), (6, 4), (9, 4)]);
+        assert_eq!(layout.panes.map(|pane| (pane.y, pane.height)), [(0, 4), (3, 4), (6, 4), (9, 4)]);
     }
 }

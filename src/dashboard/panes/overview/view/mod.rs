@@ -65,7 +65,7 @@ impl Pane for OverviewPane {
             }
         }
         let width = PaneFrame::inner_width(layout::pane_width(area));
-        let heights = summaries.each_ref().map(|it| it.height(state, width));
+        let heights = summaries.each_ref().map(|summary| summary.height(state, width));
         let is_live = state.shown().is_live();
         let writes = is_live.then(|| WritesSummary.height(state, PaneFrame::inner_width(area.width)));
         let layout = layout::arrange(area, writes, heights);
@@ -88,13 +88,14 @@ impl Pane for OverviewPane {
                 frame = frame.border(theme.key);
                 focused_area = area;
             }
-            let place = |pane| Focus::PANES.iter().position(|it| *it == pane).unwrap_or(0);
+            let place = |pane| Focus::PANES.iter().position(|candidate| *candidate == pane).unwrap_or(0);
             clickable(area, Target::row(place(pane), place(focus)));
             let inner = frame.render(theme, area, buf);
             summary.render(state, theme, inner, buf);
         }
         // The words mark the focus without color too. A border that two panes share has no room for them.
-        let (y, hint) = (focused_area.height.saturating_sub(1), " Enter Open ");
+        let y = focused_area.height.saturating_sub(1);
+        let hint = " Enter Open ";
         if layout.has_own_borders && y > 0 {
             put_right(buf, focused_area.inner(Margin::new(1, 0)), (0, y), hint, theme.key);
         } else if !focused_area.is_empty() {
@@ -120,8 +121,8 @@ impl Pane for OverviewPane {
         if self.width >= WIDE_FOOTER {
             hints.extend([KeyHint::new("Tab", "Next pane"), KeyHint::new("Enter", "Open")]);
         }
-        let mut losses = state.world.logs.start_loss().into_iter().flat_map(|it| &it.entries);
-        if losses.any(|it| it.first_offset.is_some() && it.state != RecordState::Expired) {
+        let mut losses = state.world.logs.start_loss().into_iter().flat_map(|account| &account.entries);
+        if losses.any(|loss| loss.first_offset.is_some() && loss.state != RecordState::Expired) {
             hints.extend([KeyHint::new("R", "Recover"), KeyHint::new("V", "Records")]);
         }
         hints

@@ -88,7 +88,7 @@ fn render_graph(writes: &WriteRates, theme: &Theme, area: Rect, buf: &mut Buffer
     let peak = graph.rates.iter().flatten().copied().max().unwrap_or(0);
     // A rate above zero gets at least the lowest block.
     let least = peak.div_ceil(u64::from(plot.height.max(1)) * 8);
-    let bars = graph.rates.iter().map(|rate| rate.filter(|it| *it > 0).map_or(0, |it| it.max(least)));
+    let bars = graph.rates.iter().map(|rate| rate.filter(|rate| *rate > 0).map_or(0, |rate| rate.max(least)));
     Sparkline::default().data(bars).max(peak.max(1)).style(theme.busy).render(plot, buf);
     for (x, rate) in (0..).zip(&graph.rates) {
         let mark = match rate {

@@ -101,7 +101,7 @@ impl Pane for ViewerPane {
         let [upper, lower] = split_frames(area, area.height.saturating_sub(height.saturating_add(1)));
         let inner = frame.render(theme, upper, buf);
         self.render_rows(shown, inner, buf);
-        let time = entry.timestamp().map(|it| Span::raw(text::date_time(it, &state.setup.zone)));
+        let time = entry.timestamp().map(|timestamp| Span::raw(text::date_time(timestamp, &state.setup.zone)));
         let below = PaneFrame::titled(format!("Offset {}", text::offset(entry.first)));
         detail.render(below.headline(time).border(theme.key).render(theme, lower, buf), buf);
     }
@@ -110,7 +110,7 @@ impl Pane for ViewerPane {
         let scroll = state.view.viewer.as_ref()?.record;
         let page = scroll.map_or(self.table.page(), |_| self.record.height);
         let tables = [&KEYS[..], &keymap::SORT, &keymap::MOVES];
-        let action = tables.iter().find_map(|it| keymap::find(it, key, page))?;
+        let action = tables.iter().find_map(|table| keymap::find(table, key, page))?;
         Some(match scroll {
             Some(scroll) => self.record.limit(action, scroll),
             None => action,
@@ -125,20 +125,21 @@ impl Pane for ViewerPane {
         let Some(viewer) = &state.view.viewer else {
             return Vec::new();
         };
-        let (hint, back) = (KeyHint::new, KeyHint::new("Esc", "Back"));
+        let hint = KeyHint::new;
+        let back = KeyHint::new("Esc", "Back");
         let mut hints = match (&viewer.input, viewer.record, viewer.grain()) {
             (Some(_), ..) => return vec![hint("Enter", "Start"), hint("Esc", "Cancel")],
             _ if viewer.selected().is_none() => return vec![back],
             (_, Some(_), _) => return vec![back, hint("↑↓", "Scroll")],
             (.., Grain::Batches) => vec![back, hint("Enter", "Records")],
-            _ if viewer.selected().is_some_and(|it| it.batch().is_none()) => vec![back],
+            _ if viewer.selected().is_some_and(|entry| entry.batch().is_none()) => vec![back],
             (.., Grain::Records) => vec![back, hint("Enter", "Open")],
         };
         let search = if viewer.search.is_empty() { hint("/", "Find") } else { hint("n", "Next") };
         hints.extend([hint("g", "Go to"), search, hint("T", "Truncate"), hint("E", "Export")]);
-        let has_losses = viewer.account(state).is_some_and(|it| it.entries.len() > 1);
+        let has_losses = viewer.account(state).is_some_and(|account| account.entries.len() > 1);
         hints.extend(has_losses.then_some(hint("]", "Next loss")));
-        hints.extend([hint("b", "Batches or records"), hint("/", "Find")].into_iter().filter(|it| *it != search));
+        hints.extend([hint("b", "Batches or records"), hint("/", "Find")].into_iter().filter(|hint| *hint != search));
         hints
     }
 }
@@ -146,7 +147,7 @@ impl Pane for ViewerPane {
 impl ViewerPane {
     fn render_rows(&mut self, shown: Shown<'_>, area: Rect, buf: &mut Buffer) {
         let viewer = shown.viewer;
-        if let Some(page) = viewer.page.as_ref().filter(|it| it.id != self.last.0) {
+        if let Some(page) = viewer.page.as_ref().filter(|page| page.id != self.last.0) {
             // A window that follows the cursor must not move the rows on screen.
             let line = if matches!(page.purpose, Purpose::Scroll(_)) { self.last.1 } else { CONTEXT };
             self.table.place(viewer.cursor, line);
@@ -157,7 +158,7 @@ impl ViewerPane {
             columns: &shown.columns(area.width),
             len: entries.len(),
             cursor: Some(viewer.cursor),
-            row: |at: usize| entries.get(at).map_or_else(|| Row::new(Vec::new()), |it| shown.row(it, area.width)),
+            row: |at: usize| entries.get(at).map_or_else(|| Row::new(Vec::new()), |entry| shown.row(entry, area.width)),
         };
         self.table.render(&rows, shown.theme, area, buf);
         self.last.1 = self.table.line_of(viewer.cursor);

@@ -35,14 +35,14 @@ impl Shown<'_> {
     pub(super) fn headline(self) -> Option<Span<'static>> {
         let viewer = self.viewer;
         let mut losses = viewer.account(self.state)?.entries.iter();
-        let selected = viewer.selected().and_then(|it| viewer.loss_of(self.state, it));
-        let loss = selected.or_else(|| losses.find(|it| it.partition == viewer.partition.name))?;
+        let selected = viewer.selected().and_then(|entry| viewer.loss_of(self.state, entry));
+        let loss = selected.or_else(|| losses.find(|loss| loss.partition == viewer.partition.name))?;
         let amount = (loss.count != Count::Unknown).then(|| count_text(loss.count))?;
         Some(Span::styled(format!("{amount} {}", loss_labels(loss).0), self.style(loss)))
     }
 
     fn is_deleted(self, entry: &Entry) -> bool {
-        let start = self.viewer.page.as_ref().and_then(|it| it.window.log_start);
+        let start = self.viewer.page.as_ref().and_then(|page| page.window.log_start);
         start.is_some_and(|start| entry.last < start)
     }
 
@@ -50,10 +50,10 @@ impl Shown<'_> {
         let loss = self.viewer.loss_of(self.state, entry);
         let fate = match loss {
             _ if self.is_deleted(entry) => Some("deleted"),
-            loss => loss.map(|it| loss_labels(it).0),
+            loss => loss.map(|loss| loss_labels(loss).0),
         };
         let words: Vec<_> = fate.into_iter().chain(entry.kind()).collect();
-        Span::styled(words.join(", "), loss.map_or(self.theme.warn, |it| self.style(it)))
+        Span::styled(words.join(", "), loss.map_or(self.theme.warn, |loss| self.style(loss)))
     }
 
     pub(super) fn columns(self, available: u16) -> Vec<Column> {
@@ -87,9 +87,9 @@ impl Shown<'_> {
     pub(super) fn row(self, entry: &Entry, available: u16) -> Row<'static> {
         let theme = self.theme;
         let plain = |text: String| Cell::text(text, theme.text);
-        let time = entry.timestamp().map(|it| text::date_time(it, &self.state.setup.zone));
+        let time = entry.timestamp().map(|timestamp| text::date_time(timestamp, &self.state.setup.zone));
         let time = match time.as_deref().unwrap_or("-") {
-            time if available < WIDE && time.len() > 14 => time.split_once('-').map_or(time, |it| it.1),
+            time if available < WIDE && time.len() > 14 => time.split_once('-').map_or(time, |parts| parts.1),
             time => time,
         };
         let mut cells = vec![plain(text::offset(entry.first)), plain(time.to_owned())];
@@ -106,7 +106,7 @@ impl Shown<'_> {
                 or_dash(batch.records().map(text::count)),
                 plain(text::bytes(batch.size)),
                 plain(batch.codec()),
-                or_dash(batch.producer().map(|it| it.to_string())),
+                or_dash(batch.producer().map(|producer| producer.to_string())),
                 plain(text::count(batch.position)),
             ]),
         }
@@ -129,7 +129,7 @@ impl Shown<'_> {
             first.push(Span::styled(step, theme.warn));
         }
         first.push(Span::styled(readers_text(&self.viewer.commits, entry.first), theme.text));
-        if first.iter().any(|it| !it.content.is_empty()) {
+        if first.iter().any(|span| !span.content.is_empty()) {
             facts.line(first);
         }
         match &entry.content {

@@ -76,7 +76,7 @@ impl Tally {
     }
 
     pub(crate) fn problems(&self) -> u64 {
-        let problems = self.by_status.iter().filter(|(it, _)| it.is_problem());
+        let problems = self.by_status.iter().filter(|(status, _)| status.is_problem());
         problems.map(|(_, count)| count).sum()
     }
 }
@@ -107,7 +107,8 @@ impl Digest {
     /// Sums up `rows`, which are all listed rows in the order of their names.
     pub(super) fn of_rows(logs: &Logs, rows: &[&LogRow]) -> Self {
         let mut digest = Self { dirs: vec![Tally::default(); logs.dirs.len()], ..Self::default() };
-        let (mut notable, mut unread) = (Vec::new(), Vec::new());
+        let mut notable = Vec::new();
+        let mut unread = Vec::new();
         for &row in rows {
             let status = row.status();
             match status {

@@ -156,7 +156,7 @@ impl LogTable {
             return true;
         }
         let dir = logs.dir_of(row).map_or("", |dir| dir.label.as_str());
-        let findings = row.findings.iter().map(|it| it.text.as_str());
+        let findings = row.findings.iter().map(|finding| finding.text.as_str());
         let texts = [row.dir_name.as_str(), dir, row.word(), row.label()];
         self.filter.lets_pass(texts.into_iter().chain(findings))
     }
@@ -167,7 +167,7 @@ impl LogTable {
         match self.sort {
             LogColumn::Partition if direction == Direction::Turned => rows.reverse(),
             LogColumn::Partition => {}
-            LogColumn::Dir => direction.sort(rows, |row| logs.dir_of(row).map(|it| &it.label)),
+            LogColumn::Dir => direction.sort(rows, |row| logs.dir_of(row).map(|dir| &dir.label)),
             LogColumn::State => {
                 let crash_cost = |row: &LogRow| if logs.sample.is_some() { row.boot_reads } else { None };
                 direction.sort(rows, |row| (row.priority(), row.is_minor(), Reverse(crash_cost(row))));
@@ -208,7 +208,7 @@ impl LogTable {
         }
         if self.fold == Fold::Closed {
             // A partition never disappears from under the cursor, and neither does a mark.
-            let pinned = self.selected().filter(|_| self.anchor == Anchor::Row);
+            let pinned = if self.anchor == Anchor::Row { self.selected() } else { None };
             self.entries.retain(|entry| match *entry {
                 Entry::Partition(id) if is_member(entry) && pinned != Some(id) && !self.marks.contains(&id) => {
                     self.folded.extend((fold == Entry::Healthy).then_some(id));

@@ -52,11 +52,11 @@ impl Meter {
 
     fn of_startup(progress: Option<BootProgress>, items: Option<Fraction>) -> Self {
         // The estimate is about bytes, and a clean startup reads none.
-        let left = progress.filter(|it| it.bytes_total > 0).and_then(|it| u64::try_from(it.left?.likely_ms).ok());
+        let left = progress.filter(|progress| progress.bytes_total > 0).and_then(|progress| u64::try_from(progress.left?.likely_ms).ok());
         Self {
-            bytes: progress.and_then(|it| Fraction::of(it.bytes_done, Some(it.bytes_total))),
+            bytes: progress.and_then(|progress| Fraction::of(progress.bytes_done, Some(progress.bytes_total))),
             items,
-            rate: progress.and_then(|it| it.bytes_per_s),
+            rate: progress.and_then(|progress| progress.bytes_per_s),
             seconds_left: left.map(|ms| ms.div_ceil(1000)),
         }
         .settled()
@@ -64,7 +64,7 @@ impl Meter {
 
     /// Drops the rate and the time left of something that has finished.
     fn settled(mut self) -> Self {
-        if self.fraction().is_some_and(|it| it.done == it.total) {
+        if self.fraction().is_some_and(|fraction| fraction.done == fraction.total) {
             (self.rate, self.seconds_left) = (None, None);
         }
         self
@@ -97,7 +97,7 @@ impl<'a> Activity<'a> {
                 Meter {
                     bytes: Fraction::of(read, is_scan.then_some(to_read)),
                     items: Fraction::of(done, Some(total)),
-                    rate: work.rate().filter(|_| is_scan),
+                    rate: if is_scan { work.rate() } else { None },
                     seconds_left: work.left(),
                 }
                 .settled()
@@ -109,9 +109,12 @@ impl<'a> Activity<'a> {
     pub(crate) fn dir(self, row: &DirRow) -> Option<Meter> {
         match self {
             Self::Startup(boot) => {
-                let dir: &BootDir = boot.dir(row).filter(|_| boot.has_logs_to_load())?;
+                if !boot.has_logs_to_load() {
+return None;
+}
+let dir: &BootDir = boot.dir(row)?;
                 // After a clean shutdown Kafka opens the segments without reading them.
-                let progress = dir.progress.filter(|_| dir.unclean != Some(false));
+                let progress = if dir.unclean == Some(false) { None } else { dir.progress };
                 let items = Fraction::of(dir.logs_done, dir.logs_total);
                 Some(Meter::of_startup(progress, items))
             }
@@ -123,8 +126,8 @@ impl<'a> Activity<'a> {
                 let meter = Meter {
                     bytes: Fraction::of(dir.bytes_done, is_reading.then_some(dir.bytes_total)),
                     items: Fraction::of(dir.logs_done, Some(dir.logs_total)),
-                    rate: work.dir_rate(index).filter(|_| is_reading),
-                    seconds_left: work.dir_left(index).filter(|_| is_reading),
+                    rate: if is_reading { work.dir_rate(index) } else { None },
+                    seconds_left: if is_reading { work.dir_left(index) } else { None },
                 };
                 Some(meter.settled())
             }
@@ -159,9 +162,10 @@ pub(crate) fn slowest<'a>(world: &'a World, digest: &Digest) -> Option<(&'a LogR
         let row = world.logs.row(id)?;
         Some((row, of_partition(world, row)?))
     });
-    let has_times = rows.clone().all(|(_, it)| it.seconds_left.is_some());
+    let has_times = rows.clone().all(|(_, meter)| meter.seconds_left.is_some());
     rows.rev().max_by_key(|(_, meter)| {
-        let bytes_left = meter.bytes.map(|it| it.total - it.done);
-        (meter.seconds_left.filter(|_| has_times), bytes_left)
+        let bytes_left = meter.bytes.map(|bytes| bytes.total - bytes.done);
+        let seconds_left = if has_times { meter.seconds_left } else { None };
+(seconds_left, bytes_left)
     })
 }

@@ -48,9 +48,9 @@ pub(crate) fn startup_alerts(state: &State) -> Vec<Note> {
         notes.extend(events(boot));
     }
     if let Some(history) = world.failed_boots() {
-        let looping = while_down(history).map(|it| Note::new("Startups", sentence(&it)));
-        notes.extend(looping.map(|it| it.with(Urgency::Danger)));
-        if let Some(last) = history.failed.last().filter(|_| watched.is_none_or(Boot::is_up)) {
+        let looping = while_down(history).map(|text| Note::new("Startups", sentence(&text)));
+        notes.extend(looping.map(|note| note.with(Urgency::Danger)));
+        if watched.is_none_or(Boot::is_up) && let Some(last) = history.failed.last() {
             notes.extend(failure(state, &last.end, status::ended(&last.end)));
         }
         notes.extend(kill_risk_notes(history));
@@ -64,30 +64,32 @@ fn failure(state: &State, end: &BootEnd, description: impl AsRef<str>) -> Vec<No
         if state.has_kafka_log_tab() {
             notes.push(Note::new("Log", "Press 8 to see this error in Kafka's log."));
         }
-        notes.extend(remedy::remedy(cause).map(|it| Note::new("Fix", sentence(it))));
+        notes.extend(remedy::remedy(cause).map(|text| Note::new("Fix", sentence(text))));
     }
     notes
 }
 
 fn risks(state: &State, boot: &Boot) -> Vec<Note> {
     let check = state.shown().logs.startup_check();
-    let bytes = check.and_then(|it| it.offline_read_bytes);
+    let bytes = check.and_then(|check| check.offline_read_bytes);
     let forecast = boot.foresight(OfflineReads { rate: state.shown().measured_rate, bytes });
     let mut notes = Vec::new();
-    let certain = forecast.killed.map(|it| (it, "Will", Urgency::Danger));
-    let possible = forecast.limit.map(|it| (it, "May", Urgency::Work));
+    let certain = forecast.killed.map(|text| (text, "Will", Urgency::Danger));
+    let possible = forecast.limit.map(|text| (text, "May", Urgency::Work));
     if let Some((kill, verb, urgency)) = certain.or(possible) {
         let at = text::clock(kill.at, &state.setup.zone);
         let text = format!("{verb} be killed at {at} by {}.", kill.who);
         notes.push(Note::new("Danger", text).with(urgency));
         notes.push(Note::new("Fix", format!("Raise {}.", kill.raise)));
     }
-    let is_allowed = check.is_none_or(|it| it.hazard_at(&boot.report).is_none());
-    notes.extend(forecast.advice.filter(|_| is_allowed).map(|it| Note::new("Advice", sentence(&it))));
-    let looping = forecast.crash_loop.map(|it| Note::new("Startups", sentence(&it)));
-    notes.extend(looping.map(|it| it.with(Urgency::Danger)));
+    let is_allowed = check.is_none_or(|check| check.hazard_at(&boot.report).is_none());
+    if is_allowed && let Some(advice) = forecast.advice {
+notes.push(Note::new("Advice", sentence(&advice)));
+}
+    let looping = forecast.crash_loop.map(|text| Note::new("Startups", sentence(&text)));
+    notes.extend(looping.map(|note| note.with(Urgency::Danger)));
     let pass = boot.report.first_pass.as_ref().and_then(status::first_pass);
-    notes.extend(pass.map(|it| Note::new("Retention", sentence(&it)).with(Urgency::Work)));
+    notes.extend(pass.map(|text| Note::new("Retention", sentence(&text)).with(Urgency::Work)));
     notes.extend(kill_risk_notes(&boot.history));
     notes
 }
@@ -106,9 +108,9 @@ fn kill_risk_notes(history: &History) -> Vec<Note> {
 /// Returns the events of a startup that belong to no row of the table.
 fn events(boot: &Boot) -> Vec<Note> {
     let mut notes = Vec::new();
-    let of_host = boot.troubles.iter().filter(|it| it.log.is_none());
+    let of_host = boot.troubles.iter().filter(|event| event.log.is_none());
     for event in of_host.clone().take(MAX_EVENTS) {
-        let name = event.told.partition.as_ref().map(|it| format!("{it}: "));
+        let name = event.told.partition.as_ref().map(|partition| format!("{partition}: "));
         let text = format!("{}{}", name.unwrap_or_default(), sentence(&event.told.text));
         notes.push(Note::new("Event", text).with(severity_urgency(event.severity)));
         if !event.told.next.is_empty() {
@@ -148,10 +150,10 @@ fn applied(world: &World, ended: &FinishedJob, when: &str) -> String {
     let Some(did) = ended.did else {
         return format!("A job of another session finished {when}.");
     };
-    let is_undo = (world.plan.as_ref()).is_some_and(|it| it.applied && it.plan.undoes.is_some());
-    let plan = world.plan.as_ref().filter(|it| it.applied);
-    let outside = plan.iter().flat_map(|it| it.plan.partitions());
-    let outside = outside.filter(|it| it.is_outside() && !it.steps.is_empty()).count() as u64;
+    let is_undo = (world.plan.as_ref()).is_some_and(|shown| shown.applied && shown.plan.undoes.is_some());
+    let plan = world.plan.as_ref().filter(|shown| shown.applied);
+    let outside = plan.iter().flat_map(|shown| shown.plan.partitions());
+    let outside = outside.filter(|log| log.is_outside() && !log.steps.is_empty()).count() as u64;
     let changed = text::plural(did.changed.saturating_sub(outside), "partition", "partitions");
     if !is_undo && outside > 0 && outside >= did.changed {
         return format!("Removed files that are not Kafka's{time}, {when}.");
@@ -164,7 +166,7 @@ fn applied(world: &World, ended: &FinishedJob, when: &str) -> String {
 /// Says what a job moved away, deleted and trimmed. A partition that Kafka refetches is not a loss.
 pub(crate) fn job_effect(world: &World, job: &str, did: &PlanSummary) -> String {
     let moved = world.logs.rates.quarantined(job);
-    let moved_bytes = moved.iter().map(|it| it.1).fold(0, u64::saturating_add);
+    let moved_bytes = moved.iter().map(|file| file.1).fold(0, u64::saturating_add);
     let size = text::bytes(moved_bytes);
     let mut parts = Vec::new();
     match moved {
@@ -215,7 +217,7 @@ pub(crate) fn facts(state: &State) -> Vec<Note> {
         notes.push(Note::new("Log dir", format!("{} ({stop})", dir.path.display())));
     }
     let rate = world.measured_rate.map(text::rate);
-    notes.extend(rate.map(|it| Note::new("Read rate", format!("{it}, measured on this host"))));
+    notes.extend(rate.map(|rate| Note::new("Read rate", format!("{rate}, measured on this host"))));
     for line in &broker.metadata {
         notes.push(match recorded_quorum(line) {
             Some(quorum) => Note::new("Quorum", quorum),
@@ -226,12 +228,13 @@ pub(crate) fn facts(state: &State) -> Vec<Note> {
 }
 
 fn startup_facts(state: &State, boot: &Boot) -> Vec<Note> {
-    let (report, zone) = (&boot.report, &state.setup.zone);
+    let report = &boot.report;
+    let zone = &state.setup.zone;
     let mut notes = Vec::new();
-    let left = report.progress.and_then(|it| it.left);
+    let left = report.progress.and_then(|progress| progress.left);
     // The verdict gives the time. Its range and its end are shown on request.
     let is_wanted = state.view.table.page == Some(Page::Broker) || !HostVerdict::of(state).is(Label::Starting);
-    if let Some(left) = left.filter(|_| is_wanted && boot.has_logs_to_load()) {
+    if is_wanted && boot.has_logs_to_load() && let Some(left) = left {
         notes.push(Note::new("Time left", sentence(&status::end(left, report.at, zone))));
     }
     if let Some(began) = report.began {
@@ -248,8 +251,9 @@ fn job_facts(world: &World, now: Timestamp) -> Vec<Note> {
     let mut notes = Vec::new();
     if let Some(WorkKind::Apply { job, plan }) = world.running().map(|work| &work.kind) {
         notes.push(Note::new("Job", format!("{job}, plan {}", short_hash(plan))));
-    } else if let Some(shown) = world.plan.as_ref().filter(|it| !it.applied) {
-        let (hash, made) = (short_hash(&shown.hash), age(shown.made, now));
+    } else if let Some(shown) = world.plan.as_ref().filter(|shown| !shown.applied) {
+        let hash = short_hash(&shown.hash);
+        let made = age(shown.made, now);
         notes.push(Note::new("Plan", format!("{hash}, made {made}, not applied")));
     }
     notes.extend(last_job(world, now));
@@ -257,10 +261,10 @@ fn job_facts(world: &World, now: Timestamp) -> Vec<Note> {
         return notes;
     };
     let was_refused = matches!(ended.outcome, JobOutcome::Refused { .. });
-    if let Some(path) = ended.quarantine.as_ref().filter(|_| !was_refused) {
+    if !was_refused && let Some(path) = ended.quarantine.as_ref() {
         notes.push(Note::new("Backup", format!("Saved in {}", path.display())));
     }
-    if let Some(after) = ended.hand_over.filter(|_| ended.outcome == JobOutcome::Done) {
+    if ended.outcome == JobOutcome::Done && let Some(after) = ended.hand_over {
         notes.push(Note::new("Startup", sentence(hand_over(after))));
     }
     notes

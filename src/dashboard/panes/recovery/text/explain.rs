@@ -60,12 +60,12 @@ pub(crate) fn finding(finding: &Finding) -> Vec<Note> {
         notes.push(Note::new("Fix", finding.next.clone()));
     }
     if let Some(file) = &finding.file {
-        let at = finding.position.map(|it| format!(", byte {}", text::count(it.0)));
+        let at = finding.position.map(|position| format!(", byte {}", text::count(position.0)));
         notes.push(Note::new("File", format!("{file}{}", at.unwrap_or_default())));
     }
     // The message of any other damage names the offset itself.
-    let damage = finding.damage.filter(|it| finding.code == FindingCode::BaseOffsetCorrupt && !it.survives_startup);
-    if let Some(resume) = damage.and_then(|it| it.resume_offset) {
+    let damage = finding.damage.filter(|damage| finding.code == FindingCode::BaseOffsetCorrupt && !damage.survives_startup);
+    if let Some(resume) = damage.and_then(|damage| damage.resume_offset) {
         let text = format!("Consumers can resume at offset {resume}.");
         notes.push(Note::new("Resume", text));
     }
@@ -80,7 +80,7 @@ pub(crate) fn is_refetched(world: &World, row: &LogRow, finding: &Finding) -> bo
 /// Does the same as [`finding`], but calls nothing a loss that Kafka refetches.
 pub(crate) fn partition_finding(world: &World, row: &LogRow, found: &Finding) -> Vec<Note> {
     let mut notes = finding(found);
-    if let Some(first) = notes.first_mut().filter(|_| is_refetched(world, row, found)) {
+    if is_refetched(world, row, found) && let Some(first) = notes.first_mut() {
         (first.label, first.urgency) = (REFETCHED, Some(Urgency::Work));
     }
     notes
@@ -105,10 +105,10 @@ pub(crate) fn healthy(world: &World, tally: &Tally) -> Vec<Note> {
 pub(crate) fn partition(state: &State, row: &LogRow) -> Vec<Note> {
     let world = state.shown();
     let mut notes = outcome(state, row);
-    let is_current = |it: &&Finding| row.boot.is_none() || it.survives_startup();
+    let is_current = |finding: &&Finding| row.boot.is_none() || finding.survives_startup();
     let findings = row.findings.iter().filter(is_current);
-    let findings = findings.filter(|it| it.severity > Severity::Routine);
-    let describe = |it| partition_finding(world, row, it);
+    let findings = findings.filter(|finding| finding.severity > Severity::Routine);
+    let describe = |finding| partition_finding(world, row, finding);
     for note in findings.clone().take(MAX_LISTED).flat_map(describe) {
         // The findings of one damage share their remedy.
         if !notes.contains(&note) {
@@ -121,7 +121,7 @@ pub(crate) fn partition(state: &State, row: &LogRow) -> Vec<Note> {
 }
 
 fn more(count: usize, one: &str, many: &str) -> Option<Note> {
-    let more = count.checked_sub(MAX_LISTED).filter(|&it| it > 0)?;
+    let more = count.checked_sub(MAX_LISTED).filter(|&more| more > 0)?;
     Some(Note::new("", format!("And {}.", text::plural(more as u64, one, many))))
 }
 
@@ -190,7 +190,7 @@ fn in_progress(world: &World, row: &LogRow) -> String {
     let Some(meter) = progress::of_partition(world, row) else {
         return "krescue is changing the files of this partition.".to_owned();
     };
-    let read = meter.bytes.map(|it| format!(" {} are read.", text::bytes_of(it.done, it.total)));
+    let read = meter.bytes.map(|bytes| format!(" {} are read.", text::bytes_of(bytes.done, bytes.total)));
     let mut works = world.booting().into_iter().flat_map(Boot::works);
     let who = match works.find(|(_, work)| work.name == row.dir_name) {
         Some((_, work)) => {
@@ -204,7 +204,7 @@ fn in_progress(world: &World, row: &LogRow) -> String {
 
 fn startup_events(world: &World, row: &LogRow) -> Vec<Note> {
     let events = world.boot.iter().flat_map(|boot| &boot.troubles);
-    let events = events.filter(|it| row.boot.is_some() && it.log == Some(row.id));
+    let events = events.filter(|event| row.boot.is_some() && event.log == Some(row.id));
     let mut notes = Vec::new();
     for event in events.take(MAX_LISTED) {
         let text = Note::new("Startup", sentence(&event.told.text));
@@ -243,13 +243,13 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
 
 /// Lists the repairs that the check has compared. The repair dialog shows the same values.
 fn options(world: &World, row: &LogRow) -> Vec<Note> {
-    let dir = world.logs.dir_of(row).map(|it| &it.path);
-    let mut compared = world.logs.advice().into_iter().flat_map(|it| &it.repairs);
-    let Some(repairs) = compared.find(|it| it.dir_name == row.dir_name && Some(&it.log_dir) == dir) else {
+    let dir = world.logs.dir_of(row).map(|dir| &dir.path);
+    let mut compared = world.logs.advice().into_iter().flat_map(|advice| &advice.repairs);
+    let Some(repairs) = compared.find(|repairs| repairs.dir_name == row.dir_name && Some(&repairs.log_dir) == dir) else {
         return vec![Note::new("Options", "Not compared yet.")];
     };
     let mut label = "Options";
-    let options = (repairs.options.iter()).filter(|it| it.decision != OnLoss::Ask);
+    let options = (repairs.options.iter()).filter(|repair| repair.decision != OnLoss::Ask);
     let notes = options.map(|option| {
         let (loss, urgency) = match option.lost() {
             _ if option.outcome.is_err() => ("not available".to_owned(), None),
@@ -267,14 +267,17 @@ fn options(world: &World, row: &LogRow) -> Vec<Note> {
 pub(crate) fn sizes(world: &World, row: &LogRow) -> Vec<Note> {
     let mut notes = Vec::new();
     if let Some((bytes, segments)) = row.bytes.zip(row.segments) {
-        let reads = row.boot_reads.filter(|&it| it > 0);
-        let reads = reads.map(|it| format!(" Recovery reads {}.", text::bytes(it)));
+        let reads = row.boot_reads.filter(|&bytes| bytes > 0);
+        let reads = reads.map(|bytes| format!(" Recovery reads {}.", text::bytes(bytes)));
         let segments = text::plural(segments, "segment", "segments");
         let text = format!("{} in {segments}.{}", text::bytes(bytes), reads.unwrap_or_default());
         notes.push(Note::new("Size", text));
     }
-    let Some(plan) = world.planned(row).filter(|_| row.boot.is_none()) else {
-        return notes;
+    if row.boot.is_some() {
+return notes;
+}
+let Some(plan) = world.planned(row) else {
+return notes;
     };
     let end = match &plan.verdict {
         Verdict::Ask(ask) if !ask.accepted => "log end after Kafka's truncation",
@@ -287,7 +290,7 @@ pub(crate) fn sizes(world: &World, row: &LogRow) -> Vec<Note> {
         ("recovery point", plan.recovery_point),
         ("checkpointed high watermark", plan.high_watermark),
     ];
-    let known = offsets.into_iter().filter_map(|(label, it)| Some(format!("{label} {}", offset(it?))));
+    let known = offsets.into_iter().filter_map(|(label, number)| Some(format!("{label} {}", offset(number?))));
     let known: Vec<String> = known.collect();
     if !known.is_empty() {
         notes.push(Note::new("Offsets", sentence(&known.join(", "))));
@@ -298,12 +301,14 @@ pub(crate) fn sizes(world: &World, row: &LogRow) -> Vec<Note> {
 /// Describes a segment of the open partition.
 pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<Note> {
     let mut notes = Vec::new();
-    if let Some(valid) = segment.valid_bytes.filter(|&it| it < segment.bytes) {
-        let (valid, size) = (text::count(valid), text::count(segment.bytes));
+    if let Some(valid) = segment.valid_bytes.filter(|&valid| valid < segment.bytes) {
+        let valid = text::count(valid);
+        let size = text::count(segment.bytes);
         let text = format!("The batches are valid up to byte {valid} of {size}.");
         notes.push(Note::new("Damage", text).with(Urgency::Work));
     }
-    let text = match segment.next_offset.filter(|_| segment.scanned) {
+    let next_offset = if segment.scanned { segment.next_offset } else { None };
+let text = match next_offset {
         Some(next) if segment.skipped_bytes() > 0 => format!(
             "Skipped {}, because only the process crashed. The next offset is {}.",
             text::bytes(segment.skipped_bytes()),
@@ -319,13 +324,16 @@ pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<Note> {
     };
     notes.push(Note::new("Segment", text));
     let newest = segment.largest_timestamp.map(|at| text::date_time(at, &state.setup.zone));
-    notes.extend(newest.map(|it| Note::new("Newest", format!("{it} (largest timestamp)"))));
+    notes.extend(newest.map(|time| Note::new("Newest", format!("{time} (largest timestamp)"))));
     notes
 }
 
 /// Lists the file operations of a partition. Those on the segment of `file` come first.
 pub(crate) fn operations(world: &World, row: &LogRow, file: Option<&str>) -> Vec<Note> {
-    let Some(plan) = world.planned(row).filter(|_| row.boot.is_none()) else {
+    if row.boot.is_some() {
+return Vec::new();
+}
+let Some(plan) = world.planned(row) else {
         return Vec::new();
     };
     let (mut label, is_ours) = match &plan.verdict {
@@ -334,12 +342,12 @@ pub(crate) fn operations(world: &World, row: &LogRow, file: Option<&str>) -> Vec
         _ => return Vec::new(),
     };
     let stem = file.and_then(|file| file.split('.').next());
-    let is_related = |it: &&Step| stem.is_some_and(|stem| it.file.starts_with(stem));
+    let is_related = |step: &&Step| stem.is_some_and(|stem| step.file.starts_with(stem));
     let related = plan.steps.iter().filter(is_related);
-    let steps = related.chain(plan.steps.iter().filter(|it| !is_related(it)));
-    let describe = |it: &Step| {
-        let backup = if is_ours { kept(it) } else { "" };
-        let text = format!("{}{backup}: {}", step(it), it.reason);
+    let steps = related.chain(plan.steps.iter().filter(|step| !is_related(step)));
+    let describe = |operation: &Step| {
+        let backup = if is_ours { kept(operation) } else { "" };
+        let text = format!("{}{backup}: {}", step(operation), operation.reason);
         Note::new(std::mem::replace(&mut label, " "), sentence(&text))
     };
     let mut notes: Vec<Note> = steps.take(MAX_LISTED).map(describe).collect();

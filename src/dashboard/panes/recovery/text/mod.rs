@@ -64,7 +64,7 @@ pub(crate) fn loss_urgency(logs: &Logs, row: &LogRow) -> Option<Urgency> {
 
 /// Returns a label for the worst finding of a partition that always fits a table cell.
 pub(crate) fn row_finding_label(row: &LogRow) -> String {
-    row_label(row, |it| capitalized(&finding(it)))
+    row_label(row, |row_finding| capitalized(&finding(row_finding)))
 }
 
 /// Returns [`row_finding_label`] without the place of the finding.
@@ -97,7 +97,7 @@ pub(crate) fn loss_label(loss: Loss) -> Option<String> {
 pub(crate) fn current_startup(world: &World) -> Option<&Boot> {
     let boot = world.boot.as_ref()?;
     let work = world.work.as_ref();
-    let is_replaced = work.is_some_and(|it| it.kind != WorkKind::Preflight && it.started > boot.seen);
+    let is_replaced = work.is_some_and(|work| work.kind != WorkKind::Preflight && work.started > boot.seen);
     (boot.goes_on() || !is_replaced).then_some(boot)
 }
 

@@ -29,7 +29,7 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<Note> {
         let amount = loss_label(loss).unwrap_or_else(|| "data".to_owned());
         let is_refetched = |id: &LogId| {
             let row = world.logs.row(*id);
-            row.is_some_and(|it| world.logs.is_refetched(it))
+            row.is_some_and(|row| world.logs.is_refetched(row))
         };
         if !digest.undecided.iter().all(is_refetched) {
             return note(format!("{amount} at risk"), Urgency::Danger);
@@ -67,7 +67,7 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<Note> {
 
 fn started_in(world: &World) -> String {
     let time = world.logs.rates.startup_ms().map(elapsed);
-    time.map_or_else(|| "started".to_owned(), |it| format!("started in {it}"))
+    time.map_or_else(|| "started".to_owned(), |time| format!("started in {time}"))
 }
 
 fn activity_headline(activity: Activity<'_>) -> String {
@@ -105,7 +105,7 @@ pub(crate) fn counts(tally: &Tally) -> Vec<Note> {
         (Status::Skipped, "skipped", "skipped"),
     ];
     let part = |(status, one, many)| {
-        let count = Some(tally.count(status)).filter(|&it| it > 0)?;
+        let count = Some(tally.count(status)).filter(|&count| count > 0)?;
         Some(Note::new("", text::plural(count, one, many)).with(status_urgency(status)))
     };
     let mut parts: Vec<Note> = LABELS.into_iter().filter_map(part).collect();
@@ -128,13 +128,13 @@ pub(crate) fn result(logs: &Logs, row: &LogRow, meter: Option<Meter>) -> String 
         (Status::NeedsDecision | Status::Postponed, Some(amount)) => {
             format!("Would {} {amount}", loss_verb(logs, row))
         }
-        (Status::ToTrim, Some(amount)) => match row.worst().filter(|it| it.lost_bytes > 0) {
+        (Status::ToTrim, Some(amount)) => match row.worst().filter(|finding| finding.lost_bytes > 0) {
             Some(finding) => format!("Trim {amount}: {}", crate::present::recovery::code(finding.code)),
             None => format!("Trim {amount}"),
         },
         (Status::Lost | Status::Trimmed, _) if !row_finding_label(row).is_empty() => row_finding_label(row),
         (Status::Warning, _) if !super::row_finding_kind(row).is_empty() => super::row_finding_kind(row),
-        (Status::InProgress, _) => match meter.map(|it| (it.seconds_left, it.rate, it.items)) {
+        (Status::InProgress, _) => match meter.map(|meter| (meter.seconds_left, meter.rate, meter.items)) {
             Some((Some(left), Some(rate), _)) => {
                 format!("{}, {} left", text::rate(rate), text::duration(left))
             }
@@ -154,11 +154,14 @@ pub(crate) fn result(logs: &Logs, row: &LogRow, meter: Option<Meter>) -> String 
 pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
     let (row, meter) = slowest(world, digest)?;
     let activity = Activity::of(world);
-    let total = activity.and_then(|it| it.total().seconds_left);
+    let total = activity.and_then(|activity| activity.total().seconds_left);
     let name = if total.is_some() && digest.total.count(Status::Waiting) > 0 {
-        let dirs = world.logs.dirs.iter();
-        let times = dirs.filter_map(|dir| Some((activity?.dir(dir)?.seconds_left?, &dir.label)));
-        times.max().filter(|_| world.logs.dirs.len() > 1)?.1
+        if world.logs.dirs.len() <= 1 {
+return None;
+}
+let dirs = world.logs.dirs.iter();
+let times = dirs.filter_map(|dir| Some((activity?.dir(dir)?.seconds_left?, &dir.label)));
+        times.max()?.1
     } else {
         &row.dir_name
     };
@@ -186,7 +189,7 @@ pub(crate) fn status(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note
         (Some(Activity::Apply(work)), _) => notes.push(plain(applying(work))),
         (_, Some(boot)) => notes.extend(startup(world, boot, digest)),
         (_, None) => {
-            notes.extend(broker::last_job(world, now).map(|it| Note { label: "", ..it }));
+            notes.extend(broker::last_job(world, now).map(|note| Note { label: "", ..note }));
             notes.extend(idle(world, digest, now));
         }
     }
@@ -221,8 +224,8 @@ fn startup(world: &World, boot: &Boot, digest: &Digest) -> Vec<Note> {
     let mut notes = Vec::new();
     match &report.end {
         Some(_) if boot.is_up() => {
-            let read = report.progress.map(|it| it.bytes_total).filter(|&it| it > 0);
-            let read = read.map(|it| format!(" and recovered {}", text::bytes(it)));
+            let read = report.progress.map(|progress| progress.bytes_total).filter(|&bytes| bytes > 0);
+            let read = read.map(|bytes| format!(" and recovered {}", text::bytes(bytes)));
             let text = format!("Kafka {}{}.", started_in(world), read.unwrap_or_default());
             let trimmed = digest.total.count(Status::Trimmed);
             let (losses, urgency) = match boot.losses() {
@@ -244,7 +247,7 @@ fn startup(world: &World, boot: &Boot, digest: &Digest) -> Vec<Note> {
         }
         None => {}
     }
-    if let Some(seen) = report.catch_up.as_ref().filter(|it| it.is_behind()) {
+    if let Some(seen) = report.catch_up.as_ref().filter(|seen| seen.is_behind()) {
         let text = format!("The broker is {}.", status::catch_up(seen, report.at));
         notes.insert(0, Note::new("", text).with(Urgency::Busy));
     }
@@ -255,7 +258,8 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
     let total = &digest.total;
     let plain = |text: String| Note::new("", text);
     if total.count(Status::NotScanned) > 0 {
-        let (reads, size) = (text::bytes(total.startup_bytes), text::bytes(total.bytes));
+        let reads = text::bytes(total.startup_bytes);
+        let size = text::bytes(total.bytes);
         let cost = match world.presence() {
             _ if total.startup_bytes == 0 => None,
             Some(Presence::Running { .. }) => Some(format!("After a crash, Kafka would recover {reads} of {size}.")),
@@ -272,12 +276,12 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
         return vec![plain(text)];
     }
     let scan = world.work.as_ref();
-    let scan = scan.filter(|it| matches!(it.kind, WorkKind::Scan | WorkKind::Verify));
+    let scan = scan.filter(|work| matches!(work.kind, WorkKind::Scan | WorkKind::Verify));
     // The progress also counts the bytes that a saved scan has spared.
-    let has_read_all = world.logs.report().is_none_or(|it| !it.saved_scan.was_trusted());
-    let text = match (scan.filter(|it| has_read_all && it.progress.bytes().0 > 0), world.logs.scanned_at()) {
+    let has_read_all = world.logs.report().is_none_or(|report| !report.saved_scan.was_trusted());
+    let text = match (scan.filter(|work| has_read_all && work.progress.bytes().0 > 0), world.logs.scanned_at()) {
         (Some(work), _) => {
-            let rate = work.mean_rate().map(|it| format!(" at {}", text::rate(it)));
+            let rate = work.mean_rate().map(|rate| format!(" at {}", text::rate(rate)));
             format!(
                 "Scanned {} in {}{}, {}.",
                 text::bytes(work.progress.bytes().0),

@@ -36,8 +36,8 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
     let is_merged = is_merged || matches!(activity, Some(Activity::Preflight(_)));
     let is_startup = matches!(activity, Some(Activity::Startup(_)));
     let row = |index: usize| {
-        let dir = dirs.get(index).filter(|_| !is_merged || dirs.len() == 1);
-        let label = dir.map_or_else(|| format!("{} dirs", dirs.len()), |it| it.label.clone());
+        let dir = if !is_merged || dirs.len() == 1 { dirs.get(index) } else { None };
+        let label = dir.map_or_else(|| format!("{} dirs", dirs.len()), |dir| dir.label.clone());
         let mut cells = vec![Cell::text(label, theme.title)];
         let tally = dir.and(digest.dirs.get(index)).unwrap_or(&digest.total);
         cells.extend(match (activity, dir) {
@@ -47,11 +47,11 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
             (None, Some(dir)) if dir.stop.is_none() && tally.partitions == 0 => {
                 vec![Cell::drawn(|_| vec![Span::styled("unreadable", theme.warn)])]
             }
-            (Some(it), _) => {
+            (Some(activity), _) => {
                 let mut meter =
-                    dir.filter(|_| !is_merged).map_or_else(|| it.total(), |dir| it.dir(dir).unwrap_or_default());
+                    if !is_merged && let Some(dir) = dir { activity.dir(dir).unwrap_or_default() } else { activity.total() };
                 // A scan also counts the metadata log, which is no partition on screen.
-                if let (Activity::Scan(_), Some(items)) = (it, &mut meter.items)
+                if let (Activity::Scan(_), Some(items)) = (activity, &mut meter.items)
                     && items.total == tally.partitions + 1
                 {
                     (items.done, items.total) = (items.done.min(tally.partitions), tally.partitions);
@@ -75,7 +75,7 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
         (None, 70..) if has_odd_dir(world) => &[1, 0, 2],
         (None, _) => &[1, 0],
     };
-    columns.extend(orders.iter().map(|&it| Column::number("").optional(it)));
+    columns.extend(orders.iter().map(|&order| Column::number("").optional(order)));
     let rows =
         Rows { columns: &columns, len: if is_merged { dirs.len().min(1) } else { dirs.len() }, cursor: None, row };
     DataTable::default().render(&rows, theme, area, buf);
@@ -91,20 +91,20 @@ pub(super) fn show_nothing(world: &World, digest: &Digest) -> bool {
 fn has_odd_dir(world: &World) -> bool {
     let dirs = &world.logs.dirs;
     let first = shutdown(world, dirs.first());
-    dirs.iter().any(|it| it.stop.is_none() || world.is_offline(&it.path) || shutdown(world, Some(it)) != first)
+    dirs.iter().any(|dir| dir.stop.is_none() || world.is_offline(&dir.path) || shutdown(world, Some(dir)) != first)
 }
 
 fn is_offline(world: &World, dir: &DirRow) -> bool {
     let report = current_startup(world).and_then(|boot| boot.dir(dir));
-    report.is_some_and(|it| it.offline)
+    report.is_some_and(|report| report.offline)
 }
 
 /// Returns how the broker left a log dir. A running broker has no shutdown marker, so its absence means nothing then.
 fn shutdown(world: &World, dir: Option<&DirRow>) -> &'static str {
     match (world.presence(), dir.map(|dir| dir.stop)) {
-        _ if dir.is_some_and(|it| world.is_offline(&it.path)) => "offline",
+        _ if dir.is_some_and(|dir| world.is_offline(&dir.path)) => "offline",
         (Some(Presence::Running { .. }), _) => "in use",
-        _ if dir.is_some_and(|it| world.logs.has_own_marker(&it.path)) => "recovered",
+        _ if dir.is_some_and(|dir| world.logs.has_own_marker(&dir.path)) => "recovered",
         (_, Some(Some(StopState::Clean))) => "clean shutdown",
         (_, Some(Some(StopState::Unclean))) => "unclean shutdown",
         (_, Some(None)) => "unreadable",
@@ -119,28 +119,29 @@ fn moving(meter: Meter, theme: &Theme) -> Vec<Cell<'_>> {
     let style = if is_done { theme.good } else { theme.busy };
     let cell =
         |text: Option<String>, width: usize| Cell::text(format!("{:>width$}", text.unwrap_or_default()), theme.text);
-    let digits = meter.items.map_or(0, |it| it.total.to_string().len()).max(2);
-    let left = meter.seconds_left.map(|it| format!("{} left", text::duration(it)));
+    let digits = meter.items.map_or(0, |items| items.total.to_string().len()).max(2);
+    let left = meter.seconds_left.map(|seconds| format!("{} left", text::duration(seconds)));
     // The figure next to the percentage is the one that it is computed from.
-    let items = meter.items.map(|it| format!("{}/{}", it.done, it.total));
+    let items = meter.items.map(|items| format!("{}/{}", items.done, items.total));
     let (amount, partitions) = match meter.bytes {
-        Some(it) => (Some(text::bytes_of(it.done, it.total)), items),
+        Some(bytes) => (Some(text::bytes_of(bytes.done, bytes.total)), items),
         None => (items, None),
     };
     vec![
         Cell::drawn(move |width| gauge(done, total, width, style, theme)),
-        cell(text::percent(done, total).map(|it| format!("{it}%")), 4),
+        cell(text::percent(done, total).map(|percent| format!("{percent}%")), 4),
         cell(amount, 13),
         cell(meter.rate.map(text::rate), 10),
         cell(left.or(is_done.then(|| "done".to_owned())), 15),
-        cell(partitions.map(|it| format!("{it} partitions")), 2 * digits + 12),
+        cell(partitions.map(|count| format!("{count} partitions")), 2 * digits + 12),
     ]
 }
 
 fn still<'a>(tally: &Tally, shutdown: &'static str, theme: &'a Theme) -> Vec<Cell<'a>> {
     let unread = [Status::Waiting, Status::NotScanned, Status::Skipped];
-    let unread: u64 = unread.into_iter().map(|it| tally.count(it)).sum();
-    let (healthy, problems) = (tally.count(Status::Ok), tally.problems());
+    let unread: u64 = unread.into_iter().map(|status| tally.count(status)).sum();
+    let healthy = tally.count(Status::Ok);
+    let problems = tally.problems();
     let parts = [
         (healthy, '▇', theme.good),
         (tally.partitions - healthy - problems - unread, '▅', theme.warn),

@@ -28,7 +28,7 @@ pub(super) fn text_box(state: &State, theme: &Theme) -> Option<TextBox> {
         return None;
     }
     let mut rows = vec![(TITLES.map(str::to_owned), theme.heading())];
-    rows.extend(costs.iter().map(|it| (cells(state, it), theme.text)));
+    rows.extend(costs.iter().map(|cost| (cells(state, cost), theme.text)));
     let mut widths = TITLES.map(width);
     for (row, _) in &rows {
         for (widest, cell) in widths.iter_mut().zip(row) {
@@ -57,19 +57,20 @@ pub(super) fn text_box(state: &State, theme: &Theme) -> Option<TextBox> {
 }
 
 fn cells(state: &State, cost: &CrashCost) -> [String; 4] {
-    let dir = state.shown().logs.dirs.iter().find(|it| it.path == cost.dir);
-    let name = dir.map_or_else(|| cost.dir.display().to_string(), |it| it.label.clone());
+    let dir = state.shown().logs.dirs.iter().find(|dir| dir.path == cost.dir);
+    let name = dir.map_or_else(|| cost.dir.display().to_string(), |dir| dir.label.clone());
     [
         cut_middle(&name, MAX_NAME_WIDTH),
         cost.kafka_alone.text(),
-        cost.saved.map_or_else(|| "no saved scan".to_owned(), |it| it.rest.text()),
-        cost.saved.map_or_else(String::new, |it| text::duration(it.age_seconds(state.now))),
+        cost.saved.map_or_else(|| "no saved scan".to_owned(), |saved| saved.rest.text()),
+        cost.saved.map_or_else(String::new, |saved| text::duration(saved.age_seconds(state.now))),
     ]
 }
 
 /// Draws the partitions of which Kafka would recover the most.
 pub(super) fn render_costliest(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let (logs, ids) = (&state.shown().logs, &state.view.table.digest().costliest);
+    let logs = &state.shown().logs;
+    let ids = &state.view.table.digest().costliest;
     let partition = |index: usize| logs.row(*ids.get(index)?);
     let most = partition(0).and_then(|row| row.boot_reads).unwrap_or(0);
     let has_titles = area.height > 2 || area.height > 1 && ids.len() == 1;

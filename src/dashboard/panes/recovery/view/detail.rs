@@ -86,21 +86,22 @@ impl DetailView {
     }
 
     fn render_text(&mut self, state: &State, text: &Explanation, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let detail = state.view.detail.as_ref().filter(|it| it.place(state.shown()).is_some());
-        let (mut left, mut right) = (area, None);
+        let detail = state.view.detail.as_ref().filter(|detail| detail.place(state.shown()).is_some());
+        let mut left = area;
+        let mut right = None;
         if detail.is_some() && area.width >= WIDE {
             let widths = [Constraint::Fill(1), Constraint::Length(BYTES_WIDTH)];
             let [text, bytes] = Layout::horizontal(widths).spacing(Spacing::Overlap(1)).areas(area);
             (left, right) = (text, Some(PaneFrame::titled("Bytes").render(theme, bytes, buf)));
         }
         let inner = PaneFrame::titled(text.title).render(theme, left, buf);
-        let bytes = |width| detail.map(|it| hex::lines(it.bytes.as_ref(), theme, width));
+        let bytes = |width| detail.map(|detail| hex::lines(detail.bytes.as_ref(), theme, width));
         let parts = [
             Some(notes::prose(&text.notes, theme).lines(inner.width)),
-            bytes(inner.width).filter(|_| right.is_none()),
+            if right.is_none() { bytes(inner.width) } else { None },
             Some(notes::prose(&text.operations, theme).lines(inner.width)),
         ];
-        let parts: Vec<_> = parts.into_iter().flatten().filter(|it| !it.is_empty()).collect();
+        let parts: Vec<_> = parts.into_iter().flatten().filter(|part| !part.is_empty()).collect();
         let scroll = state.view.table.scroll;
         self.text = Viewport::render(parts.join(&Line::default()), scroll, inner, buf);
         if let Some(area) = right {
@@ -122,8 +123,8 @@ impl Explanation {
     fn of(state: &State, row: &LogRow, item: Option<DetailItem>) -> Self {
         let world = state.shown();
         let (title, mut notes, file) = match (finding(row, item), segment(world, row, item)) {
-            (Some(it), _) => ("Finding", explain::partition_finding(world, row, it), it.file.clone()),
-            (_, Some(it)) => ("Segment", explain::segment(state, it), Some(file_name(it))),
+            (Some(finding), _) => ("Finding", explain::partition_finding(world, row, finding), finding.file.clone()),
+            (_, Some(segment)) => ("Segment", explain::segment(state, segment), Some(file_name(segment))),
             (None, None) => ("Result", Vec::new(), None),
         };
         notes.extend(explain::outcome(state, row));

@@ -56,7 +56,8 @@ impl<'a> Grid<'a> {
     }
 
     pub(super) fn render(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let (columns, cell_width) = (self.columns(area.width), self.cell_width(area.width));
+        let columns = self.columns(area.width);
+        let cell_width = self.cell_width(area.width);
         let height = lines(self.rows.len()).div_ceil(columns).min(area.height);
         let capacity = usize::from(columns) * usize::from(height);
         let cells = (0..columns).flat_map(|x| (0..height).map(move |y| (x * cell_width, y)));

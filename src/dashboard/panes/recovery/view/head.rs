@@ -48,7 +48,8 @@ pub(super) enum Trend {
 impl Head {
     /// Chooses the most important lines for an area of `width` columns and at most `height` lines.
     pub(super) fn new(state: &State, theme: &Theme, width: u16, height: u16, trend: Trend) -> Self {
-        let (world, digest) = (state.shown(), state.view.table.digest());
+        let world = state.shown();
+        let digest = state.view.table.digest();
         let mut free = usize::from(height);
         let mut take = |lines: usize| {
             let fits = lines <= free;
@@ -68,13 +69,13 @@ impl Head {
             bars = dirs;
         }
         let mut paragraphs = Vec::new();
-        paragraphs.extend(throughput(state, theme, width, trend).map(|it| vec![it]));
+        paragraphs.extend(throughput(state, theme, width, trend).map(|line| vec![line]));
         let status = progress::status(world, digest, state.now);
         paragraphs.extend(notes::prose(&status, theme).paragraphs(0, width));
-        let shown = paragraphs.into_iter().take_while(|it| take(it.len()));
+        let shown = paragraphs.into_iter().take_while(|paragraph| take(paragraph.len()));
         let status = shown.flatten().collect();
         Self {
-            phases: phases(world, theme).filter(|it| it.width() <= width.into() && take(1)),
+            phases: phases(world, theme).filter(|line| line.width() <= width.into() && take(1)),
             bars: lines(bars),
             status,
             counts,
@@ -151,7 +152,7 @@ fn throughput(state: &State, theme: &Theme, available: u16, trend: Trend) -> Opt
     let both = [rate.as_deref(), slowest.as_deref()];
     let both = both.into_iter().flatten().collect::<Vec<_>>().join("  ");
     let mut candidates = [Some(both), slowest, rate].into_iter().flatten();
-    let text = candidates.find(|it| !it.is_empty() && width(it) <= available)?;
+    let text = candidates.find(|text| !text.is_empty() && width(text) <= available)?;
     let length = available.saturating_sub(width(&text) + 1).min(MAX_SPARKLINE);
     let mut line = Line::default();
     if trend == Trend::Inline && length >= MIN_SPARKLINE && world.logs.rates.has_trend() {
@@ -191,7 +192,7 @@ pub(super) fn render_chart(world: &World, theme: &Theme, area: Rect, buf: &mut B
         Line::from_iter(spans).right_aligned()
     };
     Paragraph::new((0..area.height).map(tick).collect::<Vec<_>>()).render(scale, buf);
-    let percent = |rate| text::percent(rate, rates.peak()).and_then(|it| u32::try_from(it).ok());
+    let percent = |rate| text::percent(rate, rates.peak()).and_then(|percent| u32::try_from(percent).ok());
     let points: Vec<(f64, f64)> = (0..plot.width)
         .zip(rates.trend(plot.width.into()))
         .map(|(x, rate)| (f64::from(x), f64::from(percent(rate).unwrap_or(0))))

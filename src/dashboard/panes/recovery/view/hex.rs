@@ -29,7 +29,8 @@ pub(super) fn lines(view: Option<&BytesView>, theme: &Theme, width: u16) -> Vec<
         return title.text(text, theme.warn).lines(width);
     }
     let name = view.file.file_name().unwrap_or_default().to_string_lossy();
-    let (position, len) = (text::count(view.position.0), text::count(view.file_len));
+    let position = text::count(view.position.0);
+    let len = text::count(view.file_len);
     title.text(format!("{name} at byte {position} of {len}"), theme.title);
     let mut lines = title.lines(width);
 
@@ -44,7 +45,7 @@ pub(super) fn lines(view: Option<&BytesView>, theme: &Theme, width: u16) -> Vec<
         line
     });
     let indent = dump_width(row_len) + 3;
-    let Some(beside) = usize::from(width).checked_sub(indent).filter(|&it| it >= FIELDS_WIDTH) else {
+    let Some(beside) = usize::from(width).checked_sub(indent).filter(|&beside| beside >= FIELDS_WIDTH) else {
         lines.extend(dump);
         lines.extend(fields(view, theme).lines(width));
         return lines;
@@ -80,7 +81,7 @@ fn fields(view: &BytesView, theme: &Theme) -> Prose {
     for field in &view.fields {
         let name = Span::styled(format!("{:<NAME_WIDTH$}", field.name), theme.heading());
         let mut value = vec![Span::styled(field.value.clone(), theme.text)];
-        value.extend(field.wrong.iter().map(|it| Span::styled(format!(" {it}"), theme.danger)));
+        value.extend(field.wrong.iter().map(|problem| Span::styled(format!(" {problem}"), theme.danger)));
         prose.hanging(vec![name], value);
     }
     prose

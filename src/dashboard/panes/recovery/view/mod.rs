@@ -82,7 +82,7 @@ impl Pane for RecoveryPane {
         let columns = [Constraint::Fill(4), Constraint::Fill(3)];
         let columns = Layout::horizontal(columns.into_iter().take(boxes.len())).spacing(Spacing::Overlap(1));
         let widths = columns.split(area);
-        let wanted = boxes.iter().zip(widths.iter()).map(|(it, area)| it.height(area.width));
+        let wanted = boxes.iter().zip(widths.iter()).map(|(text_box, area)| text_box.height(area.width));
         let box_lines = box_lines(state, theme, area, wanted.max().unwrap_or(0));
         let (main, bottom) = if box_lines == 0 {
             (area, Rect::ZERO)
@@ -125,7 +125,8 @@ impl Pane for RecoveryPane {
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
-        let (hint, table) = (KeyHint::new, &state.view.table);
+        let hint = KeyHint::new;
+        let table = &state.view.table;
         let recover = hint("R", if needs_decision(state) { "Repair" } else { "Recover" });
         let back = hint("Esc", "Back");
         if state.view.detail.is_some() {
@@ -165,7 +166,8 @@ impl RecoveryPane {
 
     /// Draws the content of the main frame: the head, the table, and the folded partitions in the space that is left.
     fn render_main(&mut self, state: &State, theme: &Theme, area: Rect, is_tall: bool, buf: &mut Buffer) {
-        let (world, view) = (state.shown(), &state.view.table);
+        let world = state.shown();
+        let view = &state.view.table;
         let has_chart = is_tall && head::has_trend(world);
         let trend = if has_chart { Trend::Separate } else { Trend::Inline };
         let budget = area.height.saturating_sub(MIN_TABLE_LINES.min(table_lines(state)));
@@ -194,7 +196,8 @@ impl RecoveryPane {
         if !view.entries().is_empty() {
             listing(state, theme).render(&mut self.table, table, buf);
         }
-        let (grid, names) = (folded(state), rest.inner(Margin::new(2, 0)));
+        let grid = folded(state);
+        let names = rest.inner(Margin::new(2, 0));
         grid.render(theme, names, buf);
         let heights = [Constraint::Length(grid.height(names.width)), Constraint::Fill(1)];
         let [_, unused] = Layout::vertical(heights).areas(rest);
@@ -247,7 +250,8 @@ fn notice(state: &State) -> Option<Note> {
 
 /// Returns the title and the whole text of the selected row.
 fn selected(state: &State) -> Option<(String, Vec<Note>)> {
-    let (logs, view) = (&state.shown().logs, &state.view.table);
+    let logs = &state.shown().logs;
+    let view = &state.view.table;
     let entry = view.selected_entry()?;
     Some(match (entry.row(logs), entry.finding(logs)) {
         (Some(row), _) => (row.dir_name.clone(), explain::partition(state, row)),
@@ -280,11 +284,11 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
             .selected_log()
             .is_none_or(|row| matches!(row.status(), Status::Ok | Status::NotScanned | Status::MetadataLog)),
     };
-    let cost_box = crash_cost::text_box(state, theme).filter(|_| has_nothing_to_explain);
+    let cost_box = if has_nothing_to_explain { crash_cost::text_box(state, theme) } else { None };
     let mut facts = broker::startup_alerts(state);
     // Once the broker is up, only a danger matters more than the cost of a crash.
     let has_alerts =
-        !facts.is_empty() && (cost_box.is_none() || facts.iter().any(|it| it.urgency == Some(Urgency::Danger)));
+        !facts.is_empty() && (cost_box.is_none() || facts.iter().any(|note| note.urgency == Some(Urgency::Danger)));
     facts.extend(broker::facts(state));
     let broker_box = TextBox {
         frame: PaneFrame::titled(if has_alerts { "Startup" } else { "Broker" }),

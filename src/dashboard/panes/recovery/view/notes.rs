@@ -20,7 +20,7 @@ const LABEL_WIDTH: usize = 11;
 const MAX_COLORED: usize = 64;
 
 pub(super) fn style(urgency: Option<Urgency>, theme: &Theme) -> Style {
-    urgency.map_or(theme.text, |it| theme.urgency(it))
+    urgency.map_or(theme.text, |urgency| theme.urgency(urgency))
 }
 
 /// Returns the text of a note with the key after each "Press" highlighted.

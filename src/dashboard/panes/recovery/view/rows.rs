@@ -65,10 +65,10 @@ impl<'a> Listing<'a> {
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
         let has_header = self.view.is_some() || area.height > lines(self.entries.len()).min(3);
         let fields = self.fields(area.width);
-        let columns: Vec<Column> = fields.iter().map(|&it| self.column(it, has_header)).collect();
+        let columns: Vec<Column> = fields.iter().map(|&field| self.column(field, has_header)).collect();
         let row = |index: usize| {
             let entry = self.entries.get(index).copied().unwrap_or(Entry::Healthy);
-            let cells = fields.iter().map(|&it| self.cell(entry, it, area.width));
+            let cells = fields.iter().map(|&field| self.cell(entry, field, area.width));
             let id = entry.row(&self.world.logs).map(|row| row.id);
             let is_marked = self.view.zip(id).is_some_and(|(view, id)| view.marks.contains(&id));
             Row::new(cells.collect()).marked(is_marked)
@@ -106,7 +106,7 @@ impl<'a> Listing<'a> {
         let logs = &self.world.logs;
         self.entries
             .iter()
-            .any(|it| it.finding(logs).is_some() || it.row(logs).is_some_and(|row| row.status() == Status::Warning))
+            .any(|entry| entry.finding(logs).is_some() || entry.row(logs).is_some_and(|row| row.status() == Status::Warning))
     }
 
     fn column(&self, field: Field, has_header: bool) -> Column {
@@ -160,8 +160,8 @@ impl<'a> Listing<'a> {
     fn progress(&self, row: &LogRow) -> Cell<'a> {
         let theme = self.theme;
         let meter = progress::of_partition(self.world, row);
-        let (done, total, style) = match (meter.and_then(|it| it.fraction()), row.status()) {
-            (Some(it), _) => (it.done, it.total, theme.busy),
+        let (done, total, style) = match (meter.and_then(|meter| meter.fraction()), row.status()) {
+            (Some(fraction), _) => (fraction.done, fraction.total, theme.busy),
             (None, Status::Waiting | Status::InProgress) => (0, 0, theme.busy),
             (None, Status::NotScanned | Status::Skipped | Status::MetadataLog) => {
                 return Cell::text("", theme.text);
@@ -170,14 +170,15 @@ impl<'a> Listing<'a> {
         };
         Cell::drawn(move |width| {
             let mut spans = gauge(done, total, width.saturating_sub(5), style, theme);
-            let percent = text::percent(done, total).map(|it| format!(" {it:>3}%"));
-            spans.extend(percent.map(|it| Span::styled(it, theme.text)));
+            let percent = text::percent(done, total).map(|percent| format!(" {percent:>3}%"));
+            spans.extend(percent.map(|percent| Span::styled(percent, theme.text)));
             spans
         })
     }
 
     fn of_partition(&self, row: &LogRow, field: Field, width: u16) -> (String, Style) {
-        let (world, theme) = (self.world, self.theme);
+        let world = self.world;
+        let theme = self.theme;
         let meter = || progress::of_partition(world, row);
         let by_status = notes::style(panes::recovery::text::status_urgency(row.status()), theme);
         let by_loss = notes::style(panes::recovery::text::loss_urgency(&world.logs, row), theme);
@@ -186,15 +187,15 @@ impl<'a> Listing<'a> {
             Field::Name => plain(Some(row.dir_name.clone())),
             Field::Dir => plain(self.dir(row)),
             Field::State => (row.label().to_owned(), by_status),
-            Field::Segments => plain(match meter().and_then(|it| it.items) {
-                Some(it) => Some(format!("{}/{}", it.done, it.total)),
+            Field::Segments => plain(match meter().and_then(|meter| meter.items) {
+                Some(items) => Some(format!("{}/{}", items.done, items.total)),
                 None => row.segments.map(text::count),
             }),
             Field::Size => plain(row.bytes.map(text::bytes)),
             Field::CrashCost if row.is_metadata_log() => plain(None),
             Field::CrashCost => plain(row.boot_reads.map(text::bytes)),
-            Field::Rate => plain(meter().and_then(|it| it.rate).map(text::rate)),
-            Field::TimeLeft => plain(meter().and_then(|it: Meter| it.seconds_left).map(text::duration)),
+            Field::Rate => plain(meter().and_then(|meter| meter.rate).map(text::rate)),
+            Field::TimeLeft => plain(meter().and_then(|meter: Meter| meter.seconds_left).map(text::duration)),
             Field::Loss if row.status() == Status::Waiting => plain(None),
             Field::Loss if world.logs.is_refetched(row) => ("none: refetch".to_owned(), by_loss),
             Field::Loss if row.status() == Status::ToTrim && row.corrupt_records().is_some() => {

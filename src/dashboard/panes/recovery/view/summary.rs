@@ -52,8 +52,9 @@ impl Summary for RecoverySummary {
     }
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-        let (world, digest) = (state.shown(), state.view.table.digest());
-        if let Some(note) = progress::empty(world, digest).filter(|_| digest.notable.is_empty()) {
+        let world = state.shown();
+        let digest = state.view.table.digest();
+        if digest.notable.is_empty() && let Some(note) = progress::empty(world, digest) {
             notes::prose(&[note], theme).render(area, buf);
         } else if bars::show_nothing(world, digest) && digest.notable.is_empty() {
             render_crash_cost(state, theme, area, buf);
@@ -114,7 +115,8 @@ fn render_crash_cost(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer)
 }
 
 fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let (world, digest) = (state.shown(), state.view.table.digest());
+    let world = state.shown();
+    let digest = state.view.table.digest();
     let wanted = table_height(state);
     let budget = area.height - wanted.min(area.height * 2 / 5);
     let mut head = Head::new(state, theme, area.width, budget, Trend::Inline);
@@ -162,11 +164,12 @@ fn render_tall(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
 
 /// Draws the bars or the worst rows, the most important sentence and the counts in up to four lines.
 fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let (world, digest) = (state.shown(), state.view.table.digest());
+    let world = state.shown();
+    let digest = state.view.table.digest();
     let fits = |line: &Line<'_>| line.width() <= usize::from(area.width);
     let counts = Line::from(head::counts(state, theme));
     let sentences = sentences(state).into_iter();
-    let lead = sentences.map(|it| Line::from(notes::spans(&it, theme))).find(fits);
+    let lead = sentences.map(|note| Line::from(notes::spans(&note, theme))).find(fits);
     let dirs = lines(world.logs.dirs.len());
     let mut text = Vec::new();
     match lead {
@@ -203,14 +206,15 @@ fn render_compact(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
 
 /// Returns the candidates for the one sentence of a compact summary, best first.
 fn sentences(state: &State) -> Vec<Note> {
-    let (world, digest) = (state.shown(), state.view.table.digest());
-    let slowest = progress::slowest_text(world, digest).map(|it| Note::new("", it));
+    let world = state.shown();
+    let digest = state.view.table.digest();
+    let slowest = progress::slowest_text(world, digest).map(|text| Note::new("", text));
     let mut status = progress::status(world, digest, state.now);
     // The header shows what is going on, and a notice the result of a job until it is dismissed.
     let is_unscanned = digest.total.count(Status::NotScanned) > 0 && world.running().is_none();
-    status.retain(|it| {
+    status.retain(|note| {
         is_unscanned
-            || it.urgency.is_some_and(|it| it != Urgency::Busy && (it != Urgency::Fine || state.view.notice.is_none()))
+            || note.urgency.is_some_and(|urgency| urgency != Urgency::Busy && (urgency != Urgency::Fine || state.view.notice.is_none()))
     });
     slowest.into_iter().chain(status).collect()
 }

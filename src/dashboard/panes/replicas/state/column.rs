@@ -72,12 +72,12 @@ impl ReplicaColumn {
             Self::LagRecords => b.records().cmp(&a.records()),
             Self::LagBytes => (b.bytes(), b.records()).cmp(&(a.bytes(), a.records())),
             Self::Rate => {
-                let rate = |it: Replica<'_>| it.row.log_end.and(it.row.bytes_per_s).unwrap_or(-1.0);
+                let rate = |replica: Replica<'_>| replica.row.log_end.and(replica.row.bytes_per_s).unwrap_or(-1.0);
                 rate(b).total_cmp(&rate(a))
             }
             Self::InSyncIn => b.row.in_sync_in.rank().cmp(&a.row.in_sync_in.rank()),
             Self::Note => {
-                let urgency = |it: Replica<'_>| (severity(it.row), it.truncated, it.records());
+                let urgency = |replica: Replica<'_>| (severity(replica.row), replica.truncated, replica.records());
                 urgency(b).cmp(&urgency(a))
             }
         }

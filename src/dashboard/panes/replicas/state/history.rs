@@ -50,14 +50,14 @@ impl Series {
     const UNKNOWN: u32 = u32::MAX;
 
     fn push(&mut self, records: Option<u64>) {
-        let clamp = |it: u64| u32::try_from(it).unwrap_or(u32::MAX).min(Self::UNKNOWN - 1);
+        let clamp = |records: u64| u32::try_from(records).unwrap_or(u32::MAX).min(Self::UNKNOWN - 1);
         let value = records.map_or(Self::UNKNOWN, clamp);
         let kept = self.len.min(MAX_POINTS - 1);
         self.len = kept + 1;
         if self.values.len() == MAX_POINTS {
             self.values.pop_front();
         }
-        if value == 0 && self.values.iter().all(|&it| it == 0) {
+        if value == 0 && self.values.iter().all(|&known| known == 0) {
             self.values = VecDeque::new();
         } else {
             self.values.reserve_exact(MAX_POINTS - self.values.len());
@@ -69,8 +69,8 @@ impl Series {
     fn points(&self, times: &VecDeque<Timestamp>) -> Points {
         let times = times.iter().skip(times.len().saturating_sub(self.len));
         let values = self.values.iter().copied().chain(std::iter::repeat(0));
-        let known = times.zip(values).filter(|(_, it)| *it != Self::UNKNOWN);
-        known.map(|(at, it)| (*at, u64::from(it))).collect()
+        let known = times.zip(values).filter(|(_, records)| *records != Self::UNKNOWN);
+        known.map(|(at, records)| (*at, u64::from(records))).collect()
     }
 }
 
@@ -130,7 +130,7 @@ impl History {
             }
         }
         if adds_point {
-            let lags = self.tracks.iter().filter_map(|it| Some(it.lag?.records));
+            let lags = self.tracks.iter().filter_map(|track| Some(track.lag?.records));
             push_bounded(&mut self.peaks, lags.max().unwrap_or(0));
         }
         self.brokers.retain(|id, _| totals.contains_key(id));
@@ -174,15 +174,15 @@ impl History {
     }
 
     pub(crate) fn broker_points(&self, id: i32) -> Points {
-        let points = self.brokers.get(&id).into_iter().flat_map(|it| &it.points);
+        let points = self.brokers.get(&id).into_iter().flat_map(|broker| &broker.points);
         points.copied().collect()
     }
 
     /// Returns the total lag of a broker and the time until all its replicas are in sync.
     pub(crate) fn broker(&self, id: i32) -> (TotalLag, InSyncIn) {
         let broker = self.brokers.get(&id);
-        let eta = broker.and_then(|it| it.eta).unwrap_or(InSyncIn::Now);
-        (broker.map_or_default(|it| it.lag), eta)
+        let eta = broker.and_then(|broker| broker.eta).unwrap_or(InSyncIn::Now);
+        (broker.map_or_default(|broker| broker.lag), eta)
     }
 }
 
@@ -208,7 +208,7 @@ impl Track {
         });
         self.lag = measured.or_else(|| match facts.forecast(row) {
             // The replica fetches again from the offset at which it truncates.
-            Some(it) => infer_lag(leader?, it.forecast.cut_to, LagSource::Disk),
+            Some(truncation) => infer_lag(leader?, truncation.forecast.cut_to, LagSource::Disk),
             None => infer_lag(leader?, self.last_end?, LagSource::LastAnswer),
         });
     }

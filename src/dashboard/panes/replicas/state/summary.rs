@@ -73,8 +73,8 @@ pub(crate) struct ClusterSummary {
 impl ClusterSummary {
     pub(super) fn new(facts: &ClusterFacts, history: &History) -> Self {
         let brokers = brokers(facts, history);
-        let points = brokers.iter().flat_map(|it| history.broker_points(it.id));
-        let states: BTreeMap<_, _> = brokers.iter().map(|it| (it.id, it.state)).collect();
+        let points = brokers.iter().flat_map(|broker| history.broker_points(broker.id));
+        let states: BTreeMap<_, _> = brokers.iter().map(|broker| (broker.id, broker.state)).collect();
         let problems = facts.rows.iter().filter(|row| severity(row) > 0);
         let most_urgent = problems.max_by_key(|row| (severity(row), states.get(&row.broker)));
         let mut summary = Self {
@@ -91,7 +91,7 @@ impl ClusterSummary {
             }
         }
         let sum = &mut summary.truncation;
-        for forecast in facts.forecasts.values().map(|it| &it.forecast) {
+        for forecast in facts.forecasts.values().map(|truncation| &truncation.forecast) {
             sum.records = sum.records.saturating_add(forecast.unexpired_records());
             sum.acknowledged = sum.acknowledged.saturating_add(forecast.acknowledged);
         }
@@ -101,8 +101,8 @@ impl ClusterSummary {
     /// Returns the brokers that have a problem, worst first.
     pub(crate) fn troubled(&self) -> Vec<&BrokerSummary> {
         let all = self.brokers.iter();
-        let mut troubled: Vec<_> = all.filter(|it| it.state != BrokerState::Up).collect();
-        troubled.order_by_key(|it| std::cmp::Reverse((it.state, it.is_local, it.lag.records)));
+        let mut troubled: Vec<_> = all.filter(|broker| broker.state != BrokerState::Up).collect();
+        troubled.order_by_key(|broker| std::cmp::Reverse((broker.state, broker.is_local, broker.lag.records)));
         troubled
     }
 }
@@ -150,9 +150,9 @@ fn brokers(facts: &ClusterFacts, history: &History) -> Vec<BrokerSummary> {
     }
     let mut brokers: Vec<_> = by_id.into_values().collect();
     // A partial sample asks only the brokers that hold its partitions.
-    brokers.retain(|it| it.replicas > 0 || it.is_local || !facts.is_partial);
+    brokers.retain(|broker| broker.replicas > 0 || broker.is_local || !facts.is_partial);
     if brokers.len() > FEW_BROKERS {
-        brokers.order_by_key(|it| std::cmp::Reverse(it.state));
+        brokers.order_by_key(|broker| std::cmp::Reverse(broker.state));
     }
     brokers
 }

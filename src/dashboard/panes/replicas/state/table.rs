@@ -171,10 +171,10 @@ impl ReplicaTable {
     /// Returns the selected broker and its place. Until the user selects one, it is the one most in need of attention.
     pub(crate) fn selected_broker(&self) -> Option<(usize, &BrokerSummary)> {
         let brokers = self.summary.brokers.iter().enumerate();
-        let find = |id: Option<i32>| brokers.clone().find(|(_, it)| Some(it.id) == id);
+        let find = |id: Option<i32>| brokers.clone().find(|(_, broker)| Some(broker.id) == id);
         find(self.pinned_broker)
             .or_else(|| find(self.summary.most_urgent))
-            .or_else(|| brokers.clone().find(|(_, it)| it.is_local))
+            .or_else(|| brokers.clone().find(|(_, broker)| broker.is_local))
             .or_else(|| brokers.clone().next())
     }
 
@@ -208,7 +208,7 @@ impl ReplicaTable {
             let replica = Replica {
                 row,
                 track: self.history.track(index)?,
-                truncated: facts.forecast(row).map_or(0, |it| it.forecast.unexpired_records()),
+                truncated: facts.forecast(row).map_or(0, |truncation| truncation.forecast.unexpired_records()),
                 name_rank: (rank, row.partition.partition),
             };
             Some((index, replica))
@@ -224,13 +224,13 @@ impl ReplicaTable {
             rows.into_iter().map(|(index, _)| index).collect::<Vec<_>>()
         };
         let page = self.page();
-        let shown = all.clone().filter(|(_, it)| match page {
+        let shown = all.clone().filter(|(_, replica)| match page {
             ReplicaPage::Brokers => true,
-            ReplicaPage::Broker(id) => it.row.broker == id && self.matches_filter(it.row),
-            ReplicaPage::List => self.scope.contains(it.row, facts.node_id) && self.matches_filter(it.row),
+            ReplicaPage::Broker(id) => replica.row.broker == id && self.matches_filter(replica.row),
+            ReplicaPage::List => self.scope.contains(replica.row, facts.node_id) && self.matches_filter(replica.row),
         });
         let order = sorted(shown.collect(), self.sort, self.direction);
-        let problems = all.filter(|(_, it)| is_behind(it.row));
+        let problems = all.filter(|(_, replica)| is_behind(replica.row));
         self.worst = sorted(problems.collect(), ReplicaColumn::Note, Direction::Natural);
         self.worst.truncate(MAX_WORST);
         self.order = order;
@@ -254,7 +254,7 @@ impl ReplicaTable {
             return;
         }
         let is_pinned =
-            |row: &ReplicaRow| self.pinned.as_ref().is_some_and(|it| (&it.0, it.1) == (&row.partition, row.broker));
+            |row: &ReplicaRow| self.pinned.as_ref().is_some_and(|pinned| (&pinned.0, pinned.1) == (&row.partition, row.broker));
         let is_folded = |index: &usize| {
             facts.rows.get(*index).is_some_and(|row| {
                 let is_well = !is_behind(row) && row.leader.is_some() && facts.forecast(row).is_none();
@@ -286,7 +286,7 @@ impl ReplicaTable {
     }
 
     fn show_selected_broker(&mut self) {
-        let broker = self.selected_broker().map(|(_, it)| it.id);
+        let broker = self.selected_broker().map(|(_, broker)| broker.id);
         let order = broker.and_then(|id| self.orders_by_broker.get(&id));
         self.order = order.cloned().unwrap_or_default();
     }
@@ -305,7 +305,7 @@ impl ReplicaTable {
 
     /// Keeps the cursor on the replica that the user selected, and otherwise at the top, where the lagging rows are.
     fn place_cursor(&mut self, facts: &ClusterFacts) {
-        let rows = self.order.iter().filter_map(|&it| facts.rows.get(it));
+        let rows = self.order.iter().filter_map(|&index| facts.rows.get(index));
         let found = self.pinned.as_ref().and_then(|(partition, broker)| {
             let mut rows = rows.enumerate();
             rows.find(|(_, row)| row.broker == *broker && row.partition == *partition)
@@ -330,10 +330,10 @@ impl ReplicaTable {
         let listed = if is_overview { &self.worst } else { &self.order };
         // A newer sample may have moved the row.
         let indexes = listed.get(index).into_iter().chain(listed);
-        let mut rows = indexes.filter_map(|it| self.facts(cluster)?.rows.get(*it));
-        let row = rows.find(|it| it.partition.to_string() == name);
-        self.pinned = row.map(|it| (it.partition.clone(), it.broker));
-        let id = || name.split_whitespace().find_map(|it| it.parse::<i32>().ok());
+        let mut rows = indexes.filter_map(|index| self.facts(cluster)?.rows.get(*index));
+        let row = rows.find(|row| row.partition.to_string() == name);
+        self.pinned = row.map(|row| (row.partition.clone(), row.broker));
+        let id = || name.split_whitespace().find_map(|word| word.parse::<i32>().ok());
         (self.page, self.pinned_broker) = match self.pinned {
             Some((_, broker)) => (ReplicaPage::Broker(broker), Some(broker)),
             None => (ReplicaPage::Brokers, id().or(self.pinned_broker)),

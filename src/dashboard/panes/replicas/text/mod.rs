@@ -60,7 +60,8 @@ pub(crate) fn freshness(state: &State) -> Option<Note> {
     let Some(sample) = Sample::of(state) else {
         return cluster.lost.as_ref().map(|_| Tone::Warn.note("no answer"));
     };
-    let (at, now) = (sample.facts.at, state.now);
+    let at = sample.facts.at;
+    let now = state.now;
     let is_recorded = state.setup.subject == Subject::Recording;
     let when = recent_age(at, now);
     Some(match &cluster.lost {
@@ -169,7 +170,7 @@ impl<'a> Sample<'a> {
     /// Returns whether the brokers answer, but no controller keeps their ISRs up to date.
     pub(crate) fn lacks_quorum(self) -> bool {
         let world = self.state.shown();
-        let is_diagnosed = world.logs.diagnoses().iter().any(|it| it.code == Diagnosis::QUORUM_LOST);
+        let is_diagnosed = world.logs.diagnoses().iter().any(|diagnosis| diagnosis.code == Diagnosis::QUORUM_LOST);
         self.is_current() && self.facts.quorum.is_none() && (is_diagnosed || world.health.is_isr_frozen)
     }
 
@@ -183,7 +184,7 @@ impl<'a> Sample<'a> {
     /// Returns the state of a broker in a word or two.
     pub(crate) fn broker_label(self, broker: &BrokerSummary) -> Note {
         let world = self.state.shown();
-        let presence = world.presence().filter(|_| broker.is_local);
+        let presence = if broker.is_local { world.presence() } else { None };
         let is_running = matches!(presence, Some(Presence::Running { .. }));
         match broker.state {
             _ if !self.is_current() && presence == Some(&Presence::Down) => Tone::Danger.note("down"),
@@ -228,7 +229,8 @@ impl<'a> Sample<'a> {
     }
 
     fn counts(self) -> Note {
-        let (summary, sums) = (self.summary, &self.summary.sums);
+        let summary = self.summary;
+        let sums = &self.summary.sums;
         let under = summary.under_replicated;
         if self.lacks_quorum() {
             return Tone::Danger.note("No controller answers, so the ISR is old.");
@@ -278,10 +280,11 @@ impl<'a> Sample<'a> {
 
     /// Returns the risks that follow the counts, most important first.
     pub(crate) fn risks(self) -> Vec<Note> {
-        let (summary, mut notes) = (self.summary, Vec::new());
+        let summary = self.summary;
+        let mut notes = Vec::new();
         let hidden = hidden_text(&self.state.shown().cluster.hidden);
         let hidden = hidden.map(|text| Tone::Warn.note(crate::present::text::sentence(&text)));
-        notes.extend(hidden.filter(|it| *it != self.counts()));
+        notes.extend(hidden.filter(|note| *note != self.counts()));
         let truncation = summary.truncation;
         if truncation.records > 0 {
             let text = truncation_text(truncation.records);
@@ -299,9 +302,13 @@ impl<'a> Sample<'a> {
             let text = format!("This broker {has} the only in-sync replica of {partitions}.");
             notes.push(Tone::Danger.note(text));
         }
-        for broker in summary.brokers.iter().filter(|_| self.is_current()) {
+        if !self.is_current() {
+return notes;
+}
+for broker in &summary.brokers {
             notes.extend(broker.throttle.map(|limit| {
-                let (id, limit) = (broker.id, rate(limit));
+                let id = broker.id;
+                let limit = rate(limit);
                 Tone::Warn.note(format!("Replication to broker {id} is throttled to {limit}."))
             }));
         }
@@ -310,8 +317,9 @@ impl<'a> Sample<'a> {
 
     /// Explains the marks on a broker's lag.
     pub(crate) fn lag_basis(broker: &BrokerSummary) -> Option<Note> {
-        let (lag, id) = (broker.lag, broker.id);
-        let basis = evidence(lag).map(|it| format!("Broker {id}'s lag is estimated from {it}."));
+        let lag = broker.lag;
+        let id = broker.id;
+        let basis = evidence(lag).map(|source| format!("Broker {id}'s lag is estimated from {source}."));
         let missing = (lag.unknown > 0 && lag.is_known()).then(|| {
             let partitions = plural(lag.unknown, "partition", "partitions");
             format!("Broker {id} has {partitions} with unknown lag.")
@@ -321,7 +329,10 @@ impl<'a> Sample<'a> {
     }
 
     pub(crate) fn quorum(self) -> Option<Note> {
-        let known = self.facts.quorum.as_ref().filter(|_| self.is_current())?;
+        if !self.is_current() {
+return None;
+}
+let known = self.facts.quorum.as_ref()?;
         let tone = match known.may_fail() {
             Some(0) if known.voters.len() > 1 => Tone::Warn,
             _ => Tone::Plain,
@@ -347,9 +358,9 @@ impl<'a> Sample<'a> {
             );
             notes.extend(Self::lag_basis(broker));
         }
-        notes.extend(self.quorum().filter(|it| it.tone != Tone::Plain));
+        notes.extend(self.quorum().filter(|note| note.tone != Tone::Plain));
         let kept = state.emergency_settings();
-        notes.extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));
+        notes.extend(kept.map(|setting| Tone::Warn.note(admin::reminder(&setting.plan, setting.since, state.now))));
         notes
     }
 
@@ -361,7 +372,7 @@ impl<'a> Sample<'a> {
             format!("The sample took {requests} and {} ms.", count(facts.took_ms))
         });
         let source = Some(format!("Source: {}.", facts.found_by));
-        let quorum = self.quorum().filter(|it| it.tone == Tone::Plain).map(|it| it.text);
+        let quorum = self.quorum().filter(|note| note.tone == Tone::Plain).map(|note| note.text);
         let texts = [quorum, features_text(facts), source, cost].into_iter().flatten();
         texts.map(|text| Tone::Plain.note(text)).collect()
     }
@@ -375,11 +386,9 @@ pub(crate) fn details(state: &State) -> Vec<Note> {
     let view = &state.view.replicas;
     let selected = view.cursor(sample.facts).map(|(_, index)| index);
     let row = selected.and_then(|index| Some((index, sample.facts.rows.get(index)?)));
-    match row.filter(|_| view.page() != ReplicaPage::Brokers) {
-        Some((index, row)) => {
+    if view.page() != ReplicaPage::Brokers && let Some((index, row)) = row {
             let name = Tone::Plain.note(format!("{} on broker {}", row.partition, row.broker));
-            [vec![name], sample.replica_notes(index), connection(state)].concat()
-        }
-        None => [sample.cluster_notes(), sample.background()].concat(),
-    }
+            return [vec![name], sample.replica_notes(index), connection(state)].concat();
+}
+[sample.cluster_notes(), sample.background()].concat()
 }

@@ -11,11 +11,11 @@ use crate::present::text::count;
 impl Sample<'_> {
     /// Returns the most important fact about a replica, for a table cell.
     pub(crate) fn status(self, row: &ReplicaRow) -> Note {
-        let truncated = self.facts.forecast(row).map_or(0, |it| it.forecast.unexpired_records());
+        let truncated = self.facts.forecast(row).map_or(0, |truncation| truncation.forecast.unexpired_records());
         let cause = row.causes.iter().find_map(|cause| match cause {
             Cause::BrokerGone | Cause::NoAnswer { .. } => {
                 let mut brokers = self.summary.brokers.iter();
-                let label = self.broker_label(brokers.find(|it| it.id == row.broker)?);
+                let label = self.broker_label(brokers.find(|broker| broker.id == row.broker)?);
                 Some(Tone::Warn.note(label.text))
             }
             Cause::DirOffline { .. } => Some(Tone::Danger.note("dir offline")),
@@ -27,7 +27,7 @@ impl Sample<'_> {
             Cause::Refused { .. } => Some(Tone::Warn.note("error")),
             _ => None,
         });
-        let is_throttled = row.causes.iter().any(|it| matches!(it, Cause::Throttled { .. }));
+        let is_throttled = row.causes.iter().any(|cause| matches!(cause, Cause::Throttled { .. }));
         match cause {
             _ if row.leader.is_none() => Tone::Danger.note("no leader"),
             _ if truncated > 0 => Tone::Danger.note(format!("truncates {}", count(truncated))),
@@ -66,7 +66,7 @@ impl Sample<'_> {
                 }
                 (Advice::Says, _) => notes.push(Tone::Plain.note(text)),
                 (Advice::Next, _) => {
-                    let cause = row.causes.iter().find(|it| is_local && remedy(it) == text);
+                    let cause = row.causes.iter().find(|cause| is_local && remedy(cause) == text);
                     let here = cause.and_then(remedy_here).map(str::to_owned);
                     notes.push(Tone::Next.note(here.unwrap_or(text)));
                 }
@@ -78,10 +78,10 @@ impl Sample<'_> {
             None => log_text(row),
         }));
         let topic = &row.partition.topic;
-        let freeing = state.shown().freeing.iter().filter(|it| it.is_of(topic));
-        notes.extend(freeing.map(|it| Tone::Plain.note(state.freed_summary(it))));
-        let kept = state.emergency_settings().filter(|it| it.topic() == Some(topic));
-        notes.extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));
+        let freeing = state.shown().freeing.iter().filter(|freeing| freeing.is_of(topic));
+        notes.extend(freeing.map(|freeing| Tone::Plain.note(state.freed_summary(freeing))));
+        let kept = state.emergency_settings().filter(|setting| setting.topic() == Some(topic));
+        notes.extend(kept.map(|setting| Tone::Warn.note(admin::reminder(&setting.plan, setting.since, state.now))));
         notes
     }
 

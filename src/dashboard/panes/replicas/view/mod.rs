@@ -86,7 +86,7 @@ impl Pane for ReplicasPane {
             _ => self.replicas.page(),
         };
         let tables = [&KEYS[..], &keymap::MOVES];
-        tables.iter().find_map(|it| keymap::find(it, key, page))
+        tables.iter().find_map(|table| keymap::find(table, key, page))
     }
 
     fn bindings(&self, _state: &State) -> Vec<&'static Binding> {
@@ -132,7 +132,7 @@ impl ReplicasPane {
         let used = table_height.saturating_add(text_height).saturating_add(3);
         // The height changes in steps, so that a line more or less of text rarely moves the frame below.
         let used = if area.height > 24 { used.next_multiple_of(3) } else { used };
-        let previewed = selected.filter(|_| area.height.saturating_sub(used) >= MIN_TABLE_HEIGHT);
+        let previewed = if area.height.saturating_sub(used) >= MIN_TABLE_HEIGHT { selected } else { None };
         let [upper, lower] = notes::split_frames(area, previewed.map_or(area.height, |_| used));
         let inner = frame.render(theme, upper, buf);
         if let Some((_, broker)) = previewed {
@@ -150,7 +150,7 @@ impl ReplicasPane {
         let Tables { sample, theme } = tables;
         let view = &sample.state.view.replicas;
         let cursor = view.cursor(sample.facts);
-        let selected = cursor.and_then(|(place, it)| Some((place, it, sample.facts.rows.get(it)?)));
+        let selected = cursor.and_then(|(place, index)| Some((place, index, sample.facts.rows.get(index)?)));
         let Some((place, index, row)) = selected else {
             let inner = frame.render(theme, area, buf);
             notes::render(&sample.why_empty(), theme, inner, buf);
@@ -159,7 +159,8 @@ impl ReplicasPane {
         let text = sample.replica_notes(index);
         let points = view.history().replica_points(index);
         let width = PaneFrame::inner_width(area.width);
-        let (prose, half) = (notes::prose(&text, theme), (width / 2).saturating_sub(2));
+        let prose = notes::prose(&text, theme);
+        let half = (width / 2).saturating_sub(2);
         let available = area.height.saturating_sub(3);
         // The chart gives way if the text needs the whole width.
         let is_wide = width >= SIDE_BY_SIDE

@@ -49,8 +49,8 @@ impl Summary for ReplicasSummary {
                 cells(sample.summary.brokers.len() + 2).saturating_add(text).saturating_add(below)
             }
         };
-        let calm = Sample::of(state).filter(|it| it.is_current() && it.summary.troubled().is_empty());
-        match calm.filter(|it| status(state).is_empty() && lines(&sentences(*it)) == 1) {
+        let calm = Sample::of(state).filter(|sample| sample.is_current() && sample.summary.troubled().is_empty());
+        match calm.filter(|sample| status(state).is_empty() && lines(&sentences(*sample)) == 1) {
             // One line says that all is well, and only the table of the brokers says more.
             Some(sample) => Height { min: 1, wanted, next: 2 + cells(sample.summary.brokers.len()).min(4) },
             None => Height::new(2, wanted.max(2)),
@@ -100,7 +100,7 @@ fn status(state: &State) -> Vec<Note> {
 
 /// Returns the counts and the dangers. The pane itself has the other notes.
 fn sentences(sample: Sample<'_>) -> Vec<Note> {
-    let dangers = sample.risks().into_iter().filter(|it| it.tone == Tone::Danger);
+    let dangers = sample.risks().into_iter().filter(|note| note.tone == Tone::Danger);
     let quorum = sample.quorum().filter(|note| note.tone != Tone::Plain);
     [sample.health()].into_iter().chain(dangers).chain(quorum).collect()
 }
@@ -150,7 +150,7 @@ fn render_compact(Tables { sample, theme }: Tables<'_>, area: Rect, buf: &mut Bu
 
 /// Returns the id and the history of the worst broker, or else of this one, if it has had any lag.
 fn charted(sample: Sample<'_>) -> Option<(i32, Points)> {
-    let local = sample.summary.brokers.iter().find(|it| it.is_local);
+    let local = sample.summary.brokers.iter().find(|broker| broker.is_local);
     let broker = sample.summary.troubled().first().copied().or(local)?;
     let points = sample.state.view.replicas.history().broker_points(broker.id);
     chart::has_lag(&points).then_some((broker.id, points))
@@ -161,7 +161,7 @@ fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
     let Tables { sample, theme } = tables;
     let view = &sample.state.view.replicas;
     let troubled = sample.summary.troubled();
-    let points = charted(sample).filter(|_| area.height >= chart::MIN_HEIGHT);
+    let points = if area.height >= chart::MIN_HEIGHT { charted(sample) } else { None };
     let list_height = cells(view.worst().len() + 1);
     let [list, graph] = match (view.worst(), &points) {
         ([], _) => [Rect::ZERO, area],
@@ -179,7 +179,7 @@ fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
         let worst = ReplicaList { indexes: view.worst(), cursor: None, is_of_one_broker: troubled.len() == 1 };
         tables.replicas(&mut DataTable::default(), worst, list, buf);
     }
-    if let Some((broker, points)) = points.filter(|_| !graph.is_empty()) {
+    if !graph.is_empty() && let Some((broker, points)) = points {
         chart::render(&format!("broker {broker}"), &points, theme, graph, buf);
     }
 }

@@ -53,7 +53,7 @@ impl<'a> Tables<'a> {
             Column::number("    ETA").optional(1),
         ];
         let brokers = &self.sample.summary.brokers;
-        let row = |index: usize| Row::new(brokers.get(index).map_or_default(|it| self.broker(it)));
+        let row = |index: usize| Row::new(brokers.get(index).map_or_default(|broker| self.broker(broker)));
         let rows = Rows { columns: &columns, len: brokers.len(), cursor, row };
         table.render(&rows, self.theme, area, buf);
     }
@@ -96,7 +96,7 @@ impl<'a> Tables<'a> {
         let mut kinds: Vec<Option<ReplicaColumn>> = ReplicaColumn::ALL.map(Some).into();
         kinds.insert(6, None);
         if list.is_of_one_broker && sort != Some(ReplicaColumn::Replica) {
-            kinds.retain(|it| *it != Some(ReplicaColumn::Replica));
+            kinds.retain(|kind| *kind != Some(ReplicaColumn::Replica));
         }
         let column = |kind: &Option<ReplicaColumn>| match *kind {
             None => Column::flexible("TREND", 8, 32).optional(6),
@@ -130,7 +130,8 @@ impl<'a> Tables<'a> {
     fn cell(self, index: usize, kind: Option<ReplicaColumn>) -> Option<Cell<'a>> {
         let Self { sample, theme } = self;
         let history = sample.state.view.replicas.history();
-        let (row, track) = (sample.facts.rows.get(index)?, history.track(index)?);
+        let row = sample.facts.rows.get(index)?;
+        let track = history.track(index)?;
         let lag = TotalLag::of(track.lag);
         let (style, trend) = match row.in_sync_in {
             InSyncIn::Now => (theme.text, theme.good),

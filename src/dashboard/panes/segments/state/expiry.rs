@@ -25,13 +25,14 @@ pub(crate) enum ExpiryCause {
 
 /// Returns the segment that expires first.
 pub(crate) fn next<'a>(host: &'a HostRetention, judged: &Judged, writes: Option<&WriteRates>) -> Option<Expiry<'a>> {
-    let rate = |log: &RetainedLog| writes.map_or(0, |it| it.of_partition(&log.facts.topic_partition));
+    let rate = |log: &RetainedLog| writes.map_or(0, |writes| writes.of_partition(&log.facts.topic_partition));
     let logs = host.logs.iter().zip(&judged.logs);
-    logs.filter_map(|(log, judged)| of_oldest(host, log, judged, rate(log))).min_by_key(|it| it.seconds)
+    logs.filter_map(|(log, judged)| of_oldest(host, log, judged, rate(log))).min_by_key(|expiry| expiry.seconds)
 }
 
 fn of_oldest<'a>(host: &HostRetention, log: &'a RetainedLog, judged: &LogRetention, rate: u64) -> Option<Expiry<'a>> {
-    let (segment, verdict) = (log.facts.segments.first()?, judged.segments.first()?);
+    let segment = log.facts.segments.first()?;
+    let verdict = judged.segments.first()?;
     let is_kept = matches!(verdict.verdict, RetentionVerdict::Keep | RetentionVerdict::Compact);
     if !is_kept || segment.bytes == 0 || verdict.reason == RetentionReason::RetentionUnknown {
         return None;

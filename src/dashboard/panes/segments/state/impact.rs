@@ -23,7 +23,7 @@ pub(crate) struct Deletion {
 impl Deletion {
     fn add(&mut self, log: &RetainedLog, indexes: std::ops::Range<usize>) {
         let facts = &log.facts;
-        for (index, segment) in indexes.filter_map(|it| Some((it, facts.segments.get(it)?))) {
+        for (index, segment) in indexes.filter_map(|index| Some((index, facts.segments.get(index)?))) {
             let first = segment.base_offset;
             let next = facts.next_offset(index).unwrap_or(first).max(first);
             self.segments += 1;
@@ -67,7 +67,8 @@ impl Impact {
             if !covers(&log.facts.topic_partition) {
                 continue;
             }
-            let (before, after) = (before.deleted(), after.deleted());
+            let before = before.deleted();
+            let after = after.deleted();
             impact.deleted.add(log, 0..after);
             impact.additional.add(log, before..after);
             impact.spared.add(log, after..before);

@@ -45,7 +45,8 @@ impl SegmentMap {
         let total = u128::from(ends.last().copied().unwrap_or(0));
 
         let mut blocks: Vec<Block> = Vec::new();
-        let (mut fixed, mut scaled) = (0, 0_u16);
+        let mut fixed = 0;
+        let mut scaled = 0_u16;
         for (index, end) in ends.into_iter().enumerate() {
             let is_last = index + 1 == count;
             let start = fixed + scaled;
@@ -118,7 +119,7 @@ impl SegmentMap {
 
     /// Returns the column of `offset`, assuming that the records of a block are equally large.
     pub(crate) fn column_of(&self, log: &LogFacts, offset: Offset) -> Option<u16> {
-        let after = log.segments.partition_point(|it| it.base_offset <= offset);
+        let after = log.segments.partition_point(|segment| segment.base_offset <= offset);
         let block = self.block_of(after.saturating_sub(1))?;
         let first = log.segments.get(block.segments.start)?.base_offset;
         let next = log.next_offset(block.segments.end - 1).unwrap_or(first);
@@ -140,11 +141,11 @@ fn ends(log: &LogFacts, scale: MapScale, now: Timestamp) -> Vec<u64> {
                 end = end.saturating_add(bytes);
                 end
             };
-            segments.map(|it| it.bytes).map(add).collect()
+            segments.map(|segment| segment.bytes).map(add).collect()
         }
         MapScale::Time => {
             // A timestamp in the future would squeeze all other segments into one column.
-            let times = segments.map(|it| it.largest_timestamp.min(now).0);
+            let times = segments.map(|segment| segment.largest_timestamp.min(now).0);
             let first = times.clone().min().unwrap_or(now.0);
             let advance = |at: i64| {
                 end = end.max(at.abs_diff(first));

@@ -169,7 +169,7 @@ impl SegmentMarks {
             .report()
             .iter()
             .flat_map(|report| &report.problems)
-            .filter(|it| it.finding.code == FindingCode::SegmentMissing)
+            .filter(|problem| problem.finding.code == FindingCode::SegmentMissing)
         {
             if let (Some(name), Some(dir), Some(_)) = (&gap.partition, &gap.dir, &gap.finding.file) {
                 add(name, SegmentMark::of_finding(&gap.finding, &[], dir.clone()));

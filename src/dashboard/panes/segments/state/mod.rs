@@ -174,7 +174,7 @@ impl SegmentsView {
         if self.form.is_some() || (!limits.is_empty() && self.submitted.is_none()) {
             let scope = self.scope(facts);
             let more = self.more_topics().to_vec();
-            let covers = |it: &TopicPartition| scope.contains(it) || more.contains(&it.topic);
+            let covers = |partition: &TopicPartition| scope.contains(partition) || more.contains(&partition.topic);
             let mut tried = Outlook::new(&facts.host, limits, &covers);
             tried.mark(&facts.host, &self.marks, &self.growing);
             if let Some(form) = &mut self.form {
@@ -184,7 +184,7 @@ impl SegmentsView {
             self.tried = Some(tried);
         }
         let topics = &self.actual.judged.topics;
-        self.unfolded.take_if(|name| topics.iter().all(|it| it.topic != *name));
+        self.unfolded.take_if(|name| topics.iter().all(|topic| topic.topic != *name));
         let mut rows = self.list_rows(facts);
         let is_top_level = self.listed_topic().is_none() && self.form.is_none() && !self.filter.is_active();
         // A row never disappears from under the cursor.
@@ -198,7 +198,7 @@ impl SegmentsView {
         if self.form.is_none() && self.host_cursor(facts).is_none() {
             // The cursor stays with its topic when the level changes.
             let topic = self.topic(facts);
-            let same = self.rows.iter().find(|it| self.outlook().topic(&facts.host, it) == topic.as_deref());
+            let same = self.rows.iter().find(|row| self.outlook().topic(&facts.host, row) == topic.as_deref());
             let row = same.or(self.rows.first());
             self.host_selected = row.and_then(|row| self.key_of(facts, row));
         }
@@ -233,11 +233,11 @@ impl SegmentsView {
         let outlook = self.outlook();
         let logs_where = |is_listed: &dyn Fn(&RetainedLog) -> bool| -> Vec<HostRow> {
             let numbers = outlook.ranked_logs.iter().copied();
-            let listed = numbers.filter(|&it| facts.host.logs.get(it).is_some_and(is_listed));
+            let listed = numbers.filter(|&number| facts.host.logs.get(number).is_some_and(is_listed));
             listed.map(HostRow::Log).collect()
         };
         let topic = self.listed_topic();
-        let is_of_topic = |log: &RetainedLog| topic.is_none_or(|it| it == log.facts.topic_partition.topic);
+        let is_of_topic = |log: &RetainedLog| topic.is_none_or(|name| name == log.facts.topic_partition.topic);
         // A form shows everything in its scope, so the filter must not hide any of it.
         if self.form.is_none() && self.filter.is_active() {
             logs_where(&|log| {
@@ -260,7 +260,7 @@ impl SegmentsView {
         match self.form.as_ref().map(|form| &form.scope) {
             Some(WhatIfScope::Host) => None,
             Some(WhatIfScope::Topic(topic)) => self.more_topics().is_empty().then_some(topic.as_str()),
-            Some(WhatIfScope::Partition(it)) => Some(&it.topic),
+            Some(WhatIfScope::Partition(partition)) => Some(&partition.topic),
             None => self.unfolded.as_deref(),
         }
     }
@@ -269,10 +269,10 @@ impl SegmentsView {
     pub(crate) fn select(&mut self, facts: &RetentionFacts, key: HostKey) {
         (self.open, self.host_selected) = (None, Some(key));
         if !self.filter.is_active() {
-            let name = self.selected_log(facts).map(|it| &it.facts.topic_partition.topic);
+            let name = self.selected_log(facts).map(|log| &log.facts.topic_partition.topic);
             let mut topics = self.judged().topics.iter();
-            let has_level = topics.any(|it| Some(&it.topic) == name && it.logs.len() > 1);
-            self.unfolded = name.filter(|_| has_level).cloned();
+            let has_level = topics.any(|topic| Some(&topic.topic) == name && topic.logs.len() > 1);
+            self.unfolded = if has_level { name.cloned() } else { None };
         }
         self.touch();
     }
@@ -309,7 +309,7 @@ impl SegmentsView {
 
     /// Returns the topics that the tried limits apply to beside [`Self::scope`].
     pub(crate) fn more_topics(&self) -> &[String] {
-        self.form.as_ref().or(self.submitted.as_ref()).map_or(&[], |it| it.more_topics.as_slice())
+        self.form.as_ref().or(self.submitted.as_ref()).map_or(&[], |form| form.more_topics.as_slice())
     }
 
     /// Returns the open partition and its index.
@@ -320,7 +320,7 @@ impl SegmentsView {
     /// Returns the index of the selected row of the host map.
     pub(crate) fn host_cursor(&self, facts: &RetentionFacts) -> Option<usize> {
         let row = self.selected_row(facts)?;
-        self.rows.iter().position(|it| *it == row)
+        self.rows.iter().position(|candidate| *candidate == row)
     }
 
     fn selected_row(&self, facts: &RetentionFacts) -> Option<HostRow> {
@@ -328,7 +328,7 @@ impl SegmentsView {
             HostKey::Log(key) => HostRow::Log(find(facts, key)?.0),
             HostKey::Topic(name) => {
                 let mut topics = self.judged().topics.iter();
-                HostRow::Topic(topics.position(|it| it.topic == *name)?)
+                HostRow::Topic(topics.position(|topic| topic.topic == *name)?)
             }
         })
     }
@@ -336,8 +336,8 @@ impl SegmentsView {
     /// Returns the key of a row of the host map.
     pub(crate) fn key_of(&self, facts: &RetentionFacts, row: &HostRow) -> Option<HostKey> {
         Some(match *row {
-            HostRow::Topic(it) => HostKey::Topic(self.judged().topics.get(it)?.topic.clone()),
-            HostRow::Log(it) => HostKey::Log(key(facts.host.logs.get(it)?)),
+            HostRow::Topic(number) => HostKey::Topic(self.judged().topics.get(number)?.topic.clone()),
+            HostRow::Log(number) => HostKey::Log(key(facts.host.logs.get(number)?)),
         })
     }
 

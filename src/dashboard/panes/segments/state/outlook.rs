@@ -64,7 +64,7 @@ impl Outlook {
             judged.totals += topic.totals;
             judged.followed = judged.followed.saturating_add(topic.followed.bytes);
             let mut tally = Tally::default();
-            for of_log in topic.logs.iter().filter_map(|&it| outlook.logs.get(it)) {
+            for of_log in topic.logs.iter().filter_map(|&number| outlook.logs.get(number)) {
                 tally += of_log;
             }
             outlook.topics.push(tally);
@@ -74,7 +74,7 @@ impl Outlook {
     }
 
     fn rank(&mut self, host: &HostRetention, covers: &dyn Fn(&TopicPartition) -> bool) {
-        let partition = |number: usize| host.logs.get(number).map(|it| &it.facts.topic_partition);
+        let partition = |number: usize| host.logs.get(number).map(|log| &log.facts.topic_partition);
         let in_scope = |number: usize| partition(number).is_some_and(covers);
         let mut logs: Vec<usize> = (0..host.logs.len()).collect();
         logs.order_by_cached_key(|&number| {
@@ -86,7 +86,7 @@ impl Outlook {
             let urgency = self.tally(&HostRow::Topic(*number)).urgency();
             Reverse((topic.logs.iter().copied().any(in_scope), urgency))
         });
-        self.ranked_topics = topics.iter().map(|it| it.0).collect();
+        self.ranked_topics = topics.iter().map(|topic| topic.0).collect();
         let rows = topics.iter().map(|(number, topic)| match topic.logs[..] {
             [only] => HostRow::Log(only),
             _ => HostRow::Topic(*number),
@@ -108,7 +108,7 @@ impl Outlook {
             !has_problem && is_minor(&log.facts.dir_name, Some(tally.all().bytes))
         };
         self.is_minor = host.logs.iter().zip(&self.logs).enumerate().map(is_minor).collect();
-        let mut rows: Vec<_> = if self.is_minor.iter().filter(|it| !**it).count() <= MAX_PARTITION_ROWS {
+        let mut rows: Vec<_> = if self.is_minor.iter().filter(|is_minor| !**is_minor).count() <= MAX_PARTITION_ROWS {
             self.ranked_logs.iter().copied().map(HostRow::Log).collect()
         } else {
             self.ranked_topics.iter().copied().map(HostRow::Topic).collect()

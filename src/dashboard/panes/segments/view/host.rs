@@ -72,7 +72,8 @@ impl<'a> HostMap<'a> {
 
     /// Draws the full pane.
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
-        let (view, theme) = (&self.state.view.segments, self.theme);
+        let view = &self.state.view.segments;
+        let theme = self.theme;
         let mut frame = PaneFrame::of_sizes(PaneId::Segments, self.state).border(theme.key);
         // The title and the legend count the rows below them.
         let (tally, drawn) = if self.lists_topics {
@@ -129,7 +130,8 @@ impl<'a> HostMap<'a> {
 
     /// Returns the size of the host and the age of the map.
     fn totals(&self) -> Prose {
-        let (judged, all) = (&self.outlook.judged, self.outlook.total.all());
+        let judged = &self.outlook.judged;
+        let all = self.outlook.total.all();
         let mut line = format!(
             "{} in {} of {} in {}.",
             text::bytes(all.bytes),
@@ -247,7 +249,8 @@ impl<'a> HostMap<'a> {
         let Some(row) = self.rows.get(index) else {
             return Row::new(Vec::new());
         };
-        let (theme, tally) = (self.theme, self.outlook.tally(row));
+        let theme = self.theme;
+        let tally = self.outlook.tally(row);
         let topic = self.outlook.topic(&self.facts.host, row);
         let torn: u64 = self.logs(row).map(|log| torn_bytes(self.state.shown(), log)).sum();
         let drawn = self.outlook.drawn(row);
@@ -260,9 +263,9 @@ impl<'a> HostMap<'a> {
             Cell::text(self.label(row), alert.map_or(theme.text, |(_, style)| style)),
             Cell::text(text::bytes(tally.all().bytes.saturating_add(torn)), theme.text),
             self.map_cell(row, drawn),
-            match alert.filter(|_| !has_titles || tally.expired() == 0) {
-                Some((label, style)) => Cell::text(label, style),
-                None => expired_cell(&tally, has_titles, theme),
+            match alert {
+Some((label, style)) if !has_titles || tally.expired() == 0 => Cell::text(label, style),
+_ => expired_cell(&tally, has_titles, theme),
             },
         ];
         if has_titles {
@@ -290,14 +293,16 @@ impl<'a> HostMap<'a> {
 
     /// Returns the name in the first column. A list of topics also names a topic that has only one partition.
     fn label(&self, row: &HostRow) -> &'a str {
-        let topic = self.outlook.topic(&self.facts.host, row);
-        topic.filter(|_| self.lists_topics).unwrap_or_else(|| self.name(row))
+        if self.lists_topics && let Some(topic) = self.outlook.topic(&self.facts.host, row) {
+return topic;
+}
+self.name(row)
     }
 
     fn name(&self, row: &HostRow) -> &'a str {
         let name = match *row {
-            HostRow::Topic(it) => self.outlook.judged.topics.get(it).map(|it| &it.topic),
-            HostRow::Log(it) => self.facts.host.logs.get(it).map(|it| &it.facts.dir_name),
+            HostRow::Topic(number) => self.outlook.judged.topics.get(number).map(|topic| &topic.topic),
+            HostRow::Log(number) => self.facts.host.logs.get(number).map(|log| &log.facts.dir_name),
         };
         name.map_or("", String::as_str)
     }
@@ -320,7 +325,8 @@ impl<'a> HostMap<'a> {
     }
 
     fn partition_columns(&self, number: usize, width: u16) -> Vec<Option<Fate>> {
-        let (view, host) = (&self.state.view.segments, &self.facts.host);
+        let view = &self.state.view.segments;
+        let host = &self.facts.host;
         let Some((log, judged)) = host.logs.get(number).zip(self.outlook.judged.logs.get(number)) else {
             return Vec::new();
         };

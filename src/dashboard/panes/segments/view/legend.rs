@@ -51,7 +51,8 @@ fn line_starts(widths: impl Iterator<Item = usize>, width: u16) -> impl Iterator
 
 fn lines(tally: &Tally, detail: Detail, width: u16, theme: &Theme) -> Vec<Line<'static>> {
     let entry = |fate| {
-        let (amount, name) = (tally.get(fate), fate_label(fate));
+        let amount = tally.get(fate);
+        let name = fate_label(fate);
         let count = text::count(amount.segments);
         let label = match detail {
             Detail::Name => format!(" {name}"),
@@ -64,10 +65,11 @@ fn lines(tally: &Tally, detail: Detail, width: u16, theme: &Theme) -> Vec<Line<'
     let starts: Vec<bool> = line_starts(entries.iter().map(Line::width), width).collect();
     let mut lines: Vec<Line<'static>> = Vec::new();
     for (entry, starts_line) in entries.into_iter().zip(starts) {
-        match lines.last_mut().filter(|_| !starts_line) {
-            Some(line) => line.extend([Span::raw(GAP)].into_iter().chain(entry.spans)),
-            None => lines.push(entry),
-        }
+        if !starts_line && let Some(line) = lines.last_mut() {
+line.extend([Span::raw(GAP)].into_iter().chain(entry.spans));
+} else {
+lines.push(entry);
+}
     }
     lines
 }

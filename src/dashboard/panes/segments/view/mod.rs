@@ -77,7 +77,8 @@ impl Pane for SegmentsPane {
         };
         let retention = KeyHint::new("W", "Retention");
         let settings = KeyHint::new("d", "Details");
-        let (open, back) = (KeyHint::new("Enter", "Open"), KeyHint::new("Esc", "Back"));
+        let open = KeyHint::new("Enter", "Open");
+        let back = KeyHint::new("Esc", "Back");
         if state.shown().retention.is_none() {
             vec![back]
         } else if view.open.as_ref().is_some_and(|log| view.keys.running_for(log).is_some()) {

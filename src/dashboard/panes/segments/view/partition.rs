@@ -74,7 +74,9 @@ impl<'a> PartitionView<'a> {
     }
 
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
-        let (view, theme, log) = (&self.state.view.segments, self.theme, &self.log.facts);
+        let view = &self.state.view.segments;
+        let theme = self.theme;
+        let log = &self.log.facts;
         let mut area = PaneFrame::of_sizes(PaneId::Segments, self.state)
             .inside(&log.dir_name)
             .headline(self.headline())
@@ -83,10 +85,10 @@ impl<'a> PartitionView<'a> {
         let has_form = view.form.is_some();
         let is_spacious = area.height >= SPACIOUS && !has_form;
         let strip_height = strip::HEIGHT + u16::from(area.height >= TALL);
-        let cursor = view.segment_cursor(self.log).filter(|_| !has_form);
+        let cursor = if has_form { None } else { view.segment_cursor(self.log) };
         let legend = legend::with_counts(&self.drawn, area.width, theme);
         let mut legend_height = cells(legend.len());
-        let bars = self.bars(area.width).filter(|_| !has_form).unwrap_or_default();
+        let bars = if has_form { Prose::default() } else { self.bars(area.width).unwrap_or_default() };
         let bars_height = bars.height(area.width);
         if !bars.is_empty() && area.height < LEGEND_BESIDE_BARS {
             legend_height = 0;
@@ -100,7 +102,7 @@ impl<'a> PartitionView<'a> {
             let left = spare(area).saturating_sub(above + (rows + 1).saturating_sub(MIN_TABLE));
             let detail = self.detail(cursor, area.width, left);
             render_detail(&detail, 2, theme, &mut area, buf);
-            let mut fitting = [is_spacious, false].map(|it| self.heading(it)).into_iter();
+            let mut fitting = [is_spacious, false].map(|is_long| self.heading(is_long)).into_iter();
             let fits = |text: &Prose| text.height(area.width) + strip_height <= spare(area);
             // The limits of a compacted partition matter more than its time axis.
             let keeps_limits = !bars.is_empty() && spare(area) > 1;
@@ -126,7 +128,9 @@ impl<'a> PartitionView<'a> {
     }
 
     fn strip(&self, cursor: Option<usize>, width: u16) -> Strip<'a> {
-        let (view, log, now) = (&self.state.view.segments, &self.log.facts, self.facts.host.now);
+        let view = &self.state.view.segments;
+        let log = &self.log.facts;
+        let now = self.facts.host.now;
         let map = SegmentMap::new(log, self.judged, view.scale, now, width);
         Strip { log, map, marks: view.marks(), cursor, now, theme: self.theme }
     }
@@ -142,10 +146,10 @@ impl<'a> PartitionView<'a> {
 
     fn headline(&self) -> Span<'static> {
         let view = &self.state.view.segments;
-        match segments::text::marks_headline(&self.drawn).filter(|_| !view.is_preview()) {
-            Some(text) => Span::styled(text, self.theme.danger),
-            None => headline(&self.tally, view.is_preview(), self.theme),
-        }
+        if !view.is_preview() && let Some(text) = segments::text::marks_headline(&self.drawn) {
+return Span::styled(text, self.theme.danger);
+}
+headline(&self.tally, view.is_preview(), self.theme)
     }
 
     fn marks(&self, index: usize) -> impl Iterator<Item = &'a SegmentMark> {
@@ -154,7 +158,8 @@ impl<'a> PartitionView<'a> {
 
     /// Returns the size and the limits of the partition. The long form names their sources.
     fn heading(&self, is_long: bool) -> Prose {
-        let (theme, log) = (self.theme, self.log);
+        let theme = self.theme;
+        let log = self.log;
         let all = self.tally.all();
         let segments = text::plural(all.segments, "segment", "segments");
         let torn = torn_bytes(self.state.shown(), log);
@@ -163,7 +168,8 @@ impl<'a> PartitionView<'a> {
             0 => format!("{size} in {segments}"),
             _ => format!("{size} in {segments} ({} torn)", text::bytes(torn)),
         };
-        let (read, now) = (self.facts.at, self.state.now);
+        let read = self.facts.at;
+        let now = self.state.now;
         let size = if now.0.saturating_sub(read.0) > FRESH_MS {
             format!("{size}, read {}", text::age(read, now))
         } else {
@@ -200,7 +206,8 @@ impl<'a> PartitionView<'a> {
 
     /// Returns the full reason for the selected row, with the first `shown` of `all` causes.
     fn detail_with(&self, cursor: Option<usize>, all: &[Advice], shown: usize) -> Prose {
-        let (host, log) = (&self.facts.host, self.log);
+        let host = &self.facts.host;
+        let log = self.log;
         let index = cursor.unwrap_or(0);
         let text = match self.stale_file(index) {
             Some(file) => words::explain_stale_file(log, file, host.now, host.is_served),
@@ -223,7 +230,7 @@ impl<'a> PartitionView<'a> {
             let age = text::recent_age(read.at, self.state.now);
             detail.text(format!("{} The keys were read {age}.", keys_summary(keys)), self.theme.title);
         }
-        let reason = self.judged.segments.get(index).map(|it| it.reason);
+        let reason = self.judged.segments.get(index).map(|segment| segment.reason);
         for advice in all.iter().take(shown) {
             // The reason of a blocked segment has already named the timestamp.
             if reason != Some(RetentionReason::FutureTimestamp) || advice.bytes.is_some() {
@@ -266,7 +273,8 @@ impl<'a> PartitionView<'a> {
     }
 
     fn segment_row(&self, index: usize, segment: &SegmentFacts) -> Row<'static> {
-        let (theme, now) = (self.theme, self.facts.host.now);
+        let theme = self.theme;
+        let now = self.facts.host.now;
         let plain = |text: String| Cell::text(text, theme.text);
         let next = self.log.facts.next_offset(index);
         let offsets = next.and_then(|next| next.0.checked_sub(segment.base_offset.0));

@@ -55,12 +55,14 @@ impl Strip<'_> {
 
     /// Draws an arrow over the log start offset and one over the high watermark, with their labels where they fit.
     fn render_marks(&self, area: Rect, buf: &mut Buffer) {
-        let (log, theme) = (self.log, self.theme);
+        let log = self.log;
+        let theme = self.theme;
         let column = |offset| self.map.column_of(log, offset);
         let start = column(log.log_start_offset).unwrap_or(0);
         let start_label = format!("log start {}", text::offset(log.log_start_offset));
         let end_label = format!("high watermark {}", words::high_watermark_text(log.high_watermark));
-        let (start_width, end_width) = (width(&start_label) + 1, width(&end_label) + 1);
+        let start_width = width(&start_label) + 1;
+        let end_width = width(&end_label) + 1;
         let last = area.width.saturating_sub(1);
         let marked_end = log.high_watermark.offset().and_then(column);
         let end = marked_end.unwrap_or(area.width).max(start);
@@ -84,7 +86,7 @@ impl Strip<'_> {
             label(if fits_after(end, len) { end + 2 } else { start.saturating_sub(len) }, &both);
         }
         for x in [Some(start), marked_end.map(|_| end)].into_iter().flatten() {
-            if buf.cell((area.x.saturating_add(x), area.y)).is_some_and(|it| it.symbol() == " ") {
+            if buf.cell((area.x.saturating_add(x), area.y)).is_some_and(|cell| cell.symbol() == " ") {
                 put(buf, area, (x, 0), "▼", theme.key);
             }
         }
@@ -99,8 +101,9 @@ impl Strip<'_> {
         let (oldest, others) = self.map.blocks.split_at(self.map.blocks.len().min(1));
         for block in oldest.iter().chain(others.iter().rev()) {
             let newest = self.log.segments.get(block.segments.end - 1);
-            let label = newest.map(|it| age_label(it.largest_timestamp, self.now));
-            let (label, end) = (label.unwrap_or_default(), block.columns.end);
+            let label = newest.map(|segment| age_label(segment.largest_timestamp, self.now));
+            let label = label.unwrap_or_default();
+            let end = block.columns.end;
             let x = end.saturating_sub(width(&label));
             if x < free.start || x + width(&label) > free.end {
                 continue;

@@ -35,7 +35,8 @@ pub(crate) struct SegmentsSummary {
 
 impl Summary for SegmentsSummary {
     fn headline(&self, state: &State, theme: &Theme) -> Option<Span<'static>> {
-        let (view, facts) = (&state.view.segments, state.shown().retention.as_ref()?);
+        let view = &state.view.segments;
+        let facts = state.shown().retention.as_ref()?;
         if view.error.is_some() {
             let age = text::age(facts.at, state.now);
             return Some(Span::styled(format!("outdated, read {age}"), theme.warn));
@@ -95,8 +96,12 @@ struct NextDeletion<'a> {
 
 impl<'a> NextDeletion<'a> {
     fn of(state: &'a State) -> Option<Self> {
-        let (world, outlook) = (state.shown(), state.view.segments.actual());
-        let host = &world.retention.as_ref().filter(|_| world.is_live())?.host;
+        let world = state.shown();
+        let outlook = state.view.segments.actual();
+        if !world.is_live() {
+return None;
+}
+let host = &world.retention.as_ref()?.host;
         if outlook.total.expired() > 0 {
             return Self::due(host, outlook);
         }

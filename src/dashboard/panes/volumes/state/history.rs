@@ -103,7 +103,7 @@ impl History {
         let now = sources.now.0;
         let earlier = sources.samples.iter().filter(|sample| sample.0.0 < now);
         let mut known: Vec<(i64, u64)> = earlier.map(|&(at, used)| (at.0, used)).collect();
-        let sampled = known.first().map(|it| now.saturating_sub(it.0).min(DAY_MS));
+        let sampled = known.first().map(|sample| now.saturating_sub(sample.0).min(DAY_MS));
         let known_since = sources.past.and_then(Past::known_since);
         let span = sampled.max(known_since.map(|since| now.saturating_sub(since.0).max(MIN_SPAN_MS)))?;
         known.push((now, sources.current));
@@ -140,7 +140,8 @@ impl History {
 
     /// Returns `count` values at even intervals, each as its height above the smallest value.
     pub(crate) fn heights(&self, count: u16) -> Vec<u64> {
-        let (count, lowest) = (usize::from(count), self.range().0);
+        let count = usize::from(count);
+        let lowest = self.range().0;
         let last = self.points.len().saturating_sub(1);
         let point = |column: usize| self.points.get((column + 1) * last / count);
         let values = (0..count).filter_map(point);
@@ -150,10 +151,11 @@ impl History {
 
 /// Returns the point at `time` on the line through the samples. It is measured unless they are over `max_gap` ms apart.
 fn interpolate(samples: &[(i64, u64)], time: i64, max_gap: i64) -> Point {
-    let (before, after) = samples.split_at(samples.partition_point(|it| it.0 <= time));
+    let (before, after) = samples.split_at(samples.partition_point(|sample| sample.0 <= time));
     match (before.last(), after.first()) {
         (Some(&(start, from)), Some(&(end, to))) => {
-            let (elapsed, length) = (time.saturating_sub(start), end.saturating_sub(start));
+            let elapsed = time.saturating_sub(start);
+            let length = end.saturating_sub(start);
             let moved = share(from.abs_diff(to), elapsed, length);
             let bytes = if to > from { from + moved } else { from - moved };
             Point { bytes, is_measured: elapsed == 0 || length <= max_gap }
@@ -230,7 +232,7 @@ mod tests {
         for second in (0..=70).step_by(5) {
             samples.extend([UsedSample { at: Timestamp(second * 1000), volume: "v".to_owned(), used: 1 }]);
         }
-        let times: Vec<i64> = samples.of("v").iter().map(|it| it.0.0 / 1000).collect();
+        let times: Vec<i64> = samples.of("v").iter().map(|sample| sample.0.0 / 1000).collect();
         assert_eq!(times, [0, 30, 60, 70]);
     }
 }

@@ -38,7 +38,7 @@ fn growing_topic(pressure: &Pressure) -> Option<&str> {
 
 impl Loads {
     pub(crate) fn on_walk_begun(&mut self) {
-        self.is_awaited = !self.pressures.iter().any(|it| it.is_served);
+        self.is_awaited = !self.pressures.iter().any(|pressure| pressure.is_served);
     }
 
     pub(crate) fn on_walked(&mut self, pressures: &[Pressure]) {
@@ -48,7 +48,7 @@ impl Loads {
 
     /// Takes the projections of a walk or of a check, unless newer ones are known.
     pub(crate) fn on_pressures(&mut self, pressures: &[Pressure]) {
-        let time = |all: &[Pressure]| all.iter().map(|it| it.at).max();
+        let time = |all: &[Pressure]| all.iter().map(|pressure| pressure.at).max();
         if time(pressures) >= time(&self.pressures) {
             self.pressures = pressures.to_vec();
             self.growing = pressures.iter().filter_map(growing_topic).map(str::to_owned).collect();
@@ -64,13 +64,13 @@ impl Loads {
     /// Takes the space in `report` as a new sample of a running broker.
     pub(crate) fn note(&mut self, report: &VolumeReport) {
         // After the clock was set back, no later projection would count as newer.
-        self.pressures.retain(|it| it.at.0.saturating_sub(report.at.0) < 60_000);
+        self.pressures.retain(|pressure| pressure.at.0.saturating_sub(report.at.0) < 60_000);
         self.provisional.clear();
         for first in report.rows.iter().filter(|row| row.shares_with.is_none()) {
             let (dir, Some(space)) = (&first.facts.dir, first.facts.space) else { continue };
             let used = self.used.entry(dir.clone()).or_default();
             used.note(report.at, space.used());
-            if !self.pressures.iter().any(|it| it.holds(dir)) {
+            if !self.pressures.iter().any(|pressure| pressure.holds(dir)) {
                 let others = vec![(Cause::Unexplained, used.trace())];
                 self.provisional
                     .push(Pressure::of(&VolumeLoad { others, ..VolumeLoad::new(vec![dir.clone()], space, report.at) }));
@@ -83,7 +83,7 @@ impl Loads {
         self.used.clear();
         for row in &report.rows {
             let trends = row.growth.iter().zip(WINDOWS_MS).filter_map(|(growth, ms)| Some(((*growth)?, ms)));
-            let trend = trends.min_by_key(|it| it.0.source != GrowthSource::Samples);
+            let trend = trends.min_by_key(|trend| trend.0.source != GrowthSource::Samples);
             let Some(((growth, ms), space)) = trend.zip(row.facts.space) else { continue };
             for age in (1..=TREND_SAMPLES).rev().map(|part| ms * part / TREND_SAMPLES) {
                 let then = space.used().saturating_sub_signed(growth.bytes_per_s.saturating_mul(age) / 1000);
@@ -99,27 +99,28 @@ impl Loads {
     /// Returns the newest projection for the volume of a log dir.
     pub(crate) fn of(&self, row: &VolumeRow) -> Option<&Pressure> {
         let dir = row.shares_with.as_ref().unwrap_or(&row.facts.dir);
-        self.pressures.iter().chain(&self.provisional).find(|it| it.holds(dir))
+        self.pressures.iter().chain(&self.provisional).find(|pressure| pressure.holds(dir))
     }
 
     /// Checks whether anything was being written at the last projection.
     pub(crate) fn has_writes(&self) -> bool {
-        self.pressures.iter().any(|it| it.bytes_per_s() > 0)
+        self.pressures.iter().any(|pressure| pressure.bytes_per_s() > 0)
     }
 
     /// Returns after how many seconds the projections of a running broker should be renewed, if any may change soon.
     pub(crate) fn renewal_pause(&self) -> Option<u64> {
         let pause = |(dir, used): (&PathBuf, &Sizes)| {
-            let known = self.pressures.iter().find(|it| it.holds(dir))?;
-            let (free, rate) = (known.space.free, used.rate(COMPARED_SECONDS));
-            let unexpected = free.checked_div(rate).filter(|_| rate / 2 > known.bytes_per_s());
+            let known = self.pressures.iter().find(|pressure| pressure.holds(dir))?;
+            let free = known.space.free;
+            let rate = used.rate(COMPARED_SECONDS);
+            let unexpected = if rate / 2 > known.bytes_per_s() { free.checked_div(rate) } else { None };
             let times = [unexpected, known.projection.lasts_under_new_writes(), known.forecast.sustained.lasts(free)];
-            let pauses = times.into_iter().flatten().filter(|it| *it <= SOON_SECONDS).map(|it| it / RENEWALS);
+            let pauses = times.into_iter().flatten().filter(|seconds| *seconds <= SOON_SECONDS).map(|seconds| seconds / RENEWALS);
             let is_busy = known.incoming > 0 || known.time_left().is_some();
             pauses.chain(is_busy.then_some(MAX_BUSY_PAUSE)).min()
         };
         // The projections from before a start say nothing about the running broker.
-        let has_started = !self.used.is_empty() && self.pressures.iter().map(|it| it.is_served).max() == Some(false);
+        let has_started = !self.used.is_empty() && self.pressures.iter().map(|pressure| pressure.is_served).max() == Some(false);
         self.used.iter().filter_map(pause).chain(has_started.then_some(0)).min()
     }
 }

@@ -180,7 +180,7 @@ impl VolumesView {
 
     /// Returns the file system of the log dir at `row` of the report.
     pub(crate) fn volume_of(&self, row: usize) -> Option<&Volume> {
-        self.volumes.iter().find(|it| it.rows.contains(&row))
+        self.volumes.iter().find(|volume| volume.rows.contains(&row))
     }
 
     pub(crate) fn notes_of(&self, row: usize) -> Option<&DirNotes> {
@@ -261,9 +261,9 @@ impl VolumesView {
         if let Some(row) = row {
             self.add_outside(report, row, &mut entries);
         }
-        entries.retain(|it| self.filter.lets_pass(std::iter::once(&*it.item.name())));
+        entries.retain(|entry| self.filter.lets_pass(std::iter::once(&*entry.item.name())));
         self.of_items.sort_entries(&mut entries);
-        (self.items, self.item_data) = entries.into_iter().map(|it| (it.item, it.data)).unzip();
+        (self.items, self.item_data) = entries.into_iter().map(|entry| (entry.item, entry.data)).unzip();
         self.items_total = self.items.iter().map(|item| item.usage.allocated).sum();
         for item in &self.items {
             let mark = self.mark_of(item);
@@ -352,14 +352,14 @@ impl VolumesView {
         let mut rows = self.dir(report).into_iter().chain(&report.rows);
         let found = rows.find_map(|row| {
             let mut logs = row.facts.usage.logs.iter();
-            let log = logs.find(|it| !it.kind.is_leftover() && it.topic().as_deref() == Some(name));
+            let log = logs.find(|log| !log.kind.is_leftover() && log.topic().as_deref() == Some(name));
             (log.is_some() || row.facts.dir == Path::new(name)).then_some((&row.facts.dir, log))
         });
         if let Some((dir, log)) = found {
             self.dir_selected = Some(dir.clone());
             self.open = log.map(|_| dir.clone());
             self.path.clear();
-            self.step_in(log.map(|it| UsageKey::Kind(it.kind)));
+            self.step_in(log.map(|log| UsageKey::Kind(log.kind)));
             self.selected = log.map(|_| UsageKey::Topic(name.to_owned()));
         }
     }

@@ -24,10 +24,10 @@ impl VolumesView {
     pub(super) fn add_outside(&self, report: &VolumeReport, row: &VolumeRow, entries: &mut Vec<Entry>) {
         let other_bytes = row.foreign.unwrap_or(0);
         if self.path.is_empty() {
-            if other_bytes > 0 && entries.iter().all(|it| it.item.key != OTHER_FILES) {
+            if other_bytes > 0 && entries.iter().all(|entry| entry.item.key != OTHER_FILES) {
                 entries.push(Entry::new(OTHER_FILES));
             }
-            for entry in entries.iter_mut().filter(|it| it.item.key == OTHER_FILES) {
+            for entry in entries.iter_mut().filter(|entry| entry.item.key == OTHER_FILES) {
                 entry.item.usage.allocated = entry.item.usage.allocated.max(other_bytes);
             }
             entries.extend(other_log_dirs(report, row));
@@ -41,7 +41,7 @@ impl VolumesView {
             (entry.item.usage, entry.item.written_at) = (file.usage, Some(file.written_at));
             entries.push(entry);
         }
-        let counted = entries.iter().map(|it| it.item.usage.allocated).sum();
+        let counted = entries.iter().map(|entry| entry.item.usage.allocated).sum();
         let rest = if self.path.len() == 1 { other_bytes.saturating_sub(counted) } else { 0 };
         let (name, note) = match listed {
             None => ("(counting)", format!("Counting the files in {dir}")),
@@ -59,7 +59,7 @@ impl VolumesView {
 
 fn other_log_dirs(report: &VolumeReport, row: &VolumeRow) -> Option<Entry> {
     let volume = row.facts.volume.as_ref()?;
-    let is_other = |it: &&VolumeRow| it.facts.volume.as_ref() == Some(volume) && it.facts.dir != row.facts.dir;
+    let is_other = |other: &&VolumeRow| other.facts.volume.as_ref() == Some(volume) && other.facts.dir != row.facts.dir;
     let others = report.rows.iter().filter(is_other);
     let bytes = others.map(VolumeRow::kafka).reduce(u64::saturating_add)?;
     let note = "They share this volume. Press Esc to open one of them.";

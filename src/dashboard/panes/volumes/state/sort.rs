@@ -96,7 +96,7 @@ impl VolumeSort {
         let free = |row: &VolumeRow| row.facts.space.map_or(u64::MAX, |space| space.free);
         let used = |row: &VolumeRow| row.facts.space.map(|space| space.used_percent());
         let full_in = |row: &VolumeRow| {
-            let seconds = loads.of(row).filter(|it| it.is_served).and_then(|it| it.forecast.outlook.full_in());
+            let seconds = loads.of(row).filter(|pressure| pressure.is_served).and_then(|pressure| pressure.forecast.outlook.full_in());
             (!row.is_exhausted(), seconds.unwrap_or(u64::MAX))
         };
         rows.order_by(|(first, a), (second, b)| {
@@ -117,7 +117,8 @@ impl VolumeSort {
 
     pub(super) fn sort_entries(self, entries: &mut [Entry]) {
         entries.order_by(|first, second| {
-            let (a, b) = (&first.item, &second.item);
+            let a = &first.item;
+            let b = &second.item;
             let order = match self.column {
                 VolumeColumn::Name => a.order(b),
                 VolumeColumn::Length => second.data.log_bytes.cmp(&first.data.log_bytes),

@@ -25,7 +25,7 @@ const FULL_SCALE: u32 = 10_000;
 
 /// Returns the bytes that count as 100%. The space that is reserved for root is left out, as in `df`.
 fn capacity(volume: &Volume) -> u64 {
-    volume.space.map_or(0, |it| it.used().saturating_add(it.free))
+    volume.space.map_or(0, |space| space.used().saturating_add(space.free))
 }
 
 /// Returns a sparkline with the change that it shows, in one line of `width` cells.
@@ -57,7 +57,7 @@ pub(super) fn render(volume: &Volume, projection: Option<&Forecast>, theme: &The
         return;
     };
     let area = caption(history, projection, theme).render(area, buf);
-    let projection = projection.filter(|_| history.measure == Measure::Volume);
+    let projection = if history.measure == Measure::Volume { projection } else { None };
     let whole = match history.measure {
         Measure::Volume => capacity(volume),
         Measure::Kafka => history.range().1,
@@ -67,16 +67,16 @@ pub(super) fn render(volume: &Volume, projection: Option<&Forecast>, theme: &The
         (f64::from(step) / f64::from(steps) - 1.0, f64::from(scaled(point.bytes, whole)))
     };
     let points: Vec<(f64, f64)> = (0..).zip(&history.points).map(place).collect();
-    let ahead = projection.map(|it| match it.outlook.level() {
+    let ahead = projection.map(|forecast| match forecast.outlook.level() {
         Some((_, 0)) => history.span_seconds,
-        _ => volumes::text::future_span(it),
+        _ => volumes::text::future_span(forecast),
     });
-    let usage = projection.zip(ahead).map_or_default(|(it, seconds)| it.usage(seconds, area.width));
+    let usage = projection.zip(ahead).map_or_default(|(forecast, seconds)| forecast.usage(seconds, area.width));
     let (bounds, labels) = value_axis(history, whole, &usage);
     let future_point =
         |(step, &bytes): (u32, &u64)| (f64::from(step) / f64::from(area.width), f64::from(scaled(bytes, whole)));
     let future: Vec<(f64, f64)> = (1..).zip(&usage).map(future_point).collect();
-    let style = projection.map_or(theme.text, |it| theme.urgency(volumes::text::outlook_urgency(it)));
+    let style = projection.map_or(theme.text, |forecast| theme.urgency(volumes::text::outlook_urgency(forecast)));
     let line = |data, marker, style: Style| {
         let dataset = Dataset::default().graph_type(GraphType::Line);
         dataset.data(data).marker(marker).style(style)
@@ -98,7 +98,7 @@ pub(super) fn render(volume: &Volume, projection: Option<&Forecast>, theme: &The
     times.extend(ahead.map(|seconds| format!("+{}", volumes::text::span(seconds))));
     let end = if projection.is_some() { 1.0 } else { 0.0 };
     let axis = |bounds, labels: Vec<String>| {
-        let labels = labels.into_iter().map(|it| Line::styled(it, Style::reset()));
+        let labels = labels.into_iter().map(|label| Line::styled(label, Style::reset()));
         Axis::default().style(theme.border).bounds(bounds).labels(labels)
     };
     Chart::new(datasets)

@@ -88,7 +88,8 @@ fn cells<'a>(item: &UsageItem, data: ItemData, state: &State, theme: &'a Theme) 
         UsageKey::Kind(UsageKind::Foreign) => theme.busy,
         _ => theme.bar,
     };
-    let (bytes, total) = (item.usage.allocated, view.items_total());
+    let bytes = item.usage.allocated;
+    let total = view.items_total();
     vec![
         Cell::text(item.name(), if item.note.is_some() { theme.warn } else { theme.text }),
         plain(text::bytes(bytes)),
@@ -103,7 +104,7 @@ fn cells<'a>(item: &UsageItem, data: ItemData, state: &State, theme: &'a Theme) 
 
 /// The files outside the log dir are counted only when they are opened.
 fn file_count(item: &UsageItem) -> Option<u64> {
-    Some(item.usage.files).filter(|it| *it > 0 && item.key != UsageKey::Kind(UsageKind::Foreign))
+    Some(item.usage.files).filter(|files| *files > 0 && item.key != UsageKey::Kind(UsageKind::Foreign))
 }
 
 /// Explains the sizes of the selected item, and what it is.
@@ -138,7 +139,7 @@ fn empty_text(view: &VolumesView) -> String {
     if view.filter.is_active() {
         return "Nothing matches the filter. Press Esc to clear it.".to_owned();
     }
-    match (view.path.last(), view.files.as_ref().map(|it| &it.files)) {
+    match (view.path.last(), view.files.as_ref().map(|listing| &listing.files)) {
         (Some(UsageKey::Log(_)), None) => "Listing the files.".to_owned(),
         (Some(UsageKey::Log(_)), Some(Err(cause))) => format!("Cannot list the files: {cause}"),
         _ => "There are no files here. Press Esc to go back.".to_owned(),

@@ -32,7 +32,8 @@ pub(super) struct Page<'a> {
 
 impl<'a> Page<'a> {
     pub(super) fn render(&self, table: &mut DataTable, area: Rect, buf: &mut Buffer) {
-        let (view, theme) = (&self.state.view.volumes, self.theme);
+        let view = &self.state.view.volumes;
+        let theme = self.theme;
         let mut top = frame(self.state, theme).headline(parts::headline(self.state, theme));
         if view.filter.is_active() {
             top = top.inside(&format!("/{}", view.filter.text()));
@@ -66,7 +67,7 @@ impl<'a> Page<'a> {
             let drop_order = if sort.column == column { 0 } else { drop_order };
             Column::number(title).sorted(order(sort, column)).optional(drop_order)
         };
-        let by_name = order(sort, VolumeColumn::Name).filter(|_| sort.direction == Direction::Turned);
+        let by_name = if sort.direction == Direction::Turned { order(sort, VolumeColumn::Name) } else { None };
         vec![
             Column::name("LOG DIR").sorted(by_name),
             Column::text("STATE").sorted(order(sort, VolumeColumn::State)),
@@ -82,8 +83,11 @@ impl<'a> Page<'a> {
     }
 
     fn cells(&self, index: usize) -> Option<Vec<Cell<'a>>> {
-        let (world, view, theme) = (self.state.shown(), &self.state.view.volumes, self.theme);
-        let (row, volume) = (self.facts.report.rows.get(index)?, view.volume_of(index)?);
+        let world = self.state.shown();
+        let view = &self.state.view.volumes;
+        let theme = self.theme;
+        let row = self.facts.report.rows.get(index)?;
+        let volume = view.volume_of(index)?;
         let plain = |text: String| Cell::text(text, theme.text);
         let (urgency, condition) = volumes::text::condition(row);
         let kafka = match view.notes_of(index)?.has_unreadable_parts {
@@ -109,21 +113,21 @@ impl<'a> Page<'a> {
 
     /// Returns the cells that describe the file system. They appear once, in the row of its first log dir.
     fn volume_cells(&self, row: &VolumeRow, volume: &'a Volume) -> [Cell<'a>; 6] {
-        let (world, theme) = (self.state.shown(), self.theme);
+        let world = self.state.shown();
+        let theme = self.theme;
         let plain = |text: String| Cell::text(text, theme.text);
-        let first = row.shares_with.as_ref().filter(|_| !self.state.view.volumes.filter.is_active());
-        if let Some(first) = first {
+        if !self.state.view.volumes.filter.is_active() && let Some(first) = &row.shares_with {
             let text = format!("same volume as {}", volumes::text::label(world, first));
             let mut cells = [(); 6].map(|()| plain(String::new()));
             cells[0] = Cell::drawn(move |width| vec![Span::raw(cut(&text, width))]);
             return cells;
         }
         let used = row.facts.space.map(|space| space.used_percent());
-        let full_in = match volumes::text::forecast(self.state, row).and_then(|it| it.outlook.full_in()) {
+        let full_in = match volumes::text::forecast(self.state, row).and_then(|forecast| forecast.outlook.full_in()) {
             _ if row.is_exhausted() => Cell::text("now", theme.danger),
             Some(..60) => Cell::text("< 1 min", theme.danger),
-            Some(it @ ..=SOON_SECONDS) => Cell::text(rough_duration(it), theme.warn),
-            Some(it) => plain(rough_duration(it)),
+            Some(seconds @ ..=SOON_SECONDS) => Cell::text(rough_duration(seconds), theme.warn),
+            Some(seconds) => plain(rough_duration(seconds)),
             None => plain("-".to_owned()),
         };
         [
@@ -141,13 +145,15 @@ impl<'a> Page<'a> {
 
     /// Draws the volume of the log dir at `index`: its legend, its problems, its largest topics and its history.
     fn volume(&self, index: usize, area: Rect, buf: &mut Buffer) {
-        let (view, theme, report) = (&self.state.view.volumes, self.theme, &self.facts.report);
+        let view = &self.state.view.volumes;
+        let theme = self.theme;
+        let report = &self.facts.report;
         let (Some(row), Some(volume)) = (report.rows.get(index), view.volume_of(index)) else {
             return;
         };
         let label = volumes::text::volume_label(self.state.shown(), row);
         let mount = row.facts.mount_point.as_ref();
-        let place = mount.map_or_else(String::new, |it| format!(" on {}", it.display()));
+        let place = mount.map_or_else(String::new, |path| format!(" on {}", path.display()));
         let inner = PaneFrame::titled(format!("{label}{place}"))
             .headline(self.status(row))
             .border(theme.key)
@@ -156,9 +162,9 @@ impl<'a> Page<'a> {
         let available = usize::from(inner.height).saturating_sub(lines.len());
         // The table says that a volume is full, and the details have the routine notes.
         let full = row.full_finding();
-        let findings = view.notes_of(index).into_iter().flat_map(|it| &it.findings);
+        let findings = view.notes_of(index).into_iter().flat_map(|notes| &notes.findings);
         let findings: Vec<Finding> =
-            findings.filter(|it| it.severity > Severity::Routine && Some(*it) != full.as_ref()).cloned().collect();
+            findings.filter(|finding| finding.severity > Severity::Routine && Some(*finding) != full.as_ref()).cloned().collect();
         lines.extend(self.findings(row, &findings, inner.width, available));
         let spare = usize::from(inner.height).saturating_sub(lines.len());
         let rows = [Constraint::Length(cells(lines.len())), Constraint::Fill(1)];
@@ -171,9 +177,11 @@ impl<'a> Page<'a> {
 
     /// Returns the file system, and how current the counts are.
     fn status(&self, row: &VolumeRow) -> Span<'static> {
-        let (view, facts) = (&self.state.view.volumes, self.facts);
+        let view = &self.state.view.volumes;
+        let facts = self.facts;
         if !facts.report.is_whole() {
-            let (done, total) = (text::count(facts.dirs_done), text::count(facts.dirs_total));
+            let done = text::count(facts.dirs_done);
+            let total = text::count(facts.dirs_total);
             return Span::styled(format!("counting, {done} of {total} dirs"), self.theme.busy);
         }
         let is_old = self.state.now.0 - facts.at.0 >= OLD_COUNT_MS;

@@ -80,7 +80,7 @@ impl Pane for VolumesPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let view = &state.view.volumes;
         let facts = state.shown().volumes.as_deref();
-        let Some(facts) = facts.filter(|it| !it.report.rows.is_empty()) else {
+        let Some(facts) = facts.filter(|facts| !facts.report.rows.is_empty()) else {
             let inner = frame(state, theme).render(theme, area, buf);
             parts::empty_text(state, theme).render(inner, buf);
             return;
@@ -99,7 +99,7 @@ impl Pane for VolumesPane {
             None => self.dirs.page(),
         };
         let tables: [&[Binding]; 2] = [&KEYS, &keymap::MOVES];
-        tables.iter().find_map(|it| keymap::find(it, key, page))
+        tables.iter().find_map(|table| keymap::find(table, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
@@ -108,7 +108,7 @@ impl Pane for VolumesPane {
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
         let mut hints = vec![KeyHint::new("Enter", "Open"), KeyHint::new("F", "Free space")];
-        if state.view.volumes.open.is_none() && state.shown().volumes.iter().any(|it| is_uneven(&it.report)) {
+        if state.view.volumes.open.is_none() && state.shown().volumes.iter().any(|facts| is_uneven(&facts.report)) {
             hints.push(KeyHint::new("b", "Balance"));
         }
         hints.extend(match state.view.volumes.open {

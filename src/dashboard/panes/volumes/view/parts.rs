@@ -42,12 +42,12 @@ struct Part {
 fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
     let space = volume.space;
     if volume.has_shrunk {
-        return vec![Part { name: "uncounted", bytes: space.map(|it| it.used()), glyph: '▒', style: theme.dim }];
+        return vec![Part { name: "uncounted", bytes: space.map(|space| space.used()), glyph: '▒', style: theme.dim }];
     }
     let counted = volume.kafka().saturating_add(volume.other.unwrap_or(0));
-    let uncounted = space.map(|it| it.used().saturating_sub(counted));
-    let is_large = |bytes: u64| space.is_some_and(|it| bytes > it.total / NAMED_SHARE);
-    let is_notable = space.is_some_and(|it| volume.preallocated > it.total / PREALLOCATED_SHARE);
+    let uncounted = space.map(|space| space.used().saturating_sub(counted));
+    let is_large = |bytes: u64| space.is_some_and(|space| bytes > space.total / NAMED_SHARE);
+    let is_notable = space.is_some_and(|space| volume.preallocated > space.total / PREALLOCATED_SHARE);
     let preallocated = if is_notable { volume.preallocated } else { 0 };
     let topics = volume.topics.saturating_sub(volume.system).saturating_sub(preallocated);
     let parts = [
@@ -55,7 +55,7 @@ fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
         is_large(volume.system).then_some(("system", Some(volume.system), '█', theme.dim)),
         Some(("preallocated", Some(preallocated), '▄', theme.dim)),
         Some(("stale Kafka files", Some(volume.stale), '▓', theme.warn)),
-        (volume.other).map(|it| ("other files", Some(it), '▒', theme.busy)),
+        (volume.other).map(|bytes| ("other files", Some(bytes), '▒', theme.busy)),
         (volume.other.is_none() || uncounted.is_some_and(is_large)).then_some(("uncounted", uncounted, '▒', theme.dim)),
     ];
     let part = |(name, bytes, glyph, style)| Part { name, bytes, glyph, style };
@@ -70,7 +70,7 @@ pub(super) fn bar(volume: &Volume, width: u16, theme: &Theme) -> Vec<Span<'stati
     };
     let parts = parts(volume, theme).into_iter();
     let parts: Vec<_> = parts
-        .map(|it| (it.bytes.unwrap_or(0), it.glyph, it.style))
+        .map(|part| (part.bytes.unwrap_or(0), part.glyph, part.style))
         .chain([(space.free, '░', theme.bar_rest)])
         .collect();
     stacked_bar(&parts, width)
@@ -80,7 +80,7 @@ pub(super) fn bar(volume: &Volume, width: u16, theme: &Theme) -> Vec<Span<'stati
 pub(super) fn legend(volume: &Volume, has_sizes: bool, width: u16, theme: &Theme) -> Vec<Line<'static>> {
     let lines = |name: fn(&'static str) -> &'static str| {
         let mut lines: Vec<Line<'static>> = Vec::new();
-        for part in parts(volume, theme).into_iter().filter(|it| it.bytes != Some(0)) {
+        for part in parts(volume, theme).into_iter().filter(|part| part.bytes != Some(0)) {
             let mut entry = Line::from(vec![
                 Span::styled(part.glyph.to_string(), part.style),
                 Span::raw(format!(" {}", name(part.name))),

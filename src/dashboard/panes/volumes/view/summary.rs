@@ -53,7 +53,7 @@ impl Summary for VolumesSummary {
 
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let facts = state.shown().volumes.as_deref();
-        let Some(facts) = facts.filter(|it| !it.report.rows.is_empty()) else {
+        let Some(facts) = facts.filter(|facts| !facts.report.rows.is_empty()) else {
             parts::empty_text(state, theme).render(area, buf);
             return;
         };
@@ -73,7 +73,7 @@ impl Content<'_> {
     fn render(&self, area: Rect, buf: &mut Buffer) {
         let view = &self.state.view.volumes;
         let mut volumes: Vec<&Volume> = view.volumes().iter().collect();
-        let Some(&worst) = volumes.iter().min_by_key(|it| Reverse(self.need(it))) else {
+        let Some(&worst) = volumes.iter().min_by_key(|volume| Reverse(self.need(volume))) else {
             return;
         };
         let mut left = usize::from(area.height);
@@ -89,15 +89,15 @@ impl Content<'_> {
         };
         let has_chart = self.width >= CHART_WIDTH && volumes.len() == 1 && area.height >= parts::MIN_CHART_HEIGHT + 7;
         // A trend starts under its bar, unless that leaves too little of it.
-        let indent = Some(self.label_width(&volumes) + 1).filter(|it| *it <= self.width / 7);
+        let indent = Some(self.label_width(&volumes) + 1).filter(|indent| *indent <= self.width / 7);
         let indent = indent.unwrap_or(0);
         // The sizes give way to the largest topics.
         let is_spacious = usize::from(area.height) >= 2 * volumes.len() + SPACIOUS_ROWS;
         let has_sizes = volumes.len() == 1 && is_spacious;
         let legend = parts::legend(worst, has_sizes, self.width, self.theme);
         let legend = take(legend);
-        let trends = volumes.iter().filter(|_| !has_chart);
-        let trends = take(trends.map(|it| self.trend(it, indent)).collect());
+        let trends = if has_chart { Vec::new() } else { volumes.iter().map(|volume| self.trend(volume, indent)).collect() };
+let trends = take(trends);
         let mut trends = trends.into_iter();
         let mut lines = Vec::new();
         for (bar, volume) in self.bars(&volumes).into_iter().zip(&volumes) {
@@ -141,7 +141,7 @@ impl Content<'_> {
     /// Returns a key that is greater for a volume that needs more attention.
     fn need(&self, volume: &Volume) -> (bool, u64) {
         let is_in_danger = matches!(self.condition(volume), Some((Urgency::Danger, _)));
-        (is_in_danger, volume.space.map_or(u64::MAX, |it| it.used_percent()))
+        (is_in_danger, volume.space.map_or(u64::MAX, |space| space.used_percent()))
     }
 
     /// Keeps the volumes that fit into `rows`, worst first, and returns a line that counts the others.
@@ -149,10 +149,10 @@ impl Content<'_> {
         if volumes.len() <= rows {
             return Vec::new();
         }
-        volumes.order_by_key(|it| Reverse(self.need(it)));
+        volumes.order_by_key(|volume| Reverse(self.need(volume)));
         let hidden = volumes.split_off(rows.saturating_sub(1).max(1).min(volumes.len()));
         let count = text::plural(hidden.len() as u64, "more volume", "more volumes");
-        let (text, style) = match hidden.iter().filter(|it| self.need(it).0).count() {
+        let (text, style) = match hidden.iter().filter(|volume| self.need(volume).0).count() {
             0 => (count, self.theme.text),
             bad => (format!("{count}, {bad} failed or full"), self.theme.danger),
         };
@@ -165,7 +165,7 @@ impl Content<'_> {
     }
 
     fn label_width(&self, volumes: &[&Volume]) -> u16 {
-        let longest = volumes.iter().map(|it| width(&self.label(it))).max();
+        let longest = volumes.iter().map(|volume| width(&self.label(volume))).max();
         longest.unwrap_or(0).min(self.width / 4)
     }
 
