@@ -52,7 +52,7 @@ impl SettingsTable {
     /// Removes the broker's levels whose values are unknown, and the settings that such a level decides.
     pub(crate) fn without_levels(mut self, is_unknown: impl Fn(ConfigSource) -> bool) -> Self {
         self.base.retain_mut(|setting| {
-            setting.behind.retain(|it| !is_unknown(it.source));
+            setting.behind.retain(|overridden| !is_unknown(overridden.source));
             !is_unknown(setting.in_force.source)
         });
         self
@@ -61,7 +61,7 @@ impl SettingsTable {
     /// Checks whether the broker sets the timestamps of a topic's records.
     pub(crate) fn uses_broker_time(&self, topic: &str) -> bool {
         let mut settings = self.of(topic).into_iter();
-        settings.any(|it| it.name == "message.timestamp.type" && it.in_force.value == "LogAppendTime")
+        settings.any(|setting| setting.name == "message.timestamp.type" && setting.in_force.value == "LogAppendTime")
     }
 
     /// Returns the settings of a topic, sorted by source (topic overrides first) and then by name. Overrides of keys
@@ -136,8 +136,10 @@ fn broker_setting(key: ConfigKey, levels: &ConfigLevels<'_>) -> Option<Effective
 fn in_unit(text: &str, unit: ConfigUnit) -> String {
     let text = text.trim();
     let factor = unit.factor();
-    let value = text.parse::<i64>().ok().filter(|_| factor != 1);
-    value.map_or_else(|| text.to_owned(), |value| value.saturating_mul(factor).to_string())
+    if factor == 1 {
+        return text.to_owned();
+    }
+    text.parse::<i64>().map_or_else(|_| text.to_owned(), |value| value.saturating_mul(factor).to_string())
 }
 
 #[cfg(test)]

@@ -55,7 +55,10 @@ impl FollowedDir {
         let (Some(fold), Some((segment, position))) = (&mut self.fold, &mut self.end) else {
             return Ok(false);
         };
-        let Some(first) = base_offset(segment).filter(|_| names.contains(segment)) else {
+        if !names.contains(segment) {
+            return Ok(false);
+        }
+        let Some(first) = base_offset(segment) else {
             return Ok(false);
         };
         let mut segments: Vec<_> = names

@@ -124,8 +124,8 @@ impl MetadataImage {
     pub(crate) fn set_leader(&mut self, partition: &TopicPartition, leader: i32, isr: &[i32]) {
         let id = self.topic_ids.get(&partition.topic);
         let topic = id.and_then(|id| self.topics.get_mut(id));
-        if let Some(it) = topic.and_then(|(_, it)| it.partitions.get_mut(partition.partition)) {
-            (it.leader, it.isr) = (Some(leader), isr.into());
+        if let Some(state) = topic.and_then(|(_, topic)| topic.partitions.get_mut(partition.partition)) {
+            (state.leader, state.isr) = (Some(leader), isr.into());
         }
     }
 
@@ -317,7 +317,7 @@ impl MetadataImage {
         if let Some(leader) = record.leader {
             partition.leader = some_broker(leader);
             partition.leader_epoch = LeaderEpoch(partition.leader_epoch.0.wrapping_add(1));
-            for follower in partition.replicas.iter().filter(|it| !partition.isr.contains(it)) {
+            for follower in partition.replicas.iter().filter(|broker| !partition.isr.contains(broker)) {
                 self.isr_exits.add_chance(*follower, self.timestamp);
             }
         }
@@ -365,7 +365,7 @@ impl MetadataImage {
         };
         // A snapshot repeats each registration, and a running broker may renew its own.
         let before = self.brokers.insert(record.broker_id, broker);
-        if before.is_some_and(|it| it.incarnation_id != record.incarnation_id) {
+        if before.is_some_and(|old| old.incarnation_id != record.incarnation_id) {
             self.isr_exits.forget(record.broker_id);
         }
     }

@@ -161,7 +161,8 @@ mod tests {
 
     #[test]
     fn a_release_knows_its_own_keys_and_values() {
-        let (old, new) = (KafkaVersion::new(3, 9, 1), KafkaVersion::new(4, 4, 0));
+        let old = KafkaVersion::new(3, 9, 1);
+        let new = KafkaVersion::new(4, 4, 0);
         for (key, value, wrong_in) in [
             ("message.format.version", "3.0", new),
             ("segment.bytes", "100000", new),

@@ -66,7 +66,7 @@ fn highest_levels(feature: &str) -> &'static [(Series, i16)] {
 
 /// Returns the first release of the series whose highest `metadata.version` is `level`.
 pub(crate) fn release_with_highest_level(level: i16) -> Option<KafkaVersion> {
-    let ((major, minor), _) = highest_levels(METADATA_VERSION).iter().find(|it| it.1 == level)?;
+    let ((major, minor), _) = highest_levels(METADATA_VERSION).iter().find(|release| release.1 == level)?;
     Some(KafkaVersion::new(*major, *minor, 0))
 }
 
@@ -118,10 +118,13 @@ pub(crate) fn parse_level(feature: &str, text: &str) -> Option<i16> {
     if let Ok(level) = text.parse() {
         return Some(level);
     }
+    if feature != METADATA_VERSION {
+        return None;
+    }
     let (release, step) = text.split_once("-IV").map_or((text, None), |(release, step)| (release, Some(step)));
-    let wanted = series(release.parse().ok().filter(|_| feature == METADATA_VERSION)?);
+    let wanted = series(release.parse().ok()?);
     let mut pairs = highest_levels(feature).windows(2);
-    let [(_, before), (_, highest)] = *pairs.find(|pair| pair.last().is_some_and(|(it, _)| *it == wanted))? else {
+    let [(_, before), (_, highest)] = *pairs.find(|pair| pair.last().is_some_and(|(release, _)| *release == wanted))? else {
         return None;
     };
     let level = step.map_or(Some(highest), |step| Some(before + 1 + i16::from(step.parse::<u8>().ok()?)))?;

@@ -131,23 +131,25 @@ impl ReplayTrace {
     pub(super) fn before_apply(&mut self, offset: Offset, record: &MetadataRecord, image: &MetadataImage) {
         match record {
             MetadataRecord::FeatureLevel { name, level } => {
-                let (name, level) = (name.clone(), *level);
+                let name = name.clone();
+                let level = *level;
                 self.events.push((offset, ReplayEvent::Feature { name, level }));
             }
             MetadataRecord::Topic { name, .. } if image.topic(name).is_some() => {
                 self.events.push((offset, ReplayEvent::Duplicate(name.clone())));
                 self.fault(offset, ReplayFault::DuplicateTopic);
             }
-            MetadataRecord::Config(it)
-                if it.resource_type == ResourceType::Topic
-                    && matches!(it.key.as_str(), "retention.ms" | "retention.bytes") =>
+            MetadataRecord::Config(config)
+                if config.resource_type == ResourceType::Topic
+                    && matches!(config.key.as_str(), "retention.ms" | "retention.bytes") =>
             {
-                let (topic, key) = (it.resource_name.clone(), it.key.clone());
-                let before = image.topic_config(&topic, &key).and_then(|it| it.parse::<i64>().ok());
+                let topic = config.resource_name.clone();
+                let key = config.key.clone();
+                let before = image.topic_config(&topic, &key).and_then(|text| text.parse::<i64>().ok());
                 // A new topic gets its overrides before its partitions.
-                if image.topic(&topic).is_some_and(|it| !it.partitions.numbered().is_empty())
-                    && let Some(value) = it.value.as_ref().and_then(|it| it.parse::<u64>().ok())
-                    && before.is_none_or(|it| it < 0 || it.unsigned_abs() > value)
+                if image.topic(&topic).is_some_and(|topic| !topic.partitions.numbered().is_empty())
+                    && let Some(value) = config.value.as_ref().and_then(|text| text.parse::<u64>().ok())
+                    && before.is_none_or(|limit| limit < 0 || limit.unsigned_abs() > value)
                 {
                     self.events.push((offset, ReplayEvent::Limit(NewLimit { topic, key, value, before })));
                 }

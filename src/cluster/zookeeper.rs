@@ -33,9 +33,9 @@ impl MetadataImage {
                     topic_id,
                     partition: *partition,
                     replicas: replicas.as_slice().into(),
-                    isr: state.map_or_else(BrokerIds::new, |it| it.isr.as_slice().into()),
-                    leader: state.map_or(-1, |it| it.leader),
-                    leader_epoch: LeaderEpoch(state.map_or(-1, |it| it.leader_epoch)),
+                    isr: state.map_or_else(BrokerIds::new, |state| state.isr.as_slice().into()),
+                    leader: state.map_or(-1, |state| state.leader),
+                    leader_epoch: LeaderEpoch(state.map_or(-1, |state| state.leader_epoch)),
                     partition_epoch: 0,
                     directories: DirectoryIds::new(),
                     elr: BrokerIds::new(),
@@ -56,7 +56,7 @@ impl MetadataImage {
                 rack: broker.rack.clone(),
                 fenced: false,
                 log_dirs: Vec::new(),
-                endpoints: endpoints.filter_map(|it| endpoint(it, broker)).collect(),
+                endpoints: endpoints.filter_map(|text| endpoint(text, broker)).collect(),
                 highest_level: None,
             }));
         }
@@ -89,5 +89,5 @@ fn endpoint(text: &str, broker: &Registration) -> Option<EndPoint> {
         port,
         security_protocol,
     });
-    candidates.find(|it| it.protocol() == Some(protocol))
+    candidates.find(|candidate| candidate.protocol() == Some(protocol))
 }

@@ -52,7 +52,7 @@ impl MirrorSources {
 
     /// Returns a shell command that runs a `mirror` subcommand on the same sources, with the same client settings.
     pub(crate) fn command(&self, context: &Context, subcommand: &[&str]) -> String {
-        let file = context.command_config.iter().map(|it| it.display());
+        let file = context.command_config.iter().map(|path| path.display());
         let options = file.fold(GlobalOptions::default(), GlobalOptions::command_config);
         CommandLine::text_of([options.arguments(), self.arguments(subcommand)].concat())
     }

@@ -54,9 +54,10 @@ pub(crate) fn write_undamaged(folder: &Path) -> Result<DemoTree, DemoError> {
     edit("data1/orders-2", 1733, |file| file.set_len(20_233))?;
     edit("data2/telemetry-0", 1813, |file| file.set_len(10_858))?;
     edit("data1/payments-1", 1531, |file| {
-        let (mut byte, position) = ([0], 16_407);
+        let mut byte = [0];
+        let position = 16_407;
         file.read_exact_at(&mut byte, position)?;
-        file.write_all_at(&byte.map(|it| it ^ 0x10), position)
+        file.write_all_at(&byte.map(|byte| byte ^ 0x10), position)
     })?;
     Ok(tree)
 }
@@ -70,7 +71,7 @@ pub(crate) fn write_no_leader(folder: &Path) -> Result<DemoTree, DemoError> {
 fn write_with_answers(archive: &[u8], folder: &Path) -> Result<DemoTree, DemoError> {
     let mut tree = unpack_broker(archive, folder)?;
     let about = read_properties(&folder.join("about.properties"))?;
-    let recorded_at = about.get("recorded.at").and_then(|it| it.parse().ok());
+    let recorded_at = about.get("recorded.at").and_then(|text| text.parse().ok());
     tree.now = Timestamp(recorded_at.ok_or(DemoError::Missing("recorded.at"))?);
     let marker = Marker { clock_start: Some(tree.now), host: Some(HOST.to_owned()), ..Marker::default() };
     marker.write(folder)?;

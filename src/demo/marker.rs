@@ -52,13 +52,13 @@ impl Marker {
     pub(crate) fn read(folder: &Path) -> Option<(Self, Option<i64>)> {
         let path = folder.join(MARKER);
         let properties = read_properties(&path).ok()?;
-        let start = properties.get(CLOCK_KEY).and_then(|it| it.parse().ok());
+        let start = properties.get(CLOCK_KEY).and_then(|text| text.parse().ok());
         let marker = Self {
             clock_start: start.map(Timestamp),
             host: properties.get(HOST_KEY).map(str::to_owned),
-            kafka_version: properties.get(VERSION_KEY).and_then(|it| it.parse().ok()),
-            capacities: properties.get(VOLUMES_KEY).and_then(|it| {
-                let (first, second) = it.split_once(',')?;
+            kafka_version: properties.get(VERSION_KEY).and_then(|text| text.parse().ok()),
+            capacities: properties.get(VOLUMES_KEY).and_then(|text| {
+                let (first, second) = text.split_once(',')?;
                 Some([first.parse().ok()?, second.parse().ok()?])
             }),
         };

@@ -13,7 +13,8 @@ use crate::terms::Offset;
 
 /// Appends one batch with a record for each of `values`. The segment keeps its modification time.
 pub(super) fn append_batch(tree: &DemoTree, values: &[Vec<u8>]) -> Result<(), DemoError> {
-    let (mut records, mut count) = (Vec::new(), 0);
+    let mut records = Vec::new();
+    let mut count = 0;
     for value in values {
         let record = NewRecord { offset_delta: count, value: Some(value.as_slice()), ..NewRecord::default() };
         record.encode_into(&mut records);

@@ -22,7 +22,7 @@ pub(crate) fn simulate(folder: &Path) {
         let dirs = LOG_DIRS.iter().map(|(name, _)| folder.join(name));
         let rest = (folder.to_owned(), SYSTEM_CAPACITY);
         // A volume that the demo has mounted is its own. Only the demo's mount namespace has it.
-        let device = |dir: &Path| dir.metadata().map(|it| it.dev()).ok();
+        let device = |dir: &Path| dir.metadata().map(|metadata| metadata.dev()).ok();
         let dirs = dirs.zip(capacities).map(|(dir, capacity)| {
             let is_real = capacity == 0 && device(&dir) != device(folder);
             (dir, if capacity > 0 || is_real { capacity } else { LOG_DIRS[0].1 })

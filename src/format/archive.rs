@@ -198,7 +198,8 @@ impl<'a> Header<'a> {
         let mut parts = Vec::new();
         let mut end = 0;
         for at in (386..482).step_by(24) {
-            let (from, count) = (self.number(at, 12)?, self.number(at + 12, 12)?);
+            let from = self.number(at, 12)?;
+            let count = self.number(at + 12, 12)?;
             if count == 0 {
                 continue;
             }

@@ -45,8 +45,10 @@ pub fn parse_duration_ms(text: &str) -> Result<i64, String> {
         if unit.starts_with("mo") || unit.starts_with('y') {
             return Err(months());
         }
-        let mut units = TIME_UNITS.iter().filter(|_| !unit.is_empty());
-        let known = units.find(|(name, _)| name.starts_with(&unit));
+        if unit.is_empty() {
+            return Err(invalid());
+        }
+        let known = TIME_UNITS.iter().find(|(name, _)| name.starts_with(&unit));
         let part = known.and_then(|(_, factor)| scaled(number, *factor));
         sum = part.and_then(|part| sum.checked_add(part)).ok_or_else(invalid)?;
         if after.is_empty() {
@@ -60,7 +62,7 @@ pub fn parse_duration_ms(text: &str) -> Result<i64, String> {
 pub fn parse_time(text: &str) -> Result<Timestamp, String> {
     let text = text.trim();
     let number = text.strip_prefix(['@', '+']).unwrap_or(text);
-    let is_number = |text: &str| text.bytes().all(|it| it.is_ascii_digit() || it == b'.');
+    let is_number = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
     if !number.is_empty() && is_number(number) {
         if let Some(civil) = compact_date(text) {
             return Err(format!(
@@ -89,12 +91,12 @@ pub fn parse_time(text: &str) -> Result<Timestamp, String> {
 
 /// Returns the date of this century that `YYYYMMDD[hh[mm[ss]]]` stands for.
 fn compact_date(digits: &str) -> Option<jiff::civil::DateTime> {
-    if !digits.starts_with("20") || ![8, 10, 12, 14].contains(&digits.len()) {
+    if !digits.starts_with("20") || ![8, 10, 12, 14].contains(&digits.len()) || digits.contains('.') {
         return None;
     }
     let whole = format!("{digits:0<14}");
     let (date, time) = whole.split_at_checked(8)?;
-    format!("{date}T{time}").parse().ok().filter(|_| !digits.contains('.'))
+    format!("{date}T{time}").parse().ok()
 }
 
 /// The number of digits gives the unit, because in any other unit the time would be before 1974 or after 5000.

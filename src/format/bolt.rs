@@ -36,7 +36,7 @@ impl<'a> BoltFile<'a> {
             });
             (number(meta, 0, 4)? == MAGIC && number(meta, 56, 8)? == hash).then_some(meta)
         });
-        let root = metas.max_by_key(|it| number(it, 48, 8))?.get(16..32)?;
+        let root = metas.max_by_key(|meta| number(meta, 48, 8))?.get(16..32)?;
         Some(Self { bytes, page_size, root })
     }
 
@@ -72,7 +72,7 @@ impl<'a> BoltFile<'a> {
     /// Returns the value of `key` in `bucket`.
     pub(crate) fn get(&self, bucket: &'a [u8], key: &str) -> Option<&'a [u8]> {
         let mut entries = self.entries(bucket)?.into_iter();
-        Some(entries.find(|it| it.0 == key.as_bytes())?.1)
+        Some(entries.find(|entry| entry.0 == key.as_bytes())?.1)
     }
 }
 

@@ -14,7 +14,7 @@ pub fn parse_broker_epoch(bytes: &[u8]) -> Option<i64> {
     // Jackson reads the first value and ignores the rest.
     let value = serde_json::Deserializer::from_slice(bytes).into_iter::<Value>().next()?.ok()?;
     let version = value.get("version").unwrap_or(&Value::Null);
-    if !version.is_null() && integer(version).is_none_or(|it| i32::try_from(it).is_err()) {
+    if !version.is_null() && integer(version).is_none_or(|number| i32::try_from(number).is_err()) {
         return None;
     }
     integer(value.get("brokerEpoch")?)

@@ -245,9 +245,9 @@ mod tests {
             Ok(GroupRecordKey::Commit { group: "grup-analitik", topic: "sensor-suhu", partition: 0 })
         );
         let commit = |text: &str| {
-            OffsetCommitValue::decode(&hex(text)).map(|it| {
-                assert_eq!((it.offset, it.metadata), (Offset(6), ""));
-                (it.leader_epoch, it.commit_timestamp, it.expire_timestamp)
+            OffsetCommitValue::decode(&hex(text)).map(|commit| {
+                assert_eq!((commit.offset, commit.metadata), (Offset(6), ""));
+                (commit.leader_epoch, commit.commit_timestamp, commit.expire_timestamp)
             })
         };
         let at = Timestamp(1_700_000_000_000);

@@ -71,7 +71,7 @@ impl MetaProperties {
         let properties = Properties::parse(bytes)?;
         let version = match properties.get(VERSION) {
             None => MetaPropertiesVersion::V0,
-            Some(text) => match java::parse_i32(text.trim_matches(|it| it <= ' ')) {
+            Some(text) => match java::parse_i32(text.trim_matches(|character| character <= ' ')) {
                 Some(0) => MetaPropertiesVersion::V0,
                 Some(1) => MetaPropertiesVersion::V1,
                 _ => return Err(MetaPropertiesError::Version(text.to_owned())),
@@ -149,7 +149,7 @@ mod tests {
 
     #[test]
     fn each_version_has_its_own_key_for_the_node() {
-        let node = |text| parse(text).map(|it| it.node_id);
+        let node = |text| parse(text).map(|meta| meta.node_id);
         assert_eq!(node("broker.id=3\nnode.id=4\n"), Ok(Some(3)));
         assert_eq!(node("version=0\nnode.id=4\n"), Ok(None));
         assert_eq!(node("version= 1 \nbroker.id=3\nnode.id=4\ncluster.id=c"), Ok(Some(4)));

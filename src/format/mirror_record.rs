@@ -86,7 +86,8 @@ impl<'a> MirrorCheckpoint<'a> {
         value: Option<&'a [u8]>,
     ) -> Result<(MirrorCheckpointKey<'a>, Option<Self>), FormatError> {
         let mut cursor = Cursor::new(key);
-        let (group, topic) = (cursor.string()?, cursor.string()?);
+        let group = cursor.string()?;
+        let topic = cursor.string()?;
         let partition = cursor.i32()?;
         let Some(value) = value else {
             return Ok(((group, topic, partition), None));
@@ -133,7 +134,8 @@ impl<'a> Heartbeat<'a> {
     /// Decodes key and value; `None` for a null value.
     pub fn decode(key: &'a [u8], value: Option<&[u8]>) -> Result<Option<Self>, FormatError> {
         let mut cursor = Cursor::new(key);
-        let (source, target) = (cursor.string()?, cursor.string()?);
+        let source = cursor.string()?;
+        let target = cursor.string()?;
         let Some(value) = value else {
             return Ok(None);
         };

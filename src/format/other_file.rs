@@ -16,7 +16,7 @@ pub(crate) enum OtherFileKind {
 
 impl OtherFileKind {
     pub(crate) fn of(name: &str) -> Self {
-        let is_number = |text: &str| !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit() || it == b'-');
+        let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-');
         let plain = name.strip_suffix(".gz");
         let rotation = plain.unwrap_or(name).rsplit_once(".log");
         let is_rotated = rotation.is_some_and(|(_, rest)| {

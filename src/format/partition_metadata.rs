@@ -90,7 +90,8 @@ impl PartitionMetadata {
 /// Returns the second of the two parts that the regular expression `:\s+` makes of `line`.
 fn value_of(line: &str) -> Option<&str> {
     let mut parts = smallvec::SmallVec::<&str, 2>::new();
-    let (mut start, mut from) = (0, 0);
+    let mut start = 0;
+    let mut from = 0;
     while let Some(colon) = line.get(from..)?.find(':').map(|at| from + at) {
         from = colon + 1;
         let tail = line.get(from..)?;

@@ -232,7 +232,7 @@ mod tests {
     fn parse(bytes: &[u8]) -> Vec<(String, String, usize)> {
         let properties = Properties::parse(bytes).unwrap();
         let entries = properties.entries.into_iter();
-        entries.map(|it| (it.key, it.value, it.line)).collect()
+        entries.map(|property| (property.key, property.value, property.line)).collect()
     }
 
     fn one(text: &str) -> (String, String) {
@@ -305,13 +305,13 @@ mod tests {
     proptest! {
         #[test]
         fn properties_round_trip(entries: Vec<(String, String)>) {
-            let latin = |text: String| text.chars().filter(|it| *it < '\u{80}').collect::<String>();
+            let latin = |text: String| text.chars().filter(|character| *character < '\u{80}').collect::<String>();
             let entries: Vec<_> = entries.into_iter().map(|(k, v)| (latin(k), latin(v))).collect();
             let properties = Properties {
                 entries: entries.iter().cloned().map(|(key, value)| Property { key, value, line: 0 }).collect(),
             };
             let back = Properties::parse(&properties.encode("today")).unwrap();
-            let back: Vec<_> = back.entries.into_iter().map(|it| (it.key, it.value)).collect();
+            let back: Vec<_> = back.entries.into_iter().map(|property| (property.key, property.value)).collect();
             prop_assert_eq!(back, entries);
         }
 

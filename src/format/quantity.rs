@@ -71,7 +71,7 @@ pub(crate) fn percent_of(part: u64, whole: u64) -> Option<u64> {
 /// Lists the first `max` items, and counts the rest.
 pub(crate) fn short_list(items: impl IntoIterator<Item = impl ToString>, max: usize) -> String {
     let mut items = items.into_iter().fuse();
-    let shown: Vec<_> = items.by_ref().take(max).map(|it| it.to_string()).collect();
+    let shown: Vec<_> = items.by_ref().take(max).map(|item| item.to_string()).collect();
     match items.count() {
         0 => shown.join(", "),
         more => format!("{} and {more} more", shown.join(", ")),
@@ -80,7 +80,9 @@ pub(crate) fn short_list(items: impl IntoIterator<Item = impl ToString>, max: us
 
 /// Formats `seconds` in its two largest units: `45 s`, `18 min`, `1 h 12 min`, `3 d 4 h`.
 pub(crate) fn duration_text(seconds: u64) -> String {
-    let (minutes, hours, days) = (seconds / 60, seconds / 3600, seconds / 86_400);
+    let minutes = seconds / 60;
+    let hours = seconds / 3600;
+    let days = seconds / 86_400;
     match (days, hours, minutes) {
         (0, 0, 0) => format!("{seconds} s"),
         (0, 0, 1..10) if !seconds.is_multiple_of(60) => format!("{minutes} min {} s", seconds % 60),

@@ -66,7 +66,8 @@ pub(crate) fn decode(value: &[u8]) -> Result<(PartitionId, RemoteEvent), FormatE
         let segment = segment(&mut cursor)?;
         RemoteEvent::Added(id, segment, state(&mut cursor)?)
     } else {
-        let (_broker, _time) = (cursor.i32()?, cursor.i64()?);
+        let _broker = cursor.i32()?;
+        let _time = cursor.i64()?;
         RemoteEvent::Changed(id, state(&mut cursor)?)
     };
     cursor.skip_tagged_fields()?;
@@ -83,8 +84,11 @@ fn number_in(cursor: &mut Cursor<'_>, known: std::ops::RangeInclusive<u32>) -> R
 }
 
 fn segment(cursor: &mut Cursor<'_>) -> Result<RemoteSegment, FormatError> {
-    let (base_offset, last_offset) = (Offset(cursor.i64()?), cursor.i64()?);
-    let (_broker, _max_timestamp, _time) = (cursor.i32()?, cursor.i64()?, cursor.i64()?);
+    let base_offset = Offset(cursor.i64()?);
+    let last_offset = cursor.i64()?;
+    let _broker = cursor.i32()?;
+    let _max_timestamp = cursor.i64()?;
+    let _time = cursor.i64()?;
     let mut epochs = cursor.compact_array(|cursor| {
         let entry = EpochEntry { epoch: LeaderEpoch(cursor.i32()?), start_offset: Offset(cursor.i64()?) };
         cursor.skip_tagged_fields()?;

@@ -34,7 +34,7 @@ const STATES: [&str; 8] = [
 /// Checks whether `dir` is a partition dir of `__transaction_state`.
 pub(crate) fn is_transaction_log(dir: &Path) -> bool {
     let name = DirName::parse(&dir.file_name().unwrap_or_default().to_string_lossy());
-    name.partition().is_some_and(|it| it.topic == "__transaction_state")
+    name.partition().is_some_and(|partition| partition.topic == "__transaction_state")
 }
 
 /// Returns a batch with the offsets of `header` that changes nothing in the log in `dir`. It is usually empty.
@@ -70,7 +70,7 @@ impl<'a> TransactionValue<'a> {
     /// Decodes a value; `None` if it is malformed, or has an unknown version or state.
     pub(crate) fn decode(value: &'a [u8]) -> Option<Self> {
         let mut cursor = Cursor::new(value);
-        let flexible = cursor.i16().ok().filter(|it| matches!(it, 0 | 1))? == 1;
+        let flexible = cursor.i16().ok().filter(|version| matches!(version, 0 | 1))? == 1;
         let mut from = Reader { cursor, flexible };
         Some(Self {
             producer_id: from.cursor.i64().ok()?,

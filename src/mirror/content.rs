@@ -287,10 +287,10 @@ fn put<T>(values: &mut ByPartition<T>, topic: &str, partition: i32, value: Optio
 fn push_checkpoint(checkpoints: &mut ByGroup<CheckpointFact>, record: &InternalRecord<'_>) -> Result<(), FormatError> {
     let ((group, topic, partition), checkpoint) = MirrorCheckpoint::decode(record.key, record.value)?;
     let fact = |highest: Offset| {
-        checkpoint.map(|it| CheckpointFact {
-            upstream: it.upstream,
-            downstream: it.downstream,
-            highest_upstream: highest.max(it.upstream),
+        checkpoint.map(|checkpoint| CheckpointFact {
+            upstream: checkpoint.upstream,
+            downstream: checkpoint.downstream,
+            highest_upstream: highest.max(checkpoint.upstream),
             timestamp: record.timestamp,
         })
     };

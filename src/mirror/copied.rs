@@ -35,7 +35,7 @@ pub(crate) fn copied_to(facts: &ClusterFacts) -> Vec<CopiedTo> {
     let mut all = vec![];
     for name in facts.topics() {
         let mirror = alias(name);
-        let Some(Folded::OffsetSyncs(syncs)) = facts.content(name, 0).map(|it| &it.folded) else {
+        let Some(Folded::OffsetSyncs(syncs)) = facts.content(name, 0).map(|content| &content.folded) else {
             continue;
         };
         if is_a_source(facts, mirror) {
@@ -56,10 +56,10 @@ pub(crate) fn copied_to(facts: &ClusterFacts) -> Vec<CopiedTo> {
 /// about another cluster's topics are excluded.
 pub(crate) fn unread_syncs(facts: &ClusterFacts) -> Vec<MissingPartition> {
     let mut missing = facts.missing();
-    missing.retain(|it| {
-        InternalTopic::of(&it.topic) == Some(InternalTopic::OffsetSyncs)
-            && it.partition == 0
-            && !is_a_source(facts, alias(&it.topic))
+    missing.retain(|absent| {
+        InternalTopic::of(&absent.topic) == Some(InternalTopic::OffsetSyncs)
+            && absent.partition == 0
+            && !is_a_source(facts, alias(&absent.topic))
     });
     missing
 }
@@ -68,7 +68,7 @@ pub(crate) fn unread_syncs(facts: &ClusterFacts) -> Vec<MissingPartition> {
 fn alias(name: &str) -> &str {
     let rest = name.strip_prefix("mm2-offset-syncs").unwrap_or(name);
     let rest = rest.strip_suffix("internal").unwrap_or(rest);
-    rest.trim_matches(|it: char| !it.is_alphanumeric())
+    rest.trim_matches(|character: char| !character.is_alphanumeric())
 }
 
 /// Returns whether a flow from `alias` stores its syncs on this cluster, its target. Those syncs describe the other
@@ -77,7 +77,7 @@ fn is_a_source(facts: &ClusterFacts, alias: &str) -> bool {
     let all = facts.connectors();
     let mut configs = all.iter().map(|(_, _, config)| config);
     configs.any(|config| {
-        let value = |key: &str| config.get(key).map(|it| it.trim());
+        let value = |key: &str| config.get(key).map(|text| text.trim());
         value("source.cluster.alias") == Some(alias)
             && value("offset-syncs.topic.location").is_some_and(|place| place.eq_ignore_ascii_case("target"))
     })

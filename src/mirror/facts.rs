@@ -265,7 +265,7 @@ impl ClusterFacts {
 
     /// Returns the topics that are known, sorted.
     pub fn topics(&self) -> Vec<&str> {
-        let named = self.metadata.iter().flat_map(|it| it.topics.keys());
+        let named = self.metadata.iter().flat_map(|metadata| metadata.topics.keys());
         let mut topics: Vec<&str> = named.chain(self.logs.keys()).map(String::as_str).collect();
         topics.sort_unstable();
         topics.dedup();
@@ -274,7 +274,7 @@ impl ClusterFacts {
 
     /// Returns the partitions of a topic that are known.
     pub fn partitions(&self, topic: &str) -> Vec<i32> {
-        let named = self.topic(topic).into_iter().flat_map(|it| it.replicas.keys());
+        let named = self.topic(topic).into_iter().flat_map(|metadata| metadata.replicas.keys());
         let seen = self.logs.get(topic).into_iter().flat_map(BTreeMap::keys);
         let mut partitions: Vec<i32> = named.chain(seen).copied().collect();
         partitions.sort_unstable();
@@ -383,13 +383,13 @@ impl ClusterFacts {
     /// Returns the groups; `None` if neither a running cluster nor `__consumer_offsets` was read.
     pub fn groups(&self) -> Option<BTreeMap<&str, &GroupFacts>> {
         if let Some(groups) = &self.live_groups {
-            return Some(groups.iter().map(|(name, it)| (name.as_str(), it)).collect());
+            return Some(groups.iter().map(|(name, group)| (name.as_str(), group)).collect());
         }
         self.logs.get(GROUPS_TOPIC)?;
         let mut all = BTreeMap::new();
         for content in self.contents(GROUPS_TOPIC) {
             if let Folded::Groups(groups) = &content.folded {
-                all.extend(groups.iter().map(|(name, it)| (name.as_str(), it)));
+                all.extend(groups.iter().map(|(name, group)| (name.as_str(), group)));
             }
         }
         Some(all)
@@ -411,7 +411,7 @@ impl ClusterFacts {
     /// Returns the partitions of internal topics that are in the metadata but were not read.
     pub fn missing(&self) -> Vec<MissingPartition> {
         let mut missing = vec![];
-        for (topic, metadata) in self.metadata.iter().flat_map(|it| &it.topics) {
+        for (topic, metadata) in self.metadata.iter().flat_map(|metadata| &metadata.topics) {
             let groups = topic == GROUPS_TOPIC && self.live_groups.is_some();
             if groups || super::content::InternalTopic::of(topic).is_none() {
                 continue;

@@ -60,13 +60,13 @@ fn own_topics<'a>(facts: &'a Facts, flow: &Flow) -> Vec<&'a str> {
             return flow.policy.source(topic) == Some(alias);
         }
         let source = facts.clusters.get(alias);
-        let is_there = source.is_some_and(|it| !it.partitions(topic).is_empty());
+        let is_there = source.is_some_and(|cluster| !cluster.partitions(topic).is_empty());
         let mut partitions = target.partitions(topic).into_iter();
         (is_there && flow.topic(topic).is_copied() != Some(false))
-            || partitions.any(|it| positions.get(topic, it).is_some())
+            || partitions.any(|partition| positions.get(topic, partition).is_some())
     };
     let mut topics = target.topics();
-    topics.retain(|it| !it.starts_with("__") && InternalTopic::of(it).is_none() && !is_copy(it));
+    topics.retain(|topic| !topic.starts_with("__") && InternalTopic::of(topic).is_none() && !is_copy(topic));
     topics
 }
 
@@ -76,11 +76,11 @@ pub(super) fn failback_step(facts: &Facts, flow: &Flow, positions: &[FailoverPos
     let name = FlowName::new(target, source);
     let flows = known_flows(facts, Some(flow.version));
     // A flow that is known only from topic names has no settings to rely on.
-    let reverse = flows.iter().find(|it| it.name == name && it.origin != ConfigOrigin::Defaults);
-    let runs = reverse.is_some_and(|it| it.state == FlowState::Active);
+    let reverse = flows.iter().find(|other| other.name == name && other.origin != ConfigOrigin::Defaults);
+    let runs = reverse.is_some_and(|reverse| reverse.state == FlowState::Active);
     let mut notes = vec![match reverse {
         Some(_) if runs => format!("{name} is already ACTIVE"),
-        Some(it) => format!("{name} is not set up: it is {}", it.state),
+        Some(reverse) => format!("{name} is not set up: it is {}", reverse.state),
         None => format!(
             "the settings of {name} are unknown (pass --mm2 FILE): keep any topics that it \
              already lists"
@@ -89,15 +89,15 @@ pub(super) fn failback_step(facts: &Facts, flow: &Flow, positions: &[FailoverPos
 
     // Producers write to the original names of the copied topics, and to the target's own topics.
     let status = flow_status(facts, flow);
-    let copied = status.partitions.iter().map(|it| it.topic.as_str());
+    let copied = status.partitions.iter().map(|lag| lag.topic.as_str());
     let mut written: BTreeSet<&str> = copied.chain(own_topics(facts, flow)).collect();
-    let is_alias = |it: &str| it == source || flows.iter().any(|flow| flow.name.source == it);
+    let is_alias = |alias: &str| alias == source || flows.iter().any(|flow| flow.name.source == alias);
     written.retain(|topic| {
         let is_remote = !keeps_names(flow) && flow.policy.source(topic).is_some_and(is_alias);
         !is_remote && !flow.policy.is_heartbeats(topic)
     });
     let mut excluded = written.clone();
-    excluded.retain(|topic| reverse.is_some_and(|it| matches!(it.filter_topic(topic), FilterResult::Excluded { .. })));
+    excluded.retain(|topic| reverse.is_some_and(|reverse| matches!(reverse.filter_topic(topic), FilterResult::Excluded { .. })));
     if !excluded.is_empty() {
         notes.push(format!("its topics.exclude excludes {}", list(&excluded)));
     }
@@ -119,12 +119,12 @@ pub(super) fn failback_step(facts: &Facts, flow: &Flow, positions: &[FailoverPos
         )),
         (_, true) => {}
     }
-    let filtered = reverse.filter(|it| runs || it.value("topics").is_some());
-    lines.extend(topics_value(filtered, &written).map(|it| set("topics", &it)));
+    let filtered = reverse.filter(|reverse| runs || reverse.value("topics").is_some());
+    lines.extend(topics_value(filtered, &written).map(|topics| set("topics", &topics)));
     if flow.state == FlowState::Active && !deployment.is_connect() {
         lines.push(format!("{}.enabled = false", flow.name));
     }
-    if reverse.and_then(|it| it.bool("sync.group.offsets.enabled", false)) != Some(true) {
+    if reverse.and_then(|reverse| reverse.bool("sync.group.offsets.enabled", false)) != Some(true) {
         lines.push(set("sync.group.offsets.enabled", "true"));
     }
     PromoteStep {
@@ -139,15 +139,15 @@ pub(super) fn failback_step(facts: &Facts, flow: &Flow, positions: &[FailoverPos
 /// needs adding.
 fn topics_value(reverse: Option<&Flow>, written: &BTreeSet<&str>) -> Option<String> {
     let lacks = |topic: &str| {
-        reverse.is_none_or(|it| matches!(it.topics.takes(topic), FilterResult::NotIncluded | FilterResult::Unknown))
+        reverse.is_none_or(|reverse| matches!(reverse.topics.takes(topic), FilterResult::NotIncluded | FilterResult::Unknown))
     };
     let added = written.iter().filter(|topic| lacks(topic));
     let mut items: Vec<String> = added.map(|topic| topic.replace('.', "[.]")).collect();
     if items.is_empty() {
         return None;
     }
-    let kept = reverse.map(|it| it.value("topics").unwrap_or(".*"));
-    if let Some(kept) = kept.filter(|it| !it.is_empty()) {
+    let kept = reverse.map(|reverse| reverse.value("topics").unwrap_or(".*"));
+    if let Some(kept) = kept.filter(|topics| !topics.is_empty()) {
         items.insert(0, kept.replace('\\', "\\\\"));
     }
     Some(items.join(", "))
@@ -185,12 +185,12 @@ fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPositio
          offsets"
     ));
     let lags = status.partitions.iter();
-    let copied: BTreeMap<_, _> = lags.filter_map(|it| Some(((&it.topic, it.partition), it.copied?))).collect();
+    let copied: BTreeMap<_, _> = lags.filter_map(|lag| Some(((&lag.topic, lag.partition), lag.copied?))).collect();
     let mut again: BTreeMap<&str, Option<i64>> = BTreeMap::new();
-    for it in positions {
-        let ends = copied.get(&(&it.topic, it.partition)).zip(it.upstream);
+    for position in positions {
+        let ends = copied.get(&(&position.topic, position.partition)).zip(position.upstream);
         let more = ends.map(|(last, commit)| last.plus(1).0.saturating_sub(commit.0).max(0));
-        let sum = again.entry(&it.group).or_insert(Some(0));
+        let sum = again.entry(&position.group).or_insert(Some(0));
         *sum = sum.zip(more).map(|(sum, more)| sum.saturating_add(more));
     }
     let mut known: Vec<(i64, &str)> =

@@ -120,24 +120,24 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
         for (topic, partitions) in &group.commits {
             if flow.filter_topic(topic).known() != Some(false) {
                 let here = partitions.keys();
-                places.extend(here.map(|it| (name.to_owned(), topic.clone(), *it)));
+                places.extend(here.map(|partition| (name.to_owned(), topic.clone(), *partition)));
             }
         }
     }
     // The checkpoint connector names topics by its own replication policy, which may differ from the source connector's.
     let checkpointer = Connector::Checkpoint.view(facts, flow);
-    let checkpointer = checkpointer.filter(|it| it.checkpoints_topic() == flow.checkpoints_topic());
+    let checkpointer = checkpointer.filter(|view| view.checkpoints_topic() == flow.checkpoints_topic());
     let checkpointer = checkpointer.as_ref().unwrap_or(flow);
     let checkpoints = target.and_then(|target| target.checkpoints(&flow.checkpoints_topic()));
     for (name, topics) in checkpoints.into_iter().flatten() {
         for (remote, partitions) in topics {
-            let upstream = [checkpointer, flow].into_iter().find_map(|it| {
-                let is_from_source = it.policy.source(remote) == Some(flow.name.source.as_str());
-                it.policy.upstream(remote).filter(|_| is_from_source)
+            let upstream = [checkpointer, flow].into_iter().find_map(|view| {
+                let is_from_source = view.policy.source(remote) == Some(flow.name.source.as_str());
+                if is_from_source { view.policy.upstream(remote) } else { None }
             });
             let Some(topic) = upstream else { continue };
             let here = partitions.keys();
-            places.extend(here.map(|it| (name.clone(), topic.to_owned(), *it)));
+            places.extend(here.map(|partition| (name.clone(), topic.to_owned(), *partition)));
         }
     }
     let groups =
@@ -151,12 +151,12 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
 
 /// Removes the offset from a position whose partition does not exist on the target. Kafka rejects a whole reset that
 /// names such a partition.
-fn require_partition(target: Option<&ClusterFacts>, mut it: FailoverPosition) -> FailoverPosition {
-    if target.and_then(|target| target.has_partition(&it.remote_topic, it.partition)) == Some(false) {
-        (it.position, it.source, it.read_again) = (None, None, None);
-        it.notes.push(PositionNote::NotOnTarget);
+fn require_partition(target: Option<&ClusterFacts>, mut failover: FailoverPosition) -> FailoverPosition {
+    if target.and_then(|target| target.has_partition(&failover.remote_topic, failover.partition)) == Some(false) {
+        (failover.position, failover.source, failover.read_again) = (None, None, None);
+        failover.notes.push(PositionNote::NotOnTarget);
     }
-    it
+    failover
 }
 
 /// The groups on both clusters of a flow; `None` if they are unknown.
@@ -185,7 +185,7 @@ fn position(
     let target_commit = there.map(|(offset, _)| offset);
     let checkpoint = [checkpointer, flow]
         .into_iter()
-        .find_map(|it| known_checkpoint(facts, flow, (group, &it.checkpoint_topic_name(topic)?, partition)));
+        .find_map(|view| known_checkpoint(facts, flow, (group, &view.checkpoint_topic_name(topic)?, partition)));
     let syncs = partition_syncs(facts, flow, topic, partition).flatten();
     let mut notes = vec![];
     if target_group.is_some_and(|group| group.is_active()) {
@@ -195,7 +195,7 @@ fn position(
         notes.push(PositionNote::FilterUnknown);
     }
     let known = upstream.map(|(commit, _)| commit);
-    let newest = known.or(checkpoint.map(|it| it.upstream));
+    let newest = known.or(checkpoint.map(|checkpoint| checkpoint.upstream));
     // A checkpoint past the group's last commit predates a rewind.
     let stale = checkpoint.zip(upstream).is_some_and(|(checkpoint, (commit, _))| checkpoint.upstream > commit);
     let mut candidates: Vec<(Offset, PositionSource)> = vec![];
@@ -206,15 +206,18 @@ fn position(
         let at = by_all_syncs(syncs, newest).unwrap_or(Offset::ZERO);
         candidates.push((at, PositionSource::AllSyncs));
         let was_read_since = there.is_some_and(|(commit, when)| {
-            when > Some(reset.timestamp) && checkpoint.is_none_or(|it| commit > it.downstream)
+            when > Some(reset.timestamp) && checkpoint.is_none_or(|checkpoint| commit > checkpoint.downstream)
         });
-        trusted = trusted.filter(|_| was_read_since || notes.contains(&PositionNote::Active));
+        if !was_read_since && !notes.contains(&PositionNote::Active) {
+            trusted = None;
+        }
     } else {
         let fresh = known.and_then(|commit| syncs?.store.translate(commit).downstream());
         candidates.extend(fresh.map(|at| (at, PositionSource::Translation)));
         candidates.extend(by_all_syncs(syncs, known).map(|at| (at, PositionSource::AllSyncs)));
-        let current = checkpoint.filter(|_| !stale);
-        candidates.extend(current.map(|it| (it.downstream, PositionSource::Checkpoint)));
+        if !stale && let Some(checkpoint) = checkpoint {
+            candidates.push((checkpoint.downstream, PositionSource::Checkpoint));
+        }
     }
     let rewound = stale || checkpoint.is_some_and(|checkpoint| checkpoint.highest_upstream > checkpoint.upstream);
     // Among equal offsets, the source that `PositionSource` lists first wins.
@@ -251,7 +254,7 @@ fn position(
         upstream: newest,
         committed_at: upstream.and_then(|(_, at)| at),
         target_commit,
-        checkpoint: checkpoint.map(|it| it.downstream),
+        checkpoint: checkpoint.map(|checkpoint| checkpoint.downstream),
         position: at,
         source: chosen.map(|(_, source)| source),
         read_again: known.zip(at).and_then(|(commit, at)| read_again(syncs, commit, at)),

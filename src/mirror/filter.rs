@@ -94,7 +94,7 @@ fn illegal_repetition(pattern: &str) -> Option<usize> {
                 let escaped = rest.next().map(|(_, escaped)| escaped);
                 let braced = matches!(escaped, Some('p' | 'P' | 'x' | 'N'));
                 if braced && rest.as_str().starts_with('{') {
-                    rest.find(|(_, it)| *it == '}');
+                    rest.find(|(_, character)| *character == '}');
                 }
             }
             '[' => classes += 1,

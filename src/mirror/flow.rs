@@ -170,9 +170,9 @@ impl Flow {
         config: BTreeMap<String, ConfigValue>,
         version: KafkaVersion,
     ) -> Self {
-        let value = |key: &str| config.get(key).map(|it| it.value.as_str());
+        let value = |key: &str| config.get(key).map(|setting| setting.value.as_str());
         let list = |key: &str, old: &str, default: &str| {
-            let old = value(old).filter(|_| version < KafkaVersion::new(4, 0, 0));
+            let old = if version < KafkaVersion::new(4, 0, 0) { value(old) } else { None };
             value(key).or(old).unwrap_or(default).to_owned()
         };
         let topics = NameFilter::parse(
@@ -192,7 +192,7 @@ impl Flow {
 
     /// Returns the value of `key`.
     pub fn value(&self, key: &str) -> Option<&str> {
-        self.config.get(key).map(|it| it.value.trim())
+        self.config.get(key).map(|setting| setting.value.trim())
     }
 
     /// Returns a boolean as the connectors read it: `None` where it is neither true nor false.
@@ -302,7 +302,7 @@ pub(crate) fn default_topics_exclude(version: KafkaVersion) -> &'static str {
 
 fn policy(name: &FlowName, config: &BTreeMap<String, ConfigValue>, version: KafkaVersion) -> ReplicationPolicy {
     // The policy is configured from raw strings: nothing is trimmed.
-    let raw = |key: &str| config.get(key).map(|it| it.value.as_str());
+    let raw = |key: &str| config.get(key).map(|setting| setting.value.as_str());
     let class = raw("replication.policy.class").map_or(DEFAULT_POLICY, str::trim);
     let separator = raw("replication.policy.separator").unwrap_or(".").to_owned();
     let own = raw("replication.policy.internal.topic.separator.enabled");

@@ -101,9 +101,9 @@ pub(crate) fn shows_a_mirror(topic: &str) -> bool {
 pub(crate) fn hidden_mirrors(facts: &ClusterFacts) -> Vec<HiddenMirror> {
     let with_syncs: BTreeSet<String> = copied_to(facts)
         .into_iter()
-        .map(|it| it.mirror)
-        .chain(unread_syncs(facts).into_iter().filter_map(|it| {
-            let (alias, _) = own_topic(&it.topic)?;
+        .map(|copied| copied.mirror)
+        .chain(unread_syncs(facts).into_iter().filter_map(|missing| {
+            let (alias, _) = own_topic(&missing.topic)?;
             Some(alias.to_owned())
         }))
         .collect();
@@ -183,7 +183,7 @@ mod tests {
 
     fn evidence(facts: &ClusterFacts) -> Vec<(String, MirrorEvidence)> {
         let hidden = hidden_mirrors(facts).into_iter();
-        hidden.map(|it| (it.mirror, it.why)).collect()
+        hidden.map(|hidden| (hidden.mirror, hidden.why)).collect()
     }
 
     const OFF: (&str, &str) = ("enabled", "false");

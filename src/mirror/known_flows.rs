@@ -171,7 +171,7 @@ pub(super) enum OwnTopic {
 pub(super) fn own_topic(topic: &str) -> Option<(&str, OwnTopic)> {
     let between = |start: &str, end: &str| {
         let rest = topic.strip_prefix(start)?.strip_suffix(end)?;
-        let separator = rest.chars().next().filter(|it| !it.is_alphanumeric())?;
+        let separator = rest.chars().next().filter(|character| !character.is_alphanumeric())?;
         let alias = rest.strip_prefix(separator)?.strip_suffix(separator)?;
         (!alias.is_empty()).then_some(alias)
     };
@@ -182,7 +182,7 @@ pub(super) fn own_topic(topic: &str) -> Option<(&str, OwnTopic)> {
         return Some((alias, OwnTopic::Configs));
     }
     let rest = topic.strip_suffix("internal")?;
-    let separator = rest.chars().next_back().filter(|it| !it.is_alphanumeric())?;
+    let separator = rest.chars().next_back().filter(|character| !character.is_alphanumeric())?;
     let rest = rest.strip_suffix(separator)?.strip_suffix("checkpoints")?;
     let alias = rest.strip_suffix(separator)?;
     (!alias.is_empty()).then_some((alias, OwnTopic::Checkpoints))

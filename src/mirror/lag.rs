@@ -91,10 +91,10 @@ pub fn flow_status(facts: &Facts, flow: &Flow) -> FlowStatus {
             .and_then(|content| content.newest_timestamp),
         heartbeat: heartbeats.iter().flat_map(|topic| beat(topic)).map(|beat| beat.timestamp).max(),
         worker_heartbeat: beat(HEARTBEATS)
-            .filter(|it| it.source == flow.name.source && it.target == flow.name.target)
+            .filter(|heartbeat| heartbeat.source == flow.name.source && heartbeat.target == flow.name.target)
             .map(|beat| beat.timestamp)
             .max(),
-        tasks: with_reported_failures(flow, target.map_or_else(Vec::new, |it| tasks(flow, it))),
+        tasks: with_reported_failures(flow, target.map_or_else(Vec::new, |cluster| tasks(flow, cluster))),
         hops: target.map_or_else(BTreeMap::new, |target| hops(flow, target)),
         workers: target
             .and_then(ClusterFacts::groups)
@@ -110,9 +110,9 @@ fn with_reported_failures(flow: &Flow, stored: Vec<StatusFact>) -> Vec<StatusFac
         .filter(|(key, _)| key.ends_with(FAILURE_KEY))
         .filter_map(|(_, json)| serde_json::from_str(&json.value).ok())
         .collect();
-    let failed: std::collections::BTreeSet<_> = all.iter().map(|it| (it.connector.clone(), it.task)).collect();
+    let failed: std::collections::BTreeSet<_> = all.iter().map(|status| (status.connector.clone(), status.task)).collect();
     let others = stored.into_iter();
-    all.extend(others.filter(|it| !failed.contains(&(it.connector.clone(), it.task))));
+    all.extend(others.filter(|status| !failed.contains(&(status.connector.clone(), status.task))));
     all
 }
 
@@ -127,7 +127,7 @@ fn tasks(flow: &Flow, target: &ClusterFacts) -> Vec<StatusFact> {
     let prefix = format!("{}.", flow.name);
     let mut shared = target.statuses(|topic| !topic.starts_with("mm2-status."));
     shared
-        .retain(|it| it.connector.starts_with(&prefix) || connectors.iter().any(|(_, name, _)| *name == it.connector));
+        .retain(|status| status.connector.starts_with(&prefix) || connectors.iter().any(|(_, name, _)| *name == status.connector));
     dedicated.into_iter().chain(shared).cloned().collect()
 }
 
@@ -164,26 +164,26 @@ impl FlowStatus {
 
     /// Returns the total lag in records, and the number of partitions whose lag is unknown.
     pub(crate) fn behind(&self) -> (u64, usize) {
-        let known = self.partitions.iter().filter_map(|it| it.behind);
-        let unknown = self.partitions.iter().filter(|it| it.behind.is_none());
+        let known = self.partitions.iter().filter_map(|lag| lag.behind);
+        let unknown = self.partitions.iter().filter(|lag| lag.behind.is_none());
         (known.sum(), unknown.count())
     }
 
     /// Returns how many topics are copied.
     pub(crate) fn copied_topics(&self) -> usize {
         let copied = |verdict: &TopicVerdict| verdict.is_copied() == Some(true);
-        self.topics.iter().filter(|(_, it)| copied(it)).count()
+        self.topics.iter().filter(|(_, verdict)| copied(verdict)).count()
     }
 
     /// Checks whether a connector or a task has failed.
     pub(crate) fn has_failed(&self) -> bool {
-        self.tasks.iter().any(|it| it.state == "FAILED")
+        self.tasks.iter().any(|task| task.state == "FAILED")
     }
 
     /// Returns the worst state of a connector or task: one that failed, else the first that does not run.
     pub(crate) fn task_state(&self) -> Option<&StatusFact> {
-        let failed = self.tasks.iter().find(|it| it.state == "FAILED");
-        failed.or_else(|| self.tasks.iter().find(|it| it.state != "RUNNING")).or(self.tasks.first())
+        let failed = self.tasks.iter().find(|task| task.state == "FAILED");
+        failed.or_else(|| self.tasks.iter().find(|task| task.state != "RUNNING")).or(self.tasks.first())
     }
 }
 
@@ -237,7 +237,7 @@ fn partitions(facts: &Facts, flow: &Flow, topics: &[(String, TopicVerdict)]) -> 
 
 fn positions<'a>(facts: &'a Facts, flow: &Flow) -> Positions<'a> {
     let target = facts.clusters.get(&flow.name.target);
-    target.map_or_default(|it| it.positions_of(&flow.name.source))
+    target.map_or_default(|cluster| cluster.positions_of(&flow.name.source))
 }
 
 fn lag(facts: &Facts, flow: &Flow, positions: &Positions<'_>, topic: &str, partition: i32) -> PartitionLag {
@@ -249,7 +249,8 @@ fn lag(facts: &Facts, flow: &Flow, positions: &Positions<'_>, topic: &str, parti
     let syncs = partition_syncs(facts, flow, topic, partition);
     let last_sync = syncs.flatten().map(|syncs| syncs.last);
     let ends = |log: &LogFacts| (log.log_start_offset, log.log_end_offset);
-    let (from, to) = (source.map(ends), target.map(ends));
+    let from = source.map(ends);
+    let to = target.map(ends);
     // A partition of which nothing was copied has neither a source offset nor a sync.
     let is_tracked = syncs.is_some() || position.is_some();
     let certain = position.max(last_sync.map(|pair| pair.upstream));

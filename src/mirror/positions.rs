@@ -9,7 +9,7 @@ pub(super) struct Positions<'a>(pub(super) Vec<&'a ByPartition<PositionFact>>);
 impl<'a> Positions<'a> {
     /// Returns the newest position of a source partition.
     pub(super) fn get(&self, topic: &str, partition: i32) -> Option<&'a PositionFact> {
-        let found = self.0.iter().copied().filter_map(|it| it.get(topic)?.get(&partition));
+        let found = self.0.iter().copied().filter_map(|topics| topics.get(topic)?.get(&partition));
         found.max_by_key(|fact| fact.timestamp)
     }
 }

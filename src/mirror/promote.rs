@@ -94,13 +94,13 @@ fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
     if unknown > 0 {
         notes.push(format!("unknown for {}: pass the log dirs of {}", counted(unknown, "partition"), flow.name.source));
     }
-    for lag in status.partitions.iter().filter(|lag| lag.behind.is_some_and(|it| it > 0)) {
+    for lag in status.partitions.iter().filter(|lag| lag.behind.is_some_and(|behind| behind > 0)) {
         notes.push(format!(
             "{}-{}: {} records, starting at offset {}",
             lag.topic,
             lag.partition,
             lag.behind.unwrap_or(0),
-            lag.copied.map_or_else(|| "the first".to_owned(), |it| it.plus(1).to_string())
+            lag.copied.map_or_else(|| "the first".to_owned(), |offset| offset.plus(1).to_string())
         ));
     }
     PromoteStep {
@@ -112,11 +112,11 @@ fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
 }
 
 fn set_groups(positions: &[FailoverPosition], set_offsets: Vec<String>) -> PromoteStep {
-    let groups: BTreeSet<&str> = positions.iter().map(|it| it.group.as_str()).collect();
+    let groups: BTreeSet<&str> = positions.iter().map(|failover| failover.group.as_str()).collect();
     let without: BTreeSet<&str> =
-        positions.iter().filter(|it| it.position.is_none()).map(|it| it.group.as_str()).collect();
+        positions.iter().filter(|failover| failover.position.is_none()).map(|failover| failover.group.as_str()).collect();
     let active: BTreeSet<&str> =
-        positions.iter().filter(|it| it.notes.contains(&PositionNote::Active)).map(|it| it.group.as_str()).collect();
+        positions.iter().filter(|failover| failover.notes.contains(&PositionNote::Active)).map(|failover| failover.group.as_str()).collect();
     let mut notes = vec![format!("a resume offset is known for {}", counted(groups.len() - without.len(), "group"))];
     if !without.is_empty() {
         notes.push(format!("no resume offset in some partitions: {}", list(&without)));
@@ -134,11 +134,11 @@ fn set_groups(positions: &[FailoverPosition], set_offsets: Vec<String>) -> Promo
 
 fn subscribe(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
     let mut read: BTreeMap<(&str, &str), BTreeSet<&str>> = BTreeMap::new();
-    for it in positions {
-        if it.notes.contains(&PositionNote::NotOnTarget) {
+    for position in positions {
+        if position.notes.contains(&PositionNote::NotOnTarget) {
             continue;
         }
-        read.entry((&it.topic, &it.remote_topic)).or_default().insert(&it.group);
+        read.entry((&position.topic, &position.remote_topic)).or_default().insert(&position.group);
     }
     let renamed = !matches!(flow.policy.class, PolicyClass::Identity { .. });
     PromoteStep {
@@ -159,7 +159,8 @@ fn subscribe(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
 }
 
 fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
-    let (source, target) = (&flow.name.source, &flow.name.target);
+    let source = &flow.name.source;
+    let target = &flow.name.target;
     let add = |who: &str, topic: &str| {
         format!(
             "kafka-acls.sh --bootstrap-server HOST:PORT --add --allow-principal {who} --operation Write --operation Describe {topic}",
@@ -218,9 +219,9 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
 fn expiry(facts: &Facts, flow: &Flow, positions: &[FailoverPosition], now: Timestamp) -> PromoteStep {
     let target = facts.clusters.get(&flow.name.target);
     let groups = target.and_then(ClusterFacts::groups);
-    let configured_ms = target.and_then(|it| it.live.as_ref()).and_then(|live| live.offsets_retention_ms);
+    let configured_ms = target.and_then(|cluster| cluster.live.as_ref()).and_then(|live| live.offsets_retention_ms);
     let keeps = configured_ms.unwrap_or(RETENTION_MS);
-    let names: BTreeSet<&str> = positions.iter().map(|it| it.group.as_str()).collect();
+    let names: BTreeSet<&str> = positions.iter().map(|position| position.group.as_str()).collect();
     let mut due: Vec<(i64, &str)> = vec![];
     let mut time_unknown: BTreeSet<&str> = BTreeSet::new();
     for (name, group) in groups.iter().flatten() {

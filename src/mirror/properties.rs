@@ -153,7 +153,7 @@ impl MirrorProperties {
 
     /// Returns the aliases in the order of the file, each once.
     pub(crate) fn aliases(&self) -> Vec<String> {
-        let list = self.get("clusters").map_or("", |it| it.value.as_str());
+        let list = self.get("clusters").map_or("", |property| property.value.as_str());
         let mut seen = BTreeSet::new();
         split_list(list).into_iter().filter(|alias| seen.insert(alias.clone())).collect()
     }
@@ -241,7 +241,7 @@ mod tests {
 
     fn value(text: &str, key: &str) -> Option<String> {
         let config = properties(text).connector_config("a", "b");
-        config.get(key).map(|it| it.value.clone())
+        config.get(key).map(|setting| setting.value.clone())
     }
 
     #[test]

@@ -38,7 +38,7 @@ pub(super) fn masked((key, value): (String, String)) -> (String, String) {
         return (key, value);
     }
     // A line of a PEM key that has lost its backslash is read as a key.
-    if !key.contains('.') && !key.bytes().all(|it| it.is_ascii_lowercase()) {
+    if !key.contains('.') && !key.bytes().all(|byte| byte.is_ascii_lowercase()) {
         return (HIDDEN.to_owned(), HIDDEN.to_owned());
     }
     let value = shown_value(&key, &value).to_owned();
@@ -46,8 +46,8 @@ pub(super) fn masked((key, value): (String, String)) -> (String, String) {
 }
 
 fn shown_value<'a>(key: &'a str, value: &'a str) -> &'a str {
-    let mut prefixes = flow_keys().chain(READ).filter_map(|it| key.strip_suffix(it));
-    if prefixes.any(|it| it.is_empty() || it.ends_with('.') && !may_hold_secret(it)) {
+    let mut prefixes = flow_keys().chain(READ).filter_map(|known| key.strip_suffix(known));
+    if prefixes.any(|prefix| prefix.is_empty() || prefix.ends_with('.') && !may_hold_secret(prefix)) {
         value
     } else {
         shown_setting(key, value).1

@@ -166,7 +166,8 @@ fn take(slots: &mut [Slot; SLOTS], newest: Slot, thinning: Thinning) {
         .take_while(|(k, slot)| slot.record == last.record && !near(newest, last, k - 1, *k))
         .count();
     let mut changed = passed + 1;
-    let (mut before, mut candidate) = (newest, None);
+    let mut before = newest;
+    let mut candidate = None;
     let mut cursor = passed;
     for (k, (here, from)) in slots.iter().zip(&mut from).enumerate().skip(passed + 1) {
         // This slot and all later ones keep their syncs.

@@ -158,7 +158,7 @@ impl PartitionSyncs {
     /// Returns the last truncation or recreation of the target. Its earlier offsets now refer to other records.
     pub(crate) fn last_reset(&self) -> Option<&SyncEvent> {
         let mut events = self.events.iter();
-        events.rfind(|it| it.after.downstream < it.before.downstream)
+        events.rfind(|event| event.after.downstream < event.before.downstream)
     }
 
     /// Returns the last sync at or before `commit` in the history, which has more syncs than MirrorMaker 2 keeps.

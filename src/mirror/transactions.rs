@@ -34,7 +34,7 @@ pub(super) struct Transactions {
 impl Transactions {
     /// Creates the state for files on disk. The offsets before `first_dirty` are compacted.
     pub(super) fn new(mut aborted: Vec<AbortedTxn>, first_dirty: Offset) -> Self {
-        aborted.sort_unstable_by_key(|it| (it.producer_id, it.last_offset));
+        aborted.sort_unstable_by_key(|txn| (txn.producer_id, txn.last_offset));
         Self { aborted, aborting: BTreeMap::new(), first_dirty, waiting: BTreeMap::new(), waiting_bytes: 0, dropped: 0 }
     }
 
@@ -87,7 +87,7 @@ impl Transactions {
         }
         let waiting = self.waiting.remove(&producer).unwrap_or_default();
         let described =
-            || self.aborted.binary_search_by_key(&(producer, marker), |it| (it.producer_id, it.last_offset)).is_ok();
+            || self.aborted.binary_search_by_key(&(producer, marker), |txn| (txn.producer_id, txn.last_offset)).is_ok();
         let counts = commit || described();
         for record in waiting {
             let bytes = record.key.len() + record.value.as_ref().map_or(0, Vec::len) + 64;
@@ -113,7 +113,7 @@ impl Transactions {
         if aborting.is_some_and(|first| *first <= offset) {
             return true;
         }
-        let from = self.aborted.partition_point(|it| (it.producer_id, it.last_offset) < (producer, offset));
-        self.aborted.get(from).is_some_and(|it| it.producer_id == producer && it.first_offset <= offset)
+        let from = self.aborted.partition_point(|txn| (txn.producer_id, txn.last_offset) < (producer, offset));
+        self.aborted.get(from).is_some_and(|txn| txn.producer_id == producer && txn.first_offset <= offset)
     }
 }

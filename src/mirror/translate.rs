@@ -132,7 +132,7 @@ pub fn translate(
         remote_topic.as_deref().and_then(|remote| known_checkpoint(facts, flow, (group, remote, partition))).cloned();
     let emits = flow.emits_checkpoints();
     let takes_over = translated == Some(Translated::NoSync) && flow.version < KafkaVersion::new(3, 3, 0);
-    let fresh = translated.and_then(Translated::downstream).or(takes_over.then_some(commit)).filter(|_| emits);
+    let fresh = if emits { translated.and_then(Translated::downstream).or(takes_over.then_some(commit)) } else { None };
     let (downstream, why) = next_checkpoint(flow, commit, fresh, checkpoint.as_ref());
     let why = match why {
         Some(why) => why,

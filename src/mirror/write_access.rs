@@ -27,7 +27,8 @@ pub(super) fn write_rights(facts: &Facts, flow: &Flow) -> WriteAccess {
         let live = facts.clusters.get(alias)?.live.as_ref()?;
         live.acls.as_ref()
     };
-    let (source, target) = (&flow.name.source, &flow.name.target);
+    let source = &flow.name.source;
+    let target = &flow.name.target;
     let there = match rules(target) {
         Some(Acls::NoAuthorizer) => return WriteAccess::Unrestricted,
         None => return WriteAccess::Unknown(target.clone()),
@@ -57,15 +58,15 @@ pub(super) fn write_rights(facts: &Facts, flow: &Flow) -> WriteAccess {
 /// the source's are unavailable after a disaster.
 pub(super) fn rights_on_target(facts: &Facts, flow: &Flow) -> Vec<String> {
     let alias = &flow.name.target;
-    let live = facts.clusters.get(alias).and_then(|it| it.live.as_ref());
-    let Some(Acls::Rules(rules)) = live.and_then(|it| it.acls.as_ref()) else {
+    let live = facts.clusters.get(alias).and_then(|cluster| cluster.live.as_ref());
+    let Some(Acls::Rules(rules)) = live.and_then(|live| live.acls.as_ref()) else {
         return vec![];
     };
     let lags = flow_status(facts, flow).partitions;
     let topics: BTreeSet<&str> = lags
         .iter()
-        .filter(|it| !flow.policy.is_heartbeats(&it.topic))
-        .flat_map(|it| it.remote_topic.iter().chain([&it.topic]))
+        .filter(|lag| !flow.policy.is_heartbeats(&lag.topic))
+        .flat_map(|lag| lag.remote_topic.iter().chain([&lag.topic]))
         .map(String::as_str)
         .collect();
     let mut by_writers: BTreeMap<BTreeSet<&str>, BTreeSet<&str>> = BTreeMap::new();
@@ -117,7 +118,7 @@ mod tests {
     fn rights(source: Option<Acls>, target: Option<Acls>) -> WriteAccess {
         let mut facts = Facts::default();
         for (alias, acls) in [("a", source), ("b", target)] {
-            let topics = ["orders", "clicks", "__x"].map(|it| (it.to_owned(), TopicMetadata::default()));
+            let topics = ["orders", "clicks", "__x"].map(|topic| (topic.to_owned(), TopicMetadata::default()));
             let cluster = ClusterFacts {
                 metadata: Some(ClusterMetadata { topics: BTreeMap::from(topics), ..ClusterMetadata::default() }),
                 live: Some(LiveFacts { acls, ..LiveFacts::default() }),
@@ -149,7 +150,7 @@ mod tests {
             rule("bob", "orders", "WRITE", true),
             rule("bob", "orders", "ALL", false),
         ]);
-        let names = |names: &[&str]| names.iter().map(|it| format!("User:{it}")).collect();
+        let names = |names: &[&str]| names.iter().map(|name| format!("User:{name}")).collect();
         let missing = BTreeMap::from([("orders".to_owned(), names(&["bob", "carl"]))]);
         assert_eq!(rights(Some(source.clone()), Some(target)), WriteAccess::Missing(missing));
         assert_eq!(rights(Some(source.clone()), Some(Acls::NoAuthorizer)), WriteAccess::Unrestricted);

@@ -16,7 +16,7 @@ impl PartitionPlan {
     ///
     /// Deleting the oldest segments does not count: such a replica rejoins the ISR without fetching them again.
     fn shortens_replica(&self) -> bool {
-        let cuts = |it: &Step| it.removed_bytes() > 0 && PartitionFile::parse(&it.file).is_log();
+        let cuts = |step: &Step| step.removed_bytes() > 0 && PartitionFile::parse(&step.file).is_log();
         let is_short = || self.log_end_offset.is_some() && self.log_end_offset < self.high_watermark;
         let shortens = match &self.verdict {
             Verdict::Truncate(_) => true,
@@ -42,13 +42,13 @@ impl PartitionPlan {
 impl LogDirPlan {
     /// Checks whether the plan shortens a replica of this log dir, or allows the start with a short one.
     pub(crate) fn shortens_replica(&self) -> bool {
-        self.mends.iter().any(|it| it.name() == ACCEPTED_LOSSES)
+        self.mends.iter().any(|repair| repair.name() == ACCEPTED_LOSSES)
             || self.partitions.iter().any(PartitionPlan::shortens_replica)
     }
 
     /// Checks whether the log dir had a clean shutdown marker that may hold a broker epoch.
     fn has_broker_epoch(&self) -> bool {
-        (self.stamps.iter()).any(|it| it.name == CLEAN_SHUTDOWN_MARKER && it.len > 0)
+        (self.stamps.iter()).any(|stamp| stamp.name == CLEAN_SHUTDOWN_MARKER && stamp.len > 0)
     }
 
     /// Checks whether the apply empties the clean shutdown marker before its first step.

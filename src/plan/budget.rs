@@ -153,7 +153,7 @@ impl VolumeBudget {
     }
 
     fn peak_bytes_per_second(&self) -> u64 {
-        self.pressure.as_ref().map_or(self.bytes_per_second, |it| it.projection.topic_rates().values().sum())
+        self.pressure.as_ref().map_or(self.bytes_per_second, |pressure| pressure.projection.topic_rates().values().sum())
     }
 
     /// Returns the seconds from the advice to set a limit until that has freed space.
@@ -231,17 +231,17 @@ impl VolumeBudget {
 
     /// Checks whether the producers must slow down, because `freed` bytes are used up before a new limit acts.
     pub(crate) fn is_short(&self, freed: u64) -> bool {
-        self.lasts(freed).is_some_and(|it| it < self.limit_seconds())
+        self.lasts(freed).is_some_and(|seconds| seconds < self.limit_seconds())
     }
 
     /// Checks whether the free space lasts less than the hour that a cleanup aims for.
     pub(crate) fn fills_within_goal(&self) -> bool {
-        self.lasts(0).is_some_and(|it| it < GOAL_SECONDS)
+        self.lasts(0).is_some_and(|seconds| seconds < GOAL_SECONDS)
     }
 
     /// Returns the topic that floods the volume. While there is one, no step deletes records of another topic.
     pub(crate) fn topic(&self) -> Option<&str> {
-        self.flood.as_ref().map(|it| it.topic.as_str())
+        self.flood.as_ref().map(|flood| flood.topic.as_str())
     }
 
     /// Returns that topic unless the flood has ended.

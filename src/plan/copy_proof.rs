@@ -78,16 +78,16 @@ impl LeaderComparison {
         let Stage::Asking(asked, epochs) = &mut self.stage else {
             return;
         };
-        let Some((epoch, end)) = answer.epoch.filter(|it| *it <= *asked).zip(answer.end) else {
+        let Some((epoch, end)) = answer.epoch.filter(|epoch| *epoch <= *asked).zip(answer.end) else {
             self.stage = Stage::Incomparable;
             return;
         };
         let entries = epochs.entries();
-        match entries.iter().rfind(|it| it.epoch <= epoch) {
+        match entries.iter().rfind(|entry| entry.epoch <= epoch) {
             Some(own) if own.epoch < epoch => *asked = own.epoch,
             _ => {
-                let next = entries.iter().find(|it| it.epoch > epoch);
-                let shared = next.map_or(end, |it| it.start_offset.min(end));
+                let next = entries.iter().find(|entry| entry.epoch > epoch);
+                let shared = next.map_or(end, |entry| entry.start_offset.min(end));
                 self.stage = Stage::SameUntil(shared.min(self.leader_log.log_end));
             }
         }
@@ -101,9 +101,12 @@ impl LeaderComparison {
     }
 
     pub(crate) fn proof(&self) -> Option<CopyProof> {
+        if !self.will_refetch {
+            return None;
+        }
         Some(CopyProof {
-            leader: self.leader,
-            same_until: self.same_until().filter(|_| self.will_refetch)?,
+        leader: self.leader,
+        same_until: self.same_until()?,
             leader_start: self.leader_log.log_start,
             leader_end: self.leader_log.log_end,
         })

@@ -31,11 +31,11 @@ impl FollowerLog {
     /// Returns the first offset that this log loses as a follower of `leader`, if it loses any.
     pub(crate) fn truncation_under(&self, leader: &Self) -> Option<Offset> {
         let end_in = |log: &Self, epoch| {
-            log.epochs.entries().iter().find(|it| it.epoch == epoch)?;
+            log.epochs.entries().iter().find(|entry| entry.epoch == epoch)?;
             log.epochs.end_offset(epoch, log.log_end)
         };
         let mut own = self.epochs.entries().iter().rev();
-        let shared = own.find_map(|it| Some(end_in(self, it.epoch)?.min(end_in(leader, it.epoch)?)));
+        let shared = own.find_map(|entry| Some(end_in(self, entry.epoch)?.min(end_in(leader, entry.epoch)?)));
         let is_comparable = self.epochs.latest().is_some() && leader.epochs.latest().is_some();
         let unshared = if is_comparable { leader.log_start } else { leader.log_end };
         Some(shared.unwrap_or(unshared).max(self.log_start)).filter(|at| *at < self.log_end)
@@ -45,10 +45,10 @@ impl FollowerLog {
 /// Returns the replicas, best first. Equal ones keep their order.
 pub(crate) fn rank(logs: &[(i32, FollowerLog)]) -> Vec<RankedReplica> {
     // A log without epochs competes by its end alone. Retention may have deleted all of its records.
-    let newest = logs.iter().filter_map(|(_, it)| it.epochs.latest()).max();
+    let newest = logs.iter().filter_map(|(_, log)| log.epochs.latest()).max();
     let mut sorted: Vec<_> = logs.iter().collect();
     sorted.order_by_key(|(_, log)| {
-        let assumed = newest.filter(|_| log.log_end > Offset::ZERO);
+        let assumed = if log.log_end > Offset::ZERO { newest } else { None };
         Reverse((log.epochs.latest().or(assumed), log.log_end))
     });
     let best = sorted.first().map(|(_, log)| log);
@@ -116,7 +116,7 @@ impl EpochSearch {
             }
             // Below its first epoch, a replica repeats the question and the start of that epoch.
             (Stage::StartOf(epoch), Some((earlier, start)))
-                if earlier.0 < epoch && self.found.last().is_none_or(|it| start < it.start_offset) =>
+                if earlier.0 < epoch && self.found.last().is_none_or(|entry| start < entry.start_offset) =>
             {
                 self.note(epoch, start);
                 if start > self.log.log_start { self.before(earlier.0) } else { Stage::Done }
@@ -159,7 +159,7 @@ mod tests {
 
     fn ranked(logs: [FollowerLog; 2]) -> Vec<(i32, Option<i64>)> {
         let ranking = rank(&(1..).zip(logs).collect::<Vec<_>>());
-        let cut = |it: &RankedReplica| (it.broker, it.truncates_to.map(|at| at.0));
+        let cut = |replica: &RankedReplica| (replica.broker, replica.truncates_to.map(|at| at.0));
         ranking.iter().map(cut).collect()
     }
 
@@ -197,8 +197,8 @@ mod tests {
             let cache = log(start, end, &entries).epochs;
             let mut search = EpochSearch::new(log(start, end, &[]), LeaderEpoch(epoch + 2));
             while let Some(asked) = search.question() {
-                let floor = cache.entries().iter().rfind(|it| it.epoch <= asked);
-                let floor = floor.map_or(asked, |it| it.epoch);
+                let floor = cache.entries().iter().rfind(|entry| entry.epoch <= asked);
+                let floor = floor.map_or(asked, |entry| entry.epoch);
                 search.answer(cache.end_offset(asked, Offset(end)).map(|at| (floor, at)));
             }
             let found = search.finish();

@@ -166,8 +166,8 @@ impl TruncationSearch {
             },
             records,
             acknowledged: gone(self.end.max(self.leader.log_start), high_watermark.min(self.before.log_end)),
-            epoch: self.epoch.filter(|_| records > 0),
-            cause: self.cause.filter(|_| records > 0),
+            epoch: if records > 0 { self.epoch } else { None },
+            cause: if records > 0 { self.cause } else { None },
         }
     }
 

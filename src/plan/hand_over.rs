@@ -18,7 +18,7 @@ impl PartitionPlan {
     /// Returns the base offset and the length of the last segment after the steps.
     pub(crate) fn final_segment(&self) -> Option<(Offset, u64)> {
         let stamps = self.stamps.iter();
-        let mut files: BTreeMap<&str, u64> = stamps.map(|it| (it.name.as_str(), it.len)).collect();
+        let mut files: BTreeMap<&str, u64> = stamps.map(|stamp| (stamp.name.as_str(), stamp.len)).collect();
         for Step { file, action, .. } in &self.steps {
             match action {
                 StepAction::Remove { .. } => files.remove(file.as_str()),
@@ -50,7 +50,7 @@ impl PartitionPlan {
         };
         let names = rolled_files(end);
         // A job tells its progress from the files, which it cannot if one is deleted and created again.
-        if base >= end || self.stamps.iter().any(|it| names.contains(&it.name)) {
+        if base >= end || self.stamps.iter().any(|stamp| names.contains(&stamp.name)) {
             return;
         }
         let mut after_sync = !self.steps.is_empty();
@@ -96,7 +96,7 @@ impl LogDirPlan {
     pub(crate) fn was_closed_by_kafka(&self, version: KafkaVersion) -> bool {
         self.stop == StopState::Clean
             && !has_own_marker(version, |name| {
-                let stamp = self.stamps.iter().find(|it| it.name == name)?;
+                let stamp = self.stamps.iter().find(|stamp| stamp.name == name)?;
                 Some((stamp.len, stamp.mtime_ns))
             })
     }
@@ -105,7 +105,7 @@ impl LogDirPlan {
 impl LogDirFacts {
     /// Works like [`LogDirPlan::was_closed_by_kafka`].
     pub(crate) fn was_closed_by_kafka(&self, version: KafkaVersion) -> bool {
-        self.is_clean() && !has_own_marker(version, |name| self.entry(name).map(|it| (it.len, it.mtime_ns)))
+        self.is_clean() && !has_own_marker(version, |name| self.entry(name).map(|file| (file.len, file.mtime_ns)))
     }
 }
 

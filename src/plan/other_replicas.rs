@@ -12,7 +12,7 @@ fn help(finding: &Finding) -> Option<String> {
         return None;
     }
     let file = finding.file.as_deref().map(PartitionFile::parse);
-    let is_segment = file.is_some_and(|it| it.is_log());
+    let is_segment = file.is_some_and(|file| file.is_log());
     Some(match finding.code {
         Code::Refused if finding.severity == Severity::Fatal => {
             format!("{} shows whether Kafka can refetch it from the leader", CommandLine::recover())

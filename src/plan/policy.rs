@@ -78,8 +78,11 @@ impl Policy {
     /// Returns the reason why the plan must not be applied, with the rule's file and line.
     pub(crate) fn forbids(&self, request: PolicyRequest<'_>) -> Option<String> {
         self.forbids_changes()
-            .or_else(|| self.forbids_yes_to_all().filter(|_| request.yes_to_all))
-            .or_else(|| self.forbids_like_kafka().filter(|_| deletes_valid_records(request.plan)))
+            .or_else(|| if request.yes_to_all { self.forbids_yes_to_all() } else { None })
+            .or_else(|| {
+            let reason = self.forbids_like_kafka()?;
+            deletes_valid_records(request.plan).then_some(reason)
+            })
             .or_else(|| self.forbids_class(request.plan.class()?))
             .or_else(|| {
                 let rule = self.state_dir.as_ref()?;

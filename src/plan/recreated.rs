@@ -52,7 +52,7 @@ impl PartitionPast {
             None => false,
             Some(CurrentDir::Absent) => self.has_deleted_dir || dropped_at.is_some() && !is_copy(),
             Some(CurrentDir::CreatedAt(created)) => {
-                let is_by_kafka = self.recreated_at.is_some_and(|it| it.0.abs_diff(created / 1_000_000) <= CREATION_MS);
+                let is_by_kafka = self.recreated_at.is_some_and(|time| time.0.abs_diff(created / 1_000_000) <= CREATION_MS);
                 let since = if is_replaced || is_by_kafka { self.checkpointed_at } else { dropped_at };
                 since.is_some_and(|since| created > since) && !is_copy()
             }
@@ -70,9 +70,9 @@ pub(crate) fn has_times_of_copy(meta_properties: &[u8], modified_ns: i64, waterm
     const TOLERANCE: i64 = 5;
     /// A checkpoint that is this many seconds newer was written after the copy.
     const LONGEST_COPY: i64 = 86_400;
-    let [modified, checkpointed] = [modified_ns, watermarks_ns].map(|it| it / 1_000_000_000);
+    let [modified, checkpointed] = [modified_ns, watermarks_ns].map(|nanos| nanos / 1_000_000_000);
     let text = String::from_utf8_lossy(meta_properties);
-    let comments = text.lines().filter(|it| it.starts_with('#'));
+    let comments = text.lines().filter(|line| line.starts_with('#'));
     let stated = comments.flat_map(str::split_whitespace).find_map(|word| {
         let (minute, second) = word.split_once(':')?.1.split_once(':')?;
         Some(60 * i64::from(minute.parse::<u8>().ok()?) + i64::from(second.parse::<u8>().ok()?))

@@ -50,31 +50,31 @@ impl StartSteps {
         if let Some(gap) = &plan.metadata_gap {
             return Self { method: StartMethod::RepairMetadata, refills: Vec::new(), metadata: Some(gap.clone()) };
         }
-        let voters = plan.quorum.as_ref().map(|it| &it.voters);
-        let is_combined = |it: &DownHost| !it.ends.is_empty() && voters.is_some_and(|all| all.contains(&it.node_id));
-        let mut lagging = plan.partitions.iter().flat_map(|it| &it.behind);
+        let voters = plan.quorum.as_ref().map(|quorum| &quorum.voters);
+        let is_combined = |host: &DownHost| !host.ends.is_empty() && voters.is_some_and(|all| all.contains(&host.node_id));
+        let mut lagging = plan.partitions.iter().flat_map(|partition| &partition.behind);
         let method = match release {
-            _ if !lagging.any(|it| it.may_lead) => StartMethod::Order,
+            _ if !lagging.any(|replica| replica.may_lead) => StartMethod::Order,
             Some(release) if release < FENCES_ALL => StartMethod::Order,
             Some(_) if voters.is_some() && !hosts.iter().any(is_combined) => StartMethod::HoldBack,
             _ => StartMethod::Refill,
         };
         let logs = hosts.iter().flat_map(|host| {
-            (host.ends.iter()).map(|it| ((host.node_id, it.topic.as_str(), it.partition), it.dir.as_str()))
+            (host.ends.iter()).map(|end| ((host.node_id, end.topic.as_str(), end.partition), end.dir.as_str()))
         });
         let log_dirs: BTreeMap<_, _> = logs.collect();
-        let place = |id: i32| plan.order.iter().position(|it| it.broker == id);
+        let place = |id: i32| plan.order.iter().position(|step| step.broker == id);
         let mut refills = Vec::new();
         for newest in &plan.partitions {
             let name = format!("{}-{}", newest.topic, newest.partition);
             let dir_on = |id: i32| {
-                let host = hosts.iter().find(|it| it.node_id == id)?;
+                let host = hosts.iter().find(|host| host.node_id == id)?;
                 let own = log_dirs.get(&(id, newest.topic.as_str(), newest.partition)).copied();
-                let log_dir = own.or(host.ends.first().map(|it| it.dir.as_str()));
+                let log_dir = own.or(host.ends.first().map(|end| end.dir.as_str()));
                 let dir = Path::new(log_dir.unwrap_or("LOG_DIR")).join(&name);
                 Some((host.host.clone(), dir.display().to_string()))
             };
-            let short = newest.behind.iter().filter(|it| it.may_lead).map(|it| it.broker);
+            let short = newest.behind.iter().filter(|replica| replica.may_lead).map(|replica| replica.broker);
             let first = short.clone().chain(newest.newest_on.iter().copied()).min_by_key(|id| place(*id));
             let short = short.filter(|id| match method {
                 StartMethod::Order => Some(*id) == first,
@@ -83,7 +83,8 @@ impl StartSteps {
             });
             refills.extend(short.filter_map(|broker| {
                 let from_broker = *newest.newest_on.first()?;
-                let ((host, dir), (from_host, from_dir)) = (dir_on(broker)?, dir_on(from_broker)?);
+                let (host, dir) = dir_on(broker)?;
+                let (from_host, from_dir) = dir_on(from_broker)?;
                 Some(Refill { broker, host, dir, from_broker, from_host, from_dir })
             }));
         }

@@ -102,7 +102,7 @@ impl ReplicaEvidence {
 
     /// Describes which other brokers are in sync, and how old that evidence is.
     pub(crate) fn elsewhere(&self, now: Timestamp) -> String {
-        let others = self.others_text().map(|it| format!("{it}; their data was not verified"));
+        let others = self.others_text().map(|text| format!("{text}; their data was not verified"));
         let others = others.as_deref().unwrap_or("no other broker");
         format!("in sync {}: {others}", self.source(now))
     }

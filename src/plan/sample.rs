@@ -16,7 +16,7 @@ pub(crate) struct LogDirSample {
 
 impl LogDirSample {
     pub(crate) fn partition(&self, name: &str) -> Option<&PartitionSample> {
-        self.partitions.get(self.partitions.binary_search_by(|it| it.usage.name.as_str().cmp(name)).ok()?)
+        self.partitions.get(self.partitions.binary_search_by(|partition| partition.usage.name.as_str().cmp(name)).ok()?)
     }
 }
 
@@ -46,12 +46,12 @@ pub(crate) struct LogTail {
 
 impl PartitionSample {
     pub(crate) fn bytes(&self) -> u64 {
-        self.segments.iter().map(|it| it.bytes).sum()
+        self.segments.iter().map(|segment| segment.bytes).sum()
     }
 
     /// Returns the segments that Kafka would recover after a crash.
     pub(crate) fn unflushed(&self) -> impl Iterator<Item = &SegmentFacts> {
-        let first = self.segments.iter().rposition(|it| Some(it.base_offset) <= self.recovery_point);
+        let first = self.segments.iter().rposition(|segment| Some(segment.base_offset) <= self.recovery_point);
         self.segments.iter().skip(first.unwrap_or(0))
     }
 

@@ -60,7 +60,8 @@ pub(crate) struct CrashReads {
 impl CrashReads {
     /// Returns `None` if the plan has no segment that is large enough to skip.
     pub(crate) fn of(plan: &RecoveryPlan) -> Option<Self> {
-        let (mut unflushed_bytes, mut unchecked_bytes) = (0, 0);
+        let mut unflushed_bytes = 0;
+        let mut unchecked_bytes = 0;
         let mut full_reads = BTreeMap::new();
         for segment in plan.partitions().flat_map(|log| &log.segments).filter(|segment| segment.scanned) {
             let bytes = segment.valid_bytes.unwrap_or(segment.bytes);
@@ -94,8 +95,8 @@ pub(crate) struct SavedScanUse {
 impl SavedScanUse {
     /// Adds a segment of which `bytes` were read.
     pub(crate) fn add_unused(&mut self, reason: UnusedReason, bytes: u64) {
-        let at = self.unused_scans.partition_point(|it| it.reason < reason);
-        match self.unused_scans.get_mut(at).filter(|it| it.reason == reason) {
+        let at = self.unused_scans.partition_point(|unused| unused.reason < reason);
+        match self.unused_scans.get_mut(at).filter(|unused| unused.reason == reason) {
             Some(known) => (known.segments, known.bytes) = (known.segments + 1, known.bytes + bytes),
             None => self.unused_scans.insert(at, UnusedScans { reason, segments: 1, bytes }),
         }
@@ -110,6 +111,6 @@ impl SavedScanUse {
     pub(crate) fn was_trusted(&self) -> bool {
         self.unchecked_bytes() > 0
             || self.skipped_bytes.is_some()
-            || self.unused_scans.iter().any(|it| it.reason == UnusedReason::BatchesNeeded)
+            || self.unused_scans.iter().any(|unused| unused.reason == UnusedReason::BatchesNeeded)
     }
 }

@@ -15,13 +15,16 @@ pub(crate) fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Findin
         let [one, next] = pair else { continue };
         // A damaged segment already has its own finding.
         let is_whole = one.valid_bytes == Some(one.bytes) && one.bytes > 0;
-        let Some(end) = one.next_offset.filter(|_| is_whole) else {
+        if !is_whole {
+            continue;
+        }
+        let Some(end) = one.next_offset else {
             continue;
         };
         // A wrong base offset explains the gap or overlap, and has its own finding.
         let is_explained = log.findings.iter().any(|finding| {
             finding.code == FindingCode::BaseOffsetCorrupt
-                && finding.damage.and_then(|it| it.resume_offset) == Some(next.base_offset)
+                && finding.damage.and_then(|damage| damage.resume_offset) == Some(next.base_offset)
         });
         if is_explained {
             continue;

@@ -67,7 +67,10 @@ impl FileError {
         let error = lead_ins.iter().find_map(|lead_in| text.strip_prefix(lead_in));
         let error = error.unwrap_or(text).strip_prefix("cannot ")?;
         let (cause, rest) = error.rsplit_once(": ")?.1.split_once(')')?;
-        let failure = match cause.split_once(" (").filter(|_| !rest.contains('/'))? {
+        if rest.contains('/') {
+            return None;
+        }
+        let failure = match cause.split_once(" (")? {
             (DISK_HANGS, _) => IoFailure::Hang,
             (_, errno) => IoFailure::Errno(errno.strip_prefix("os error ")?.parse().ok()?),
         };
@@ -97,7 +100,7 @@ mod tests {
     #[test]
     fn the_failure_is_that_of_the_call_whatever_the_path() {
         let os = |errno| std::io::Error::from_raw_os_error(errno).to_string();
-        let errnos = [2, 5, 13, 130].map(|it| (os(it), Some(IoFailure::Errno(it))));
+        let errnos = [2, 5, 13, 130].map(|errno| (os(errno), Some(IoFailure::Errno(errno))));
         let hang = (format!("{DISK_HANGS} (no answer)"), Some(IoFailure::Hang));
         let other = ("not a regular file".to_owned(), None);
         for name in NAMES {

@@ -35,12 +35,12 @@ impl PartialEq for IsrExits {
 impl IsrExits {
     /// Takes a change of the ISR of one partition.
     pub(crate) fn change(&mut self, topic: &str, number: i32, before: &[i32], after: &[i32], at: Timestamp) {
-        for follower in after.iter().filter(|it| !before.contains(it)) {
+        for follower in after.iter().filter(|broker| !before.contains(broker)) {
             if let Some(stalls) = self.stalls.get_mut(follower) {
                 stalls.has_rejoined = true;
             }
         }
-        for follower in before.iter().filter(|it| !after.contains(it)) {
+        for follower in before.iter().filter(|broker| !after.contains(broker)) {
             let stalls = self.stalls.entry(*follower).or_default();
             let is_same_partition = stalls.partition.0 == topic && stalls.partition.1 == number;
             let is_later = at.0.saturating_sub(stalls.times.last().0) >= ONE_STALL_MS;
@@ -70,21 +70,21 @@ impl IsrExits {
 
     /// Checks whether this history includes a restart of `broker`, and so every stall of its current process.
     pub(crate) fn has_restarted(&self, broker: i32) -> bool {
-        self.stalls.get(&broker).is_some_and(|it| it.has_restarted)
+        self.stalls.get(&broker).is_some_and(|stall| stall.has_restarted)
     }
 
     /// Returns each follower with the times of its stalls.
     pub(crate) fn all(&self) -> impl Iterator<Item = (i32, &Recurrence)> {
-        self.stalls.iter().map(|(id, it)| (*id, &it.times))
+        self.stalls.iter().map(|(id, stall)| (*id, &stall.times))
     }
 
     /// Returns each follower that has rejoined no ISR since its last stall, with the time of that stall.
     pub(crate) fn still_out(&self) -> impl Iterator<Item = (i32, Timestamp)> {
-        let out = self.stalls.iter().filter(|(_, it)| !it.has_rejoined);
-        out.map(|(id, it)| (*id, it.times.last()))
+        let out = self.stalls.iter().filter(|(_, stall)| !stall.has_rejoined);
+        out.map(|(id, stall)| (*id, stall.times.last()))
     }
 
     pub(crate) fn times_mut(&mut self) -> impl Iterator<Item = &mut Recurrence> {
-        self.stalls.values_mut().map(|it| &mut it.times)
+        self.stalls.values_mut().map(|stall| &mut stall.times)
     }
 }

@@ -39,7 +39,7 @@ impl KafkaVersion {
 
     /// Returns the Apache release for a number that a person has read from the tag of an image. From 6 on, it is Confluent's.
     pub(crate) fn of_tag(self) -> Self {
-        self.apache_of_confluent().filter(|_| self.major >= 6).unwrap_or(self)
+        if self.major >= 6 { self.apache_of_confluent().unwrap_or(self) } else { self }
     }
 
     /// Returns the Apache release inside this Confluent Platform: 5.x, 6.x and 7.x are 2.x and 3.x, 8.x is 4.x.
@@ -60,7 +60,7 @@ impl KafkaVersion {
 fn without_prefix(text: &str) -> &str {
     let text = text.strip_prefix("kafka_").unwrap_or(text);
     let prefixes = ["2.11-", "2.12-", "2.13-", "confluent-"];
-    let mut rests = prefixes.iter().filter_map(|it| text.strip_prefix(it));
+    let mut rests = prefixes.iter().filter_map(|prefix| text.strip_prefix(prefix));
     rests.next().unwrap_or(text)
 }
 

@@ -39,8 +39,10 @@ pub(crate) fn excerpt(text: &str, max: usize) -> Cow<'_, str> {
     if text.len() <= max && !text.contains(RUN) {
         return Cow::Borrowed(text);
     }
-    let (mut shown, mut count, mut rest) = (String::new(), 0, text);
-    while let Some(c) = rest.chars().next().filter(|_| count < max) {
+    let mut shown = String::new();
+    let mut count = 0;
+    let mut rest = text;
+    while count < max && let Some(c) = rest.chars().next() {
         if rest.starts_with(RUN) {
             let after = rest.trim_start_matches('\0');
             let run = format!("<{} zero bytes>", rest.len() - after.len());

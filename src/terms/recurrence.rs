@@ -51,15 +51,15 @@ impl Recurrence {
 
     /// Checks whether the silence before `now` fits the rhythm of the series, and is at most `max_silence_ms` long.
     pub(crate) fn is_ongoing(&self, now: Timestamp, max_silence_ms: i64) -> bool {
-        let usual = self.pauses.iter().max().map(|it| it * MISSED_PAUSES + SLACK_MS);
+        let usual = self.pauses.iter().max().map(|pause| pause * MISSED_PAUSES + SLACK_MS);
         now.0.saturating_sub(self.last_ms) <= usual.unwrap_or(i64::MAX).min(max_silence_ms)
     }
 
     /// Returns the series without its longest pause, if two others remain. One stray event then sets no rhythm.
     pub(crate) fn without_longest_pause(&self) -> Self {
         let mut series = self.clone();
-        let longest = self.pauses.iter().enumerate().max_by_key(|it| it.1);
-        if let Some((index, _)) = longest.filter(|_| self.pauses.len() > 2) {
+        let longest = self.pauses.iter().enumerate().max_by_key(|pause| pause.1);
+        if self.pauses.len() > 2 && let Some((index, _)) = longest {
             series.pauses.remove(index);
         }
         series

@@ -74,7 +74,7 @@ pub(crate) fn quote_option(name: &str, value: impl Display) -> String {
 /// Checks for `TOPIC-N`, `TOPIC:N`, `TOPIC:` or `SOURCE->TARGET`. No option has such a form, so krescue reads the word as
 /// a name even if it starts with a dash.
 pub(crate) fn has_name_form(word: &str) -> bool {
-    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit());
+    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let partition = word.rsplit_once('-');
     word.contains(':')
         || word.contains("->")

@@ -51,7 +51,8 @@ pub(super) fn read_snapshot<E>(
     file: &SnapshotFile,
     read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
 ) -> Result<(Contents, bool), E> {
-    let (mut contents, mut has_loss) = (Contents::default(), false);
+    let mut contents = Contents::default();
+    let mut has_loss = false;
     let read = |position, count| read(&file.name, position, count);
     walk(file.bytes, read, |position, item| match item {
         Item::Batch(batch) => contents.add(batch),
@@ -78,9 +79,9 @@ pub(super) fn snapshot_time<E>(
         if let (0, Item::Batch(batch)) = (position, item) {
             time = Records::new(batch.header(), batch.payload())
                 .next()
-                .and_then(|it| decode_snapshot_header(it.ok()?.value?).ok())
-                .map(|it| it.last_contained_log_timestamp)
-                .filter(|it| *it != batch.header().max_timestamp);
+                .and_then(|record| decode_snapshot_header(record.ok()?.value?).ok())
+                .map(|header| header.last_contained_log_timestamp)
+                .filter(|timestamp| *timestamp != batch.header().max_timestamp);
         }
     })?;
     Ok(time)
@@ -115,13 +116,13 @@ impl Fragments {
         let mut this = Self { all: Vec::new(), bad_tail: None, timestamp: Timestamp::NONE };
         for segment in segments {
             // The checksum does not cover a base offset, so one is believed only if the next batch continues it.
-            let (mut expected, mut claimed) = (Some(segment.base_offset), segment.base_offset);
+            let mut expected = Some(segment.base_offset);
+            let mut claimed = segment.base_offset;
             let read = |position, count| read(&segment.name, position, count);
             walk(segment.bytes, read, |_, item| match (item, expected) {
                 (Item::Batch(batch), _) => {
                     let header = batch.header();
-                    let offset = expected.filter(|_| header.base_offset != claimed);
-                    let offset = offset.unwrap_or(header.base_offset);
+                    let offset = if header.base_offset == claimed { claimed } else { expected.unwrap_or(header.base_offset) };
                     let end = offset.plus(i64::from(header.last_offset_delta) + 1);
                     let mut contents = Contents::default();
                     contents.add(batch);

@@ -93,12 +93,12 @@ impl ReadableRecords {
     ) -> Result<Self, E> {
         let files = Files::sort(names_and_sizes);
         let mut records = Self::replay(&files, &[], &mut read)?;
-        if let Some(first) = files.segments.first().filter(|it| it.base_offset > Offset::ZERO)
-            && let Some(oldest) = files.snapshots.iter().find(|it| it.end_offset >= first.base_offset)
+        if let Some(first) = files.segments.first().filter(|segment| segment.base_offset > Offset::ZERO)
+            && let Some(oldest) = files.snapshots.iter().find(|snapshot| snapshot.end_offset >= first.base_offset)
         {
             // A running node may have just deleted it.
             let taken = snapshot_time(oldest, &mut read).ok().flatten();
-            records.expired_until = taken.map(|it| it.min(records.unbroken_since.unwrap_or(it)));
+            records.expired_until = taken.map(|time| time.min(records.unbroken_since.unwrap_or(time)));
         }
         let deleted = deleted_segments(names_and_sizes);
         if !deleted.is_empty() {
@@ -128,11 +128,11 @@ impl ReadableRecords {
     /// Notes deletions and reassignments. A snapshot does not name them, but their stray dirs can still be on disk.
     fn note_history(&mut self, log: &[Fragment], snapshot_end: Offset) {
         self.has_whole_history = log.first().is_some_and(|first| first.offset == Offset::ZERO);
-        for (index, it) in log.iter().enumerate() {
-            self.unbroken_since = self.unbroken_since.or(it.contents.time);
-            self.note_batch(&it.contents, it.next_offset <= snapshot_end);
+        for (index, fragment) in log.iter().enumerate() {
+            self.unbroken_since = self.unbroken_since.or(fragment.contents.time);
+            self.note_batch(&fragment.contents, fragment.next_offset <= snapshot_end);
             // A gap can hide deletions and elections.
-            if it.next_offset < log.get(index + 1).map_or(snapshot_end, |next| next.offset) {
+            if fragment.next_offset < log.get(index + 1).map_or(snapshot_end, |next| next.offset) {
                 self.unbroken_since = None;
                 self.has_whole_history = false;
                 self.reassignments.clear();
@@ -196,14 +196,14 @@ impl ReadableRecords {
             break;
         }
         let mut log = Fragments::read(&files.segments, &mut read)?;
-        let is_after_base = |it: &Fragment| it.next_offset > base.offset && it.epoch.0 >= base.epoch;
+        let is_after_base = |fragment: &Fragment| fragment.next_offset > base.offset && fragment.epoch.0 >= base.epoch;
         replay.records.note_history(&log.all, base.offset);
         let mut truncated = Fragments::read(deleted, &mut read)?.all;
         truncated.retain(is_after_base);
         log.all.retain(is_after_base);
         if !truncated.is_empty() {
             log.all.append(&mut truncated);
-            log.all.order_by_key(|it| (it.epoch, it.offset));
+            log.all.order_by_key(|fragment| (fragment.epoch, fragment.offset));
         }
         for fragment in log.all {
             while let Some((file, contents)) = damaged.pop_if(|(file, _)| file.end_offset <= fragment.offset) {
@@ -239,7 +239,7 @@ pub(crate) fn read_from(
     position: u64,
     count: usize,
 ) -> Result<Vec<u8>, Infallible> {
-    let file = files.iter().find(|(it, _)| it == name);
+    let file = files.iter().find(|(file_name, _)| file_name == name);
     let rest = file.and_then(|(_, bytes)| bytes.get(usize::try_from(position).ok()?..));
     let rest = rest.unwrap_or_default();
     Ok(rest.get(..count).unwrap_or(rest).to_vec())
@@ -342,11 +342,12 @@ impl Replay {
         let mut fits = true;
         match &record {
             MetadataRecord::Topic { name, topic_id } => {
-                let older = records.image.topic(name).map(|it| it.topic_id);
+                let older = records.image.topic(name).map(|topic| topic.topic_id);
                 // A damaged snapshot repeats the topics of an older one.
                 let is_repeated = records.image.topic_name(*topic_id).is_some();
-                if let Some(first) = older.filter(|_| !is_repeated || records.losses.is_empty()) {
-                    let (name, second) = (name.clone(), *topic_id);
+                if (!is_repeated || records.losses.is_empty()) && let Some(first) = older {
+                    let name = name.clone();
+                    let second = *topic_id;
                     records.created_twice.push(CreatedTwice { name, first, second });
                 }
                 if is_repeated {
@@ -422,7 +423,7 @@ fn is_lasting(record: &MetadataRecord, image: &MetadataImage) -> bool {
         MetadataRecord::PartitionChange(change) => {
             let topic = image.topic_name(change.topic_id).and_then(|name| image.topic(name));
             let partition = topic.and_then(|topic| topic.partitions.get(change.partition));
-            change.replicas.is_some() || partition.is_none_or(|it| it.replicas.len() > 1)
+            change.replicas.is_some() || partition.is_none_or(|partition| partition.replicas.len() > 1)
         }
         // Type 27 registers a controller.
         MetadataRecord::Other(kind) => kind.key != 27,

@@ -49,19 +49,19 @@ impl State {
             MetadataRecord::BrokerRegistrationChange(change) => {
                 self.change_broker(change.broker_id, value);
             }
-            MetadataRecord::Config(it) if it.resource_type != ResourceType::Topic => {
-                let key = (it.resource_type, it.resource_name.clone(), it.key.clone());
-                set(&mut self.configs, key, it.value.is_some().then_some(value));
+            MetadataRecord::Config(config) if config.resource_type != ResourceType::Topic => {
+                let key = (config.resource_type, config.resource_name.clone(), config.key.clone());
+                set(&mut self.configs, key, config.value.is_some().then_some(value));
             }
-            MetadataRecord::ClientQuota(it) => {
-                let key = (it.entity.clone(), it.key.clone());
-                set(&mut self.quotas, key, it.value.is_some().then_some(value));
+            MetadataRecord::ClientQuota(quota) => {
+                let key = (quota.entity.clone(), quota.key.clone());
+                set(&mut self.quotas, key, quota.value.is_some().then_some(value));
             }
-            MetadataRecord::Partition(it) => {
-                self.set_transition((it.topic_id, it.partition), Transition::of_partition(&value)?);
+            MetadataRecord::Partition(partition) => {
+                self.set_transition((partition.topic_id, partition.partition), Transition::of_partition(&value)?);
             }
-            MetadataRecord::PartitionChange(it) => {
-                let key = (it.topic_id, it.partition);
+            MetadataRecord::PartitionChange(change) => {
+                let key = (change.topic_id, change.partition);
                 let mut transition = self.transitions.remove(&key).unwrap_or_default();
                 transition.change(&value)?;
                 self.set_transition(key, transition);
@@ -80,7 +80,7 @@ impl State {
     /// A change sets fields to fixed values, so it replaces an equal one before it.
     fn change_broker(&mut self, id: i32, value: Vec<u8>) {
         if let Some(values) = self.brokers.get_mut(&id) {
-            values.retain(|it| *it != value);
+            values.retain(|stored| *stored != value);
             values.push(value);
         }
     }

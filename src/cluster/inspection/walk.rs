@@ -100,7 +100,7 @@ fn classify(kind: BadKind, range: &[u8], len: u64, reaches_end: bool) -> BadByte
     let is_incomplete = refined == BadKind::Incomplete;
     let length = range.get(8..).and_then(<[u8]>::first_chunk);
     let declared = length.map(|length| u64::from(u32::from_be_bytes(*length)) + LOG_OVERHEAD as u64);
-    let header = BatchHeader::decode(range).filter(|_| is_incomplete);
+    let header = if is_incomplete { BatchHeader::decode(range) } else { None };
     BadBytes {
         kind: refined,
         len,

@@ -31,8 +31,10 @@ pub(super) fn is_supported() -> bool {
 #[target_feature(enable = "sse4.2,avx2,pclmulqdq,vpclmulqdq")]
 pub(super) fn crc32c_x4(pieces: [&[u8]; LANES]) -> [u32; LANES] {
     let [of_a, of_b, of_c, of_d] = pieces;
-    let (a, b) = (of_a.as_chunks::<BLOCK>().0, of_b.as_chunks::<BLOCK>().0);
-    let ((c, rest_c), (d, rest_d)) = (of_c.as_chunks::<BLOCK>(), of_d.as_chunks::<BLOCK>());
+    let a = of_a.as_chunks::<BLOCK>().0;
+    let b = of_b.as_chunks::<BLOCK>().0;
+    let (c, rest_c) = of_c.as_chunks::<BLOCK>();
+    let (d, rest_d) = of_d.as_chunks::<BLOCK>();
     let (Some((first_c, c)), Some((first_d, d))) = (c.split_first(), d.split_first()) else {
         return interleaved(pieces);
     };
@@ -88,7 +90,8 @@ fn fold(sum: __m256i, next: &[u8; BLOCK]) -> __m256i {
 #[inline]
 #[target_feature(enable = "sse4.2,avx2,pclmulqdq,vpclmulqdq")]
 fn reduce(sum: __m256i) -> u64 {
-    let (half, last) = (_mm256_castsi256_si128(sum), _mm256_extracti128_si256::<1>(sum));
+    let half = _mm256_castsi256_si128(sum);
+    let last = _mm256_extracti128_si256::<1>(sum);
     narrow_folding::reduce(narrow_folding::fold(half, last))
 }
 
@@ -112,7 +115,8 @@ pub(super) const fn shift_constants(bits: usize) -> [i64; 2] {
 
 /// Returns x^(`up` − `down`) modulo the polynomial, bit-reflected.
 const fn reflected_power(up: usize, down: usize) -> i64 {
-    let (mut power, mut done) = (1_u64, 0);
+    let mut power = 1_u64;
+    let mut done = 0;
     while done < up {
         power <<= 1;
         if power >> 32 != 0 {

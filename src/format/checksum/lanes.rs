@@ -57,8 +57,10 @@ pub(super) fn interleaved(pieces: [&[u8]; LANES]) -> [u32; LANES] {
 
     // Unrolled by hand: `map` and `zip` are compiled without SSE 4.2, and a size-optimized build does not inline them.
     let [of_a, of_b, of_c, of_d] = pieces;
-    let (a, b) = (of_a.as_chunks::<WORD>().0, of_b.as_chunks::<WORD>().0);
-    let (c, d) = (of_c.as_chunks::<WORD>().0, of_d.as_chunks::<WORD>().0);
+    let a = of_a.as_chunks::<WORD>().0;
+    let b = of_b.as_chunks::<WORD>().0;
+    let c = of_c.as_chunks::<WORD>().0;
+    let d = of_d.as_chunks::<WORD>().0;
     let [mut sum_a, mut sum_b, mut sum_c, mut sum_d] = [u64::from(u32::MAX); LANES];
     let words = a.len().min(b.len()).min(c.len()).min(d.len());
     #[expect(clippy::indexing_slicing, reason = "the index is below the shortest length")]

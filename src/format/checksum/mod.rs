@@ -82,7 +82,8 @@ mod tests {
     fn a_long_stream_has_the_sum_that_the_crate_gives() {
         let bytes: Vec<u8> = (0..=250).cycle().take(70_000).collect();
         for len in [16_127, 16_128, 16_129, 32_256, 70_000] {
-            let (crc, bytes) = (0xdead_beef, &bytes[..len]);
+            let crc = 0xdead_beef;
+            let bytes = &bytes[..len];
             assert_eq!(crc32c_append(crc, bytes), crc32c::crc32c_append(crc, bytes), "{len}");
         }
     }

@@ -125,7 +125,8 @@ fn block(bytes: &[u8; BLOCK]) -> __m512i {
 
 const fn over_bytes() -> [[i64; 2]; BLOCK] {
     let mut over = [[0; 2]; BLOCK];
-    let (mut bytes, mut rest) = (0, over.as_mut_slice());
+    let mut bytes = 0;
+    let mut rest = over.as_mut_slice();
     while let Some((first, later)) = rest.split_first_mut() {
         *first = shift_constants(8 * bytes);
         bytes += 1;

@@ -84,7 +84,7 @@ impl DirName {
 
     /// Returns whether this is the KRaft metadata directory, which the log manager does not load.
     pub(crate) fn is_cluster_metadata(&self) -> bool {
-        self.partition().is_some_and(|it| it.topic == METADATA_TOPIC && it.partition == 0)
+        self.partition().is_some_and(|partition| partition.topic == METADATA_TOPIC && partition.partition == 0)
     }
 }
 

@@ -133,7 +133,8 @@ impl PartitionFile {
             };
         };
         let kind = FileKind::ALL.into_iter().find(|kind| suffix == kind.suffix().as_bytes())?;
-        let (high, low) = (eight_digits(*digits.first_chunk()?)?, eight_digits(*digits.last_chunk()?)?);
+        let high = eight_digits(*digits.first_chunk()?)?;
+        let low = eight_digits(*digits.last_chunk()?)?;
         Some(Self::Segment { offset: Offset(high * 100_000_000 + low), kind })
     }
 
@@ -199,7 +200,8 @@ pub fn leading_offset(name: &str) -> Option<Offset> {
 pub fn segment_file_name(offset: Offset, kind: FileKind) -> String {
     let sign = if offset.0 < 0 { "-" } else { "" };
     // `format!` pads one character at a time, and planning one partition builds dozens of names.
-    let (mut digits, mut rest) = ([b'0'; OFFSET_WIDTH], offset.0.unsigned_abs());
+    let mut digits = [b'0'; OFFSET_WIDTH];
+    let mut rest = offset.0.unsigned_abs();
     let mut places = digits.iter_mut().rev();
     while let (1.., Some(digit)) = (rest, places.next()) {
         *digit += (rest % 10) as u8;

@@ -127,7 +127,9 @@ fn end_point(cursor: &mut Cursor<'_>) -> Result<EndPoint, FormatError> {
 }
 
 fn highest_metadata_version(cursor: &mut Cursor<'_>) -> Result<Option<i16>, FormatError> {
-    let (name, _lowest, highest) = (cursor.compact_string()?, cursor.i16()?, cursor.i16()?);
+    let name = cursor.compact_string()?;
+    let _lowest = cursor.i16()?;
+    let highest = cursor.i16()?;
     cursor.skip_tagged_fields()?;
     Ok((name == "metadata.version").then_some(highest))
 }

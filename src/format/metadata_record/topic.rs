@@ -171,7 +171,7 @@ pub(super) fn partition_change(cursor: &mut Cursor<'_>) -> Result<PartitionChang
     cursor.tagged_fields(|tag, field| {
         match tag {
             0 => record.isr = field.compact_nullable_chunks()?.map(broker_ids),
-            1 => record.leader = Some(field.i32()?).filter(|it| *it != NO_LEADER_CHANGE),
+            1 => record.leader = Some(field.i32()?).filter(|leader| *leader != NO_LEADER_CHANGE),
             2 => record.replicas = field.compact_nullable_chunks()?.map(broker_ids),
             6 => record.elr = field.compact_nullable_chunks()?.map(broker_ids),
             7 => record.last_known_elr = field.compact_nullable_chunks()?.map(broker_ids),

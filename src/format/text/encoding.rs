@@ -53,7 +53,8 @@ pub fn decode(bytes: &[u8], limit: usize) -> Result<String, TextError> {
     if bytes.len() > limit {
         return Err(TextError::TooLarge { limit });
     }
-    let (mut decoder, mut utf_8) = (TextDecoder::default(), Vec::new());
+    let mut decoder = TextDecoder::default();
+    let mut utf_8 = Vec::new();
     for piece in bytes.chunks(STEP) {
         decoder.feed(piece, &mut |text| utf_8.extend_from_slice(text))?;
         if utf_8.len() > limit {
@@ -131,7 +132,7 @@ impl Stage {
     fn detect(start: &[u8], depth: Depth) -> Self {
         let utf_16 = |unit: fn([u8; 2]) -> u16| Self::Utf16 { unit, held: Vec::new() };
         let unsupported = |format, command| Self::Failed(TextError::Unsupported { format, command });
-        if let Some((_, format, command)) = UNSUPPORTED.iter().find(|it| start.starts_with(it.0)) {
+        if let Some((_, format, command)) = UNSUPPORTED.iter().find(|signature| start.starts_with(signature.0)) {
             return unsupported(format, command);
         }
         match start {

@@ -133,7 +133,7 @@ impl<'a> Collector<'a> {
             return (self.current, message);
         }
         let name = label(text);
-        let labeled = name.strip_suffix(": ").filter(|_| self.has_labels);
+        let labeled = if self.has_labels { name.strip_suffix(": ") } else { None };
         let labeled = labeled.map(|host| (host, text.get(name.len()..).unwrap_or_default()));
         let in_block = self.current.map(|host| (host, text));
         let found = tool_message(text).or(labeled.filter(|(host, _)| !PROGRAMS.contains(host))).or(in_block);
@@ -189,15 +189,14 @@ impl<'a> Collector<'a> {
                     self.note(host, text);
                 }
                 for (key, value) in fields {
-                    match value.as_object().filter(|_| key == "hosts") {
-                        Some(hosts) => {
+                    if key == "hosts" && let Some(hosts) = value.as_object() {
                             is_used = true;
                             for (host, result) in hosts {
                                 self.note(host, "");
                                 self.search(result, Some(host));
                             }
-                        }
-                        None => is_used |= self.search(value, host),
+                        } else {
+                        is_used |= self.search(value, host);
                     }
                 }
             }
@@ -230,7 +229,7 @@ fn heading(text: &str) -> Option<(&str, &str)> {
 /// Parses a message of `pdsh` or `clush` about a host.
 fn tool_message(text: &str) -> Option<(&str, &str)> {
     let (tool, rest) = text.split_once(": ")?;
-    rest.split_once(": ").filter(|_| tool == "clush" || tool.starts_with("pdsh@"))
+    if tool == "clush" || tool.starts_with("pdsh@") { rest.split_once(": ") } else { None }
 }
 
 /// Returns the host that an error of `ssh` names, and the error.
@@ -285,7 +284,8 @@ mod tests {
 
     #[test]
     fn ansible_output_is_read() {
-        let (a, b) = (status("a"), status("b"));
+        let a = status("a");
+        let b = status("b");
         check(&format!(
             "[WARNING]: x\na | CHANGED | rc=0 | (stdout) {a}\nb | FAILED | rc=3 | (stdout) {b}non-zero return code\n\
              c | UNREACHABLE!: Failed to connect to the host via ssh: Connection refused\n"
@@ -302,7 +302,9 @@ mod tests {
     #[test]
     fn playbook_output_is_read() {
         let result = |host| json!({"rc": 3, "stdout": status(host), "stdout_lines": [status(host)]});
-        let (a, b, c) = (result("a"), result("b"), json!({"msg": "refused", "unreachable": true}));
+        let a = result("a");
+        let b = result("b");
+        let c = json!({"msg": "refused", "unreachable": true});
         check(&format!(
             "PLAY [kafka] ***\n\nTASK [status] ***\nchanged: [a] => {a:#}\nfatal: [b]: FAILED! => {b}\n...ignoring\n\
              fatal: [c]: UNREACHABLE! => {c}\nPLAY RECAP ***\na   : ok=1 changed=1 unreachable=0 failed=0\n"
@@ -312,7 +314,9 @@ mod tests {
 
     #[test]
     fn pdsh_pssh_and_ssh_output_is_read() {
-        let (a, b, refused) = (status("a"), status("b"), "ssh: connect to host c port 22: Connection refused");
+        let a = status("a");
+        let b = status("b");
+        let refused = "ssh: connect to host c port 22: Connection refused";
         check(&format!(
             "a: Welcome\na: {a}\nc: {refused}\nb: {b}\npdsh@admin: b: ssh exited with exit code 3\n\
              pdsh@admin: c: ssh exited with exit code 255\n"

@@ -140,12 +140,13 @@ pub(super) fn label(line: &str) -> &str {
     let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"._-@".contains(byte);
     let len = line.bytes().take_while(is_name).count();
     let has_label = len > 0 && line.get(len..len + 2) == Some(": ");
-    line.get(..len + 2).filter(|_| has_label).unwrap_or_default()
+    if has_label { line.get(..len + 2).unwrap_or_default() } else { "" }
 }
 
 /// Returns valid JSON without the white space between its values.
 pub(super) fn compact(json: &str) -> String {
-    let (mut is_string, mut is_escaped) = (false, false);
+    let mut is_string = false;
+    let mut is_escaped = false;
     let mut compact = json.to_owned();
     compact.retain(|c| {
         is_string ^= c == '"' && !is_escaped;
@@ -169,7 +170,7 @@ mod tests {
     #[test]
     fn text_around_an_object_is_kept() {
         let found = parts("{motd}\n\nh | {\"a\":\"}\"}rc 3\n");
-        let texts: Vec<_> = found.iter().map(|it| (it.line, it.text, it.object.as_deref())).collect();
+        let texts: Vec<_> = found.iter().map(|part| (part.line, part.text, part.object.as_deref())).collect();
         assert_eq!(texts, [(1, "{motd}", None), (3, "h | ", Some("{\"a\":\"}\"}")), (3, "rc 3", None)]);
     }
 

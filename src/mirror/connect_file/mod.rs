@@ -84,7 +84,7 @@ impl ConnectFile {
             found.search_json(text)?;
         } else if let Some(class) = properties.property("connector.class") {
             let entries = properties.entries.iter();
-            let config = entries.map(|it| (it.key.clone(), (it.value.clone(), it.line)));
+            let config = entries.map(|property| (property.key.clone(), (property.value.clone(), property.line)));
             found.add_by_class(class.line, config.collect())?;
         } else {
             return Ok(None);
@@ -113,8 +113,8 @@ impl Found {
     fn add_state(&mut self, node: &Node) {
         let paused = (node.text_of("pause") == Some("true")).then_some("paused");
         let state = node.text_of("state").or(paused).map(str::to_ascii_lowercase);
-        let state = state.filter(|it| ["paused", "stopped", "failed"].contains(&it.as_str()));
-        let line = node.get("state").or(node.get("pause")).map(|it| it.line);
+        let state = state.filter(|state| ["paused", "stopped", "failed"].contains(&state.as_str()));
+        let line = node.get("state").or(node.get("pause")).map(|field| field.line);
         self.halted.extend(line.zip(state));
     }
 
@@ -158,7 +158,7 @@ impl Found {
             _ => {
                 // Only the listing of all connectors has this key.
                 self.is_complete |= depth == 1 && node.get("info").is_some();
-                if let Some(connector) = node.get("status").and_then(|it| it.get("connector")) {
+                if let Some(connector) = node.get("status").and_then(|status| status.get("connector")) {
                     self.add_state(connector);
                 }
                 node.children().into_iter().try_for_each(|child| self.search(child, name, depth + 1))
@@ -205,7 +205,7 @@ impl Found {
         let Some((_, line, _)) = all().find(|(connector, ..)| *connector == Connector::Source) else {
             return Err(ConnectFileError::new(1, "the file configures no MirrorSourceConnector"));
         };
-        let aliases: BTreeSet<&str> = self.connectors.keys().flat_map(|it| [&*it.source, &*it.target]).collect();
+        let aliases: BTreeSet<&str> = self.connectors.keys().flat_map(|flow| [&*flow.source, &*flow.target]).collect();
         let mut file = Config::new();
         let mut set = |key: &str, value: &str| file.insert(key.to_owned(), (value.to_owned(), *line));
         set("clusters", &Vec::from_iter(aliases).join(", "));
@@ -268,7 +268,7 @@ impl Found {
             let names = connectors.iter().filter_map(|(.., config)| config.get("name"));
             let names: Vec<&String> = names.map(|(name, _)| name).collect();
             let failures = self.failures.iter();
-            let failures = failures.filter(|(_, it)| names.contains(&&it.connector));
+            let failures = failures.filter(|(_, failure)| names.contains(&&failure.connector));
             for (number, (line, status)) in failures.enumerate() {
                 let json = serde_json::to_string(status).unwrap_or_default();
                 merged.insert(format!("{number}.{FAILURE_KEY}"), (json, *line));
@@ -284,7 +284,7 @@ impl Found {
 
 /// Returns the flow that a connector belongs to.
 fn flow_of(config: &Config) -> FlowName {
-    let alias = |role: &'static str| config.get(&format!("{role}.cluster.alias")).map_or(role, |(it, _)| it.trim());
+    let alias = |role: &'static str| config.get(&format!("{role}.cluster.alias")).map_or(role, |(value, _)| value.trim());
     FlowName::new(alias("source"), alias("target"))
 }
 

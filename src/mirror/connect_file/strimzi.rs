@@ -72,7 +72,7 @@ fn cluster_settings(cluster: &Node) -> Config {
     let mut config = Config::new();
     put(&mut config, "alias", cluster.get("alias"));
     put(&mut config, "bootstrap.servers", cluster.get("bootstrapServers"));
-    let kind = cluster.get("authentication").and_then(|it| it.text_of("type"));
+    let kind = cluster.get("authentication").and_then(|auth| auth.text_of("type"));
     let mechanism = kind.filter(|kind| *kind != "tls").map(|kind| match kind {
         "oauth" => "OAUTHBEARER".to_owned(),
         kind => kind.to_ascii_uppercase(),

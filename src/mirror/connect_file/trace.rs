@@ -11,5 +11,5 @@ pub(in crate::mirror) fn last_cause(trace: &str) -> Option<String> {
 pub(in crate::mirror) fn oversized_record(cause: &str) -> Option<i64> {
     let (_, rest) = cause.split_once("RecordTooLargeException: The message is ")?;
     let (bytes, rest) = rest.split_once(' ')?;
-    bytes.parse().ok().filter(|_| rest.contains("max.request.size"))
+    if rest.contains("max.request.size") { bytes.parse().ok() } else { None }
 }

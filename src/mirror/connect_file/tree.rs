@@ -77,7 +77,8 @@ struct Open {
 /// Parses all documents of `text`, which starts on line `first_line`.
 pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<Node>>, ConnectFileError> {
     let mut parser = Parser::new_from_str(text);
-    let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
+    let mut documents = Vec::new();
+    let mut open = Vec::<Open>::new();
     let mut anchors: BTreeMap<usize, Rc<Node>> = BTreeMap::new();
     let mut total = 0;
     loop {

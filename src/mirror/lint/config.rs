@@ -219,12 +219,12 @@ fn drift(rules: &mut Rules<'_>, flow: &Flow) {
     if rules.facts.properties.is_none() {
         return;
     }
-    let Some(target) = rules.cluster(&flow.name.target).filter(|it| !it.connectors().is_empty()) else {
+    let Some(target) = rules.cluster(&flow.name.target).filter(|cluster| !cluster.connectors().is_empty()) else {
         let missing = format!("mm2-configs.{}.internal on {}", flow.name.source, flow.name.target);
         return rules.skip(&["W-CONF-DRIFT"], missing);
     };
     let in_force = flows_of_connectors(target, flow.version);
-    let Some(other) = in_force.iter().find(|it| it.name == flow.name) else {
+    let Some(other) = in_force.iter().find(|active| active.name == flow.name) else {
         return;
     };
     for key in [
@@ -239,9 +239,10 @@ fn drift(rules: &mut Rules<'_>, flow: &Flow) {
         "offset.lag.max",
         "sync.group.offsets.enabled",
     ] {
-        let (file, force) = (flow.value(key), other.value(key));
+        let file = flow.value(key);
+        let force = other.value(key);
         if file != force {
-            let word = |value: Option<&str>| value.map_or_else(|| "not set".to_owned(), |it| format!("\"{it}\""));
+            let word = |value: Option<&str>| value.map_or_else(|| "not set".to_owned(), |text| format!("\"{text}\""));
             let at = place(rules, flow, key);
             let text = format!("{key} is {} in the file but {} in effect.", word(file), word(force));
             rules.add_for_flow(
@@ -284,8 +285,11 @@ fn pairs(rules: &mut Rules<'_>) {
         );
     }
     for flow in all {
+        if flow.name.source >= flow.name.target {
+            continue;
+        }
         let back = FlowName::new(flow.name.target.clone(), flow.name.source.clone());
-        let Some(back) = flows.get(&back).filter(|_| flow.name.source < flow.name.target) else {
+        let Some(back) = flows.get(&back) else {
             continue;
         };
         let identity = |flow: &Flow| matches!(flow.policy.class, PolicyClass::Identity { .. });
@@ -320,7 +324,7 @@ fn pairs(rules: &mut Rules<'_>) {
 /// names in the filters. With patterns and no known topics, an overlap cannot be ruled out.
 fn may_take_the_same(rules: &Rules<'_>, flow: &Flow, back: &Flow) -> bool {
     let sides = [&flow.name.source, &flow.name.target];
-    let known = sides.map(|alias| rules.cluster(alias).map(|it| it.topics()));
+    let known = sides.map(|alias| rules.cluster(alias).map(|cluster| cluster.topics()));
     let known: Vec<&str> = known.into_iter().flatten().flatten().collect();
     let includes = [&flow.topics.include, &back.topics.include];
     let patterns = || includes.iter().filter_map(|of| of.as_ref().ok());

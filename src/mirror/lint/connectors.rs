@@ -30,7 +30,8 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
 }
 
 fn policy(rules: &mut Rules<'_>, code: &'static str, source: &Flow, connector: Connector, other: &Flow, effect: &str) {
-    let (ours, theirs) = (&source.policy, &other.policy);
+    let ours = &source.policy;
+    let theirs = &other.policy;
     let (key, default) = if ours.class != theirs.class {
         ("replication.policy.class", "DefaultReplicationPolicy")
     } else if ours.separator != theirs.separator {
@@ -54,7 +55,8 @@ fn syncs_location(rules: &mut Rules<'_>, source: &Flow, checkpoint: &Flow) {
     if source.syncs_location == checkpoint.syncs_location {
         return;
     }
-    let (key, connector) = ("offset-syncs.topic.location", Connector::Checkpoint);
+    let key = "offset-syncs.topic.location";
+    let connector = Connector::Checkpoint;
     let difference = difference(key, "source", source, connector, checkpoint);
     rules.add_for_flow(
         "E-SYNCS-SPLIT",

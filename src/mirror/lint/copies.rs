@@ -25,7 +25,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
             );
         }
         let (alias, topic) = flow.offset_syncs_topic();
-        if rules.cluster(alias).and_then(|it| it.offset_syncs(&topic)).is_none() {
+        if rules.cluster(alias).and_then(|cluster| cluster.offset_syncs(&topic)).is_none() {
             rules.skip(&["W-GAP", "W-DOWN-RESET", "I-EXCESS", "W-FOREIGN-ARITH"], format!("{topic} on {alias}"));
         }
         for lag in &status.partitions {
@@ -99,7 +99,8 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
 
 fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &PartitionSyncs) {
     for event in &syncs.events {
-        let (before, after) = (event.before, event.after);
+        let before = event.before;
+        let after = event.after;
         let pairs =
             format!("syncs ({},{}) then ({},{})", before.upstream, before.downstream, after.upstream, after.downstream);
         let up = after.upstream.0 - before.upstream.0;
@@ -141,7 +142,7 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
             SyncEventKind::Gap => {
                 let source = rules.cluster(&flow.name.source);
                 let compacted = source
-                    .and_then(|it| it.topic_config(&lag.topic, "cleanup.policy"))
+                    .and_then(|cluster| cluster.topic_config(&lag.topic, "cleanup.policy"))
                     .is_some_and(|policy| policy.contains("compact"));
                 // One offset is a transaction's marker.
                 if !compacted && up > 2 {
@@ -251,7 +252,7 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
     let checkpoints = (flow.name.target.as_str(), flow.checkpoints_topic());
     let checkpoints = flow.emits_checkpoints().then_some(checkpoints);
     for (alias, topic) in [(syncs_on, syncs)].into_iter().chain(checkpoints) {
-        let Some(cluster) = rules.cluster(alias).filter(|it| it.metadata.is_some()) else {
+        let Some(cluster) = rules.cluster(alias).filter(|cluster| cluster.metadata.is_some()) else {
             rules.skip(&["W-INT-POLICY", "W-CP-GONE"], format!("the metadata log of {alias}"));
             continue;
         };

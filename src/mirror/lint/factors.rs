@@ -36,12 +36,12 @@ pub(super) fn factors(rules: &mut Rules<'_>, flow: &Flow) {
     if let Some(file) = &rules.facts.properties {
         for key in WORKER_FACTORS {
             let value = file.get(&format!("{target}.{key}")).or_else(|| file.get(key));
-            let factor = value.map_or(Some(3), |it| it.value.trim().parse().ok());
+            let factor = value.map_or(Some(3), |property| property.value.trim().parse().ok());
             factors.push((key, factor, target));
         }
     }
     for (key, factor, alias) in factors {
-        let brokers = rules.cluster(alias).and_then(|it| it.metadata.as_ref()).map(|it| it.brokers.len());
+        let brokers = rules.cluster(alias).and_then(|cluster| cluster.metadata.as_ref()).map(|metadata| metadata.brokers.len());
         let Some(brokers) = brokers.filter(|brokers| *brokers > 0) else {
             rules.skip(&["E-RF"], format!("the brokers of {source} and {target} (pass their metadata logs)"));
             continue;

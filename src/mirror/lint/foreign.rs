@@ -25,7 +25,10 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
         };
         let own = OwnProducers::of(rules, flow, target);
         for lag in flow_status(rules.facts, flow).partitions {
-            let Some(remote) = lag.remote_topic.as_deref().filter(|_| lag.target.is_some()) else {
+            if lag.target.is_none() {
+                continue;
+            }
+            let Some(remote) = lag.remote_topic.as_deref() else {
                 continue;
             };
             let copies = target.copies.get(remote);
@@ -66,7 +69,7 @@ impl<'a> OwnProducers<'a> {
         let file = rules.facts.properties.as_ref();
         let value = |key: String| {
             let property = file.and_then(|file| file.get(&key));
-            property.map(|it| it.value.trim().to_ascii_lowercase())
+            property.map(|property| property.value.trim().to_ascii_lowercase())
         };
         let alias = &flow.name.target;
         let support = value(format!("{alias}.exactly.once.source.support"));
@@ -126,12 +129,12 @@ fn producers(
         return false;
     }
     let on_disk = copy.into_iter().flat_map(|copy| &copy.producers);
-    let on_disk = on_disk.map(|(id, it)| {
-        let label = format!("id {id}: offsets {} to {}", it.first_offset, it.last_offset);
+    let on_disk = on_disk.map(|(id, producer)| {
+        let label = format!("id {id}: offsets {} to {}", producer.first_offset, producer.last_offset);
         (*id, label)
     });
     let on_leader = reported.into_iter().flatten();
-    let on_leader = on_leader.map(|it| (it.producer_id.0, format!("id {}", it.producer_id)));
+    let on_leader = on_leader.map(|producer| (producer.producer_id.0, format!("id {}", producer.producer_id)));
     let mut seen = BTreeSet::new();
     let mut foreign = vec![];
     for (id, label) in on_disk.chain(on_leader) {
@@ -165,7 +168,7 @@ fn producers(
             unlike.unlike,
             unlike.compared,
             flow.name.source,
-            unlike.first.map_or_else(|| "unknown".to_owned(), |it| it.to_string())
+            unlike.first.map_or_else(|| "unknown".to_owned(), |offset| offset.to_string())
         )),
         _ => {}
     }
@@ -192,7 +195,7 @@ fn codecs(rules: &mut Rules<'_>, flow: &Flow, target: &ClusterFacts, copy: &Copy
         format!("{}.producer.compression.type", flow.name.target),
     ];
     let set = keys.iter().find_map(|key| file.get(key));
-    let configured = set.map_or("none", |it| it.value.trim());
+    let configured = set.map_or("none", |property| property.value.trim());
     // A producer does not compress a batch that would not get smaller.
     let others = copy.codecs.iter().map(String::as_str);
     let others: Vec<&str> = others.filter(|codec| *codec != configured && *codec != "none").collect();
@@ -217,11 +220,12 @@ fn excess(
     event: &SyncEvent,
     is_foreign: bool,
 ) {
-    let (before, after) = (event.before, event.after);
+    let before = event.before;
+    let after = event.after;
     let up = after.upstream.0.saturating_sub(before.upstream.0);
     let down = after.downstream.0.saturating_sub(before.downstream.0);
     let analysis = copy.and_then(|copy| copy.excesses.get(&after.downstream.0));
-    let markers = analysis.map_or(0, |it| i64::try_from(it.markers).unwrap_or(i64::MAX));
+    let markers = analysis.map_or(0, |analysis| i64::try_from(analysis.markers).unwrap_or(i64::MAX));
     let more = down.saturating_sub(up).saturating_sub(markers);
     // Each flush of an exactly-once task writes a marker, and only the batches show how many there are.
     if more <= 0 || (analysis.is_none() && own.exactly_once == Some(true)) {
@@ -234,7 +238,7 @@ fn excess(
         before.upstream, before.downstream, after.upstream, after.downstream
     );
     match analysis {
-        Some(it) if it.copied_again => rules.add_for_flow(
+        Some(analysis) if analysis.copied_again => rules.add_for_flow(
             "I-RECOPY",
             flow,
             at,

@@ -128,8 +128,8 @@ fn without_checkpoint(rules: &mut Rules<'_>, flow: &Flow) {
     };
     let mut unknown = false;
     let mut without: BTreeMap<(&str, &str, &str), Vec<&Translation>> = BTreeMap::new();
-    for it in all.iter().filter(|it| it.downstream.is_none()) {
-        let why = match (it.why, it.translated) {
+    for translation in all.iter().filter(|translation| translation.downstream.is_none()) {
+        let why = match (translation.why, translation.translated) {
             (TranslationReason::NoSync, _) => {
                 "the partition has no offset sync, so either nothing was copied yet or the syncs \
                  are lost"
@@ -140,8 +140,8 @@ fn without_checkpoint(rules: &mut Rules<'_>, flow: &Flow) {
                 continue;
             }
         };
-        let key = (it.group.as_str(), it.topic.as_str(), why);
-        without.entry(key).or_default().push(it);
+        let key = (translation.group.as_str(), translation.topic.as_str(), why);
+        without.entry(key).or_default().push(translation);
     }
     for ((group, topic, why), all) in without {
         let Some(first) = all.first() else { continue };
@@ -188,24 +188,24 @@ fn on_target(rules: &mut Rules<'_>, flow: &Flow) {
     let mut busy: BTreeMap<&str, usize> = BTreeMap::new();
     let mut wrong: ProblemsByTopic<'_> = BTreeMap::new();
     let target = rules.cluster(&flow.name.target);
-    for it in &positions {
-        let is_busy = it.notes.contains(&PositionNote::Active);
+    for failover in &positions {
+        let is_busy = failover.notes.contains(&PositionNote::Active);
         if is_busy {
-            *busy.entry(&it.group).or_default() += 1;
+            *busy.entry(&failover.group).or_default() += 1;
         }
-        let Some(commit) = it.target_commit else {
+        let Some(commit) = failover.target_commit else {
             continue;
         };
-        let log = target.and_then(|target| target.log(&it.remote_topic, it.partition));
+        let log = target.and_then(|target| target.log(&failover.remote_topic, failover.partition));
         let end = log.map(|log| log.log_end_offset);
         let mut add = |code, text| {
-            let key = (code, it.group.as_str(), it.remote_topic.as_str());
-            wrong.entry(key).or_default().push((it.partition, text));
+            let key = (code, failover.group.as_str(), failover.remote_topic.as_str());
+            wrong.entry(key).or_default().push((failover.partition, text));
         };
-        let best = it.position.or(it.checkpoint);
+        let best = failover.position.or(failover.checkpoint);
         if let Some(best) = best.filter(|best| commit > *best)
             && !is_busy
-            && !it.notes.contains(&PositionNote::BeyondEnd)
+            && !failover.notes.contains(&PositionNote::BeyondEnd)
         {
             let text = format!(
                 "The group's offset on the target is {commit}, ahead of the translated offset \

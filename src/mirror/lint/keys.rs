@@ -90,7 +90,7 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
     let restart = "and restart MirrorMaker 2";
     if rules.active().next().is_none() {
         let pairs: Vec<String> = rules.flows.iter().map(|flow| format!("{}.enabled = true", flow.name)).collect();
-        let text = if rules.flows.iter().any(|it| it.state == FlowState::HeartbeatOnly) {
+        let text = if rules.flows.iter().any(|flow| flow.state == FlowState::HeartbeatOnly) {
             "No flow copies records. Only heartbeats are written."
         } else {
             "No flow is enabled. MirrorMaker 2 exits with \"No source->target replication flows\"."
@@ -103,7 +103,7 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
         if let Some(enabled) = file.get(&format!("{prefix}enabled")) {
             let place = || Some(format!("{}:{}", file.file, enabled.line));
             let trimmed = enabled.value.trim();
-            let is_bool = ["true", "false"].iter().any(|it| trimmed.eq_ignore_ascii_case(it));
+            let is_bool = ["true", "false"].iter().any(|word| trimmed.eq_ignore_ascii_case(word));
             if !is_bool {
                 let text = format!("The connector will not start: \"{}\" is neither true nor false.", enabled.value);
                 rules.add_for_flow("E-NOT-BOOL", flow, place(), text, "Use true or false.");
@@ -121,7 +121,7 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
             rules.add_for_flow("W-FLOW-HBONLY", flow, place, text, next);
         }
     }
-    if let Some(enabled) = file.get("enabled").filter(|it| it.value.trim().eq_ignore_ascii_case("true")) {
+    if let Some(enabled) = file.get("enabled").filter(|property| property.value.trim().eq_ignore_ascii_case("true")) {
         let place = Some(format!("{}:{}", file.file, enabled.line));
         let text = "This enables every pair of clusters, in both directions.";
         rules.add("W-ENABLED-GLOBAL", place, text, "Set enabled only for the flows that you want.");
@@ -130,7 +130,7 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
         if file.bootstrap(&alias).is_some() {
             continue;
         }
-        let is_target = rules.flows.iter().any(|it| it.state != FlowState::Off && it.name.target == alias);
+        let is_target = rules.flows.iter().any(|flow| flow.state != FlowState::Off && flow.name.target == alias);
         let text = if is_target {
             "The cluster has no bootstrap.servers. The worker of a flow to it connects to \
              localhost:9092."
@@ -138,7 +138,7 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
             "The cluster has no bootstrap.servers. The connectors of a flow from it will not \
              start."
         };
-        let next = if rules.flows.iter().any(|it| it.value(CONNECTORS_KEY).is_some()) {
+        let next = if rules.flows.iter().any(|flow| flow.value(CONNECTORS_KEY).is_some()) {
             let role = if is_target { "target" } else { "source" };
             format!("Add {role}.cluster.bootstrap.servers = HOST:PORT to the config of each connector.")
         } else {
@@ -154,8 +154,9 @@ fn key(rules: &mut Rules<'_>, file: &MirrorProperties, aliases: &[String], prope
     let name = property.key.as_str();
     if let Some((source, rest)) = name.split_once("->") {
         let target = aliases.iter().find_map(|alias| rest.strip_prefix(alias.as_str())?.strip_prefix('.'));
-        let known = aliases.iter().any(|alias| alias == source);
-        let Some(key) = target.filter(|_| known) else {
+        let is_source_known = aliases.iter().any(|alias| alias == source);
+        let key = if is_source_known { target } else { None };
+        let Some(key) = key else {
             let text = format!("{name} is ignored: it names a cluster that is not one of {}.", aliases.join(", "));
             return rules.add(
                 "E-FLOW-ALIAS",
@@ -239,8 +240,8 @@ fn old_key(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: O
         return;
     };
     let version = rules.version_source(flow).is_known().then_some(flow.version);
-    let this = version.map_or_else(|| "this version is unknown".to_owned(), |it| format!("this is {it}"));
-    if key.ends_with(".blacklist") && version.is_none_or(|it| it >= KafkaVersion::new(4, 0, 0)) {
+    let this = version.map_or_else(|| "this version is unknown".to_owned(), |version| format!("this is {version}"));
+    if key.ends_with(".blacklist") && version.is_none_or(|version| version >= KafkaVersion::new(4, 0, 0)) {
         let text = format!("{} is ignored since Kafka 4.0 ({this}).", property.key);
         let next = format!("Use {}.", key.replace(".blacklist", ".exclude"));
         rules.add("W-OLDKEY", place, text, next);

@@ -20,7 +20,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
 fn auto_create(rules: &mut Rules<'_>, flow: &Flow) {
     let FlowName { source, target } = &flow.name;
     for alias in [source, target] {
-        let live = rules.cluster(alias).and_then(|it| it.live.as_ref());
+        let live = rules.cluster(alias).and_then(|cluster| cluster.live.as_ref());
         match live.and_then(|live| live.auto_create) {
             Some(true) => rules.add_for_flow(
                 "W-AUTOCREATE",
@@ -45,7 +45,7 @@ fn auto_create(rules: &mut Rules<'_>, flow: &Flow) {
 
 fn acls(rules: &mut Rules<'_>, flow: &Flow) {
     let target = &flow.name.target;
-    let live = rules.cluster(target).and_then(|it| it.live.as_ref());
+    let live = rules.cluster(target).and_then(|cluster| cluster.live.as_ref());
     let all = match live.and_then(|live| live.acls.as_ref()) {
         None => {
             let missing = format!(
@@ -121,18 +121,18 @@ fn young_groups(rules: &mut Rules<'_>, flow: &Flow) {
         return rules.skip(&["I-GRP-REFRESH"], missing);
     };
     let topic = flow.checkpoints_topic();
-    let Some(checkpoints) = rules.cluster(target).and_then(|it| it.checkpoints(&topic)) else {
+    let Some(checkpoints) = rules.cluster(target).and_then(|cluster| cluster.checkpoints(&topic)) else {
         return rules.skip(&["I-GRP-REFRESH"], format!("{topic} on {target}"));
     };
     let seconds = flow.number("refresh.groups.interval.seconds", 600).unwrap_or(600);
-    let read_at = cluster.sources.iter().map(|it| it.read_at).max();
-    let young = all.iter().filter(|it| {
-        let age = read_at.zip(it.committed_at).map(|(now, at)| now.0.saturating_sub(at.0) / 1000);
+    let read_at = cluster.sources.iter().map(|source| source.read_at).max();
+    let young = all.iter().filter(|translation| {
+        let age = read_at.zip(translation.committed_at).map(|(now, at)| now.0.saturating_sub(at.0) / 1000);
         age.is_some_and(|age| (0..seconds).contains(&age))
-            && it.downstream.is_some()
-            && !checkpoints.contains_key(&it.group)
+            && translation.downstream.is_some()
+            && !checkpoints.contains_key(&translation.group)
     });
-    let mut groups: Vec<&String> = young.map(|it| &it.group).collect();
+    let mut groups: Vec<&String> = young.map(|translation| &translation.group).collect();
     groups.dedup();
     for group in groups {
         rules.add_for_flow(
@@ -154,7 +154,7 @@ fn exactly_once(rules: &mut Rules<'_>, flow: &Flow) {
     };
     let target = &flow.name.target;
     let key = format!("{target}.exactly.once.source.support");
-    let support = file.get(&key).map(|it| it.value.trim().to_ascii_lowercase());
+    let support = file.get(&key).map(|property| property.value.trim().to_ascii_lowercase());
     let rest = file.is_loosely_true("dedicated.mode.enable.internal.rest");
     if matches!(support.as_deref(), Some("enabled" | "preparing")) && rest != Some(true) {
         rules.add_for_flow(

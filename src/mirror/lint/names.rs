@@ -135,11 +135,14 @@ fn collisions(rules: &mut Rules<'_>, flow: &Flow, topics: &[&str]) {
     }
     let mut reported = 0;
     for topic in topics {
-        let Some(remote) = flow.remote_topic(topic).filter(|_| flow.topic(topic).is_copied() == Some(true)) else {
+        if flow.topic(topic).is_copied() != Some(true) {
+            continue;
+        }
+        let Some(remote) = flow.remote_topic(topic) else {
             continue;
         };
         let same = taken.get(&remote.replace('.', "_")).filter(|other| **other != remote);
-        if let Some(other) = same.filter(|_| reported < SHOWN) {
+        if reported < SHOWN && let Some(other) = same {
             reported += 1;
             let text = format!(
                 "The remote topic {remote} cannot be created: it collides with {other}, because . \

@@ -43,11 +43,11 @@ pub(crate) fn lagging(facts: &Facts, flow: &Flow) -> Vec<PartitionLag> {
     let waited_ms = |lag: &PartitionLag| {
         let source = facts.clusters.get(&flow.name.source)?;
         let first = source.uncopied.get(&lag.topic)?.get(&lag.partition)?;
-        let read_at = source.sources.iter().map(|it| it.read_at).max()?;
+        let read_at = source.sources.iter().map(|origin| origin.read_at).max()?;
         Some(read_at.0.saturating_sub(first.timestamp.0))
     };
     let mut all = flow_status(facts, flow).partitions;
-    all.retain(|it| it.behind > Some(USUAL_LAG) && waited_ms(it).is_none_or(|ms| ms > i64::from(USUAL_DELAY_S) * 1000));
+    all.retain(|lag| lag.behind > Some(USUAL_LAG) && waited_ms(lag).is_none_or(|ms| ms > i64::from(USUAL_DELAY_S) * 1000));
     all
 }
 
@@ -59,7 +59,7 @@ impl FlowRate {
             let of = |growth: &Growth, topic: &String| {
                 growth.get(&TopicPartition::new(topic.clone(), lag.partition)).copied()
             };
-            let copied = lag.remote_topic.as_ref().and_then(|it| of(target, it));
+            let copied = lag.remote_topic.as_ref().and_then(|topic| of(target, topic));
             if let Some((written, copied)) = of(source, &lag.topic).zip(copied) {
                 let copied = in_source_offsets(facts, flow, &lag, copied).unwrap_or(copied);
                 rate.partitions += 1;
@@ -84,8 +84,8 @@ impl FlowRate {
 
     /// Returns the finding with the description `text`.
     pub(crate) fn lint(&self, flow: &Flow, text: String) -> Lint {
-        let tasks = flow.number("tasks.max", 1).filter(|_| !matches!(flow.origin, ConfigOrigin::Defaults));
-        let tasks = tasks.and_then(|it| u64::try_from(it).ok()).filter(|it| (1..self.partitions).contains(it));
+        let tasks = if matches!(flow.origin, ConfigOrigin::Defaults) { None } else { flow.number("tasks.max", 1) };
+        let tasks = tasks.and_then(|count| u64::try_from(count).ok()).filter(|count| (1..self.partitions).contains(count));
         let (code, next) = match (self.trend(), tasks) {
             (LagTrend::Shrinking, _) => ("I-LAG-SHRINKS", "Wait.".to_owned()),
             (LagTrend::Stalled, _) => (
@@ -114,7 +114,8 @@ impl FlowRate {
 /// Transaction markers and compacted records take up offsets on the source, but are not copied.
 fn in_source_offsets(facts: &Facts, flow: &Flow, lag: &PartitionLag, copied: u64) -> Option<u64> {
     let history = &partition_syncs(facts, flow, &lag.topic, lag.partition)??.history;
-    let (first, last) = (history.get(history.len().saturating_sub(RECENT_SYNCS))?, history.last()?);
+    let first = history.get(history.len().saturating_sub(RECENT_SYNCS))?;
+    let last = history.last()?;
     copied
         .checked_mul(last.upstream.0.abs_diff(first.upstream.0))?
         .checked_div(last.downstream.0.abs_diff(first.downstream.0))

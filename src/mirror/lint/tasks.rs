@@ -49,7 +49,8 @@ pub(super) fn failed(rules: &mut Rules<'_>, flow: &Flow, tasks: &[StatusFact]) {
 }
 
 pub(super) fn request_sizes(rules: &mut Rules<'_>, flow: &Flow) {
-    let (sent, topics) = (request_size(rules, flow), large_topics(rules, flow));
+    let sent = request_size(rules, flow);
+    let topics = large_topics(rules, flow);
     let is_connect = Deployment::of(flow).is_connect();
     let caveat = match (flow.value(OVERRIDE), flow.value(OF_TARGET)) {
         (None, Some(_)) if is_connect => format!(" {OF_TARGET} has no effect in Connect."),
@@ -82,7 +83,7 @@ fn request_size(rules: &Rules<'_>, flow: &Flow) -> i64 {
         _ => None,
     };
     let size = flow.value(OVERRIDE).or(of_worker);
-    size.and_then(|it| it.parse().ok()).unwrap_or(MAX_REQUEST)
+    size.and_then(|text| text.parse().ok()).unwrap_or(MAX_REQUEST)
 }
 
 /// Returns the copied topics that have their own `max.message.bytes`, with its value.
@@ -93,7 +94,7 @@ fn large_topics<'a>(rules: &Rules<'a>, flow: &Flow) -> Vec<(&'a str, i64)> {
     let topics = source.topics().into_iter().filter_map(|topic| {
         let size = source.topic_config(topic, "max.message.bytes")?;
         let is_copied = InternalTopic::of(topic).is_none() && flow.topic(topic).is_copied() == Some(true);
-        Some((topic, size.parse().ok().filter(|_| is_copied)?))
+        if is_copied { Some((topic, size.parse().ok()?)) } else { None }
     });
     topics.collect()
 }

@@ -63,7 +63,7 @@ impl ChangeRequest {
     /// Returns the request that undoes the changes of `parts`, which one plan has made.
     pub(crate) fn restoring(parts: &[LivePlan]) -> Option<Self> {
         let requests: Vec<_> =
-            parts.iter().filter(|it| it.can_be_restored()).filter_map(LivePlan::restore_request).collect();
+            parts.iter().filter(|part| part.can_be_restored()).filter_map(LivePlan::restore_request).collect();
         (!requests.is_empty()).then(|| Self::all(requests))
     }
 
@@ -89,7 +89,7 @@ impl ChangeRequest {
 
     /// Checks whether a stored plan does what was requested.
     pub(crate) fn is_met_by(&self, plan: &AdminPlan) -> bool {
-        let combines = |all: &[AdminRequest]| matches!(&plan.change, AdminChange::Combined(it) if it.meets(all));
+        let combines = |all: &[AdminRequest]| matches!(&plan.change, AdminChange::Combined(combined) if combined.meets(all));
         match self {
             Self::Live(request @ AdminRequest::DeleteTopicRecords { .. }) => combines(std::slice::from_ref(request)),
             Self::Live(request) => matches!(plan.parts(), [only] if request.is_met_by(only)),
@@ -196,7 +196,7 @@ impl AdminPlan {
         match &self.change {
             AdminChange::Live(plan) => &plan.notes,
             AdminChange::Cluster(plan) => &plan.notes,
-            AdminChange::Combined(plan) => plan.quota().map_or(&[], |it| it.notes.as_slice()),
+            AdminChange::Combined(plan) => plan.quota().map_or(&[], |part| part.notes.as_slice()),
         }
     }
 

@@ -46,7 +46,7 @@ impl ClusterRequest {
     pub(crate) fn reset(groups: Vec<String>, only: Vec<String>) -> Self {
         if groups.is_empty() {
             Self::ResetGroups(only)
-        } else if only.is_empty() || groups.iter().all(|it| only.contains(it)) {
+        } else if only.is_empty() || groups.iter().all(|group| only.contains(group)) {
             Self::ResetGroups(groups)
         } else {
             Self::ResetCommits { groups, only }
@@ -81,7 +81,7 @@ impl ClusterRequest {
     /// Returns the command that plans the change.
     pub(crate) fn command_line(&self) -> CommandLine {
         let elect = |partitions: &[TopicPartition]| {
-            CommandLine::elect().each(partitions, |line, it| line.partition(shell::name_argument(&it.to_string())))
+            CommandLine::elect().each(partitions, |line, partition| line.partition(shell::name_argument(&partition.to_string())))
         };
         match self {
             Self::Elect(partitions) => elect(partitions).build(),
@@ -94,7 +94,7 @@ impl ClusterRequest {
                 .build(),
             Self::KeepConfigs(topic) => CommandLine::retention().topic(shell::name_argument(topic)).keep().build(),
             Self::KeepTopics(topics) => {
-                CommandLine::retention().each(topics, |line, it| line.topic(shell::name_argument(it))).keep().build()
+                CommandLine::retention().each(topics, |line, topic| line.topic(shell::name_argument(topic))).keep().build()
             }
             Self::KeepQuota(client) => CommandLine::quota().each(client, Builder::<Quota>::client_id).keep().build(),
             Self::CancelReassignments(partitions) => {
@@ -154,7 +154,7 @@ pub(crate) struct Election {
 impl Election {
     /// Returns the log of the new leader, unless it has not answered.
     pub(crate) fn leader_log(&self) -> Option<&RankedReplica> {
-        self.ranking.first().filter(|it| it.broker == self.leader)
+        self.ranking.first().filter(|replica| replica.broker == self.leader)
     }
 }
 

@@ -47,12 +47,12 @@ impl CombinedPlan {
 
     /// Returns the only part of a plan for quotas.
     pub(crate) fn quota(&self) -> Option<&LivePlan> {
-        self.parts.first().filter(|it| it.topic().is_none())
+        self.parts.first().filter(|part| part.topic().is_none())
     }
 
     /// Checks whether the parts delete records from partitions.
     pub(crate) fn deletes_records(&self) -> bool {
-        self.parts.first().is_some_and(|it| matches!(it.act, LiveAction::DeleteRecords { .. }))
+        self.parts.first().is_some_and(|part| matches!(part.act, LiveAction::DeleteRecords { .. }))
     }
 
     /// Returns the first offset that is kept in each partition that loses records.
@@ -87,14 +87,14 @@ impl CombinedPlan {
         if self.deletes_records() {
             return kafka_delete_command(options, &self.cuts());
         }
-        let quotas = self.quotas.iter().map(|it| {
-            let change = it.bytes_per_s.map_or_else(
+        let quotas = self.quotas.iter().map(|quota| {
+            let change = quota.bytes_per_s.map_or_else(
                 || "--delete-config producer_byte_rate".to_owned(),
                 |rate| format!("--add-config producer_byte_rate={rate}"),
             );
-            format!("kafka-configs.sh {options} --alter {} {change}", it.level.kafka_options())
+            format!("kafka-configs.sh {options} --alter {} {change}", quota.level.kafka_options())
         });
-        self.parts.iter().map(|it| it.kafka_command(options)).chain(quotas).collect::<Vec<_>>().join(" && ")
+        self.parts.iter().map(|part| part.kafka_command(options)).chain(quotas).collect::<Vec<_>>().join(" && ")
     }
 }
 
@@ -103,7 +103,8 @@ pub(super) fn topics_command(requests: &[AdminRequest]) -> CommandLine {
     if let Some((_, to)) = requests.first().and_then(AdminRequest::deletion_parts) {
         return deletions_command(requests, to);
     }
-    let (mut line, mut configs) = (CommandLine::retention(), Vec::new());
+    let mut line = CommandLine::retention();
+    let mut configs = Vec::new();
     for request in requests {
         if let AdminRequest::Configs { topic, .. } | AdminRequest::Restore { topic } = request {
             line = line.topic(shell::name_argument(topic));
@@ -115,10 +116,10 @@ pub(super) fn topics_command(requests: &[AdminRequest]) -> CommandLine {
     let Some(&(_, first, reset)) = configs.first() else {
         return line.restore().build();
     };
-    let is_shared = |setting: &&(String, String)| configs.iter().all(|it| it.1.contains(setting));
+    let is_shared = |setting: &&(String, String)| configs.iter().all(|config| config.1.contains(setting));
     line = line.each(first.iter().filter(is_shared), |line, (key, value)| line.set(setting_text(key, value)));
     for (topic, set, _) in &configs {
-        for (key, value) in set.iter().filter(|it| !is_shared(it)) {
+        for (key, value) in set.iter().filter(|setting| !is_shared(setting)) {
             line = line.set([topic.as_str(), &setting_text(key, value)].join(":"));
         }
     }
@@ -146,7 +147,8 @@ pub(crate) fn parse_cuts(text: &str) -> Option<Vec<(TopicPartition, Offset)>> {
     let (topic, cuts) = text.split_once(':')?;
     let cuts = cuts.split(',').map(|cut| {
         let (number, offset) = cut.split_once('=')?;
-        let (number, offset): (i32, i64) = (number.parse().ok()?, offset.parse().ok()?);
+        let number: i32 = number.parse().ok()?;
+        let offset: i64 = offset.parse().ok()?;
         (!topic.is_empty() && number >= 0 && offset >= 0).then(|| (TopicPartition::new(topic, number), Offset(offset)))
     });
     cuts.collect()
@@ -160,7 +162,7 @@ fn setting_text(key: &str, value: &str) -> String {
         _ => &[],
     };
     let number = value.parse::<u64>().unwrap_or(0);
-    match units.iter().find(|it| number > 0 && number.is_multiple_of(it.0)) {
+    match units.iter().find(|unit| number > 0 && number.is_multiple_of(unit.0)) {
         Some((factor, unit)) => format!("{key}={}{unit}", number / factor),
         None => format!("{key}={value}"),
     }

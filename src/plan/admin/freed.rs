@@ -85,7 +85,7 @@ impl FreeingProgress {
 /// Returns the space that each broker has freed between two samples, ordered by broker id.
 pub(crate) fn freed_by_broker(before: &[ReplicaSize], now: &[ReplicaSize]) -> Vec<BrokerFreed> {
     let mut brokers: BTreeMap<i32, BrokerFreed> = BTreeMap::new();
-    let now: BTreeMap<_, _> = now.iter().rev().map(|it| ((it.broker, &it.partition), it)).collect();
+    let now: BTreeMap<_, _> = now.iter().rev().map(|replica| ((replica.broker, &replica.partition), replica)).collect();
     for before in before {
         let found = now.get(&(before.broker, &before.partition)).copied();
         let sum = brokers.entry(before.broker).or_insert(BrokerFreed {

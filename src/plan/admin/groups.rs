@@ -42,7 +42,7 @@ pub struct SavedCommit {
 impl GroupPositions {
     /// Returns the distinct group ids, sorted.
     pub fn groups(&self) -> Vec<&str> {
-        let mut groups: Vec<&str> = self.changes.iter().map(|it| it.group.as_str()).collect();
+        let mut groups: Vec<&str> = self.changes.iter().map(|change| change.group.as_str()).collect();
         groups.sort_unstable();
         groups.dedup();
         groups
@@ -64,7 +64,7 @@ impl GroupPositions {
 
     /// Returns a one-line description of the change.
     pub(crate) fn description(&self) -> String {
-        let before = self.changes.iter().filter(|it| it.before.is_some());
+        let before = self.changes.iter().filter(|change| change.before.is_some());
         format!(
             "{}: set {} for {} on the target (existing offsets replaced: {})",
             self.flow,

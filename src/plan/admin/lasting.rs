@@ -18,21 +18,21 @@ impl LivePlan {
 
     /// Checks whether the plan limits a topic by size and by no time. That is a lasting fix for a full volume.
     pub(crate) fn limits_size(&self) -> bool {
-        let is_limit = |it: &KeyChange| {
-            matches!(it.key.as_str(), "retention.bytes" | "local.retention.bytes")
-                && it.value.iter().any(|it| it.parse::<u64>().is_ok_and(|bytes| bytes > MAX_PURGE_BYTES))
+        let is_limit = |change: &KeyChange| {
+            matches!(change.key.as_str(), "retention.bytes" | "local.retention.bytes")
+                && change.value.iter().any(|text| text.parse::<u64>().is_ok_and(|bytes| bytes > MAX_PURGE_BYTES))
         };
         matches!(&self.act, LiveAction::TopicConfigs { changes, .. }
-            if changes.iter().any(is_limit) && changes.iter().all(|it| is_limit(it) || it.key == "segment.bytes"))
+            if changes.iter().any(is_limit) && changes.iter().all(|change| is_limit(change) || change.key == "segment.bytes"))
     }
 
     /// Checks whether the plan sets a limit so low that it is meant to empty the topic.
     pub(crate) fn purges(&self) -> bool {
         const HOUR_MS: u64 = 3_600_000;
-        let is_purge = |it: &KeyChange| {
-            let limit = it.value.as_ref().and_then(|it| it.parse::<u64>().ok());
+        let is_purge = |change: &KeyChange| {
+            let limit = change.value.as_ref().and_then(|text| text.parse::<u64>().ok());
             matches!(
-                (it.key.as_str(), limit),
+                (change.key.as_str(), limit),
                 ("retention.ms", Some(..HOUR_MS)) | ("retention.bytes", Some(..=MAX_PURGE_BYTES))
             )
         };
@@ -60,7 +60,7 @@ fn raises_limit(change: &KeyChange) -> bool {
         let number: i64 = text?.trim().parse().ok()?;
         Some(u64::try_from(number).unwrap_or(u64::MAX))
     };
-    let old = change.before.as_ref().or(change.in_force.as_ref().map(|it| &it.0));
+    let old = change.before.as_ref().or(change.in_force.as_ref().map(|active| &active.0));
     matches!(change.key.as_str(), "retention.ms" | "retention.bytes")
         && limit(old).zip(limit(change.value.as_ref())).is_some_and(|(old, new)| new > old)
 }
@@ -83,7 +83,7 @@ mod tests {
                 key: key.to_owned(),
                 value: new.map(str::to_owned),
                 before: None,
-                in_force: old.map(|it: &str| (it.to_owned(), "default".to_owned())),
+                in_force: old.map(|limit: &str| (limit.to_owned(), "default".to_owned())),
             };
             assert_eq!(raises_limit(&change), is_raise, "{change:?}");
         }

@@ -55,7 +55,7 @@ impl ReplicaMoves {
             "broker {}: move {} ({}) to even out its log dirs",
             self.broker,
             counted(self.moves.len(), "partition"),
-            size_text(self.moves.iter().map(|it| it.bytes).sum())
+            size_text(self.moves.iter().map(|planned| planned.bytes).sum())
         )
     }
 

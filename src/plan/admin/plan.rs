@@ -229,7 +229,7 @@ impl LivePlan {
     pub(crate) fn changes_nothing(&self) -> bool {
         match &self.act {
             _ if self.restores.is_some() => false,
-            LiveAction::TopicConfigs { changes, .. } => changes.iter().all(|it| it.value == it.before),
+            LiveAction::TopicConfigs { changes, .. } => changes.iter().all(|change| change.value == change.before),
             LiveAction::DeleteRecords { before, log_start, .. } => before <= log_start,
             LiveAction::ProducerQuota { bytes_per_s, before, .. } => bytes_per_s == before,
             _ => false,
@@ -373,7 +373,7 @@ impl LivePlan {
                 );
                 format!("kafka-configs.sh {options} --alter {entity} {change}")
             }
-            LiveAction::AbortTransaction(it) => kafka_abort_command(options, &it.partition, it.start_offset),
+            LiveAction::AbortTransaction(transaction) => kafka_abort_command(options, &transaction.partition, transaction.start_offset),
             LiveAction::Balance(moves) => moves.kafka_command(options),
             LiveAction::Cordon { broker, value, .. } => {
                 let change = value.as_ref().map_or_else(

@@ -40,7 +40,7 @@ impl QuotaLevel {
     /// Returns the options of `kafka-configs.sh` that select this level.
     pub(super) fn kafka_options(&self) -> String {
         let parts = self.entity().into_iter().map(|(kind, name)| {
-            let name = name.map(|it| crate::terms::shell::quote_option("--entity-name", it));
+            let name = name.map(|name| crate::terms::shell::quote_option("--entity-name", name));
             let kind = if kind == USER { "users" } else { "clients" };
             format!("--entity-type {kind} {}", name.as_deref().unwrap_or("--entity-default"))
         });
@@ -106,20 +106,20 @@ impl ProducerQuotas {
         let users = [Some((USER, user)), Some((USER, None)), None];
         let clients = [Some((CLIENT_ID, client_id)), Some((CLIENT_ID, None)), None];
         let mut levels =
-            users.into_iter().flat_map(|user| clients.map(|it| QuotaLevel::new(user.into_iter().chain(it))));
+            users.into_iter().flat_map(|user| clients.map(|client| QuotaLevel::new(user.into_iter().chain(client))));
         levels.find_map(|level| self.0.get_key_value(&level)).map(|(level, rate)| (level, *rate))
     }
 
     /// Returns every quota that applies to some producer with this client id, or to any producer without `client_id`.
     pub(crate) fn applying(&self, client_id: Option<&str>) -> Vec<(&QuotaLevel, u64)> {
         let all = self.0.iter().map(|(level, rate)| (level, *rate));
-        all.filter(|it| self.winner(it.0.name(USER), client_id.or(it.0.name(CLIENT_ID))) == Some(*it)).collect()
+        all.filter(|quota| self.winner(quota.0.name(USER), client_id.or(quota.0.name(CLIENT_ID))) == Some(*quota)).collect()
     }
 
     /// Returns the highest rate at which any producer may write, or `None` if some have no limit.
     pub(crate) fn ceiling(&self) -> Option<u64> {
         self.winner(None, None)?;
-        self.applying(None).into_iter().map(|it| it.1).max()
+        self.applying(None).into_iter().map(|quota| quota.1).max()
     }
 
     /// Checks whether a low default is missing, and would give every producer a low quota.
@@ -127,13 +127,13 @@ impl ProducerQuotas {
     /// Kafka does not report who writes, so a producer with a high quota of its own may be the one that floods.
     pub(crate) fn lacks_only_a_default(&self, is_low: impl Fn(u64) -> bool) -> bool {
         let default = self.winner(None, None);
-        default.is_none_or(|it| !is_low(it.1))
-            && self.applying(None).into_iter().all(|it| Some(it) == default || is_low(it.1))
+        default.is_none_or(|quota| !is_low(quota.1))
+            && self.applying(None).into_iter().all(|quota| Some(quota) == default || is_low(quota.1))
     }
 
     /// Returns the level that limits `client_id` to `rate`, if a higher default for users overrides its own level.
     pub(crate) fn level_to_lower(&self, client_id: Option<&str>, rate: u64) -> Option<QuotaLevel> {
-        let (level, _) = self.winner(None, client_id).filter(|it| it.0.0.contains_key(USER) && it.1 > rate)?;
+        let (level, _) = self.winner(None, client_id).filter(|quota| quota.0.0.contains_key(USER) && quota.1 > rate)?;
         // Lowering the default itself would slow the other clients too.
         Some(client_id.map_or_else(|| level.clone(), |id| QuotaLevel::new([(USER, None), (CLIENT_ID, Some(id))])))
     }
@@ -154,15 +154,17 @@ mod tests {
             (vec![(USER, Some("u"), 9)], false),
             (vec![(USER, Some("u"), 1)], true),
         ] {
-            let quotas = ProducerQuotas(levels.iter().map(|it| (QuotaLevel::new([(it.0, it.1)]), it.2)).collect());
+            let quotas = ProducerQuotas(levels.iter().map(|level| (QuotaLevel::new([(level.0, level.1)]), level.2)).collect());
             assert_eq!(quotas.lacks_only_a_default(|rate| rate < 5), is_due, "{levels:?}");
         }
     }
 
     #[test]
     fn the_eight_levels_win_in_the_order_of_kafkas_manual() {
-        let (user, client) = ((USER, Some("u")), (CLIENT_ID, Some("c")));
-        let (users, clients) = ((USER, None), (CLIENT_ID, None));
+        let user = (USER, Some("u"));
+        let client = (CLIENT_ID, Some("c"));
+        let users = (USER, None);
+        let clients = (CLIENT_ID, None);
         let order = [
             vec![user, client],
             vec![user, clients],

@@ -147,7 +147,7 @@ impl AdminRequest {
             (Self::Configs { topic, set, reset }, LiveAction::TopicConfigs { topic: of, changes }) => {
                 let set = set.iter().map(|(key, value)| (key, Some(value)));
                 let requested: BTreeSet<_> = set.chain(reset.iter().map(|key| (key, None))).collect();
-                let planned = changes.iter().map(|it| (&it.key, it.value.as_ref()));
+                let planned = changes.iter().map(|change| (&change.key, change.value.as_ref()));
                 topic == of && (requested.is_empty() || requested == planned.collect())
             }
             (Self::Restore { topic }, LiveAction::TopicConfigs { topic: of, .. }) => topic == of && restores,
@@ -171,11 +171,13 @@ impl AdminRequest {
                 client_id == of && is_its_cap
             }
             (Self::Cordon { .. }, LiveAction::Cordon { broker, dir, on, .. }) => {
-                let (broker, dir, on) = (*broker, dir.clone(), *on);
+                let broker = *broker;
+                let dir = dir.clone();
+                let on = *on;
                 *self == Self::Cordon { broker, dir, on }
             }
-            (Self::AbortTransaction { partition, start_offset }, LiveAction::AbortTransaction(it)) => {
-                (partition, start_offset) == (&it.partition, &it.start_offset)
+            (Self::AbortTransaction { partition, start_offset }, LiveAction::AbortTransaction(transaction)) => {
+                (partition, start_offset) == (&transaction.partition, &transaction.start_offset)
             }
             (Self::Balance { broker, .. }, LiveAction::Balance(moves)) => *broker == moves.broker,
             _ => false,
@@ -260,7 +262,8 @@ impl LivePlan {
 /// Returns a message fragment that describes the problem.
 pub(crate) fn parse_topic_setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("not of the form KEY=VALUE")?;
-    let (key, value) = (key.trim(), value.trim());
+    let key = key.trim();
+    let value = value.trim();
     if let Some(topic_key) = key.strip_prefix("log.") {
         return Err(format!("log.* settings are for brokers; the topic setting is {topic_key}"));
     }

@@ -112,15 +112,13 @@ impl DeletionTimes {
             Some(_) => {}
         }
         let gone_at = |at: Timestamp| sample.delay_ms.map(|ms| after(at, ms));
-        let is_gone = |entry: &&(Timestamp, u64)| gone_at(entry.0).is_some_and(|it| it <= sample.at);
+        let is_gone = |entry: &&(Timestamp, u64)| gone_at(entry.0).is_some_and(|gone| gone <= sample.at);
         let freed = times.iter().rfind(is_gone).map_or(0, |entry| entry.1.min(deleted));
         let last = times.iter().find(|entry| entry.1 >= deleted);
-        let pending = last
-            .filter(|_| deleted > freed)
-            .map(|entry| PendingBytes { bytes: deleted - freed, until: gone_at(entry.0) });
+        let pending = if deleted > freed { last.map(|entry| PendingBytes { bytes: deleted - freed, until: gone_at(entry.0) }) } else { None };
         let reason = if of.records > 0 && of.now > Some(of.before) {
             NothingFreed::Refilled
-        } else if checked_by.is_none_or(|it| sample.at < it) {
+        } else if checked_by.is_none_or(|deadline| sample.at < deadline) {
             NothingFreed::CheckPending
         } else {
             NothingFreed::NoWholeSegment
@@ -158,7 +156,7 @@ mod tests {
         let mut times = DeletionTimes::default();
         let mut at = |second, now| {
             let result = times.results(&sample(second, Some(now), 1), &BTreeMap::new())[0];
-            let pending = result.pending.map(|it| (it.bytes, it.until.unwrap().0 / 1000));
+            let pending = result.pending.map(|pending| (pending.bytes, pending.until.unwrap().0 / 1000));
             (result.freed.unwrap(), pending)
         };
         assert_eq!(at(2, 100), (0, None));
@@ -184,7 +182,7 @@ mod tests {
         let down = Some(NothingFreed::BrokerDown);
         let cluster = BTreeMap::from([(1, down), (2, None), (3, down)]);
         let results = DeletionTimes::default().results(&sample(1, None, 0), &cluster);
-        let results: Vec<_> = results.iter().map(|it| (it.freed, it.reason)).collect();
+        let results: Vec<_> = results.iter().map(|result| (result.freed, result.reason)).collect();
         let silent = Some(NothingFreed::NoAnswer);
         assert_eq!(results, [(None, down), (None, silent), (Some(0), down)]);
     }

@@ -30,7 +30,7 @@ pub(crate) struct Retained {
 impl Retained {
     /// Checks whether the estimates look ahead too far for their history.
     pub(crate) fn is_rough(&self) -> bool {
-        matches!(self.after, TimeKept::TimeLimit(ms) | TimeKept::SizeLimit(ms) if self.history_ms.is_some_and(|it| !is_proved_by(it, ms)))
+        matches!(self.after, TimeKept::TimeLimit(ms) | TimeKept::SizeLimit(ms) if self.history_ms.is_some_and(|history| !is_proved_by(history, ms)))
     }
 }
 

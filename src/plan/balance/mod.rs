@@ -94,13 +94,16 @@ impl Balance {
     /// Plans the moves. If no moves make the dirs even, it plans those that bring them clearly closer.
     pub(crate) fn plan(loads: &[DirLoad], tolerance: u8) -> Self {
         let mut dirs = shares(loads);
-        let (mut sources, mut targets) = (Vec::new(), Vec::new());
-        let (mut items, mut origins) = (Vec::new(), Vec::new());
+        let mut sources = Vec::new();
+        let mut targets = Vec::new();
+        let mut items = Vec::new();
+        let mut origins = Vec::new();
         let mut target_dirs = Vec::new();
         for (index, (dir, load)) in dirs.iter().zip(loads).enumerate() {
-            let (gap, slack) = (dir.bytes.abs_diff(dir.share), slack(dir.share, tolerance));
+            let gap = dir.bytes.abs_diff(dir.share);
+            let slack = slack(dir.share, tolerance);
             if dir.bytes <= dir.share {
-                let on_volume = loads.iter().filter(|it| it.shares_volume_with(load)).count() as u64;
+                let on_volume = loads.iter().filter(|other| other.shares_volume_with(load)).count() as u64;
                 let room = load.room.map(|room| room / on_volume);
                 targets.push(Side::new(gap, slack, room.unwrap_or(u64::MAX)));
                 target_dirs.push(index);
@@ -134,11 +137,11 @@ impl Balance {
     /// Checks whether every dir is within the tolerance after the moves.
     pub(crate) fn ends_even(&self) -> bool {
         let mut dirs = self.dirs.iter();
-        dirs.all(|it| it.bytes_after.abs_diff(it.share) <= slack(it.share, self.tolerance))
+        dirs.all(|dir| dir.bytes_after.abs_diff(dir.share) <= slack(dir.share, self.tolerance))
     }
 
     pub(crate) fn moved_bytes(&self) -> u64 {
-        self.moves.iter().map(|it| it.bytes).sum()
+        self.moves.iter().map(|planned| planned.bytes).sum()
     }
 }
 
@@ -152,25 +155,26 @@ pub(crate) fn is_uneven(report: &VolumeReport) -> bool {
 fn exceeds_share(report: &VolumeReport, dir: &Path) -> bool {
     let loads: Vec<DirLoad> = report.rows.iter().filter_map(DirLoad::of).collect();
     report.is_whole()
-        && shares(&loads).iter().filter(|it| it.dir == dir).any(|it| {
-            let space = it.free.unwrap_or(0).saturating_add(it.bytes);
-            it.bytes.saturating_sub(it.share) > slack(it.share, DEFAULT_TOLERANCE).max(space / 20)
+        && shares(&loads).iter().filter(|share| share.dir == dir).any(|share| {
+            let space = share.free.unwrap_or(0).saturating_add(share.bytes);
+            share.bytes.saturating_sub(share.share) > slack(share.share, DEFAULT_TOLERANCE).max(space / 20)
         })
 }
 
 fn shares(loads: &[DirLoad]) -> Vec<DirShare> {
     // The free bytes and the whole space of a dir, as its part of the volume.
     let space = |load: &DirLoad| {
-        let same = loads.iter().filter(|it| it.shares_volume_with(load));
-        let (count, used) = (same.clone().count() as u64, same.map(|it| it.bytes).sum());
+        let same = loads.iter().filter(|other| other.shares_volume_with(load));
+        let count = same.clone().count() as u64;
+        let used = same.map(|other| other.bytes).sum();
         let free = load.free?;
         Some((free / count, free.saturating_add(used) / count))
     };
     let spaces: Vec<Option<(u64, u64)>> = loads.iter().map(space).collect();
-    let weights: Option<Vec<u64>> = spaces.iter().map(|it| it.map(|it| it.1.max(1))).collect();
+    let weights: Option<Vec<u64>> = spaces.iter().map(|space| space.map(|sizes| sizes.1.max(1))).collect();
     let weights = weights.unwrap_or_else(|| vec![1; loads.len()]);
-    let all_weights = weights.iter().fold(0, |sum: u64, it| sum.saturating_add(*it));
-    let all_bytes = loads.iter().map(|it| it.bytes).sum();
+    let all_weights = weights.iter().fold(0, |sum: u64, weight| sum.saturating_add(*weight));
+    let all_bytes = loads.iter().map(|load| load.bytes).sum();
     let dirs = loads.iter().zip(weights).zip(spaces);
     dirs.map(|((load, weight), space)| DirShare {
         dir: load.dir.clone(),
@@ -210,7 +214,7 @@ mod tests {
 
     fn after(loads: &[DirLoad]) -> Vec<u64> {
         let dirs = Balance::plan(loads, DEFAULT_TOLERANCE).dirs;
-        dirs.iter().map(|it| it.bytes_after).collect()
+        dirs.iter().map(|dir| dir.bytes_after).collect()
     }
 
     #[test]

@@ -72,7 +72,7 @@ impl Sides {
 
     /// Returns a lower bound of the bytes that must still be moved.
     fn missing(&self) -> u64 {
-        let sum = |sides: &[Side]| sides.iter().map(|it| it.excess(0)).sum::<u64>();
+        let sum = |sides: &[Side]| sides.iter().map(|side| side.excess(0)).sum::<u64>();
         sum(&self.sources).max(sum(&self.targets))
     }
 }
@@ -91,7 +91,7 @@ pub(super) fn fewest_moves(sources: &[Side], targets: &[Side], items: &[Item]) -
     let mut dropped = 0;
     while !is_even && let Some(item) = moves.last().and_then(|(item, _)| items.get(*item)) {
         dropped += item.bytes;
-        if sources.get(item.source).is_none_or(|it| dropped > it.slack) {
+        if sources.get(item.source).is_none_or(|source| dropped > source.slack) {
             break;
         }
         moves.pop();
@@ -144,7 +144,7 @@ fn candidates(from: &Side, to: &Side, sizes: &BTreeSet<(u64, usize)>) -> impl It
         let bound = (bytes, usize::MAX);
         [sizes.range(..bound).next_back(), sizes.range(bound..).next()]
     });
-    nearest.flatten().copied().filter(move |it| it.0 <= room)
+    nearest.flatten().copied().filter(move |candidate| candidate.0 <= room)
 }
 
 /// A depth-first search over sets of items, largest first.
@@ -183,7 +183,7 @@ impl Exhaustive {
         }
         let mut at = first;
         while let Some(&(index, item)) = self.items.get(at) {
-            let sum = |end: usize| self.sums.get(end).or(self.sums.last()).map_or(0, |it| *it);
+            let sum = |end: usize| self.sums.get(end).or(self.sums.last()).map_or(0, |total| *total);
             if sum(at + count) - sum(at) < missing {
                 break;
             }
@@ -231,7 +231,7 @@ mod tests {
     }
 
     fn is_solved(sides: &[Side]) -> bool {
-        let is_within = |it: &Side| it.gap.abs_diff(it.moved) <= it.slack && it.moved <= it.room;
+        let is_within = |side: &Side| side.gap.abs_diff(side.moved) <= side.slack && side.moved <= side.room;
         sides.iter().all(is_within)
     }
 
@@ -259,9 +259,9 @@ mod tests {
             let solved = assignments.filter(|moves| is_solved(&apply(&sources, &targets, &items, moves)));
             let moves = fewest_moves(&sources, &targets, &items);
             let end = apply(&sources, &targets, &items, &moves);
-            prop_assert!(end.iter().all(|it| it.moved <= it.room));
-            prop_assert_eq!(moves.iter().map(|it| it.0).collect::<BTreeSet<_>>().len(), moves.len());
-            prop_assert_eq!(is_solved(&end).then_some(moves.len()), solved.map(|it| it.len()).min());
+            prop_assert!(end.iter().all(|side| side.moved <= side.room));
+            prop_assert_eq!(moves.iter().map(|(item, _)| item).collect::<BTreeSet<_>>().len(), moves.len());
+            prop_assert_eq!(is_solved(&end).then_some(moves.len()), solved.map(|solution| solution.len()).min());
         }
     }
 }

@@ -13,14 +13,15 @@ pub(crate) fn with_active_segment(
     is_expired: bool,
 ) -> Option<FreeableLog> {
     let facts = &log.facts;
-    let ((active, older), end) = (facts.segments.split_last()?, facts.log_end_offset?);
+    let (active, older) = facts.segments.split_last()?;
+    let end = facts.log_end_offset?;
     let is_settled = match facts.high_watermark {
         HighWatermark::SoleInSync(offset) | HighWatermark::Told(offset) => offset >= end,
         // The checkpoint of a broker that died under load is always behind. An empty log cannot diverge from a leader.
         HighWatermark::Checkpoint(_) => true,
         HighWatermark::Unknown => false,
     };
-    let is_next = closed.map_or(0, |it| it.segments.len()) == older.len();
+    let is_next = closed.map_or(0, |log| log.segments.len()) == older.len();
     let has_records = end > active.base_offset && end >= facts.log_start_offset;
     if is_protected(facts, &log.limits) || !(is_settled && is_next && has_records) {
         return None;
@@ -36,7 +37,7 @@ pub(crate) fn with_active_segment(
 impl<'a> Candidates<'a> {
     /// Returns the active segment of `log`, if it can be deleted.
     pub(crate) fn active<'l>(&self, log: &'l FreeableLog) -> Option<&'l FreeableSegment> {
-        log.segments.last().filter(|it| self.others.active.get(&log.topic_partition) == Some(&it.base_offset))
+        log.segments.last().filter(|segment| self.others.active.get(&log.topic_partition) == Some(&segment.base_offset))
     }
 
     /// Returns the deletable segments of `log` without the active one.
@@ -49,7 +50,7 @@ impl<'a> Candidates<'a> {
     pub(crate) fn most_active(&self) -> Option<(&'a str, u64)> {
         let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
         for log in self.logs {
-            if let Some(active) = self.active(log).filter(|it| !it.past_retention) {
+            if let Some(active) = self.active(log).filter(|segment| !segment.past_retention) {
                 *topics.entry(&log.topic_partition.topic).or_default() += active.freed;
             }
         }
@@ -59,6 +60,6 @@ impl<'a> Candidates<'a> {
     /// Returns the logs that `selection` leaves without a record.
     pub(crate) fn emptied(&self, selection: &Selection) -> Vec<&'a FreeableLog> {
         let selected = selection.plan.segments().into_iter();
-        selected.filter_map(|(at, (count, _))| self.logs.get(at).filter(|it| count > self.closed(it).len())).collect()
+        selected.filter_map(|(at, (count, _))| self.logs.get(at).filter(|log| count > self.closed(log).len())).collect()
     }
 }

@@ -44,7 +44,7 @@ pub(crate) fn retention_alternatives(
     now: Timestamp,
     target: u64,
 ) -> Vec<Alternative> {
-    let mut logs: Vec<&RetainedLog> = logs.iter().filter(|it| can_shorten(it, on)).collect();
+    let mut logs: Vec<&RetainedLog> = logs.iter().filter(|log| can_shorten(log, on)).collect();
     let topic = |log: &RetainedLog| log.facts.topic_partition.topic.clone();
     logs.order_by_key(|log| topic(log));
     let by_topic = logs.chunk_by(|a, b| topic(a) == topic(b));
@@ -84,7 +84,8 @@ fn shorten(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Alterna
     let current_ms = logs.iter().map(|log| log.config.retention_ms.value);
     let current_ms = current_ms.filter(|ms| *ms > 0).min().unwrap_or(i64::MAX);
     let already = freed(WhatIf::default());
-    let (mut ms, mut best) = (current_ms.min(oldest), None);
+    let mut ms = current_ms.min(oldest);
+    let mut best = None;
     while ms > MINUTE_MS {
         ms /= 2;
         let unit = if ms >= 2 * HOUR_MS { HOUR_MS } else { MINUTE_MS };

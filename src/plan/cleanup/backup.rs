@@ -14,7 +14,7 @@ pub(crate) struct BackupPlace {
 impl BackupPlace {
     /// Checks whether a backup would use up what deletions in the `freed` log dirs gain.
     pub(crate) fn shares_volume_with(&self, freed: impl IntoIterator<Item: AsRef<Path>>) -> bool {
-        freed.into_iter().any(|dir| self.log_dirs.iter().any(|it| it == dir.as_ref()))
+        freed.into_iter().any(|dir| self.log_dirs.iter().any(|log_dir| log_dir == dir.as_ref()))
     }
 
     /// Returns the bytes that the backup of deletions in the `freed` log dirs may take.

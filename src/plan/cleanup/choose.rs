@@ -67,7 +67,8 @@ pub(crate) fn plan_cleanup(request: CleanupGoal, leftovers: &[StaleFiles], logs:
 impl Candidates<'_> {
     /// Selects for a goal, with no choices of the operator.
     pub(crate) fn select_for(&self, goal: CleanupGoal) -> Selection {
-        let (mut candidates, mut marks) = (*self, Marks::default());
+        let mut candidates = *self;
+        let mut marks = Marks::default();
         let target = match goal {
             CleanupGoal::Free(target) => return self.select(target, &Choices::default(), &marks),
             CleanupGoal::PastRetention => {
@@ -79,8 +80,8 @@ impl Candidates<'_> {
                 u64::MAX
             }
             CleanupGoal::Strays => {
-                let is_stray = |it: &StaleFiles| it.kind == UsageKind::StrayDirs && it.proof == StaleProof::Proved;
-                let strays = self.stale.iter().enumerate().filter(|(_, it)| is_stray(it));
+                let is_stray = |files: &StaleFiles| files.kind == UsageKind::StrayDirs && files.proof == StaleProof::Proved;
+                let strays = self.stale.iter().enumerate().filter(|(_, files)| is_stray(files));
                 marks.stale = strays.map(|(at, _)| at).collect();
                 0
             }

@@ -41,10 +41,10 @@ impl LeaderCopy {
         let closed = facts.segments.iter().zip(facts.segments.iter().skip(1));
         let deleted = closed.take_while(|(_, next)| next.base_offset <= self.log_start);
         let mut segments: Vec<_> = deleted.map(|(segment, next)| freed(segment, next.base_offset, true)).collect();
-        let before = known.map_or(&[][..], |it| &it.segments);
-        let active = before.get(segments.len()).filter(|it| it.next_offset <= self.log_start);
-        segments.extend(active.map(|it| FreeableSegment { past_retention: true, ..*it }));
-        if segments.len() <= before.iter().take_while(|it| it.past_retention).count() {
+        let before = known.map_or(&[][..], |log| &log.segments);
+        let active = before.get(segments.len()).filter(|segment| segment.next_offset <= self.log_start);
+        segments.extend(active.map(|segment| FreeableSegment { past_retention: true, ..*segment }));
+        if segments.len() <= before.iter().take_while(|segment| segment.past_retention).count() {
             return None;
         }
         let count = segments.len();

@@ -81,7 +81,7 @@ pub(crate) struct Selection {
 
 impl Selection {
     pub(crate) fn marked(&self) -> impl Iterator<Item = &Remedy> + Clone {
-        self.ways.iter().filter(|it| it.is_marked)
+        self.ways.iter().filter(|remedy| remedy.is_marked)
     }
 
     /// Returns the kinds of the marked ways.
@@ -113,7 +113,7 @@ impl Candidates<'_> {
     pub(crate) fn risk(&self, partition: &TopicPartition, end: Offset) -> RecordRisk {
         let commits = self.groups.committed.get(partition);
         let slowest = commits.and_then(|groups| groups.values().min());
-        match (self.others.sole.contains(partition), slowest.is_some_and(|it| *it >= end)) {
+        match (self.others.sole.contains(partition), slowest.is_some_and(|committed| *committed >= end)) {
             (false, true) => RecordRisk::Read,
             (false, false) => RecordRisk::Unread,
             (true, true) => RecordRisk::SoleCopyRead,
@@ -126,7 +126,7 @@ impl Candidates<'_> {
     /// What every group has read goes first. After ordinary growth, that holds among the large topics, which then lose
     /// the same share of their time.
     pub(crate) fn rank(&self, partition: &TopicPartition, end: Offset, newest: Timestamp) -> impl Ord + use<> {
-        let cut = self.others.budget.ordinary.as_ref().and_then(|it| it.cut(&partition.topic, newest));
+        let cut = self.others.budget.ordinary.as_ref().and_then(|ordinary| ordinary.cut(&partition.topic, newest));
         let risk = self.risk(partition, end);
         (cut.is_none(), risk >= RecordRisk::Unread, cut, risk)
     }
@@ -139,19 +139,19 @@ impl Candidates<'_> {
     pub(crate) fn marks(&self, names: &[RowName]) -> Result<Marks, RowName> {
         let mut marks = Marks::default();
         let ways = self.others.ways.iter().enumerate();
-        let ways: BTreeMap<RowName, usize> = ways.filter_map(|(at, it)| Some((it.name()?, at))).collect();
+        let ways: BTreeMap<RowName, usize> = ways.filter_map(|(at, remedy)| Some((remedy.name()?, at))).collect();
         for name in names {
             let unknown = || name.clone();
             match name {
                 RowName::Stale(dir) => {
                     let found = self.stale.iter().enumerate();
-                    let found = found.filter(|(_, it)| it.dir_name == *dir && is_offered(it));
+                    let found = found.filter(|(_, files)| files.dir_name == *dir && is_offered(files));
                     let found: Vec<usize> = found.map(|(at, _)| at).collect();
                     found.first().ok_or_else(unknown)?;
                     marks.stale.extend(found);
                 }
                 RowName::Segments(dir, count) => {
-                    let has = |it: &FreeableLog| it.dir_name == *dir && it.segments.len() >= *count;
+                    let has = |log: &FreeableLog| log.dir_name == *dir && log.segments.len() >= *count;
                     let at = self.logs.iter().position(has).ok_or_else(unknown)?;
                     let marked = marks.segments.entry(at).or_default();
                     *marked = (*marked).max(*count);
@@ -202,7 +202,7 @@ impl Candidates<'_> {
         ways(&mut selector, Also::Replicas);
         if !choices.is_lossless {
             selector.fill_with_records(choices);
-            if let Some(topic) = choices.topic.as_ref().filter(|it| !choices.spares(it)) {
+            if let Some(topic) = choices.topic.as_ref().filter(|topic| !choices.spares(topic)) {
                 selector.fill_with_active_segments(topic);
             }
         }
@@ -218,12 +218,12 @@ fn is_offered(stale: &StaleFiles) -> bool {
 /// Returns the number of the oldest segments that Kafka has given up.
 fn given_up(log: &FreeableLog) -> usize {
     let segments = log.segments.iter();
-    segments.take_while(|it| it.past_retention).count()
+    segments.take_while(|segment| segment.past_retention).count()
 }
 
 fn freed_by(log: &FreeableLog, count: usize) -> u64 {
     let segments = log.segments.iter().take(count);
-    segments.fold(0, |sum, it| sum.saturating_add(it.freed))
+    segments.fold(0, |sum, segment| sum.saturating_add(segment.freed))
 }
 
 /// What is selected in one directory of a log dir.
@@ -293,10 +293,10 @@ impl<'a> Selector<'a> {
         };
         let before = self.segments.get(&at).copied().unwrap_or(0);
         let more = log.segments.get(before..count.min(log.segments.len()));
-        let Some(more) = more.filter(|it| !it.is_empty()) else {
+        let Some(more) = more.filter(|segments| !segments.is_empty()) else {
             return;
         };
-        let freed = more.iter().fold(0_u64, |sum, it| sum.saturating_add(it.freed));
+        let freed = more.iter().fold(0_u64, |sum, segment| sum.saturating_add(segment.freed));
         if self.add_part(&log.log_dir, &log.dir_name, freed) {
             self.segments.insert(at, before + more.len());
         }
@@ -308,7 +308,7 @@ impl<'a> Selector<'a> {
         let taken = way.partition();
         let taken = taken.map(|(dir, partition)| self.taken(dir, partition.to_string()));
         let taken = taken.unwrap_or_default();
-        let fits = !way.is_move() || self.rooms.iter().any(|it| it.bytes >= way.gain());
+        let fits = !way.is_move() || self.rooms.iter().any(|room| room.bytes >= way.gain());
         (fits && !taken.is_whole && !self.ways.get(at)?.is_marked).then(|| way.gain().saturating_sub(taken.gain))
     }
 
@@ -325,7 +325,7 @@ impl<'a> Selector<'a> {
         if let Some((dir, partition)) = way.partition() {
             let whole = Taken { gain, is_whole: true };
             let replaced = self.dirs.insert((dir, partition.to_string()), whole);
-            self.gain = self.gain.saturating_sub(replaced.map_or(0, |it| it.gain));
+            self.gain = self.gain.saturating_sub(replaced.map_or(0, |taken| taken.gain));
         }
         self.gain = self.gain.saturating_add(gain);
         let Some(way) = self.ways.get_mut(at) else {
@@ -333,7 +333,7 @@ impl<'a> Selector<'a> {
         };
         way.is_marked = true;
         if let RemedyAction::Move { to, .. } = &mut way.action
-            && let Some(room) = self.rooms.iter_mut().max_by_key(|it| it.bytes)
+            && let Some(room) = self.rooms.iter_mut().max_by_key(|room| room.bytes)
         {
             room.bytes = room.bytes.saturating_sub(gain);
             to.clone_from(&room.dir);
@@ -343,8 +343,8 @@ impl<'a> Selector<'a> {
     fn fill_with_stale_files(&mut self) {
         let marked: BTreeSet<usize> = self.stale.iter().copied().collect();
         let offered = self.all.stale.iter().enumerate();
-        let offered = offered.filter(|(at, it)| is_offered(it) && !marked.contains(at));
-        let mut by_size: Vec<_> = offered.map(|(at, it)| (Reverse(it.allocated), at)).collect();
+        let offered = offered.filter(|(at, files)| is_offered(files) && !marked.contains(at));
+        let mut by_size: Vec<_> = offered.map(|(at, files)| (Reverse(files.allocated), at)).collect();
         by_size.sort_unstable();
         for (_, at) in by_size {
             if self.is_done() {
@@ -390,7 +390,7 @@ impl<'a> Selector<'a> {
     /// Takes the largest ways of a kind, and ends with the smallest one that is enough.
     fn fill_with_ways(&mut self, kind: Also) {
         let of_kind = self.all.others.ways.iter().enumerate();
-        let of_kind = of_kind.filter(|(_, it)| it.also() == Some(kind));
+        let of_kind = of_kind.filter(|(_, remedy)| remedy.also() == Some(kind));
         let mut order: Vec<_> = of_kind.filter_map(|(at, _)| Some((Reverse(self.added_by(at)?), at))).collect();
         order.sort_unstable();
         for (Reverse(added), at) in &order {
@@ -401,7 +401,7 @@ impl<'a> Selector<'a> {
                 continue;
             }
             let missing = self.target - self.gain;
-            let is_enough = |at: &usize| self.added_by(*at).is_some_and(|it| it >= missing);
+            let is_enough = |at: &usize| self.added_by(*at).is_some_and(|added| added >= missing);
             let smallest = (*added >= missing).then(|| order.iter().rev().map(|(_, at)| *at).find(is_enough));
             self.take_way(smallest.flatten().unwrap_or(*at));
         }
@@ -436,7 +436,7 @@ impl<'a> Selector<'a> {
 
     /// Empties partitions of `topic`, by risk and then the largest first, so that few are emptied.
     fn fill_with_active_segments(&mut self, topic: &str) {
-        let logs = self.all.logs.iter().enumerate().filter(|(_, it)| it.topic_partition.topic == topic);
+        let logs = self.all.logs.iter().enumerate().filter(|(_, log)| log.topic_partition.topic == topic);
         let ranked = logs.filter_map(|(at, log)| {
             let active = self.all.active(log)?;
             Some((self.all.risk(&log.topic_partition, active.next_offset), Reverse(active.freed), at))
@@ -459,7 +459,7 @@ impl<'a> Selector<'a> {
         }
         let mut plan = CleanupPlan { missing: self.target.saturating_sub(self.gain), ..CleanupPlan::default() };
         let logs = all.logs.iter().enumerate();
-        let uploaded = logs.filter(|(_, it)| all.uploaded.contains(&it.topic_partition));
+        let uploaded = logs.filter(|(_, log)| all.uploaded.contains(&log.topic_partition));
         plan.uploaded = uploaded.map(|(at, _)| at).collect();
         let mut sizes: Vec<u64> = Vec::new();
         for at in &self.stale {
@@ -472,12 +472,13 @@ impl<'a> Selector<'a> {
         }
         let mut parts = Vec::new();
         for (at, count) in &self.segments {
-            let is_open = |it: &&'a FreeableLog| !self.taken(&it.log_dir, it.dir_name.clone()).is_whole;
+            let is_open = |log: &&'a FreeableLog| !self.taken(&log.log_dir, log.dir_name.clone()).is_whole;
             let Some(log) = all.logs.get(*at).filter(is_open) else {
                 continue;
             };
             let harmless = given_up(log).min(*count);
-            let (first, whole) = (freed_by(log, harmless), freed_by(log, *count));
+            let first = freed_by(log, harmless);
+            let whole = freed_by(log, *count);
             parts.extend((harmless > 0).then(|| (plan.harmless_cost(*at), *at, harmless, first)));
             let records = (DeletionCost::Records, *at, *count, whole - first);
             parts.extend((*count > harmless).then_some(records));
@@ -486,8 +487,8 @@ impl<'a> Selector<'a> {
         parts.sort_unstable();
         let segments = |(cost, log, count, freed)| CleanupChoice::Segments { log, count, cost, freed };
         plan.choices.extend(parts.into_iter().map(segments));
-        let marked = self.ways.iter().filter(|it| it.is_marked);
-        sizes.extend(marked.map(|it| it.freed));
+        let marked = self.ways.iter().filter(|remedy| remedy.is_marked);
+        sizes.extend(marked.map(|remedy| remedy.freed));
         plan.freed = sizes.into_iter().fold(0, u64::saturating_add);
         Selection { plan, ways: self.ways, gain: self.gain }
     }
@@ -575,7 +576,7 @@ mod tests {
             let selected = self.candidates().select(target, choices, &marks);
             let segments = selected.plan.segments().into_iter();
             let segments = segments.map(|(at, (count, _))| format!("{}:{count}", self.logs[at].dir_name));
-            let ways = selected.marked().map(|it| it.name().unwrap().to_string());
+            let ways = selected.marked().map(|remedy| remedy.name().unwrap().to_string());
             segments.chain(ways).collect::<Vec<_>>().join(" ")
         }
     }
@@ -644,7 +645,7 @@ mod tests {
         assert_eq!(select(100), "a-0:1 move:lagging-0");
         let all = (volume.candidates()).select(999, &Choices::all(true), &Marks::default());
         assert_eq!((all.gain, all.plan.freed), (138, 58));
-        let to = all.marked().map(|it| match &it.action {
+        let to = all.marked().map(|remedy| match &remedy.action {
             RemedyAction::Move { to, .. } => to.to_str().unwrap(),
             _ => "",
         });
@@ -666,14 +667,14 @@ mod tests {
         for (needed, size, rows) in
             [(5, Size::WithHeadroom, "bulk-0:2"), (50, Size::WithHeadroom, "bulk-0:3"), (5, Size::Exact, "bulk-0:1")]
         {
-            let it = choose(&volume.candidates(), needed, size, &Choices::all(true));
-            assert_eq!(volume.select(it.target, &it.choices), rows);
+            let chosen = choose(&volume.candidates(), needed, size, &Choices::all(true));
+            assert_eq!(volume.select(chosen.target, &chosen.choices), rows);
         }
         volume.others.budget.flood = None;
         for (topic, rows) in [("bulk", "bulk-0:2"), ("__consumer_offsets", "")] {
             volume.others.budget.growers = vec![topic.to_owned()];
-            let it = choose(&volume.candidates(), 5, Size::WithHeadroom, &Choices::all(true));
-            assert_eq!(volume.select(it.target, &it.choices), rows);
+            let chosen = choose(&volume.candidates(), 5, Size::WithHeadroom, &Choices::all(true));
+            assert_eq!(volume.select(chosen.target, &chosen.choices), rows);
         }
     }
 
@@ -684,8 +685,8 @@ mod tests {
         volume.others.budget = VolumeBudget::of_size(300, 300);
         for (free, files) in [(24, 1), (500, 0)] {
             volume.others.rooms = vec![room("/d2", free)];
-            let it = choose(&volume.candidates(), 2, Size::WithHeadroom, &Choices::all(true));
-            assert_eq!((it.files.len(), it.choices.also.len()), (files, 1 - files));
+            let chosen = choose(&volume.candidates(), 2, Size::WithHeadroom, &Choices::all(true));
+            assert_eq!((chosen.files.len(), chosen.choices.also.len()), (files, 1 - files));
         }
     }
 
@@ -696,8 +697,8 @@ mod tests {
         volume.others.ways = vec![unknown.clone()];
         volume.others.budget = VolumeBudget::of_size(2000, 2000);
         let propose = |volume: &Volume, needed| {
-            let it = choose(&volume.candidates(), needed, Size::WithHeadroom, &Choices::all(false));
-            (it.target, it.choices.is_lossless, it.files)
+            let chosen = choose(&volume.candidates(), needed, Size::WithHeadroom, &Choices::all(false));
+            (chosen.target, chosen.choices.is_lossless, chosen.files)
         };
         assert_eq!(propose(&volume, 4), (10, true, vec![]));
         assert_eq!(propose(&volume, 25), (25, true, vec![unknown]));

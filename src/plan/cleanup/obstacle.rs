@@ -31,7 +31,8 @@ impl Candidates<'_> {
         choices: &Choices,
         selection: &Selection,
     ) -> Option<(Obstacle, &'l str, u64)> {
-        let (selected, mut counts) = (selection.plan.segments(), HashMap::new());
+        let selected = selection.plan.segments();
+        let mut counts = HashMap::new();
         for (at, log) in self.logs.iter().enumerate() {
             let taken = selected.get(&at).map_or(0, |(count, _)| *count);
             counts.insert(log.log_dir.join(&log.dir_name), (taken, log.segments.len()));
@@ -39,7 +40,7 @@ impl Candidates<'_> {
         let mut kept: BTreeMap<(Obstacle, &str), u64> = BTreeMap::new();
         for RetainedLog { facts, limits, .. } in logs {
             let topic = facts.topic_partition.topic.as_str();
-            let is_taken_whole = || selection.marked().any(|it| it.takes(&facts.log_dir, &facts.dir_name));
+            let is_taken_whole = || selection.marked().any(|remedy| remedy.takes(&facts.log_dir, &facts.dir_name));
             if choices.spares(topic) || is_taken_whole() {
                 continue;
             }
@@ -50,7 +51,7 @@ impl Candidates<'_> {
                 continue;
             }
             let (taken, offered) = counts.get(&facts.log_dir.join(&facts.dir_name)).copied().unwrap_or((0, 0));
-            for (index, segment) in facts.segments.iter().enumerate().skip(taken).filter(|(_, it)| it.bytes > 0) {
+            for (index, segment) in facts.segments.iter().enumerate().skip(taken).filter(|(_, segment)| segment.bytes > 0) {
                 let obstacle = match () {
                     () if limits.may_be_tiered() => Obstacle::Tiered,
                     () if is_protected(facts, limits) => Obstacle::Protected,

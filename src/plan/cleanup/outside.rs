@@ -56,14 +56,16 @@ impl PartitionPlan {
     /// Returns the hash of the plan whose backup this deletes.
     pub(crate) fn purged_plan(&self) -> Option<&str> {
         let own = DeletionCost::Leftover(UsageKind::Own);
-        let is_backup = matches!(&self.verdict, Verdict::Delete(it) if it.cost == own);
-        let name = Path::new(&self.dir_name).file_name()?.to_str();
-        name.filter(|_| is_backup && self.is_outside())
+        let is_backup = matches!(&self.verdict, Verdict::Delete(deletion) if deletion.cost == own);
+        if !is_backup || !self.is_outside() {
+            return None;
+        }
+        Path::new(&self.dir_name).file_name()?.to_str()
     }
 
     /// Checks whether a cleanup empties this replica, so that Kafka fetches it again.
     pub(crate) fn drops_replica(&self) -> bool {
-        matches!(&self.verdict, Verdict::Delete(it) if it.cost == DeletionCost::Stray && !it.removes_dir)
+        matches!(&self.verdict, Verdict::Delete(deletion) if deletion.cost == DeletionCost::Stray && !deletion.removes_dir)
     }
 }
 
@@ -71,7 +73,7 @@ impl LogDirPlan {
     /// Returns the part of the plan that is outside the partitions, which depends on none of Kafka's files.
     pub(crate) fn outside_part(&self) -> Self {
         Self {
-            partitions: self.partitions.iter().filter(|it| it.is_outside()).cloned().collect(),
+            partitions: self.partitions.iter().filter(|partition| partition.is_outside()).cloned().collect(),
             ..Self::empty(self.path.clone())
         }
     }
@@ -82,7 +84,7 @@ impl RecoveryPlan {
     pub(crate) fn is_outside_only(&self) -> bool {
         self.beside_broker
             && self.partitions().next().is_some()
-            && self.log_dirs.iter().all(|it| *it == it.outside_part())
+            && self.log_dirs.iter().all(|dir| *dir == dir.outside_part())
     }
 
     /// Checks whether the plan moves a partition to another log dir.
@@ -93,9 +95,9 @@ impl RecoveryPlan {
     /// Checks whether a cleanup deletes something that only a backup can bring back and that Kafka would have kept.
     pub(crate) fn deletes_kept_data(&self) -> bool {
         self.partitions().any(|log| {
-            matches!(&log.verdict, Verdict::Delete(it) if match it.cost {
+            matches!(&log.verdict, Verdict::Delete(deletion) if match deletion.cost {
                 DeletionCost::Records | DeletionCost::Leftover(UsageKind::Foreign) => true,
-                DeletionCost::Stray => it.removes_dir,
+                DeletionCost::Stray => deletion.removes_dir,
                 _ => false,
             })
         })

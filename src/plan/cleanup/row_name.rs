@@ -75,7 +75,7 @@ impl FromStr for RowName {
                 "replica" => Self::Replica(owned),
                 "segments" => {
                     let (name, count) = name.rsplit_once(':')?;
-                    Self::Segments(name.to_owned(), count.parse().ok().filter(|it| *it > 0)?)
+                    Self::Segments(name.to_owned(), count.parse().ok().filter(|count| *count > 0)?)
                 }
                 _ => return None,
             })

@@ -81,11 +81,11 @@ impl ServedVolume<'_> {
         let rows = |row: &dyn Fn(&TopicLogs<'_>) -> Option<Remedy>| -> Vec<Remedy> {
             topics.iter().filter_map(row).take(MAX_TOPICS).collect()
         };
-        ways.extend(rows(&|it| self.local_retention(it, amount)));
+        ways.extend(rows(&|topic| self.local_retention(topic, amount)));
         let least = budget.least_step().min(amount).max(MIB);
-        let mut hastening = rows(&|it| self.keep_compacted(it));
-        hastening.extend(rows(&|it| self.roll(it, least, budget.topic() == Some(it.name))));
-        hastening.extend(rows(&|it| self.compaction_lag(it, least)));
+        let mut hastening = rows(&|topic| self.keep_compacted(topic));
+        hastening.extend(rows(&|topic| self.roll(topic, least, budget.topic() == Some(topic.name))));
+        hastening.extend(rows(&|topic| self.compaction_lag(topic, least)));
         let (mut with_room, without_room): (Vec<_>, Vec<_>) =
             hastening.into_iter().partition(|row| self.has_room_for(row));
         // A row of lasting settings replaces the rows for a single run of the cleaner, if it frees space now.
@@ -97,29 +97,29 @@ impl ServedVolume<'_> {
             .filter(|topic| with_room.iter().all(|row| row.topic() != Some(topic.name)))
             .find_map(|topic| self.cleaner_obstacle(topic, &without_room));
         ways.extend(with_room);
-        let has_culprit = source.is_some_and(|it| !choices.spares(it));
+        let has_culprit = source.is_some_and(|topic| !choices.spares(topic));
         if !has_culprit {
             ways.extend(self.fit(choices, asked));
         }
-        ways.extend(rows(&|it| self.retention(it, amount)));
-        ways.extend(rows(&|it| self.deleted_records(it, amount)));
-        let is_spared = |it: &Remedy| choices.is_lossless || it.topic().is_some_and(|topic| choices.spares(topic));
-        ways.retain(|it| !(it.loses_records() && is_spared(it)));
+        ways.extend(rows(&|topic| self.retention(topic, amount)));
+        ways.extend(rows(&|topic| self.deleted_records(topic, amount)));
+        let is_spared = |remedy: &Remedy| choices.is_lossless || remedy.topic().is_some_and(|topic| choices.spares(topic));
+        ways.retain(|remedy| !(remedy.loses_records() && is_spared(remedy)));
 
         let worth = budget.least_step().min(asked.unwrap_or_else(|| list.needed()).saturating_sub(pending));
         let rolling = topics.iter().find(|of| {
             let floods = budget.topic() == Some(of.name);
             let logs =
-                of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS || floods && is_past_segment_size(it));
+                of.logs.iter().filter(|log| log.limits.segment_ms == ROLL_MS || floods && is_past_segment_size(log));
             let freed = |log: &RetainedLog| {
                 let run = if has_short_lag(log) { self.cleaner_run(log) } else { CleanerRun::default() };
                 freed_by_roll(log, true).unwrap_or(run.freed_after_roll.saturating_sub(run.freed_now))
             };
-            logs.map(|it| freed(it)).sum::<u64>() >= worth.max(MIB)
+            logs.map(|log| freed(log)).sum::<u64>() >= worth.max(MIB)
                 && self.missing_for_copy(of.name, DeleteDelay::AsSet) == 0
         });
         RemedyList {
-            rolling: rolling.map(|it| it.name.to_owned()),
+            rolling: rolling.map(|topic| topic.name.to_owned()),
             cleaner_obstacle,
             ways,
             pending_ms,
@@ -133,27 +133,27 @@ impl ServedVolume<'_> {
     }
 
     fn logs(&self, role: LogRole) -> impl Iterator<Item = &RetainedLog> {
-        self.host.logs.iter().filter(move |it| it.facts.role == role)
+        self.host.logs.iter().filter(move |log| log.facts.role == role)
     }
 
     /// Returns the replicas that Kafka is moving off the volume, and the others on it.
     fn replicas(&self) -> (Vec<&RetainedLog>, Vec<&RetainedLog>) {
-        let is_here = |it: &&RetainedLog| self.pressure.holds(&it.facts.log_dir);
-        let copies = self.logs(LogRole::Future).filter(|it| !is_here(it));
-        let moving: BTreeSet<_> = copies.map(|it| &it.facts.topic_partition).collect();
+        let is_here = |log: &&RetainedLog| self.pressure.holds(&log.facts.log_dir);
+        let copies = self.logs(LogRole::Future).filter(|log| !is_here(log));
+        let moving: BTreeSet<_> = copies.map(|log| &log.facts.topic_partition).collect();
         let here = self.logs(LogRole::Current).filter(is_here);
-        here.partition(|it| moving.contains(&it.facts.topic_partition))
+        here.partition(|log| moving.contains(&log.facts.topic_partition))
     }
 
     /// Returns the bytes that become free without any action, and their longest delay.
     fn pending(&self, leaving: &[&RetainedLog], staying: &[&RetainedLog]) -> (u64, u64) {
         let delay = self.host.logs.iter().map(delete_delay).max().unwrap_or(0);
         let since = (self.host.now.0).saturating_sub_unsigned(delay.saturating_add(OVERDUE_MS));
-        let files = staying.iter().flat_map(|it| &it.facts.leftovers);
-        let files = files.filter(|it| it.kind == StaleSegmentKind::Deleted);
-        let renamed = files.map(|it| (it.allocated, it.changed_at)).chain(self.deleted_dirs.iter().copied());
+        let files = staying.iter().flat_map(|log| &log.facts.leftovers);
+        let files = files.filter(|file| file.kind == StaleSegmentKind::Deleted);
+        let renamed = files.map(|file| (file.allocated, file.changed_at)).chain(self.deleted_dirs.iter().copied());
         let renamed: u64 = renamed.filter(|(_, at)| at.0 >= since).map(|(bytes, _)| bytes).sum();
-        let moved: u64 = leaving.iter().map(|it| it.facts.bytes()).sum();
+        let moved: u64 = leaving.iter().map(|log| log.facts.bytes()).sum();
         let expired = self.deleted_by(staying, None);
         let check = if expired > 0 { self.check_interval() } else { 0 };
         let (compacted, lag) = self.pending_compaction(staying);
@@ -162,7 +162,8 @@ impl ServedVolume<'_> {
 
     /// Returns the bytes that a short `max.compaction.lag.ms` is about to free, and how long the cleaner may wait.
     fn pending_compaction(&self, staying: &[&RetainedLog]) -> (u64, u64) {
-        let (mut bytes, mut wait_ms) = (0, 0);
+        let mut bytes = 0;
+        let mut wait_ms = 0;
         for topic in by_topic(staying, None) {
             let Some(log) = topic.logs.first().filter(|log| has_short_lag(log)) else { continue };
             let freed: u64 = topic.logs.iter().map(|log| self.cleaner_run(log).freed_now).sum();
@@ -277,8 +278,8 @@ impl ServedVolume<'_> {
         is_most(&has_new_keys).then_some(CleanerObstacle::NewKeys { topic, deletes, is_confirmed })
     }
 
-    fn unheld(&self, it: &RetainedLog) -> u64 {
-        it.facts.bytes().saturating_sub((self.held)(it, usize::MAX))
+    fn unheld(&self, log: &RetainedLog) -> u64 {
+        log.facts.bytes().saturating_sub((self.held)(log, usize::MAX))
     }
 
     fn check_interval(&self) -> u64 {
@@ -287,16 +288,17 @@ impl ServedVolume<'_> {
 
     /// Returns what the next retention check frees, with `limit` in place of the size limit.
     fn deleted_by(&self, logs: &[&RetainedLog], limit: Option<u64>) -> u64 {
-        let limits = WhatIf { retention_ms: None, retention_bytes: limit.and_then(|it| i64::try_from(it).ok()) };
-        let judged = logs.iter().map(|it| plan_retention(&it.facts, &it.limits.what_if(limits), self.host.now));
-        judged.zip(logs).map(|(it, log)| it.totals.delete.bytes.saturating_sub((self.held)(log, it.deleted()))).sum()
+        let limits = WhatIf { retention_ms: None, retention_bytes: limit.and_then(|bytes| i64::try_from(bytes).ok()) };
+        let judged = logs.iter().map(|log| plan_retention(&log.facts, &log.limits.what_if(limits), self.host.now));
+        judged.zip(logs).map(|(retention, log)| retention.totals.delete.bytes.saturating_sub((self.held)(log, retention.deleted()))).sum()
     }
 
     /// Returns the highest size limit, in whole MiB, that frees `amount` more bytes, or else as many as any limit does.
     fn limit_for(&self, logs: &[&RetainedLog], amount: u64) -> u64 {
         let goal = self.deleted_by(logs, None).saturating_add(amount).min(self.deleted_by(logs, Some(MIB)));
-        let largest = logs.iter().map(|it| it.facts.bytes()).max().unwrap_or(0);
-        let (mut enough, mut too_high) = (1, largest / MIB + 1);
+        let largest = logs.iter().map(|log| log.facts.bytes()).max().unwrap_or(0);
+        let mut enough = 1;
+        let mut too_high = largest / MIB + 1;
         while enough + 1 < too_high {
             let middle = u64::midpoint(enough, too_high);
             if self.deleted_by(logs, Some(middle * MIB)) >= goal {
@@ -324,8 +326,9 @@ impl ServedVolume<'_> {
     }
 
     fn local_retention(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
-        of.logs.first().filter(|it| it.limits.tiered)?;
-        let (topic, bytes) = (of.name.to_owned(), self.limit_for(&of.logs, amount));
+        of.logs.first().filter(|log| log.limits.tiered)?;
+        let topic = of.name.to_owned();
+        let bytes = self.limit_for(&of.logs, amount);
         self.limited(of, bytes, RemedyAction::LocalRetention { topic, bytes })
     }
 
@@ -333,7 +336,7 @@ impl ServedVolume<'_> {
     fn fit(&self, choices: &Choices, asked: Option<u64>) -> Option<Remedy> {
         let projection = &self.pressure.projection;
         let fit = projection.fit(&choices.topics, asked)?;
-        let brokers: BTreeSet<i32> = fit.topics.iter().flat_map(|it| (self.holders)(&it.name, None)).collect();
+        let brokers: BTreeSet<i32> = fit.topics.iter().flat_map(|topic| (self.holders)(&topic.name, None)).collect();
         let freed = projection.deleted_by(&fit.change());
         Some(Remedy {
             within_ms: Some(projection.delay_s().saturating_mul(1000)),
@@ -343,7 +346,7 @@ impl ServedVolume<'_> {
     }
 
     fn retention(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
-        of.logs.first().filter(|it| can_shorten(it, &self.pressure.dirs))?;
+        of.logs.first().filter(|log| can_shorten(log, &self.pressure.dirs))?;
         let bytes = self.limit_for(&of.logs, amount);
         let kept_s = self.pressure.projection.seconds_in(of.name, bytes);
         let limit = SizeLimit {
@@ -366,34 +369,38 @@ impl ServedVolume<'_> {
 
     /// Returns the deletion of the oldest whole segments of the topic's largest replica.
     fn deleted_records(&self, of: &TopicLogs<'_>, amount: u64) -> Option<Remedy> {
-        let logs = of.logs.iter().filter(|it| can_shorten(it, &self.pressure.dirs));
-        let log = logs.max_by_key(|it| it.facts.bytes())?;
+        let logs = of.logs.iter().filter(|log| can_shorten(log, &self.pressure.dirs));
+        let log = logs.max_by_key(|log| log.facts.bytes())?;
         let closed = self.deletable(log)?;
-        let (mut freed, mut before) = (0, None);
-        for segment in closed.segments.iter().filter(|it| !it.past_retention) {
+        let mut freed = 0;
+        let mut before = None;
+        for segment in closed.segments.iter().filter(|segment| !segment.past_retention) {
             if freed >= amount {
                 break;
             }
             freed += segment.freed;
             before = Some(segment.next_offset);
         }
+        if freed == 0 {
+            return None;
+        }
         let partition = closed.topic_partition;
         Some(Remedy {
             brokers: (self.holders)(of.name, Some(&partition)),
             within_ms: Some(delete_delay(log).saturating_add(self.check_interval())),
-            ..Remedy::new(RemedyAction::DeleteRecords(vec![(partition, before.filter(|_| freed > 0)?)]), freed)
+            ..Remedy::new(RemedyAction::DeleteRecords(vec![(partition, before?)]), freed)
         })
     }
 
     /// Returns the roll of the active segments that hold most of their log, if Kafka can shrink them once closed.
     fn roll(&self, of: &TopicLogs<'_>, least: u64, floods: bool) -> Option<Remedy> {
-        let logs = of.logs.iter().filter(|it| it.limits.segment_ms > ROLL_MS && !(floods && is_past_segment_size(it)));
+        let logs = of.logs.iter().filter(|log| log.limits.segment_ms > ROLL_MS && !(floods && is_past_segment_size(log)));
         let oversized = oversized_segments(of.logs.iter().copied(), self.pressure.space.total);
-        let segment_bytes = oversized.first().map(|it| it.segment_bytes);
+        let segment_bytes = oversized.first().map(|topic| topic.segment_bytes);
 
-        let freed: u64 = logs.clone().filter_map(|it| freed_by_roll(it, floods)).sum();
-        let rolled = logs.filter(|it| freed_by_roll(it, floods).is_some());
-        let known: u64 = rolled.map(|it| self.cleaner_run(it).freed_after_roll).sum();
+        let freed: u64 = logs.clone().filter_map(|log| freed_by_roll(log, floods)).sum();
+        let rolled = logs.filter(|log| freed_by_roll(log, floods).is_some());
+        let known: u64 = rolled.map(|log| self.cleaner_run(log).freed_after_roll).sum();
         let effect = if !of.compacts() {
             RollEffect::Deletes
         } else if known > freed / 2 {
@@ -410,7 +417,7 @@ impl ServedVolume<'_> {
 
     /// Returns the smallest moves that free `amount`. If there is none, it returns a balance and the largest moves.
     fn moves(&self, staying: &[&RetainedLog], amount: u64) -> Vec<Remedy> {
-        let others = self.volumes.iter().filter(|it| it.dirs != self.pressure.dirs);
+        let others = self.volumes.iter().filter(|volume| volume.dirs != self.pressure.dirs);
         let rooms = others.filter_map(|volume| {
             let dir = self.open_dirs.iter().find(|dir| volume.holds(dir))?;
             Some((VolumeBudget::of(volume).move_room(), dir))
@@ -447,9 +454,9 @@ impl ServedVolume<'_> {
             return None;
         }
         let load = |dir: &PathBuf| {
-            let (number, volume) = self.volumes.iter().enumerate().find(|(_, it)| it.holds(dir))?;
-            let logs = self.logs(LogRole::Current).filter(|it| it.facts.log_dir == *dir);
-            let mut movable: Vec<_> = logs.map(|it| (it.facts.topic_partition.clone(), it.facts.bytes())).collect();
+            let (number, volume) = self.volumes.iter().enumerate().find(|(_, volume)| volume.holds(dir))?;
+            let logs = self.logs(LogRole::Current).filter(|log| log.facts.log_dir == *dir);
+            let mut movable: Vec<_> = logs.map(|log| (log.facts.topic_partition.clone(), log.facts.bytes())).collect();
             movable.sort();
             Some(DirLoad {
                 dir: dir.clone(),
@@ -464,15 +471,15 @@ impl ServedVolume<'_> {
         let moves = Balance::plan(&loads, DEFAULT_TOLERANCE).moves;
         // That command does not know how the volumes grow.
         for volume in self.volumes {
-            let arriving: u64 = moves.iter().filter(|it| volume.holds(&it.to)).map(|it| it.bytes).sum();
+            let arriving: u64 = moves.iter().filter(|planned| volume.holds(&planned.to)).map(|planned| planned.bytes).sum();
             if arriving > VolumeBudget::of(volume).move_room() {
                 return None;
             }
         }
-        let leaving = moves.iter().filter(|it| self.pressure.holds(&it.from) && !self.pressure.holds(&it.to));
-        let leaving: BTreeSet<_> = leaving.map(|it| &it.partition).collect();
-        let logs = self.logs(LogRole::Current).filter(|it| leaving.contains(&it.facts.topic_partition));
-        let freed = logs.map(|it| self.unheld(it)).sum();
+        let leaving = moves.iter().filter(|planned| self.pressure.holds(&planned.from) && !self.pressure.holds(&planned.to));
+        let leaving: BTreeSet<_> = leaving.map(|planned| &planned.partition).collect();
+        let logs = self.logs(LogRole::Current).filter(|log| leaving.contains(&log.facts.topic_partition));
+        let freed = logs.map(|log| self.unheld(log)).sum();
         Some((moves, freed))
     }
 }
@@ -480,11 +487,12 @@ impl ServedVolume<'_> {
 /// Returns the size of an active segment that holds most of its log, if Kafka can shrink it once it is closed.
 /// A topic that `floods` the volume gets a limit afterwards.
 fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
-    let (active, limits) = (log.facts.segments.last()?, &log.limits);
+    let active = log.facts.segments.last()?;
+    let limits = &log.limits;
     let shrinks = if limits.policy.compacts() {
         is_cleaner_running(log) && (limits.deletes() || !has_new_keys(log))
     } else {
-        let is_over_size = u64::try_from(limits.retention_bytes).is_ok_and(|it| it < active.bytes);
+        let is_over_size = u64::try_from(limits.retention_bytes).is_ok_and(|limit| limit < active.bytes);
         limits.deletes() && (floods || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
     };
     (shrinks && active.bytes > log.facts.bytes() / 2).then_some(active.allocated.min(active.freed))

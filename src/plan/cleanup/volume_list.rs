@@ -21,7 +21,7 @@ pub(crate) struct VolumeGoal {
 
 impl fmt::Display for VolumeGoal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let topic = self.topic.as_ref().map_or_default(|it| format!(",{it}"));
+        let topic = self.topic.as_ref().map_or_default(|topic| format!(",{topic}"));
         write!(f, "{}{topic}:{}", self.bytes, self.dir.display())
     }
 }
@@ -84,7 +84,7 @@ impl Selection {
     pub(crate) fn occupy(&self, rooms: &mut [MoveDestination]) {
         for way in self.marked() {
             if let RemedyAction::Move { to, .. } = &way.action
-                && let Some(room) = rooms.iter_mut().find(|it| it.dir == *to)
+                && let Some(room) = rooms.iter_mut().find(|room| room.dir == *to)
             {
                 room.bytes = room.bytes.saturating_sub(way.gain());
             }
@@ -95,17 +95,19 @@ impl Selection {
 impl<'a> Candidates<'a> {
     /// Returns the candidates of one volume, whose moves can use `rooms`.
     pub(crate) fn on(&self, part: &VolumePart, rooms: &[MoveDestination]) -> VolumeList<'a> {
-        let stale = self.stale.iter().enumerate().filter(|(_, it)| part.log_dirs.contains(&it.log_dir));
-        let (stale_indexes, stale) = stale.map(|(at, it)| (at, it.clone())).unzip();
-        let logs = self.logs.iter().enumerate().filter(|(_, it)| part.log_dirs.contains(&it.log_dir));
-        let (log_indexes, logs) = logs.map(|(at, it)| (at, it.clone())).unzip();
+        let stale = self.stale.iter().enumerate().filter(|(_, files)| part.log_dirs.contains(&files.log_dir));
+        let (stale_indexes, stale) = stale.map(|(at, files)| (at, files.clone())).unzip();
+        let logs = self.logs.iter().enumerate().filter(|(_, log)| part.log_dirs.contains(&log.log_dir));
+        let (log_indexes, logs) = logs.map(|(at, log)| (at, log.clone())).unzip();
         let others = VolumeRemedies { rooms: rooms.to_vec(), ..part.others.clone() };
         VolumeList { all: *self, stale, stale_indexes, logs, log_indexes, others }
     }
 
     /// Selects for the goal of each volume. Returns the joint selection, and the gain of each volume.
     pub(crate) fn select_on(&self, parts: &[VolumePart], choices: &Choices) -> (Selection, Vec<u64>) {
-        let (mut joint, mut gains, mut rooms) = (Selection::default(), Vec::new(), self.others.rooms.clone());
+        let mut joint = Selection::default();
+        let mut gains = Vec::new();
+        let mut rooms = self.others.rooms.clone();
         for part in parts {
             let volume = self.on(part, &rooms);
             let choices = Choices { topic: part.goal.topic.clone(), ..choices.clone() };

@@ -43,8 +43,8 @@ impl GapMap {
             let mut words = line.split(' ');
             let range: Range<u64> = words.next()?.parse().ok()?..words.next()?.parse().ok()?;
             let name = words.next()?;
-            let (state, _) = GapState::NAMES.into_iter().find(|(_, it)| *it == name)?;
-            let is_next = map.0.last().is_none_or(|it| it.range.end <= range.start);
+            let (state, _) = GapState::NAMES.into_iter().find(|(_, label)| *label == name)?;
+            let is_next = map.0.last().is_none_or(|gap| gap.range.end <= range.start);
             if range.is_empty() || range.end > len || !is_next {
                 return None;
             }
@@ -56,7 +56,7 @@ impl GapMap {
     pub(crate) fn encode(&self) -> String {
         let mut text = String::new();
         for Gap { range, state } in &self.0 {
-            let name = GapState::NAMES.into_iter().find(|(it, _)| it == state);
+            let name = GapState::NAMES.into_iter().find(|(candidate, _)| candidate == state);
             let name = name.map_or("", |(_, name)| name);
             let _ = writeln!(text, "{} {} {name}", range.start, range.end);
         }
@@ -68,10 +68,10 @@ impl GapMap {
         if range.is_empty() {
             return;
         }
-        let at = self.0.partition_point(|it| it.range.start < range.start);
+        let at = self.0.partition_point(|gap| gap.range.start < range.start);
         match at.checked_sub(1).and_then(|at| self.0.get_mut(at)) {
-            Some(it) if it.range.end == range.start && it.state == state => {
-                it.range.end = range.end;
+            Some(previous) if previous.range.end == range.start && previous.state == state => {
+                previous.range.end = range.end;
             }
             _ => self.0.insert(at, Gap { range, state }),
         }
@@ -79,8 +79,8 @@ impl GapMap {
 
     /// Removes the ranges with this state, and returns them.
     pub(crate) fn take(&mut self, state: GapState) -> Vec<Range<u64>> {
-        let taken = self.0.extract_if(.., |it| it.state == state);
-        taken.map(|it| it.range).collect()
+        let taken = self.0.extract_if(.., |gap| gap.state == state);
+        taken.map(|gap| gap.range).collect()
     }
 
     pub(crate) fn gaps(&self) -> &[Gap] {
@@ -93,12 +93,12 @@ impl GapMap {
 
     /// Checks whether no range waits for another attempt.
     pub(crate) fn is_final(&self) -> bool {
-        self.0.iter().all(|it| it.state == GapState::Bad)
+        self.0.iter().all(|gap| gap.state == GapState::Bad)
     }
 
     /// Returns the size of all ranges.
     pub(crate) fn bytes(&self) -> u64 {
-        self.0.iter().map(|it| it.range.end - it.range.start).sum()
+        self.0.iter().map(|gap| gap.range.end - gap.range.start).sum()
     }
 }
 

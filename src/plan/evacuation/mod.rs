@@ -37,28 +37,28 @@ pub(crate) fn marker_name(source: &Path) -> String {
 
 /// Returns 32 hex digits that stay the same as long as a partition dir does not change.
 pub(crate) fn fingerprint(dir_name: &str, files: &[FileStamp]) -> String {
-    let files = files.iter().map(|it| (&it.name, it.len, it.mtime_ns));
+    let files = files.iter().map(|file| (&file.name, file.len, file.mtime_ns));
     let mut hash = sha256(format!("{dir_name} {:?}", files.collect::<Vec<_>>()).as_bytes());
     hash.truncate(32);
     hash
 }
 
 fn find<'a>(files: &'a [FileStamp], name: &str) -> Option<&'a FileStamp> {
-    let at = files.binary_search_by(|it| it.name.as_str().cmp(name));
+    let at = files.binary_search_by(|file| file.name.as_str().cmp(name));
     files.get(at.ok()?)
 }
 
 fn segments(files: &[FileStamp]) -> impl Iterator<Item = &FileStamp> {
     let files = files.iter();
-    files.filter(|it| PartitionFile::parse(&it.name).is_log())
+    files.filter(|file| PartitionFile::parse(&file.name).is_log())
 }
 
 /// Checks whether `copy` has exactly the segments of `source`, as they were copied or salvaged. Both are sorted by name.
 pub(crate) fn is_copy(source: &[FileStamp], copy: &[FileStamp]) -> bool {
     let is_copied = |file: &FileStamp| {
         let map = || find(copy, &format!("{}{MAP_SUFFIX}", file.name));
-        find(copy, &file.name).is_some_and(|it| {
-            (it.len, it.mtime_ns) == (file.len, file.mtime_ns) || map().is_some_and(|map| map.mtime_ns == file.mtime_ns)
+        find(copy, &file.name).is_some_and(|copied| {
+            (copied.len, copied.mtime_ns) == (file.len, file.mtime_ns) || map().is_some_and(|map| map.mtime_ns == file.mtime_ns)
         })
     };
     segments(source).count() == segments(copy).count() && segments(source).all(is_copied)
@@ -66,7 +66,7 @@ pub(crate) fn is_copy(source: &[FileStamp], copy: &[FileStamp]) -> bool {
 
 /// Checks whether `copy` has every segment of `source` as it was copied, and lacks bytes of one.
 pub(crate) fn can_gain_bytes(source: &[FileStamp], copy: &[FileStamp]) -> bool {
-    let is_same = |file: &FileStamp| find(copy, &file.name).is_some_and(|it| it.mtime_ns == file.mtime_ns);
+    let is_same = |file: &FileStamp| find(copy, &file.name).is_some_and(|copied| copied.mtime_ns == file.mtime_ns);
     unsalvaged(copy).next().is_some() && segments(source).all(is_same)
 }
 
@@ -105,8 +105,8 @@ impl<'a> Evacuation<'a> {
 
     /// Returns the log dirs that were named as targets.
     pub(crate) fn targets(self) -> impl Iterator<Item = &'a Path> {
-        let targets = self.others.iter().filter(|it| it.arrival.is_some());
-        targets.map(|it| it.path.as_path())
+        let targets = self.others.iter().filter(|dir| dir.arrival.is_some());
+        targets.map(|dir| dir.path.as_path())
     }
 }
 
@@ -121,7 +121,7 @@ impl RecoveryPlan {
     /// Returns the instruction that takes an evacuated log dir out of the broker's configuration.
     pub(crate) fn config_change(&self) -> Option<&str> {
         let mut findings = self.log_dirs.first()?.findings.iter();
-        Some(&findings.find(|it| it.code == FindingCode::FailedDisk)?.next)
+        Some(&findings.find(|finding| finding.code == FindingCode::FailedDisk)?.next)
     }
 
     /// Checks whether this plan salvages a copy that an evacuation made.

@@ -26,11 +26,11 @@ pub(crate) struct Arrival {
 ///
 /// Sole replicas get their space first, and large partitions before small ones. Each goes to the emptiest volume.
 pub(crate) fn place(arrivals: &[Arrival], targets: &[Space]) -> Vec<Option<usize>> {
-    let volumes = targets.iter().map(|it| (it.device, it.free_bytes));
+    let volumes = targets.iter().map(|target| (target.device, target.free_bytes));
     let mut free: BTreeMap<u64, u64> = volumes.collect();
     let mut given: BTreeMap<usize, u64> = BTreeMap::new();
     let mut order: Vec<_> = arrivals.iter().enumerate().collect();
-    order.order_by_key(|(_, it)| (!it.is_sole, Reverse(it.bytes)));
+    order.order_by_key(|(_, arrival)| (!arrival.is_sole, Reverse(arrival.bytes)));
     let mut places = BTreeMap::new();
     for (number, arrival) in order {
         let options = arrival.allowed.iter().filter_map(|index| {

@@ -99,7 +99,8 @@ impl AcceptedLosses {
         for loss in &self.0 {
             let mut kinds = AcceptedKind::NAMES.into_iter();
             let name = kinds.find(|(kind, _)| *kind == loss.kind);
-            let (name, partition) = (name.map_or("", |(_, name)| name), &loss.partition);
+            let name = name.map_or("", |(_, name)| name);
+            let partition = &loss.partition;
             let _ = writeln!(text, "{name} {partition} {} {}", loss.offset, loss.stamp);
         }
         text
@@ -114,18 +115,18 @@ impl AcceptedLosses {
             stamp: i64::MIN,
         };
         let mut tails = self.0.range(at(i64::MIN)..at(i64::MAX));
-        tails.find(|it| is_only_edited(it.stamp, stamp)).map(|it| it.offset)
+        tails.find(|tail| is_only_edited(tail.stamp, stamp)).map(|tail| tail.offset)
     }
 
     /// Checks whether `loss`, with its current stamp, was accepted.
     pub(crate) fn covers(&self, loss: &AcceptedLoss) -> bool {
         let mut same = self.0.range(AcceptedLoss { stamp: i64::MIN, ..loss.clone() }..=loss.clone());
-        same.any(|it| is_only_edited(it.stamp, loss.stamp))
+        same.any(|accepted| is_only_edited(accepted.stamp, loss.stamp))
     }
 
     /// Checks whether a segment of `partition` was accepted as lost.
     pub(crate) fn has_segment_of(&self, partition: &str) -> bool {
-        self.0.iter().any(|it| it.kind == AcceptedKind::Segment && it.partition == partition)
+        self.0.iter().any(|loss| loss.kind == AcceptedKind::Segment && loss.partition == partition)
     }
 }
 
@@ -141,7 +142,7 @@ impl RecoveryPlan {
     /// Checks whether this plan records that losses are accepted.
     pub(crate) fn accepts_losses(&self) -> bool {
         let mut repairs = self.log_dirs.iter().flat_map(|dir| &dir.mends);
-        self.undoes.is_none() && repairs.any(|it| matches!(it, Repair::Write { file, .. } if file == ACCEPTED_LOSSES))
+        self.undoes.is_none() && repairs.any(|repair| matches!(repair, Repair::Write { file, .. } if file == ACCEPTED_LOSSES))
     }
 }
 

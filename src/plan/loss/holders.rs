@@ -28,8 +28,8 @@ impl Holders {
             _ => {}
         }
         let evidence = self.evidence.as_ref();
-        let answered = evidence.filter(|it| it.source == EvidenceSource::Cluster);
-        let ends = answered.map_or(&[][..], |it| &it.ends);
+        let answered = evidence.filter(|evidence| evidence.source == EvidenceSource::Cluster);
+        let ends = answered.map_or(&[][..], |evidence| &evidence.ends);
         let lacks = |id: &i32| ends.iter().any(|(of, end)| of == id && *end <= first);
         match &self.others {
             Some(others) if others.iter().all(lacks) => Copies::None,
@@ -39,7 +39,7 @@ impl Holders {
 
     /// Returns the same for a tail of which no byte is left.
     pub(crate) fn copies_of_lost_tail(&self, first: Offset, end: Offset) -> Copies {
-        if self.proof.is_some_and(|it| it.refills(first, end)) {
+        if self.proof.is_some_and(|proof| proof.refills(first, end)) {
             return Copies::Proved;
         }
         self.copies_of_tail(first, end)

@@ -10,20 +10,20 @@ pub(crate) fn signs_of_lost_writes(plan: &RecoveryPlan) -> impl Iterator<Item = 
     let dirs = plan.log_dirs.iter();
     let unclean = dirs.filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
     let logs = unclean.flat_map(|dir| &dir.partitions);
-    logs.filter(|it| has_sign(it) && matches!(DirName::parse(&it.dir_name), DirName::Normal(_)))
+    logs.filter(|log| has_sign(log) && matches!(DirName::parse(&log.dir_name), DirName::Normal(_)))
 }
 
 fn has_sign(log: &PartitionPlan) -> bool {
-    let cuts = || log.findings.iter().filter(|it| it.is_cut());
-    let is_short = (log.findings.iter()).any(|it| it.code == FindingCode::EndBelowHighWatermark)
+    let cuts = || log.findings.iter().filter(|finding| finding.is_cut());
+    let is_short = (log.findings.iter()).any(|finding| finding.code == FindingCode::EndBelowHighWatermark)
         && cuts().all(|cut| cut.severity < Severity::Loss)
         && !matches!(log.verdict, Verdict::Truncate(_));
     // A salvage fills a lost end up to the checkpoint, which is older than the last write.
     let lost = log.verdict.salvage().map(Salvage::lost_offsets);
-    let end = lost.and_then(|it| Some(it.last()?[1].plus(1)));
+    let end = lost.and_then(|ranges| Some(ranges.last()?[1].plus(1)));
     is_short
         || end.is_some() && end == log.log_end_offset
-        || cuts().any(|it| it.code == FindingCode::ZeroTail)
+        || cuts().any(|cut| cut.code == FindingCode::ZeroTail)
         // Kafka rolls a segment in order to append to it, and then syncs the older one.
         || matches!(log.segments.as_slice(), [_, .., active] if active.bytes == 0)
 }
@@ -32,12 +32,12 @@ impl LogDirPlan {
     /// Checks whether this applied plan caused the sign in `now`: it cut the log there, or it removed the marker of the
     /// clean shutdown that left the log so.
     pub(crate) fn explains_sign(&self, now: &PartitionPlan) -> bool {
-        let last_base = now.segments.last().map(|it| it.base_offset);
+        let last_base = now.segments.last().map(|segment| segment.base_offset);
         let end = now.log_end_offset.or(last_base);
-        let marker = (self.stamps.iter()).find(|it| it.name == CLEAN_SHUTDOWN_MARKER);
-        let logs = (now.stamps.iter()).filter(|it| PartitionFile::parse(&it.name).is_log());
-        let written = logs.map(|it| it.mtime_ns).max();
-        let was_closed = self.stop == StopState::Clean && written <= marker.map(|it| it.mtime_ns);
+        let marker = (self.stamps.iter()).find(|stamp| stamp.name == CLEAN_SHUTDOWN_MARKER);
+        let logs = (now.stamps.iter()).filter(|stamp| PartitionFile::parse(&stamp.name).is_log());
+        let written = logs.map(|stamp| stamp.mtime_ns).max();
+        let was_closed = self.stop == StopState::Clean && written <= marker.map(|stamp| stamp.mtime_ns);
         self.partitions.iter().any(|then| {
             then.dir_name == now.dir_name
                 && (was_closed || then.verdict.is_applied() && then.log_end_offset == end)

@@ -166,7 +166,8 @@ impl Count {
 
     /// Adds up the entries.
     pub(crate) fn total<'a>(entries: impl IntoIterator<Item = &'a LossEntry>) -> Self {
-        let (mut least, mut most) = (0_u64, Some(0_u64));
+        let mut least = 0_u64;
+        let mut most = Some(0_u64);
         for entry in entries {
             let (low, high) = match entry.count {
                 Self::Exact(records) => (records, Some(records)),
@@ -317,7 +318,7 @@ impl LossEntry {
     /// Names the groups of `commits` that notice this loss. `new_end` is the log end offset after the loss, if it is lower.
     fn name_groups(&mut self, commits: &GroupCommits, new_end: Option<Offset>) {
         let partition = DirName::parse(&self.partition).partition().cloned();
-        let committed = partition.and_then(|it| commits.committed.get(&it));
+        let committed = partition.and_then(|partition| commits.committed.get(&partition));
         let affected = committed.into_iter().flatten().filter_map(|(group, at)| {
             let effect = match (new_end, self.last_offset) {
                 (Some(end), _) if *at > end => GroupEffect::BeyondEnd,
@@ -334,8 +335,8 @@ impl LossAccount {
     /// Returns the partitions that are damaged or that Kafka's recovery truncates, and that lose no record all the same.
     pub(crate) fn refetched_partitions(&self) -> BTreeSet<String> {
         let cut = self.of_cause(Cause::StartupRecovery).chain(self.of_cause(Cause::AlreadyLost));
-        let mut names: BTreeSet<_> = cut.map(|it| it.partition.clone()).collect();
-        for lost in self.entries.iter().filter(|it| it.is_data_loss()) {
+        let mut names: BTreeSet<_> = cut.map(|entry| entry.partition.clone()).collect();
+        for lost in self.entries.iter().filter(|entry| entry.is_data_loss()) {
             names.remove(&lost.partition);
         }
         names
@@ -354,30 +355,30 @@ impl LossAccount {
     }
 
     pub(crate) fn of_cause(&self, cause: Cause) -> impl Iterator<Item = &LossEntry> + Clone {
-        self.entries.iter().filter(move |it| it.cause == cause)
+        self.entries.iter().filter(move |entry| entry.cause == cause)
     }
 
     /// Returns the entries by which the plan itself loses data.
     pub(crate) fn deleted_by_plan(&self) -> impl Iterator<Item = &LossEntry> + Clone {
-        self.of_cause(Cause::Plan).filter(|it| it.is_data_loss())
+        self.of_cause(Cause::Plan).filter(|entry| entry.is_data_loss())
     }
 
     /// Adds the entries that do not begin inside a range that is listed already, and sorts the account.
     pub(crate) fn merge(&mut self, more: impl IntoIterator<Item = LossEntry>) {
         self.entries.order_by(|a, b| a.partition.cmp(&b.partition));
         let is_listed = |new: &LossEntry| {
-            let from = (self.entries).partition_point(|it| it.partition < new.partition);
+            let from = (self.entries).partition_point(|listed| listed.partition < new.partition);
             let same = self.entries.iter().skip(from);
-            same.take_while(|it| it.partition == new.partition).any(|it| {
+            same.take_while(|listed| listed.partition == new.partition).any(|listed| {
                 // Records that are past retention are no data loss, so their entry must not hide one.
-                (it.state != RecordState::Expired || new.state == RecordState::Expired)
-                    && (new.cause != Cause::OtherBrokers || it.cause == new.cause)
-                    && it.first_offset.is_some()
-                    && it.first_offset <= new.first_offset
-                    && it.last_offset.is_none_or(|last| new.last_offset.is_some_and(|new_last| new_last <= last))
+                (listed.state != RecordState::Expired || new.state == RecordState::Expired)
+                    && (new.cause != Cause::OtherBrokers || listed.cause == new.cause)
+                    && listed.first_offset.is_some()
+                    && listed.first_offset <= new.first_offset
+                    && listed.last_offset.is_none_or(|last| new.last_offset.is_some_and(|new_last| new_last <= last))
             })
         };
-        let more: Vec<_> = more.into_iter().filter(|it| !is_listed(it)).collect();
+        let more: Vec<_> = more.into_iter().filter(|entry| !is_listed(entry)).collect();
         self.entries.extend(more);
         self.entries
             .order_by(|a, b| (a.cause, &a.partition, a.first_offset).cmp(&(b.cause, &b.partition, b.first_offset)));
@@ -402,7 +403,8 @@ impl LossAccount {
                 Cause::StartupTruncation => end_of(&entry.partition),
                 // A salvage keeps the log end offset.
                 Cause::Plan if is_tail => entry.first_offset.max(end_of(&entry.partition)),
-                _ => entry.first_offset.filter(|_| is_tail),
+                _ if is_tail => entry.first_offset,
+                _ => None,
             };
             entry.name_groups(commits, new_end);
         }
@@ -424,7 +426,7 @@ impl LossAccount {
 /// Checks whether every offset of a log holds a record, as far as the settings and the scanned segments show.
 pub(crate) fn is_dense(log: &PartitionPlan) -> bool {
     let mut segments = log.segments.iter();
-    !log.config.compact && segments.all(|it| it.next_offset.is_none_or(|end| span(it.base_offset, end) == it.records))
+    !log.config.compact && segments.all(|segment| segment.next_offset.is_none_or(|end| span(segment.base_offset, end) == segment.records))
 }
 
 /// Returns the number of offsets in `first..end`.
@@ -435,7 +437,7 @@ fn span(first: Offset, end: Offset) -> u64 {
 impl LossAccount {
     /// Adds `compared`, in place of what the files alone say about the same offsets.
     pub(crate) fn merge_compared(&mut self, compared: Vec<LossEntry>) {
-        let key = |it: &LossEntry| (it.cause, it.state, it.last_offset);
+        let key = |entry: &LossEntry| (entry.cause, entry.state, entry.last_offset);
         self.entries.retain(|old| {
             old.last_offset.is_none()
                 || !compared.iter().any(|new| key(new) == key(old) && new.partition == old.partition)
@@ -468,7 +470,7 @@ mod tests {
             (vec![Exact(2), Unknown], AtLeast(2)),
             (vec![AtMost(2), Unknown], Unknown),
         ] {
-            let entries: Vec<_> = parts.iter().map(|it| entry(0, None, *it)).collect();
+            let entries: Vec<_> = parts.iter().map(|part| entry(0, None, *part)).collect();
             assert_eq!(Count::total(&entries), total, "{parts:?}");
         }
     }
@@ -486,9 +488,10 @@ mod tests {
             account.merge([entry(10, Some(20), Count::Exact(10))]);
             account.name_groups(&commits, true, |_| Some(Offset(log_end)));
             let groups = account.entries[0].groups.iter();
-            groups.map(|it| it.effect).collect::<Vec<_>>()
+            groups.map(|group| group.effect).collect::<Vec<_>>()
         };
-        let (unread, beyond) = (GroupEffect::Unread, GroupEffect::BeyondEnd);
+        let unread = GroupEffect::Unread;
+        let beyond = GroupEffect::BeyondEnd;
         assert_eq!(effects(30), [unread, unread]);
         assert_eq!(effects(10), [unread, beyond, beyond]);
     }
@@ -498,7 +501,7 @@ mod tests {
         let mut account = LossAccount::default();
         account.merge([entry(10, None, Count::Unknown)]);
         account.merge([entry(20, Some(30), Count::AtMost(10)), entry(0, Some(5), Count::AtMost(5))]);
-        let firsts: Vec<_> = account.entries.iter().map(|it| it.first_offset).collect();
+        let firsts: Vec<_> = account.entries.iter().map(|entry| entry.first_offset).collect();
         assert_eq!(firsts, [Some(Offset(0)), Some(Offset(10))]);
     }
 
@@ -509,8 +512,8 @@ mod tests {
         expired.state = RecordState::Expired;
         for order in [[&lost, &expired], [&expired, &lost]] {
             let mut account = LossAccount::default();
-            for it in order {
-                account.merge([it.clone()]);
+            for entry in order {
+                account.merge([entry.clone()]);
             }
             assert!(account.entries.contains(&lost));
         }

@@ -55,13 +55,13 @@ impl LossAccount {
     /// Returns the account of a plan that deletes `heads`.
     pub(crate) fn of_heads(plan: &LivePlan, heads: &[DeletedHead]) -> Self {
         let mut account = Self::default();
-        let deleted = heads.iter().filter(|it| it.range.is_none_or(|(first, end)| first < end));
+        let deleted = heads.iter().filter(|head| head.range.is_none_or(|(first, end)| first < end));
         account.merge(deleted.map(|head| {
             let name = head.partition.to_string();
             let entry = everywhere(&name, head.range.unzip(), RecordState::Valid);
             LossEntry { bytes: head.bytes.unwrap_or(0), ..with_groups(entry, plan, |of| *of == head.partition) }
         }));
-        if heads.iter().any(|it| it.range.is_none()) {
+        if heads.iter().any(|head| head.range.is_none()) {
             account.unchecked.insert(Unchecked::Config);
         }
         account
@@ -77,10 +77,10 @@ fn everywhere(partition: &str, range: (Option<Offset>, Option<Offset>), state: R
 }
 
 fn with_groups(entry: LossEntry, plan: &LivePlan, covers: impl Fn(&TopicPartition) -> bool) -> LossEntry {
-    let groups = plan.groups.iter().filter(|it| covers(&it.partition));
-    let groups = groups.map(|it| AffectedGroup {
-        group: it.group.clone(),
-        committed: it.committed,
+    let groups = plan.groups.iter().filter(|commit| covers(&commit.partition));
+    let groups = groups.map(|commit| AffectedGroup {
+        group: commit.group.clone(),
+        committed: commit.committed,
         effect: GroupEffect::Unread,
     });
     LossEntry { groups: groups.collect(), groups_complete: plan.groups_unasked.is_empty(), ..entry }

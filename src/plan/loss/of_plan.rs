@@ -108,9 +108,9 @@ impl<'a> LogLosses<'a> {
                 let dropped = salvage.lost_offsets().into_iter().map(|[first, last]| {
                     let entry = self.range(first, last.plus(1), Cause::Plan, RecordState::Damaged);
                     let ranges = salvage.ranges.iter();
-                    let mut ranges = ranges.filter(|it| it.offsets.is_some_and(|[at, _]| at == first));
+                    let mut ranges = ranges.filter(|range| range.offsets.is_some_and(|[at, _]| at == first));
                     let entry =
-                        LossEntry { bytes: ranges.next().map_or(0, |it| it.len), ..exact_if(salvage.is_exact, entry) };
+                        LossEntry { bytes: ranges.next().map_or(0, |range| range.len), ..exact_if(salvage.is_exact, entry) };
                     self.open_at_log_end(entry)
                 });
                 let hidden = salvage.markers().filter_map(|marker| {
@@ -125,21 +125,21 @@ impl<'a> LogLosses<'a> {
             _ => Vec::new(),
         };
         let mut findings = self.log.findings.iter();
-        let open = findings.find(|it| it.code == FindingCode::HangingTransaction);
+        let open = findings.find(|finding| finding.code == FindingCode::HangingTransaction);
         if let Some(last) = entries.last_mut() {
-            let first = open.and_then(|it| it.offset);
-            last.open_transaction = first.filter(|it| Some(*it) < last.first_offset);
+            let first = open.and_then(|finding| finding.offset);
+            last.open_transaction = first.filter(|offset| Some(*offset) < last.first_offset);
         }
         // Kafka does not get to the recorded damage of a partition that it cannot load.
         let is_unread = entries.is_empty() && self.log.log_end_offset.is_none();
         let is_cut_off = |damaged: &LossEntry| {
-            let mut tails = entries.iter().filter(|it| it.last_offset.is_none());
-            tails.any(|it| it.first_offset.is_some() && it.first_offset <= damaged.first_offset)
+            let mut tails = entries.iter().filter(|entry| entry.last_offset.is_none());
+            tails.any(|tail| tail.first_offset.is_some() && tail.first_offset <= damaged.first_offset)
         };
-        let damaged = self.damaged(|it| it.survives_startup() || is_unread);
-        let damaged: Vec<_> = damaged.filter(|it| !is_cut_off(it)).collect();
+        let damaged = self.damaged(|finding| finding.survives_startup() || is_unread);
+        let damaged: Vec<_> = damaged.filter(|entry| !is_cut_off(entry)).collect();
         entries.extend(damaged);
-        let spread: Vec<_> = entries.iter().filter_map(|it| self.spread(it)).collect();
+        let spread: Vec<_> = entries.iter().filter_map(|entry| self.spread(entry)).collect();
         entries.extend(spread);
         entries
     }
@@ -149,8 +149,8 @@ impl<'a> LogLosses<'a> {
         if entry.last_offset.map(|last| last.plus(1)) != self.log.log_end_offset {
             return entry;
         }
-        let records = entry.count.number().filter(|_| !self.log.config.compact);
-        LossEntry { last_offset: None, count: Count::at_least(records.unwrap_or(0)), ..entry }
+        let records = if self.log.config.compact { 0 } else { entry.count.number().unwrap_or(0) };
+        LossEntry { last_offset: None, count: Count::at_least(records), ..entry }
     }
 
     fn range(&self, first: Offset, end: Offset, cause: Cause, state: RecordState) -> LossEntry {
@@ -166,15 +166,15 @@ impl<'a> LogLosses<'a> {
     }
 
     fn cuts(&self) -> impl Iterator<Item = &Finding> + Clone {
-        self.log.findings.iter().filter(|it| it.is_cut())
+        self.log.findings.iter().filter(|finding| finding.is_cut())
     }
 
     /// Returns what Kafka's recovery removes. When it rebuilds the index of an old segment, it truncates only that segment.
     fn recovery(&self, ask: Option<&LossDecision>) -> Vec<LossEntry> {
-        let deletes_all = self.cuts().any(|it| it.code == FindingCode::LogStartBeyondEnd);
+        let deletes_all = self.cuts().any(|cut| cut.code == FindingCode::LogStartBeyondEnd);
         if !deletes_all
             && ask.is_none_or(LossDecision::can_cut_here)
-            && self.cuts().any(|it| self.inner_range(it).is_some())
+            && self.cuts().any(|cut| self.inner_range(cut).is_some())
         {
             return self.segment_cuts(self.cause_of_cut());
         }
@@ -191,33 +191,34 @@ impl<'a> LogLosses<'a> {
 
     /// Returns the offsets from `cut` to the next segment, if the log continues there.
     fn inner_range(&self, cut: &Finding) -> Option<(Offset, Offset)> {
-        let (first, log_end) = (cut.offset?, self.log.log_end_offset?);
+        let first = cut.offset?;
+        let log_end = self.log.log_end_offset?;
         let PartitionFile::Segment { offset: base, .. } = PartitionFile::parse(cut.file.as_ref()?) else { return None };
-        let next = self.log.segments.iter().map(|it| it.base_offset).find(|it| *it > base)?;
+        let next = self.log.segments.iter().map(|segment| segment.base_offset).find(|offset| *offset > base)?;
         (first < log_end && next <= log_end).then_some((first, next))
     }
 
     /// Returns the offsets after the log end offset: those that recovery removes, and those that are not on disk.
     fn tail(&self, ask: Option<&LossDecision>) -> Option<LossEntry> {
         let log = self.log;
-        let first = match ask.map(|it| it.reason) {
-            Some(LossReason::LogStartBeyondEnd) => log.segments.first().map(|it| it.base_offset),
+        let first = match ask.map(|decision| decision.reason) {
+            Some(LossReason::LogStartBeyondEnd) => log.segments.first().map(|segment| segment.base_offset),
             Some(LossReason::SwapIncomplete | LossReason::SegmentReplaced) => None,
-            _ => (log.log_end_offset).or_else(|| self.cuts().filter_map(|it| it.offset).min()),
+            _ => (log.log_end_offset).or_else(|| self.cuts().filter_map(|cut| cut.offset).min()),
         };
         let is_short = first.is_some() && first < log.high_watermark;
         if ask.is_none() && !is_short && self.cuts().next().is_none() {
             return None;
         }
-        let valid = ask.map_or(Some(0), |it| it.lost_records);
+        let valid = ask.map_or(Some(0), |decision| decision.lost_records);
         let mut entry = self.cut_from(first, valid, self.cuts());
-        entry.bytes = entry.bytes.max(ask.map_or(0, |it| it.lost_bytes));
+        entry.bytes = entry.bytes.max(ask.map_or(0, |decision| decision.lost_bytes));
         Some(entry)
     }
 
     /// Returns what startup cuts at damage that an earlier scan recorded. Only a new scan can count that.
     fn recorded_cut(&self) -> Option<LossEntry> {
-        let first = self.cuts().filter_map(|it| it.offset).min()?;
+        let first = self.cuts().filter_map(|cut| cut.offset).min()?;
         let entry = LossEntry::new(&self.log.dir_name, (Some(first), None), Cause::StartupRecovery, RecordState::Valid);
         Some(LossEntry { other_copies: self.holders.copies_of_range(), ..entry })
     }
@@ -232,8 +233,8 @@ impl<'a> LogLosses<'a> {
         let log = self.log;
         let state = match valid {
             None | Some(1..) => RecordState::Valid,
-            _ if cuts.clone().any(|it| it.severity >= Severity::Loss) => RecordState::Damaged,
-            _ if cuts.clone().any(|it| it.code == FindingCode::TornTail) => RecordState::Incomplete,
+            _ if cuts.clone().any(|cut| cut.severity >= Severity::Loss) => RecordState::Damaged,
+            _ if cuts.clone().any(|cut| cut.code == FindingCode::TornTail) => RecordState::Incomplete,
             Some(0) => RecordState::Missing,
         };
         let cause = match state {
@@ -242,10 +243,10 @@ impl<'a> LogLosses<'a> {
         };
         let entry = LossEntry {
             valid_records: valid,
-            bytes: cuts.map(|it| it.lost_bytes).sum(),
+            bytes: cuts.map(|cut| cut.lost_bytes).sum(),
             count: Count::at_least(valid.unwrap_or(0)),
             other_copies: self.holders.copies_of_range(),
-            accepted: (log.findings.iter()).any(|it| has_lost_tail(it) && it.severity == Severity::Routine),
+            accepted: (log.findings.iter()).any(|finding| has_lost_tail(finding) && finding.severity == Severity::Routine),
             ..LossEntry::new(&log.dir_name, (first, None), cause, state)
         };
         let Some(first) = first else { return entry };
@@ -253,13 +254,13 @@ impl<'a> LogLosses<'a> {
         let acknowledged = log.high_watermark.unwrap_or(first).max(first);
         let on_disk = self.end_on_disk(first, valid);
         // Only the first header of a damaged range was read. Where no valid batch follows, more can have been in it.
-        let mut places = log.findings.iter().filter_map(|it| it.damage);
-        let ends_in_damage = places.any(|it| it.first_offset >= first && it.resume_offset.is_none());
+        let mut places = log.findings.iter().filter_map(|finding| finding.damage);
+        let ends_in_damage = places.any(|place| place.first_offset >= first && place.resume_offset.is_none());
         let known_end = on_disk.filter(|end| *end >= acknowledged && !ends_in_damage);
         let reached = on_disk.unwrap_or(first).max(acknowledged);
         // An emptied replica ends at offset 0, long before the records that retention has left.
-        let refill = (self.holders.proof).filter(|it| state == RecordState::Missing && it.refills(first, acknowledged));
-        let kept = refill.map_or(first, |it| it.leader_start.clamp(first, reached));
+        let refill = (self.holders.proof).filter(|proof| state == RecordState::Missing && proof.refills(first, acknowledged));
+        let kept = refill.map_or(first, |proof| proof.leader_start.clamp(first, reached));
         let count = match known_end {
             Some(end) if self.is_dense() => Count::Exact(span(first, end)),
             _ if self.is_dense() => Count::at_least(span(kept, reached).max(valid.unwrap_or(0))),
@@ -286,13 +287,13 @@ impl<'a> LogLosses<'a> {
         if last.valid_bytes == Some(last.bytes) {
             return last.next_offset.filter(|end| *end > first);
         }
-        let is_torn = |it: &Finding| it.damage.is_none() && it.position.is_some();
+        let is_torn = |finding: &Finding| finding.damage.is_none() && finding.position.is_some();
         if !self.is_dense() || self.cuts().any(is_torn) {
             return None;
         }
-        let places = self.log.findings.iter().filter_map(|it| it.damage);
+        let places = self.log.findings.iter().filter_map(|finding| finding.damage);
         let mut records = valid?;
-        for place in places.filter(|it| it.first_offset >= first) {
+        for place in places.filter(|place| place.first_offset >= first) {
             records += span(place.first_offset, place.last_offset?.plus(1));
         }
         Some(first.plus(i64::try_from(records).ok()?)).filter(|end| *end > last.base_offset.max(first))
@@ -317,7 +318,7 @@ impl<'a> LogLosses<'a> {
         });
         let is_short = log.log_end_offset.is_some() && log.log_end_offset < log.high_watermark;
         let last = self.cuts().filter(|cut| self.inner_range(cut).is_none());
-        let valid = last.clone().filter_map(|it| it.lost_records).sum();
+        let valid = last.clone().filter_map(|cut| cut.lost_records).sum();
         let tail =
             (is_short || last.clone().next().is_some()).then(|| self.cut_from(log.log_end_offset, Some(valid), last));
         inner.chain(tail).collect()
@@ -342,7 +343,7 @@ impl<'a> LogLosses<'a> {
             let count = cut.lost_records.map_or(entry.count, Count::Exact);
             LossEntry { count, ..entry }
         };
-        Some(entry).filter(|it| it.bytes > 0 || it.last_offset.is_none())
+        Some(entry).filter(|entry| entry.bytes > 0 || entry.last_offset.is_none())
     }
 
     fn deletion(&self, deletion: &Deletion) -> Option<LossEntry> {
@@ -386,7 +387,7 @@ impl<'a> LogLosses<'a> {
 
     /// Returns the corrupt ranges that stay in the log. Consumers cannot read them, unless a salvage repairs them.
     fn damaged(&self, stays: impl Fn(&Finding) -> bool) -> impl Iterator<Item = LossEntry> {
-        let findings = self.log.findings.iter().filter(move |it| stays(it));
+        let findings = self.log.findings.iter().filter(move |finding| stays(finding));
         findings.filter_map(|finding| {
             let damage = finding.damage?;
             let end = damage.last_offset.map(|last| last.plus(1));
@@ -404,10 +405,10 @@ impl<'a> LogLosses<'a> {
     /// Returns the offsets that are in no segment.
     fn gaps(&self) -> impl Iterator<Item = LossEntry> {
         let findings = self.log.findings.iter();
-        let gaps = findings.filter(|it| it.code == FindingCode::SegmentMissing);
+        let gaps = findings.filter(|finding| finding.code == FindingCode::SegmentMissing);
         gaps.filter_map(|gap| {
             let first = gap.offset?;
-            let mut bases = self.log.segments.iter().map(|it| it.base_offset);
+            let mut bases = self.log.segments.iter().map(|segment| segment.base_offset);
             let end = bases.find(|base| *base > first)?;
             Some(self.range(first, end, Cause::AlreadyLost, RecordState::Missing))
         })

@@ -9,7 +9,7 @@ use crate::terms::Offset;
 ///
 /// `end` is the offset after its acknowledged records, if that is known.
 pub(super) fn set_aside(log: &PartitionPlan, holders: &Holders, bytes: u64, end: Option<Offset>) -> Vec<LossEntry> {
-    let first = log.segments.first().map(|it| it.base_offset);
+    let first = log.segments.first().map(|segment| segment.base_offset);
     let entry = LossEntry::new(&log.dir_name, (first, None), Cause::Plan, RecordState::Replica);
     let first = first.unwrap_or_default();
     let mut entry = LossEntry {
@@ -21,11 +21,11 @@ pub(super) fn set_aside(log: &PartitionPlan, holders: &Holders, bytes: u64, end:
         ..entry
     };
     let same_until = holders.proof.map(CopyProof::same_until);
-    let Some(cut) = same_until.filter(|it| first < *it && Some(*it) < end) else {
+    let Some(cut) = same_until.filter(|offset| first < *offset && Some(*offset) < end) else {
         return vec![entry];
     };
     (entry.last_offset, entry.other_copies) = (Some(cut.plus(-1)), Copies::Proved);
-    let offsets = end.filter(|_| is_dense(log)).map_or(0, |end| span(cut, end));
+    let offsets = if is_dense(log) { end.map_or(0, |end| span(cut, end)) } else { 0 };
     let only_here = LossEntry {
         count: Count::at_least(offsets),
         other_copies: Copies::None,

@@ -104,7 +104,7 @@ impl Access {
     fn admit_nodes(&mut self, inputs: &MergeInputs<'_>) {
         let authorizing = || inputs.nodes().filter(|node| WithoutAcl::of(node) != WithoutAcl::HasNoAuthorizer);
         let mut principals: BTreeSet<&str> = inputs.nodes().flat_map(principals).flatten().collect();
-        principals.retain(|principal| authorizing().any(|node| !super_users(node).any(|it| it == *principal)));
+        principals.retain(|principal| authorizing().any(|node| !super_users(node).any(|user| user == *principal)));
         let mut needs = vec![(CLUSTER, AclRule::AllowClusterAction)];
         // A broker creates these topics in its own name.
         needs.extend(INTERNAL_TOPICS.map(|(name, _)| ((AclResource::Topic, name), AclRule::AllowCreate)));
@@ -190,7 +190,7 @@ pub(super) fn describe(inputs: &MergeInputs<'_>, acls: u64) -> Finding {
             nodes_text(&unidentified)
         ));
     }
-    if inputs.nodes().any(|it| it.setup.as_ref().is_some_and(|it| it.uses_scram)) {
+    if inputs.nodes().any(|node| node.setup.as_ref().is_some_and(|setup| setup.uses_scram)) {
         sentences.push("Users whose SCRAM credentials are lost cannot log in, and that includes brokers. Create them again over a listener without SCRAM, or with kafka-configs.sh --bootstrap-controller.".to_owned());
     }
     Finding::new(FindingCode::MetadataLost, Severity::Warning, sentences.join(" "))

@@ -53,14 +53,14 @@ impl Assignment {
 
     /// Returns the names of the node's partitions that this metadata lacks, without the strays.
     pub(super) fn lacking<'a>(&self, node: &'a LocalNode) -> Vec<&'a str> {
-        let lacking = node.replicas.iter().filter(|it| !it.facts.is_stray && self.lacks(&it.facts));
-        lacking.map(|it| it.dir_name.as_str()).collect()
+        let lacking = node.replicas.iter().filter(|replica| !replica.facts.is_stray && self.lacks(&replica.facts));
+        lacking.map(|replica| replica.dir_name.as_str()).collect()
     }
 
     /// Returns the names of the partitions of other nodes that this metadata lacks, without the strays.
     pub(super) fn lacking_on(&self, nodes: &[NodeFacts]) -> BTreeSet<String> {
-        let replicas = nodes.iter().flat_map(|it| &it.replicas);
-        let lacking = replicas.filter(|it| !it.is_stray && self.lacks(it));
+        let replicas = nodes.iter().flat_map(|node| &node.replicas);
+        let lacking = replicas.filter(|replica| !replica.is_stray && self.lacks(replica));
         lacking.map(ReplicaFacts::name).collect()
     }
 
@@ -136,7 +136,7 @@ pub(super) fn two_ids(topic: &str, one: (i32, &ReplicaFacts), other: (i32, &Repl
         let empty = if replica.is_empty() { " (it has no record)" } else { "" };
         format!("{} in {kind}{} on node {node}{empty}", replica.topic_id, replica.name())
     };
-    let unwanted = match [one.1, other.1].map(|it| (it.is_empty(), it.topic_id)) {
+    let unwanted = match [one.1, other.1].map(|replica| (replica.is_empty(), replica.topic_id)) {
         [(true, id), (false, _)] | [(false, _), (true, id)] => {
             format!("the id {id}, unless the other one is of a topic that was deleted,")
         }

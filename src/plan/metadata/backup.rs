@@ -104,7 +104,7 @@ impl Backup {
 
     /// Returns the time of the last record, or else of the backup.
     pub(crate) fn as_of(&self) -> Timestamp {
-        Some(self.records.timestamp()).filter(|it| it.0 > 0).unwrap_or(self.origin.created)
+        Some(self.records.timestamp()).filter(|time| time.0 > 0).unwrap_or(self.origin.created)
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {
@@ -133,7 +133,7 @@ impl Backup {
             schema: u32,
         }
         let line = bytes.split(|byte| *byte == b'\n').next().unwrap_or_default();
-        let format = serde_json::from_slice::<Format>(line).ok().filter(|it| it.kind == KIND);
+        let format = serde_json::from_slice::<Format>(line).ok().filter(|format| format.kind == KIND);
         match format.ok_or(BackupError::NoHeader)?.schema {
             SCHEMA => {}
             other => return Err(BackupError::Schema(other)),
@@ -166,7 +166,7 @@ impl Backup {
     }
 
     fn name_prefix(cluster_id: &str) -> String {
-        let is_other = |it: char| !it.is_ascii_alphanumeric() && it != '-';
+        let is_other = |character: char| !character.is_ascii_alphanumeric() && character != '-';
         format!("metadata-{}-", cluster_id.replace(is_other, "_"))
     }
 
@@ -183,7 +183,8 @@ impl Backup {
     /// Refuses metadata that does not continue the backup `newest`, in the file `name`. Otherwise a timer would replace
     /// the good backups with those of a cluster that has lost its log.
     pub(crate) fn check_continues(&self, newest: &Self, name: &str) -> Result<(), Refusal> {
-        let (end, before) = (self.records.end, newest.records.end);
+        let end = self.records.end;
+        let before = newest.records.end;
         let cause = if end < before {
             format!(
                 "the metadata ends at offset {} in epoch {}, but the backup {name} reaches offset {} in epoch {}",
@@ -215,18 +216,19 @@ impl Backup {
     /// A rebuild adds its margin to the highest epochs that it finds. For the log's own epoch that is 0 if the log is lost,
     /// so a second rebuild shows only in the leader epochs.
     pub(crate) fn precedes_rebuild(&self, later: &Self) -> bool {
-        let (old, new) = (&self.records, &later.records);
+        let old = &self.records;
+        let new = &later.records;
         let mut rises = old.image.topics().filter_map(|(name, topic)| {
             let after = new.image.topic(name)?.partitions.get(0)?.leader_epoch.0;
             Some(after.saturating_sub(topic.partitions.get(0)?.leader_epoch.0))
         });
-        old.end.epoch / EPOCH_MARGIN != new.end.epoch / EPOCH_MARGIN || rises.any(|it| it > EPOCH_MARGIN / 2)
+        old.end.epoch / EPOCH_MARGIN != new.end.epoch / EPOCH_MARGIN || rises.any(|rise| rise > EPOCH_MARGIN / 2)
     }
 
     /// Checks whether a rebuild on `node` can use the backup. An earlier cluster may have had the same id.
     pub(crate) fn fits(&self, node: &LocalNode) -> bool {
         let image = &self.records.image;
-        let mut ids = node.replicas.iter().map(|it| it.facts.topic_id);
+        let mut ids = node.replicas.iter().map(|replica| replica.facts.topic_id);
         self.origin.cluster_id == node.cluster_id()
             && self.records.unknown_record.is_none()
             && (node.replicas.is_empty()
@@ -236,7 +238,8 @@ impl Backup {
 
     /// Checks whether restoring the backup loses less than `advice`, which uses only the node's own records.
     pub(crate) fn improves_on(&self, node: &LocalNode, advice: Advice) -> bool {
-        let (own, end) = (node.records.fullest(), self.records.end);
+        let own = node.records.fullest();
+        let end = self.records.end;
         let drops_nothing = own.last_change <= end;
         match advice {
             Advice::Rebuild => {
@@ -244,7 +247,7 @@ impl Backup {
             }
             Advice::Merge => {
                 let has_lost_end = node.diagnosis.lacks_end && own.end < end;
-                drops_nothing && (has_lost_end || own.losses.iter().any(|it| *it < end.offset))
+                drops_nothing && (has_lost_end || own.losses.iter().any(|offset| *offset < end.offset))
             }
             _ => false,
         }
@@ -264,7 +267,8 @@ fn joined(files: LogFiles, end: Offset) -> LogFiles {
         _ => None,
     });
     let covered = ends.max().unwrap_or(Offset::ZERO);
-    let (mut start, mut log) = (None, Vec::new());
+    let mut start = None;
+    let mut log = Vec::new();
     for (_, bytes) in &segments {
         let mut rest = bytes.as_slice();
         while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {

@@ -59,7 +59,8 @@ impl LogCopy {
     }
 
     fn check_cluster(&self, node: &LocalNode) -> Result<(), Refusal> {
-        let (path, ours) = (self.path.display(), node.cluster_id());
+        let path = self.path.display();
+        let ours = node.cluster_id();
         if self.records.image.features().any(|(name, _)| is_vendor_feature(name)) {
             return check_known(&self.records, &path.to_string());
         }
@@ -109,12 +110,12 @@ impl LogCopy {
             return refused(RefusalKind::Incomplete, text);
         }
         let is_ahead = |facts: &&ReplicaFacts| {
-            let topic = self.records.image.topic(&facts.topic).filter(|it| it.topic_id == facts.topic_id);
+            let topic = self.records.image.topic(&facts.topic).filter(|topic| topic.topic_id == facts.topic_id);
             let partition = topic.and_then(|topic| topic.partitions.get(facts.partition));
-            partition.is_some_and(|it| it.leader_epoch.0 < facts.end.highest_epoch)
+            partition.is_some_and(|partition| partition.leader_epoch.0 < facts.end.highest_epoch)
         };
-        let theirs = others.iter().flat_map(|it| &it.replicas);
-        match node.replicas.iter().map(|it| &it.facts).chain(theirs).find(is_ahead) {
+        let theirs = others.iter().flat_map(|other| &other.replicas);
+        match node.replicas.iter().map(|replica| &replica.facts).chain(theirs).find(is_ahead) {
             Some(replica) => {
                 let text = format!(
                     "the copy in {path} is outdated: {} has a newer leader epoch than the copy knows",
@@ -150,7 +151,7 @@ impl LogCopy {
     /// Refuses a copy from long before the node stopped. Its old retention settings could delete records.
     fn check_recent(&self, node: &LocalNode) -> Result<(), Refusal> {
         let end = self.records.timestamp();
-        let written = node.last_write().filter(|it| it.0.saturating_sub(end.0) > MAX_AGE_MS);
+        let written = node.last_write().filter(|time| time.0.saturating_sub(end.0) > MAX_AGE_MS);
         written.map_or(Ok(()), |written| {
             Err(RefusalKind::Incomplete
                 .because(format!(
@@ -180,20 +181,20 @@ pub(crate) fn plan_copy(
     let records = &copy.records;
     let known = Assignment::of(&records.image, records.deleted_topics.clone());
     copy.check_current(node, others, &known)?;
-    let voters = records.voters.as_ref().map(|voters| voters.iter().map(|it| it.id).collect());
+    let voters = records.voters.as_ref().map(|voters| voters.iter().map(|voter| voter.id).collect());
     let voters: Vec<i32> =
-        voters.unwrap_or_else(|| node.log.quorum.iter().flat_map(|it| it.static_voters.clone()).collect());
+        voters.unwrap_or_else(|| node.log.quorum.iter().flat_map(|quorum| quorum.static_voters.clone()).collect());
     if voters.contains(&node.id()) && !allow_missing {
         copy.check_compared(own, others)?;
     }
     let mut findings = Vec::new();
     let nodes = || others.iter().chain([own]);
-    let ends = nodes().map(|it| it.log.highest).chain([records.end]);
+    let ends = nodes().map(|node| node.log.highest).chain([records.end]);
     let files = if voters == [node.id()] && node.diagnosis.role != Role::Observer {
         check_release(node.id(), node.startup.version)?;
         copy.check_usable(node)?;
         copy.check_recent(node)?;
-        let sees_partitions = nodes().any(|it| it.has_role("broker"));
+        let sees_partitions = nodes().any(|node| node.has_role("broker"));
         findings.push(notes::end_of_copy(records.timestamp(), sees_partitions));
         findings.push(notes::restart_brokers());
         let mut values = records.state.snapshot_values(&records.image);
@@ -209,7 +210,7 @@ pub(crate) fn plan_copy(
                 Finding::new(FindingCode::ManualStep, Severity::Warning, text).next("Start all voters together."),
             );
         }
-        let highest = ends.map(|it| it.epoch).max().unwrap_or(0);
+        let highest = ends.map(|end| end.epoch).max().unwrap_or(0);
         let vote = node.next_vote(records, highest).map(|bytes| (QUORUM_STATE.to_owned(), bytes));
         copy.files.into_iter().chain(vote).collect()
     };

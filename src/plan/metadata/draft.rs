@@ -86,7 +86,7 @@ impl Draft {
             let renames = self.strays.renames.iter().filter(|(path, _)| *path == dir.path);
             plan.mends = renames.map(|(_, repair)| repair.clone()).collect();
             if node.startup.config.metadata_dir.as_ref() == Some(&dir.path) {
-                plan.partitions.retain(|it| it.dir_name != METADATA_LOG_DIR);
+                plan.partitions.retain(|log| log.dir_name != METADATA_LOG_DIR);
                 plan.partitions.extend(log.take());
                 plan.partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
             }
@@ -113,7 +113,7 @@ impl Draft {
         let len = |name: &str| entries.iter().find(|entry| entry.name == name).map(|entry| entry.len);
         let mut reason = reason(self.method).to_owned();
         // The hash does not cover findings, and a plan that was made without this assumption must not stand in.
-        if self.findings.iter().any(|it| it.code == FindingCode::ControllerAway) {
+        if self.findings.iter().any(|finding| finding.code == FindingCode::ControllerAway) {
             reason.push_str(", and silent controllers count as stopped");
         }
         let step = |file: &str, action| Step {
@@ -124,7 +124,8 @@ impl Draft {
             reason: reason.clone(),
         };
         let write = |file: &str, bytes| {
-            let (content, replaces) = (Content::new(bytes), len(file));
+            let content = Content::new(bytes);
+            let replaces = len(file);
             step(file, StepAction::Write { content, replaces })
         };
         let mut steps = Vec::new();

@@ -120,7 +120,7 @@ pub(crate) struct ReplicaEnd {
 
 impl NodeFacts {
     pub(crate) fn has_role(&self, role: &str) -> bool {
-        self.roles.iter().any(|it| it == role)
+        self.roles.iter().any(|own_role| own_role == role)
     }
 
     /// Returns one of [`EXPORTED_SETTINGS`].
@@ -172,7 +172,8 @@ pub(super) fn choose_dir<T: Copy>(
 pub(crate) fn check_facts(own: &NodeFacts, others: &[NodeFacts]) -> Result<(), Refusal> {
     let mut seen = BTreeSet::from([own.node_id]);
     for other in others {
-        let (id, host) = (other.node_id, &other.host);
+        let id = other.node_id;
+        let host = &other.host;
         if other.cluster_id != own.cluster_id {
             return Err(RefusalKind::OtherCluster
                 .because(format!(

@@ -29,11 +29,11 @@ pub(super) fn choose_levels(
     records: &ReadableRecords,
 ) -> Result<(Levels, Vec<Finding>), Refusal> {
     // Every node must support the levels, so the oldest release decides.
-    let releases = inputs.nodes().filter_map(|it| it.setup.as_ref()?.kafka_version);
+    let releases = inputs.nodes().filter_map(|node| node.setup.as_ref()?.kafka_version);
     let release = releases.min();
     let (mut levels, source) = base_levels(node, inputs, records, release)?;
-    let had_elr = levels.get(ELR_VERSION).is_some_and(|it| *it > 0);
-    let mut sentences = Vec::from_iter(source.map(|it| format!("The feature levels are lost, so the plan uses {it}.")));
+    let had_elr = levels.get(ELR_VERSION).is_some_and(|level| *level > 0);
+    let mut sentences = Vec::from_iter(source.map(|source| format!("The feature levels are lost, so the plan uses {source}.")));
     levels.extend(inputs.features.clone());
     for (name, needed, reason) in needs(node, inputs, records, release) {
         let is_possible = supported_levels(release.unwrap_or(node.startup.version), name).contains(&needed);
@@ -50,7 +50,7 @@ pub(super) fn choose_levels(
         sentences.push(format!("{name} is raised to {needed}, because {reason}."));
     }
     levels.retain(|_, level| *level > 0);
-    let turns_on = |name: &str| inputs.features.get(name).is_some_and(|it| *it > 0);
+    let turns_on = |name: &str| inputs.features.get(name).is_some_and(|level| *level > 0);
     if turns_on(KRAFT_VERSION) || turns_on(ELR_VERSION) && !had_elr {
         return Err(RefusalKind::NotApplicable
             .because(format!("only a running controller can turn on {KRAFT_VERSION} or {ELR_VERSION}"))
@@ -75,7 +75,7 @@ fn base_levels(
     release: Option<KafkaVersion>,
 ) -> Result<(Levels, Option<String>), Refusal> {
     let has_topics = records.image.topics().next().is_some();
-    let logs = inputs.nodes().map(|it| (!it.log.topic_ids.is_empty(), it.log.end, it.log.features.clone()));
+    let logs = inputs.nodes().map(|node| (!node.log.topic_ids.is_empty(), node.log.end, node.log.features.clone()));
     let logs = logs.chain([(has_topics, records.end, features(&records.image))]);
     // A log without topics is what a startup on an empty directory writes, from the levels of the formatting.
     let formatted = match logs.filter(|(.., levels)| levels.contains_key(METADATA_VERSION)).max() {
@@ -84,7 +84,7 @@ fn base_levels(
         None => node.log.bootstrap.bytes().and_then(|bytes| Bootstrap::parse("", bytes).features.ok()),
     };
     let given = inputs.features.get(METADATA_VERSION).map(|level| release_of_level(*level));
-    match (given.or(release), formatted.filter(|it| it.contains_key(METADATA_VERSION))) {
+    match (given.or(release), formatted.filter(|levels| levels.contains_key(METADATA_VERSION))) {
         (Some(version), _) => {
             let levels = default_features(version).map(|(name, level)| (name.to_owned(), level));
             let source = format!("the defaults of Kafka {version}, without eligible leader replicas");
@@ -108,21 +108,21 @@ fn needs(
     release: Option<KafkaVersion>,
 ) -> Vec<(&'static str, i16, &'static str)> {
     let has_several_dirs = inputs.brokers().any(|broker| {
-        let mut ids = broker.replicas.iter().filter_map(|it| it.directory_id);
+        let mut ids = broker.replicas.iter().filter_map(|replica| replica.directory_id);
         let first = ids.next();
-        ids.any(|id| Some(id) != first) || broker.setup.as_ref().is_some_and(|it| it.log_dirs > 1)
+        ids.any(|id| Some(id) != first) || broker.setup.as_ref().is_some_and(|setup| setup.log_dirs > 1)
     });
     let is_dynamic = records.voters.is_some() || node.property("controller.quorum.voters").is_none();
     let has = |kind| records.state.count(kind) > 0;
-    let uses_scram = inputs.nodes().any(|it| it.setup.as_ref().is_some_and(|it| it.uses_scram));
-    let mut replicas = inputs.nodes().flat_map(|it| &it.replicas);
-    let has_share_groups = replicas.any(|it| it.topic == "__share_group_state");
+    let uses_scram = inputs.nodes().any(|node| node.setup.as_ref().is_some_and(|setup| setup.uses_scram));
+    let mut replicas = inputs.nodes().flat_map(|node| &node.replicas);
+    let has_share_groups = replicas.any(|replica| replica.topic == "__share_group_state");
     let all = [
         (is_dynamic, METADATA_VERSION, 21, "the quorum is dynamic"),
         (has_several_dirs, METADATA_VERSION, FIRST_WITH_DIRECTORIES, "a broker has several log dirs"),
         (has(AccessKind::DelegationToken), METADATA_VERSION, 14, "the cluster has delegation tokens"),
         (uses_scram || has(AccessKind::ScramCredential), METADATA_VERSION, 11, "the cluster uses SCRAM"),
-        (release.is_some_and(|it| it.major >= 4), METADATA_VERSION, 7, "the cluster runs Kafka 4"),
+        (release.is_some_and(|release| release.major >= 4), METADATA_VERSION, 7, "the cluster runs Kafka 4"),
         (has_share_groups, "share.version", 1, "the disks hold share groups"),
     ];
     let needed = all.into_iter().filter(|(applies, ..)| *applies);
@@ -137,8 +137,11 @@ fn check_supported(
     assumed: KafkaVersion,
 ) -> Result<(), Refusal> {
     let version = release.unwrap_or(assumed);
-    let checked = levels.iter().filter(|_| release.is_some());
-    for (name, level) in inputs.features.iter().chain(checked) {
+    let mut checked = Vec::from_iter(inputs.features.iter());
+    if release.is_some() {
+        checked.extend(levels);
+    }
+    for (name, level) in checked {
         let supported = supported_levels(version, name);
         if !supported.contains(level) {
             let range = match supported.end() {

@@ -47,15 +47,15 @@ impl<'a> MergeInputs<'a> {
     }
 
     pub(super) fn brokers(&self) -> impl Iterator<Item = &'a NodeFacts> + use<'a> {
-        self.nodes().filter(|it| it.has_role("broker"))
+        self.nodes().filter(|node| node.has_role("broker"))
     }
 
     /// Returns the records to start from. Refuses if krescue does not know them, or the release of a node.
     pub(super) fn records(&self, node: &'a LocalNode) -> Result<&'a ReadableRecords, Refusal> {
         node.check_understood()?;
         for other in self.others {
-            let release = other.setup.as_ref().and_then(|it| it.kafka_version);
-            release.map_or(Ok(()), |it| check_release(other.node_id, it))?;
+            let release = other.setup.as_ref().and_then(|setup| setup.kafka_version);
+            release.map_or(Ok(()), |release| check_release(other.node_id, release))?;
         }
         match self.copy {
             Some(copy) => copy.check_usable(node).map(|()| &copy.records),
@@ -81,7 +81,7 @@ impl<'a> MergeInputs<'a> {
 
     /// Returns for how many milliseconds the partitions were written after the backup.
     pub(super) fn time_after_backup(&self) -> i64 {
-        let written = self.nodes().filter_map(|it| it.setup.as_ref()?.last_write).max();
+        let written = self.nodes().filter_map(|node| node.setup.as_ref()?.last_write).max();
         let times = written.zip(self.backup_time());
         times.map_or(0, |(written, saved)| written.0.saturating_sub(saved.0).max(0))
     }
@@ -95,7 +95,7 @@ impl<'a> MergeInputs<'a> {
             epoch: copy.records.end.epoch.saturating_add(minutes),
             offset: Offset(copy.records.end.offset.0.saturating_add(elapsed)),
         });
-        self.nodes().map(|it| it.log.highest).chain(copied)
+        self.nodes().map(|node| node.log.highest).chain(copied)
     }
 }
 
@@ -116,15 +116,15 @@ pub(crate) fn plan_merge<'a>(
     check_known(records, "a truncated segment")?;
     let known = Assignment::of(&records.image, records.deleted_topics.clone());
     let is_rebuild = method == MetadataMethod::Rebuild;
-    let mut replicas = inputs.nodes().flat_map(|it| &it.replicas);
-    let lacks_dirs = replicas.any(|it| known.lacks(it) && (is_rebuild || !it.is_stray));
+    let mut replicas = inputs.nodes().flat_map(|node| &node.replicas);
+    let lacks_dirs = replicas.any(|replica| known.lacks(replica) && (is_rebuild || !replica.is_stray));
     let lacks_end = node.may_lack_end();
     let is_exact = records.losses.is_empty() && !lacks_dirs && records.image.feature(METADATA_VERSION).is_some();
-    let sees_partitions = inputs.nodes().any(|it| it.has_role("broker"));
+    let sees_partitions = inputs.nodes().any(|node| node.has_role("broker"));
     let is_own_exact = if inputs.copy.is_some() {
         let own = Assignment::local(node);
-        let mut replicas = inputs.nodes().flat_map(|it| &it.replicas);
-        inputs.own.log.is_intact && !replicas.any(|it| own.lacks(it))
+        let mut replicas = inputs.nodes().flat_map(|node| &node.replicas);
+        inputs.own.log.is_intact && !replicas.any(|replica| own.lacks(replica))
     } else {
         is_exact
     };
@@ -186,15 +186,15 @@ pub(crate) fn plan_merge<'a>(
 
 /// Refuses while another node has an intact and current log that knows every topic.
 fn check_no_copy(inputs: &MergeInputs<'_>) -> Result<(), Refusal> {
-    let replicas = inputs.nodes().flat_map(|it| &it.replicas);
-    let topic_ids: BTreeSet<_> = replicas.map(|it| it.topic_id).collect();
+    let replicas = inputs.nodes().flat_map(|node| &node.replicas);
+    let topic_ids: BTreeSet<_> = replicas.map(|replica| replica.topic_id).collect();
     let is_enough = |other: &&NodeFacts| {
         other.log.is_intact
             && topic_ids.is_subset(&other.log.topic_ids)
-            && inputs.nodes().all(|it| it.log.last_change <= other.log.end)
+            && inputs.nodes().all(|node| node.log.last_change <= other.log.end)
     };
-    let best = inputs.others.iter().filter(is_enough).max_by_key(|it| it.log.end);
-    match best.filter(|it| inputs.copy.is_none_or(|copy| it.log.last_change > copy.records.end)) {
+    let best = inputs.others.iter().filter(is_enough).max_by_key(|other| other.log.end);
+    match best.filter(|other| inputs.copy.is_none_or(|copy| other.log.last_change > copy.records.end)) {
         Some(other) => Err(RefusalKind::NotApplicable
             .because(format!("node {} on {} has an intact copy of the metadata log", other.node_id, other.host))
             .hint(format!("Copy its __cluster_metadata-0 and the meta.properties beside it into a folder DIR on this host, then run: {}", CommandLine::metadata_repair().from(Placeholder::Dir)))),
@@ -219,7 +219,7 @@ pub(super) fn new_snapshot(
     // The time comes from the files, so that the same files give the same plan. A partition that is newer than the snapshot
     // would be searched for signs of a lost end.
     let formatted = node.home().and_then(|home| home.entry(META_PROPERTIES));
-    let timestamp = Timestamp(formatted.map_or(0, |it| it.mtime_ns / 1_000_000)).max(node.records.timestamp());
+    let timestamp = Timestamp(formatted.map_or(0, |file| file.mtime_ns / 1_000_000)).max(node.records.timestamp());
     let timestamp = timestamp.max(node.last_write().unwrap_or(Timestamp::NONE));
     let epoch = LeaderEpoch(new_epoch);
     Ok((metadata_snapshot_name(Offset(new_offset), epoch), encode::snapshot(epoch, timestamp, voters, values)))

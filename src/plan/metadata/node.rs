@@ -135,17 +135,20 @@ impl LocalNode {
         let directory_id = self.meta().and_then(|meta| meta.directory_id);
         let is_voter = match (&records.voters, &self.log.quorum) {
             (Some(voters), _) => {
-                let is_ours = |it: &Voter| it.id == self.id() && Some(it.directory_id) == directory_id;
+                let is_ours = |voter: &Voter| voter.id == self.id() && Some(voter.directory_id) == directory_id;
                 voters.len() > 1 && voters.iter().any(is_ours)
             }
             (None, Some(config)) => config.static_voters.len() > 1 && config.static_voters.contains(&self.id()),
             (None, None) => false,
         };
+        if !is_voter {
+            return None;
+        }
         let epoch = match self.quorum_state() {
             Some(state) => highest.max(state.leader_epoch.0).checked_add(1),
             None => highest.checked_add(LOST_VOTE_MARGIN),
         };
-        Some(QuorumState::encode_without_vote(LeaderEpoch(epoch.filter(|_| is_voter)?), None))
+        Some(QuorumState::encode_without_vote(LeaderEpoch(epoch?), None))
     }
 
     /// Returns the topics with records in stray dirs, if the log has the cluster's whole history and never created them.
@@ -155,21 +158,21 @@ impl LocalNode {
             return BTreeSet::new();
         }
         let was_created = |id| records.image.topic_name(id).is_some() || records.deleted_topics.contains(&id);
-        let strays = self.replicas.iter().map(|replica| &replica.facts).filter(|it| it.is_stray && !it.is_empty());
+        let strays = self.replicas.iter().map(|replica| &replica.facts).filter(|facts| facts.is_stray && !facts.is_empty());
         strays.filter(|stray| !was_created(stray.topic_id)).map(|stray| stray.topic.as_str()).collect()
     }
 
     /// Counts the `-stray` dirs.
     pub(crate) fn stray_count(&self) -> u64 {
-        self.replicas.iter().filter(|it| it.facts.is_stray).count() as u64
+        self.replicas.iter().filter(|replica| replica.facts.is_stray).count() as u64
     }
 
     /// Returns when a segment of a partition on this host was last written.
     pub(super) fn last_write(&self) -> Option<Timestamp> {
         let logs = self.startup.dirs.iter().flat_map(LogDirFacts::logs);
         let entries = logs.filter(|log| !log.is_metadata_log()).flat_map(|log| &log.entries);
-        let segments = entries.filter(|it| it.len > 0 && PartitionFile::parse(&it.name).is_log());
-        segments.map(|it| Timestamp(it.mtime_ns / 1_000_000)).max()
+        let segments = entries.filter(|file| file.len > 0 && PartitionFile::parse(&file.name).is_log());
+        segments.map(|file| Timestamp(file.mtime_ns / 1_000_000)).max()
     }
 
     /// Returns whether records may be missing at the end of the log.
@@ -195,25 +198,26 @@ impl LocalNode {
                 )
                 .hint("Nothing was changed. Follow the vendor's procedure."));
         }
-        let Some(home) = self.home().filter(|_| self.log.quorum.is_some()) else {
+        let (Some(home), Some(_)) = (self.home(), &self.log.quorum) else {
             return Err(RefusalKind::NotApplicable
                 .because("the node's role is unknown, and the repair depends on it")
                 .hint("Name the node's server.properties with --config."));
         };
-        let (Some(cluster_id), Some(node_id)) = meta(home).map_or((None, None), |it| (it.cluster_id, it.node_id))
+        let (Some(cluster_id), Some(node_id)) = meta(home).map_or((None, None), |meta| (meta.cluster_id, meta.node_id))
         else {
             return Err(RefusalKind::Incomplete
                 .because(format!("{} has no meta.properties with a cluster id and a node id", home.path.display()))
                 .hint("Check that the volume is mounted. If the disk was replaced, format it with kafka-storage.sh and the cluster's old id."));
         };
         for (dir, other) in self.startup.dirs.iter().filter_map(|dir| Some((dir, meta(dir)?))) {
-            let (path, home) = (dir.path.display(), home.path.display());
+            let path = dir.path.display();
+            let home = home.path.display();
             let hint = "Find out which node each disk belongs to. Do not edit the ids.";
-            if let Some(theirs) = other.cluster_id.filter(|it| *it != cluster_id) {
+            if let Some(theirs) = other.cluster_id.filter(|id| *id != cluster_id) {
                 let text = format!("{path} belongs to cluster {theirs}, but {home} belongs to {cluster_id}");
                 return Err(RefusalKind::OtherCluster.because(text).hint(hint));
             }
-            if let Some(theirs) = other.node_id.filter(|it| *it != self.id() || *it != node_id) {
+            if let Some(theirs) = other.node_id.filter(|id| *id != self.id() || *id != node_id) {
                 let text = format!("{path} belongs to node {theirs}, but this is node {}", self.id());
                 return Err(RefusalKind::Conflict.because(text).hint(hint));
             }
@@ -236,7 +240,7 @@ impl LocalNode {
     pub(crate) fn check_partitions_known(&self) -> Result<(), Refusal> {
         let is_broker = self.log.quorum.as_ref().is_some_and(|config| config.is_broker);
         let is_absent = |dir: &&LogDirFacts| dir.state != DirState::Listed || meta(dir).is_none();
-        if let Some(dir) = self.startup.dirs.iter().find(is_absent).filter(|_| is_broker) {
+        if is_broker && let Some(dir) = self.startup.dirs.iter().find(is_absent) {
             return Err(RefusalKind::Incomplete
                 .because(format!(
                     "the log dir {} cannot be listed or has no valid meta.properties, so its partitions are unknown",
@@ -272,10 +276,10 @@ impl LocalNode {
         let is_complete = self.inspection().is_some_and(LogInspection::is_complete) && !self.diagnosis.lacks_end;
         let mut log = log_facts(&self.records, is_complete && self.diagnosis.has_records);
         let traces = self.log.traces.as_ref();
-        if let Some((id, _)) = traces.and_then(|it| it.unallocated_producer.as_ref()) {
+        if let Some((id, _)) = traces.and_then(|traces| traces.unallocated_producer.as_ref()) {
             log.next_producer_id = log.next_producer_id.max(*id);
         }
-        let registered = traces.and_then(|it| it.broker_epoch).map(Offset);
+        let registered = traces.and_then(|traces| traces.broker_epoch).map(Offset);
         let entries = self.dir().into_iter().flat_map(|dir| &dir.entries);
         let named = entries.filter_map(|entry| leading_offset(&entry.name)).max();
         let voted = self.quorum_state().map(|state| state.leader_epoch.0);
@@ -291,22 +295,23 @@ impl LocalNode {
             host: host.to_owned(),
             roles: self.list("process.roles").map(str::to_owned).collect(),
             log,
-            replicas: self.replicas.iter().map(|it| it.facts.clone()).collect(),
+            replicas: self.replicas.iter().map(|replica| replica.facts.clone()).collect(),
             setup: Some(self.setup()),
         }
     }
 
     fn setup(&self) -> NodeSetup {
-        let (version, dirs) = (self.startup.version, &self.startup.dirs);
+        let version = self.startup.version;
+        let dirs = &self.startup.dirs;
         let setting = |key: &str| Some((key.to_owned(), self.property(key)?.to_owned()));
         let mut mechanisms =
             (self.properties.iter()).filter(|(key, _)| key.contains("sasl.") && key.contains("mechanism"));
         NodeSetup {
             kafka_version: (self.log.is_release_certain || is_newer_than_known(version)).then_some(version),
             properties: EXPORTED_SETTINGS.into_iter().filter_map(setting).collect(),
-            log_dirs: dirs.iter().filter(|it| it.has_logs).count(),
+            log_dirs: dirs.iter().filter(|dir| dir.has_logs).count(),
             uses_scram: mechanisms.any(|(_, value)| value.to_ascii_uppercase().contains("SCRAM")),
-            has_remote_index_cache: dirs.iter().any(|it| it.entry(REMOTE_LOG_INDEX_CACHE).is_some()),
+            has_remote_index_cache: dirs.iter().any(|dir| dir.entry(REMOTE_LOG_INDEX_CACHE).is_some()),
             last_write: self.last_write(),
             principals: self.principals.clone(),
         }

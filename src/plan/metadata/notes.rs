@@ -63,9 +63,11 @@ pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec
 
 /// Names each topic that the log creates twice, and says what becomes of the first one's directories.
 pub(super) fn created_twice(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Vec<Finding> {
-    let on_disk: BTreeSet<_> = inputs.nodes().flat_map(|it| &it.replicas).map(|it| it.topic_id).collect();
+    let on_disk: BTreeSet<_> = inputs.nodes().flat_map(|node| &node.replicas).map(|replica| replica.topic_id).collect();
     let findings = records.created_twice.iter().map(|topic| {
-        let (name, first, second) = (&topic.name, topic.first, topic.second);
+        let name = &topic.name;
+        let first = topic.first;
+        let second = topic.second;
         let text = format!(
             "The log creates topic {name} twice with no deletion in between: with id {first}, and then with id {second}. \
              The plan keeps the second."
@@ -191,7 +193,7 @@ pub(super) fn other_nodes(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynamic
     if !inputs.others.is_empty() || has_voters {
         findings.push(distribute(node));
     }
-    if is_dynamic && (has_voters || inputs.others.iter().any(|it| it.has_role("controller"))) {
+    if is_dynamic && (has_voters || inputs.others.iter().any(|other| other.has_role("controller"))) {
         findings.push(warning(FindingCode::ManualStep, "This node becomes the only voter.").next(ADD_CONTROLLERS));
     }
     findings
@@ -214,7 +216,7 @@ pub(super) fn single_voter(node: &LocalNode, inputs: &MergeInputs<'_>, is_dynami
             .next("On the other former voters, also set process.roles=broker and remove the controller listener from listeners. Leave other controller-only nodes off.")
     };
     let mut findings = vec![configure];
-    if !is_dynamic && node.list("config.providers").any(|it| it.starts_with("strimzi")) {
+    if !is_dynamic && node.list("config.providers").any(|provider| provider.starts_with("strimzi")) {
         let text = "Strimzi generates controller.quorum.voters from the node pools, and overwrites any edit.";
         let next = format!(
             "Keep the voters instead, and give each of them the new log with {}.",

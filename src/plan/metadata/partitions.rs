@@ -50,16 +50,16 @@ pub(super) fn topics<'a>(
         topic.partitions.get(replica.partition)
     };
     let is_assigned = |(node, replica): &Holder<'_>| {
-        !replica.is_stray || recorded_partition(replica).is_some_and(|it| it.replicas.contains(node))
+        !replica.is_stray || recorded_partition(replica).is_some_and(|partition| partition.replicas.contains(node))
     };
-    let all = nodes.iter().flat_map(|&node| node.replicas.iter().map(move |it| (node.node_id, it)));
+    let all = nodes.iter().flat_map(|&node| node.replicas.iter().map(move |replica| (node.node_id, replica)));
     let key = |replica: &ReplicaFacts| (replica.topic_id, replica.partition);
-    let assigned: BTreeSet<_> = all.clone().filter(is_assigned).map(|(_, it)| key(it)).collect();
+    let assigned: BTreeSet<_> = all.clone().filter(is_assigned).map(|(_, replica)| key(replica)).collect();
     // A lost record may have moved a partition to the node that now holds it as a stray.
     let may_have_moved = |replica: &ReplicaFacts| {
         authority == Authority::Dirs
             && recorded_partition(replica)
-                .is_none_or(|it| replica.end.highest_epoch > it.leader_epoch.0 || !assigned.contains(&key(replica)))
+                .is_none_or(|partition| replica.end.highest_epoch > partition.leader_epoch.0 || !assigned.contains(&key(replica)))
     };
     let is_wanted = |holder: &Holder<'_>| {
         !records.deleted_topics.contains(&holder.1.topic_id) && (is_assigned(holder) || may_have_moved(holder.1))
@@ -89,7 +89,7 @@ pub(super) fn topics<'a>(
         holders: BTreeMap::new(),
         last_checkpointed: -1,
     };
-    let mut topics: BTreeMap<&str, Topic<'a>> = image.topics().map(|(name, it)| (name, recorded(it))).collect();
+    let mut topics: BTreeMap<&str, Topic<'a>> = image.topics().map(|(name, topic)| (name, recorded(topic))).collect();
     for ((name, number, node), dirs) in dirs {
         let Some(replica) = choose_dir(node, &dirs, |dir| *dir)? else {
             continue;
@@ -119,7 +119,7 @@ pub(super) fn topics<'a>(
 
 /// Returns the name of each topic id. It has none if only shortened names are known.
 fn names<'a>(records: &'a ReadableRecords, all: &[Holder<'a>]) -> Result<BTreeMap<Uuid, &'a str>, Refusal> {
-    let mut names: BTreeMap<Uuid, &str> = records.image.topics().map(|(name, it)| (it.topic_id, name)).collect();
+    let mut names: BTreeMap<Uuid, &str> = records.image.topics().map(|(name, topic)| (topic.topic_id, name)).collect();
     for &(node, replica) in all.iter().filter(|(_, replica)| !replica.may_have_short_name()) {
         let name = *names.entry(replica.topic_id).or_insert(&replica.topic);
         if name != replica.topic {
@@ -140,12 +140,12 @@ impl Topic<'_> {
     pub(super) fn newcomers(&self, number: i32) -> impl Iterator<Item = &Holder<'_>> {
         let recorded = self.recorded_partition(number);
         let holders = self.holders.get(&number).into_iter().flatten();
-        holders.filter(move |(node, _)| recorded.is_some_and(|it| !it.replicas.contains(node)))
+        holders.filter(move |(node, _)| recorded.is_some_and(|partition| !partition.replicas.contains(node)))
     }
 
     /// Returns the highest partition number that is known.
     pub(super) fn last_partition(&self) -> i32 {
-        let recorded = self.recorded.and_then(|it| it.partitions.numbered().last()).map(|(number, _)| *number);
+        let recorded = self.recorded.and_then(|topic| topic.partitions.numbered().last()).map(|(number, _)| *number);
         recorded.max(self.holders.keys().next_back().copied()).unwrap_or(0)
     }
 
@@ -155,7 +155,7 @@ impl Topic<'_> {
     pub(super) fn partition(&self, number: i32, reported: &BTreeSet<i32>) -> PartitionRecord {
         let recorded = self.recorded_partition(number);
         let holders = self.holders.get(&number).map_or(&[][..], Vec::as_slice);
-        let mut replicas: BrokerIds = recorded.map_or_default(|it| it.replicas.clone());
+        let mut replicas: BrokerIds = recorded.map_or_default(|partition| partition.replicas.clone());
         // Each replica on a new node takes the place of one whose directory is gone.
         let mut moves = self.newcomers(number).count();
         replicas.retain(|node| {
@@ -177,20 +177,20 @@ impl Topic<'_> {
         }
         let holder = |node: &i32| holders.iter().find(|(id, _)| id == node).map(|(_, replica)| *replica);
         // The recorded ISR is outdated once a new node has records of a later epoch.
-        let is_current = |it: &&PartitionImage| {
-            self.newcomers(number).all(|(_, replica)| replica.end.last_epoch <= it.leader_epoch.0)
+        let is_current = |partition: &&PartitionImage| {
+            self.newcomers(number).all(|(_, replica)| replica.end.last_epoch <= partition.leader_epoch.0)
         };
         let in_sync = recorded.filter(is_current).map_or(&[][..], PartitionImage::leader_candidates);
         // A replica that was out of sync does not lead while one that was in sync may come back.
-        let awaited = in_sync.iter().find(|node| !reported.contains(*node));
-        let awaited = awaited.filter(|_| !in_sync.iter().any(|node| holder(node).is_some()));
+        let has_holder_in_sync = in_sync.iter().any(|node| holder(node).is_some());
+        let awaited = if has_holder_in_sync { None } else { in_sync.iter().find(|node| !reported.contains(*node)) };
         // The last of equal maxima wins, which is the first replica here.
         let newest =
-            replicas.iter().rev().max_by_key(|node| holder(node).map(|it| (it.end.last_epoch, it.end.end_offset)));
+            replicas.iter().rev().max_by_key(|node| holder(node).map(|replica| (replica.end.last_epoch, replica.end.end_offset)));
         let leader = awaited.or(newest).copied().unwrap_or(-1);
         let epochs = holders.iter().map(|(_, replica)| replica.end.highest_epoch);
-        let epoch = epochs.chain(recorded.map(|it| it.leader_epoch.0)).max().unwrap_or(0).max(0);
-        let directory = |node| holder(node).and_then(|it| it.directory_id).unwrap_or(UNASSIGNED_DIRECTORY);
+        let epoch = epochs.chain(recorded.map(|partition| partition.leader_epoch.0)).max().unwrap_or(0).max(0);
+        let directory = |node| holder(node).and_then(|replica| replica.directory_id).unwrap_or(UNASSIGNED_DIRECTORY);
         PartitionRecord {
             topic_id: self.id,
             partition: number,
@@ -198,7 +198,7 @@ impl Topic<'_> {
             isr: BrokerIds::from(&[leader]),
             leader,
             leader_epoch: LeaderEpoch(epoch.saturating_add(EPOCH_MARGIN)),
-            partition_epoch: recorded.map_or(0, |it| it.partition_epoch).saturating_add(EPOCH_MARGIN),
+            partition_epoch: recorded.map_or(0, |partition| partition.partition_epoch).saturating_add(EPOCH_MARGIN),
             replicas,
             elr: BrokerIds::new(),
             last_known_elr: BrokerIds::new(),

@@ -52,7 +52,7 @@ pub(super) type Configs<'a> = BTreeMap<&'a str, &'a str>;
 type Changes<'a> = Vec<(&'static str, Option<&'a str>)>;
 
 pub(super) fn is_kafka_topic(name: &str) -> bool {
-    KAFKA_TOPICS.iter().any(|(it, _)| *it == name)
+    KAFKA_TOPICS.iter().any(|(topic, _)| *topic == name)
 }
 
 /// Returns whether a topic with these overrides keeps segments in tiered storage.
@@ -119,7 +119,7 @@ impl<'a> Protection<'a> {
         let records = self.records;
         // The configs of a topic can outlive its own record. Those of an older topic with the same name do not apply.
         let is_replaced = topic.recorded.is_none() && records.image.topic(name).is_some();
-        let mut configs: Configs<'a> = records.image.topic_configs(name).filter(|_| !is_replaced).collect();
+        let mut configs: Configs<'a> = if is_replaced { Configs::new() } else { records.image.topic_configs(name).collect() };
         let given = self.inputs.topic_configs.get(name);
         configs.extend(given.into_iter().flatten().map(|(key, value)| (key.as_str(), value.as_str())));
         let known = if topic.recorded.is_some() {
@@ -131,7 +131,7 @@ impl<'a> Protection<'a> {
         if known == Known::All {
             return configs;
         }
-        if let Some((_, policy)) = KAFKA_TOPICS.iter().find(|(it, _)| *it == name) {
+        if let Some((_, policy)) = KAFKA_TOPICS.iter().find(|(internal, _)| *internal == name) {
             if *configs.entry(POLICY).or_insert(policy) != "compact" {
                 for key in [RETENTION_MS, RETENTION_BYTES] {
                     configs.entry(key).or_insert(UNLIMITED);
@@ -139,7 +139,7 @@ impl<'a> Protection<'a> {
             }
             return configs;
         }
-        let is_given = |key: &str| given.is_some_and(|it| it.contains_key(key));
+        let is_given = |key: &str| given.is_some_and(|configs| configs.contains_key(key));
         let is_recent = |key: &str| known == Known::AfterLastLoss && records.is_set_after_loss(name, key);
         let has_all_overrides = known == Known::AfterLastLoss && records.complete_topics.contains(&topic.id);
         let known_keys: BTreeSet<&str> =
@@ -150,7 +150,7 @@ impl<'a> Protection<'a> {
         if let Some((key, _)) = self.tiering {
             // Apache Kafka does not tier compacted topics, and Confluent can tier by a default of the brokers.
             let is_ruled_out = key == TIERED && (has_all_overrides || compacts && known_keys.contains(POLICY));
-            if !is_ruled_out && !known_keys.contains(key) && !configs.get(key).is_some_and(|it| is_true(it)) {
+            if !is_ruled_out && !known_keys.contains(key) && !configs.get(key).is_some_and(|value| is_true(value)) {
                 self.may_be_tiered.push(name);
             }
         }
@@ -164,14 +164,14 @@ impl<'a> Protection<'a> {
         if compacts && !is_given(MIN_LAG) && !COMPACTION_KEYS.iter().all(|key| known_keys.contains(key)) {
             wanted.push((MIN_LAG, FOREVER));
             // Kafka rejects every later change to a topic whose minimum lag exceeds its maximum lag.
-            if configs.contains_key(MAX_LAG) || self.any_default(|it| it.max_compaction_lag_ms.value < i64::MAX) {
+            if configs.contains_key(MAX_LAG) || self.any_default(|config| config.max_compaction_lag_ms.value < i64::MAX) {
                 wanted.push((MAX_LAG, FOREVER));
             }
         }
         // Without uploads, Kafka accepts a local limit only if it equals the topic's limit.
-        if deletes && configs.get(ConfigKey::REMOTE_LOG_COPY_DISABLE.topic).is_some_and(|it| is_true(it)) {
+        if deletes && configs.get(ConfigKey::REMOTE_LOG_COPY_DISABLE.topic).is_some_and(|value| is_true(value)) {
             wanted.extend(
-                [ConfigKey::LOCAL_RETENTION_MS, ConfigKey::LOCAL_RETENTION_BYTES].map(|it| (it.topic, it.default)),
+                [ConfigKey::LOCAL_RETENTION_MS, ConfigKey::LOCAL_RETENTION_BYTES].map(|key| (key.topic, key.default)),
             );
         }
         wanted.retain(|(key, _)| !is_given(key));
@@ -196,12 +196,12 @@ impl<'a> Protection<'a> {
     /// that do not compact by default, gets `delete`: with retention off, that keeps every record.
     fn policy(&self, configs: &mut Configs<'a>, has_all_overrides: bool, changes: &mut Changes<'a>) -> (bool, bool) {
         if let Some(policy) = configs.get(POLICY) {
-            let has = |word: &str| policy.split(',').any(|it| it.trim().eq_ignore_ascii_case(word));
+            let has = |word: &str| policy.split(',').any(|part| part.trim().eq_ignore_ascii_case(word));
             return (has("delete"), has("compact"));
         }
         let has_defaults = self.defaults.is_some();
-        if has_defaults && self.any_default(|it| it.cleanup_policy.value.compacts()) {
-            return (self.any_default(|it| it.cleanup_policy.value.deletes()), true);
+        if has_defaults && self.any_default(|config| config.cleanup_policy.value.compacts()) {
+            return (self.any_default(|config| config.cleanup_policy.value.deletes()), true);
         }
         if !(has_defaults && has_all_overrides) {
             configs.insert(POLICY, "delete");
@@ -213,8 +213,8 @@ impl<'a> Protection<'a> {
     /// Returns whether the protective value of `key` stops something that Kafka would do with the override `before`.
     fn suspends(&self, key: &str, before: Option<&str>) -> bool {
         match key {
-            RETENTION_MS => before.is_some() || self.any_default(|it| it.retention_ms.value >= 0),
-            RETENTION_BYTES => before.is_some() || self.any_default(|it| it.retention_bytes.value >= 0),
+            RETENTION_MS => before.is_some() || self.any_default(|config| config.retention_ms.value >= 0),
+            RETENTION_BYTES => before.is_some() || self.any_default(|config| config.retention_bytes.value >= 0),
             _ => key == MIN_LAG,
         }
     }
@@ -222,7 +222,10 @@ impl<'a> Protection<'a> {
     /// Refuses if a topic may be tiered. Kafka raises the log start offset of a topic that is not tiered to its first
     /// local segment, and later deletes the remote segments below it.
     pub(super) fn check_tiering(&self) -> Result<(), Refusal> {
-        let Some((key, sign)) = self.tiering.as_ref().filter(|_| !self.may_be_tiered.is_empty()) else {
+        if self.may_be_tiered.is_empty() {
+            return Ok(());
+        }
+        let Some((key, sign)) = &self.tiering else {
             return Ok(());
         };
         let mut refusal = RefusalKind::Incomplete
@@ -307,9 +310,9 @@ fn restore_command(topic: &str, changes: &Changes<'_>) -> String {
 fn tiering_sign(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Option<(&'static str, String)> {
     let of_node = inputs.nodes().find_map(|node| {
         let id = node.node_id;
-        let is_on = |key: &str| node.property(key).is_some_and(|it| !it.eq_ignore_ascii_case("false"));
-        let holds = |topic: &str| node.replicas.iter().any(|it| it.topic == topic);
-        let has_cache = node.setup.as_ref().is_some_and(|it| it.has_remote_index_cache);
+        let is_on = |key: &str| node.property(key).is_some_and(|value| !value.eq_ignore_ascii_case("false"));
+        let holds = |topic: &str| node.replicas.iter().any(|replica| replica.topic == topic);
+        let has_cache = node.setup.as_ref().is_some_and(|setup| setup.has_remote_index_cache);
         let signs = [
             (CONFLUENT_TIERED, is_on("confluent.tier.feature"), "sets confluent.tier.feature"),
             (CONFLUENT_TIERED, holds("_confluent-tier-state"), "holds _confluent-tier-state"),

@@ -21,7 +21,7 @@ use crate::terms::{CommandLine, Order, Placeholder};
 /// Sorts nodes by their metadata logs, the newest first. Among equals, intact logs and then controllers come first.
 pub(crate) fn newest_first<'a>(nodes: impl Iterator<Item = &'a NodeFacts>) -> Vec<&'a NodeFacts> {
     let mut nodes: Vec<&NodeFacts> = nodes.collect();
-    nodes.order_by_key(|it| (Reverse((it.log.end, it.log.is_intact, it.has_role("controller"))), it.node_id));
+    nodes.order_by_key(|node| (Reverse((node.log.end, node.log.is_intact, node.has_role("controller"))), node.node_id));
     nodes
 }
 
@@ -31,8 +31,8 @@ pub(crate) fn plan_single_voter<'a>(node: &'a LocalNode, inputs: &MergeInputs<'a
     let records = inputs.records(node)?;
     let lost_nodes = check_majority_lost(node, inputs, records)?;
     let known = Assignment::of(&records.image, records.deleted_topics.clone());
-    let mut replicas = inputs.nodes().flat_map(|it| &it.replicas);
-    let is_complete = records.losses.is_empty() && !replicas.any(|it| !it.is_stray && known.lacks(it));
+    let mut replicas = inputs.nodes().flat_map(|node| &node.replicas);
+    let is_complete = records.losses.is_empty() && !replicas.any(|replica| !replica.is_stray && known.lacks(replica));
     let rebuild = Rebuild {
         node,
         inputs,
@@ -63,7 +63,7 @@ fn check_majority_lost(
     inputs: &MergeInputs<'_>,
     records: &ReadableRecords,
 ) -> Result<BTreeSet<i32>, Refusal> {
-    let newer = inputs.nodes().filter(|it| it.log.last_change > records.end);
+    let newer = inputs.nodes().filter(|node| node.log.last_change > records.end);
     if let Some(newest) = newest_first(newer).first() {
         let take = "its __cluster_metadata-0 and the meta.properties beside it into a folder DIR on this host, and add --from DIR";
         return Err(RefusalKind::Quorum
@@ -91,8 +91,8 @@ fn check_majority_lost(
     if let Some(recorded) = &records.voters {
         voters = recorded.iter().map(|voter| voter.id).collect();
     }
-    let intact = inputs.nodes().filter(|it| it.log.is_intact && voters.contains(&it.node_id));
-    let intact: BTreeSet<i32> = intact.map(|it| it.node_id).collect();
+    let intact = inputs.nodes().filter(|node| node.log.is_intact && voters.contains(&node.node_id));
+    let intact: BTreeSet<i32> = intact.map(|node| node.node_id).collect();
     // The operator may already have made this node the only voter in the configuration.
     let earlier = node.quorum_state().map_or(0, |state| state.current_voters.len());
     if intact.len() * 2 > voters.len().max(earlier) {
@@ -133,7 +133,10 @@ pub(crate) fn configured_endpoints(node: &LocalNode) -> Vec<(String, String, u16
             let (host, port) = address.rsplit_once(':')?;
             let host = host.trim_matches(['[', ']']);
             let is_usable = found.eq_ignore_ascii_case(name) && !["", "0.0.0.0", "::"].contains(&host);
-            let port: u16 = port.parse().ok().filter(|_| is_usable)?;
+            if !is_usable {
+                return None;
+            }
+            let port: u16 = port.parse().ok()?;
             Some((name.to_ascii_uppercase(), host.to_owned(), port))
         })
     };

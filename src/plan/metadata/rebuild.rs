@@ -61,7 +61,7 @@ pub(super) fn producer_ids_after<'a>(
     more: i64,
 ) -> Result<Vec<u8>, Refusal> {
     let ids = nodes.flat_map(|node| {
-        let on_disk = node.replicas.iter().map(|it| it.end.highest_producer_id);
+        let on_disk = node.replicas.iter().map(|replica| replica.end.highest_producer_id);
         on_disk.chain([node.log.next_producer_id])
     });
     let highest = ids.fold(records.state.next_producer_id, i64::max);
@@ -75,10 +75,11 @@ pub(super) fn producer_ids_after<'a>(
 
 impl Rebuild<'_> {
     pub(super) fn run(&self) -> Result<Rebuilt, Refusal> {
-        let (records, inputs) = (self.records, self.inputs);
+        let records = self.records;
+        let inputs = self.inputs;
         let nodes: Vec<&NodeFacts> = inputs.nodes().collect();
         let mut topics = topics(records, &nodes, self.authority)?;
-        let brokers: BTreeSet<i32> = inputs.brokers().map(|it| it.node_id).collect();
+        let brokers: BTreeSet<i32> = inputs.brokers().map(|broker| broker.node_id).collect();
         let mut findings = notes::created_twice(records, inputs);
         if inputs.backup_time().is_some() {
             findings.extend(reconcile(&mut topics, records, inputs, &brokers));
@@ -102,7 +103,8 @@ impl Rebuild<'_> {
         let mut values = feature_values(features.iter().map(|(name, level)| (name.as_str(), *level)));
         let mut assignment = Assignment { deleted: records.deleted_topics.clone(), ..Assignment::default() };
         let mut protection = Protection::new(records, inputs, self.known);
-        let (mut offline, mut emptied) = (Vec::new(), Vec::new());
+        let mut offline = Vec::new();
+        let mut emptied = Vec::new();
         for (name, topic) in &topics {
             values.push(encode::topic(name, topic.id));
             assignment.topics.insert(topic.id, (*name).to_owned());
@@ -138,7 +140,7 @@ impl Rebuild<'_> {
         findings.extend(notes::partitions(&offline, &emptied));
         findings.extend(protection.findings());
         let given = inputs.topic_configs.keys();
-        let unused: Vec<_> = given.filter(|it| !topics.contains_key(it.as_str())).collect();
+        let unused: Vec<_> = given.filter(|name| !topics.contains_key(name.as_str())).collect();
         findings.extend(notes::unused_settings(&unused));
         Ok(Rebuilt { values, assignment, findings })
     }
@@ -170,14 +172,14 @@ impl Rebuild<'_> {
     /// Raises the epochs of `record` above those in this node's own log, which may be newer than a copy.
     fn pass_own_epochs(&self, topic: &str, record: &mut PartitionRecord) {
         let own = self.node.records.image.topic(topic);
-        if let Some(own) = own.and_then(|it| it.partitions.get(record.partition)) {
+        if let Some(own) = own.and_then(|own| own.partitions.get(record.partition)) {
             record.leader_epoch.0 = record.leader_epoch.0.max(own.leader_epoch.0.saturating_add(EPOCH_MARGIN));
             record.partition_epoch = record.partition_epoch.max(own.partition_epoch.saturating_add(EPOCH_MARGIN));
         }
     }
 
     fn partition_count(&self, name: &str, topic: &Topic<'_>) -> i32 {
-        let internal = INTERNAL_TOPICS.iter().find(|(it, _)| *it == name && topic.recorded.is_none());
+        let internal = INTERNAL_TOPICS.iter().find(|(internal, _)| *internal == name && topic.recorded.is_none());
         let configured = internal.map_or(0, |(_, key)| self.number(key, 50));
         topic.last_partition().max(topic.last_checkpointed).saturating_add(1).max(configured)
     }
@@ -185,7 +187,7 @@ impl Rebuild<'_> {
     /// Returns a setting of the brokers, which create the internal topics. This node's own stands in if none sets it.
     fn number(&self, key: &str, default: i32) -> i32 {
         let mut nodes = self.inputs.brokers().chain([self.inputs.own]);
-        nodes.find_map(|it| it.property(key)?.parse().ok()).unwrap_or(default)
+        nodes.find_map(|node| node.property(key)?.parse().ok()).unwrap_or(default)
     }
 
     /// Refuses missing nodes and partitions unless the operator accepts them. Returns what the plan says about them.
@@ -198,9 +200,9 @@ impl Rebuild<'_> {
             "Run {} > FILE on every other node, stopped, and pass the files with --facts.",
             CommandLine::metadata_export()
         );
-        let mut nodes: BTreeSet<i32> = self.inputs.nodes().flat_map(|it| it.log.brokers.iter().copied()).collect();
+        let mut nodes: BTreeSet<i32> = self.inputs.nodes().flat_map(|node| node.log.brokers.iter().copied()).collect();
         nodes.extend(self.node.voters());
-        nodes.extend(self.records.voters.iter().flatten().map(|it| it.id));
+        nodes.extend(self.records.voters.iter().flatten().map(|voter| voter.id));
         nodes.extend(recorded_brokers(self.records));
         for reported in self.inputs.nodes() {
             nodes.remove(&reported.node_id);
@@ -214,7 +216,7 @@ impl Rebuild<'_> {
         let has_unknown_voters = self.node.diagnosis.role == Role::Voter
             && self.node.voters().is_empty()
             && self.records.voters.is_none()
-            && !self.inputs.others.iter().any(|it| it.has_role("controller"));
+            && !self.inputs.others.iter().any(|other| other.has_role("controller"));
         if has_unknown_voters && self.authority == Authority::Dirs {
             gaps.push("there are no facts of the other controllers".to_owned());
         }
@@ -237,8 +239,8 @@ impl Rebuild<'_> {
             gaps.push(format!("no node has a directory for {}", listed(&missing)));
         }
         let wanted = usize::try_from(self.number("offsets.topic.replication.factor", 3)).unwrap_or(0);
-        let offsets = topics.get(OFFSETS_TOPIC).filter(|it| it.recorded.is_none());
-        let found = offsets.and_then(|it| it.holders.values().map(Vec::len).min());
+        let offsets = topics.get(OFFSETS_TOPIC).filter(|topic| topic.recorded.is_none());
+        let found = offsets.and_then(|topic| topic.holders.values().map(Vec::len).min());
         if let Some(found) = found.filter(|found| *found < wanted) {
             gaps.push(format!("{OFFSETS_TOPIC} has only {found} of the {wanted} replicas that offsets.topic.replication.factor asks for"));
         }

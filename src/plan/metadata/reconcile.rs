@@ -20,7 +20,7 @@ pub(super) fn reconcile(
     inputs: &MergeInputs<'_>,
     brokers: &BTreeSet<i32>,
 ) -> Vec<Finding> {
-    let on_disk: BTreeSet<Uuid> = inputs.nodes().flat_map(|it| &it.replicas).map(|it| it.topic_id).collect();
+    let on_disk: BTreeSet<Uuid> = inputs.nodes().flat_map(|node| &node.replicas).map(|replica| replica.topic_id).collect();
     let [mut created, mut recreated, mut deleted, mut grown, mut moved] = [const { Vec::<String>::new() }; 5];
     topics.retain(|name, topic| {
         let Some(recorded) = topic.recorded else {
@@ -28,7 +28,7 @@ pub(super) fn reconcile(
             list.push((*name).to_owned());
             return true;
         };
-        let mut replicas = recorded.partitions.values().flat_map(|it| &it.replicas);
+        let mut replicas = recorded.partitions.values().flat_map(|partition| &partition.replicas);
         if !on_disk.contains(&topic.id)
             && replicas.all(|id| brokers.contains(id))
             && !is_kafka_topic(name)
@@ -37,7 +37,8 @@ pub(super) fn reconcile(
             deleted.push((*name).to_owned());
             return false;
         }
-        let (before, now) = (recorded.partitions.numbered().len(), i64::from(topic.last_partition()) + 1);
+        let before = recorded.partitions.numbered().len();
+        let now = i64::from(topic.last_partition()) + 1;
         if usize::try_from(now).is_ok_and(|now| now > before) {
             grown.push(format!("{name} ({before} to {now} partitions)"));
         }
@@ -57,7 +58,8 @@ pub(super) fn reconcile(
     for (what, names) in changes.iter().filter(|(_, names)| !names.is_empty()) {
         let finding =
             |severity, names: &str| Finding::new(FindingCode::MetadataLost, severity, format!("{what}: {names}."));
-        let (short, all) = (listed(names), names.join(", "));
+        let short = listed(names);
+        let all = names.join(", ");
         findings.push(finding(Severity::Warning, &short));
         findings.extend((short != all).then(|| finding(Severity::Routine, &all)));
     }

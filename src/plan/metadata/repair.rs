@@ -36,8 +36,8 @@ pub(crate) fn advise(node: &LocalNode) -> Advice {
     let known = Assignment::local(node);
     // A record that krescue cannot read may hold any partition.
     let is_understood = node.records.unknown_record.is_none();
-    let wanted = || node.replicas.iter().filter(|it| !node.obsolete_strays.contains(&it.dir_name));
-    let lacks_strays = is_understood && wanted().any(|it| it.facts.is_stray && known.lacks(&it.facts));
+    let wanted = || node.replicas.iter().filter(|replica| !node.obsolete_strays.contains(&replica.dir_name));
+    let lacks_strays = is_understood && wanted().any(|replica| replica.facts.is_stray && known.lacks(&replica.facts));
     let small = if !diagnosis.bad_files.is_empty() {
         Advice::RemoveFiles
     } else if known.restore_among(node, wanted()).is_ok_and(|strays| strays.renames.is_empty()) {
@@ -125,7 +125,7 @@ pub(crate) fn check_leader(node: &LocalNode, committed: LogEnd, known: &Assignme
     }
     // A snapshot holds only committed records.
     let snapshot = node.inspection().and_then(|log| log.snapshots.last());
-    match snapshot.filter(|it| it.end_offset > committed.offset || it.epoch.0 > committed.epoch) {
+    match snapshot.filter(|snapshot| snapshot.end_offset > committed.offset || snapshot.epoch.0 > committed.epoch) {
         Some(snapshot) => Err(RefusalKind::Quorum
             .because(format!(
                 "the quorum leader has lost records: it is at offset {} in epoch {}, but this node has the snapshot {}",

@@ -128,12 +128,13 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
         let top_level = denied_at_top_level(user, dir);
         if let Some(first) = top_level.first() {
             let at_boot = offline(facts, &dir.path);
+            let fixable = if is_log_dir { top_level.as_slice() } else { &[] };
             problems.push(
-                Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, top_level.len(), at_boot))
+            Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, top_level.len(), at_boot))
                     .dir(&dir.path)
                     .file(first.name)
                     .next(next_step(user, &dir.path, &top_level, is_log_dir))
-                    .fix(top_level.iter().filter(|_| is_log_dir).map(|refused| dir_fix(user, refused))),
+                    .fix(fixable.iter().map(|refused| dir_fix(user, refused))),
             );
         }
         for log in &dir.partitions {
@@ -153,13 +154,14 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
             } else {
                 offline(facts, &dir.path)
             };
+            let fixable = if is_log_dir { refused.as_slice() } else { &[] };
             problems.push(
-                Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, refused.len(), at_boot))
+            Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, refused.len(), at_boot))
                     .dir(&dir.path)
                     .partition(&log.dir_name)
                     .file(first.name)
                     .next(next_step(user, &dir.path.join(&log.dir_name), &refused, is_log_dir))
-                    .fix(refused.iter().filter(|_| is_log_dir).map(|refused| step(user, refused))),
+                    .fix(fixable.iter().map(|refused| step(user, refused))),
             );
         }
     }
@@ -211,7 +213,7 @@ fn chown_command(user: Option<&StartupUser>, dir: &Path, refused: &[Denied<'_>])
     let dir = shell::quote(dir);
     // With the slash, `chown -R` follows a dir that is a symbolic link.
     let mut command = format!("chown -R {} {dir}/", chown_owner(user));
-    if refused.iter().any(|it| (it.access.mode >> 6) & it.wanted != it.wanted) {
+    if refused.iter().any(|denied| (denied.access.mode >> 6) & denied.wanted != denied.wanted) {
         let _ = write!(command, " && chmod -R u+rwX {dir}/");
     }
     command
@@ -221,7 +223,8 @@ fn chown_command(user: Option<&StartupUser>, dir: &Path, refused: &[Denied<'_>])
 ///
 /// An unknown user is assumed not to be root, because a new volume belongs to root and few brokers run as root.
 pub(super) fn unwritable(facts: &StartupFacts, dir: &LogDirFacts) -> Option<(String, String)> {
-    let (access, wanted) = (dir.access, READ | WRITE | SEARCH);
+    let access = dir.access;
+    let wanted = READ | WRITE | SEARCH;
     let cause = match &facts.user {
         Some(user) if user.may(access, wanted) => return None,
         Some(user) => format!("The broker's user {} cannot write to the directory.", user.name),

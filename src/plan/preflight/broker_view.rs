@@ -49,11 +49,11 @@ impl BrokerView {
     ) -> String {
         let log_dirs: Vec<&Path> = log_dirs.into_iter().collect();
         let setting = |key: &str, dirs: &[&Path]| {
-            let dirs: Vec<_> = dirs.iter().map(|it| self.path(it).display().to_string()).collect();
+            let dirs: Vec<_> = dirs.iter().map(|dir| self.path(dir).display().to_string()).collect();
             let variable = |prefix: &str| format!("{prefix}{}", key.to_uppercase().replace('.', "_"));
             format!("{}={}", self.settings_prefix.map_or_else(|| key.to_owned(), variable), dirs.join(","))
         };
-        let metadata = metadata_dir.map_or_else(String::new, |it| setting("metadata.log.dir", &[it]) + " and ");
+        let metadata = metadata_dir.map_or_else(String::new, |dir| setting("metadata.log.dir", &[dir]) + " and ");
         let change = metadata + &setting("log.dirs", &log_dirs);
         let file = file.map_or_else(|| "server.properties".to_owned(), shell::quote);
         let line = line.map_or_else(String::new, |line| format!(" (line {line})"));
@@ -67,7 +67,7 @@ impl BrokerView {
             }
             None => format!("In the broker's own {file}{line}, set {change} before you start the broker."),
         };
-        let unseen = log_dirs.iter().filter(|it| self.inside(it).is_none());
+        let unseen = log_dirs.iter().filter(|dir| self.inside(dir).is_none());
         unseen.fold(step, |step, dir| format!("{step} Mount {} in the container at the same path.", shell::quote(dir)))
     }
 }

@@ -107,11 +107,11 @@ fn partitions_in(dir: &LogDirFacts) -> BTreeSet<TopicPartition> {
 /// Gives the `problem` of a checkpoint with a bad sector its fix. `bytes` has zeros where the file cannot be read.
 pub(crate) fn rewrite_unreadable_checkpoint(dir: &LogDirFacts, bytes: &[u8], problem: &mut Problem) {
     let mut checkpoints = dir.checkpoints.iter();
-    let Some(checkpoint) = checkpoints.find(|it| Some(it.name) == problem.finding.file.as_deref()) else {
+    let Some(checkpoint) = checkpoints.find(|checkpoint| Some(checkpoint.name) == problem.finding.file.as_deref()) else {
         return;
     };
     let here = partitions_in(dir);
-    let salvaged = salvage(bytes, checkpoint.tmp.bytes(), |it| here.contains(it));
+    let salvaged = salvage(bytes, checkpoint.tmp.bytes(), |partition| here.contains(partition));
     let effect = match checkpoint.name {
         LOG_START_CHECKPOINT => {
             " A partition without an entry starts at its first segment, so deleted records can come back."

@@ -33,14 +33,14 @@ fn stamps(log: &PartitionFacts) -> Vec<FileStamp> {
 /// Returns the log dirs whose evacuation has begun.
 pub(crate) fn evacuated(facts: &StartupFacts) -> Vec<Evacuated<'_>> {
     let sources = facts.dirs.iter();
-    sources.filter_map(|it| progress(facts, it)).collect()
+    sources.filter_map(|source| progress(facts, source)).collect()
 }
 
 fn progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evacuated<'a>> {
-    let marked = |of: &LogDirFacts, on: &LogDirFacts| on.entry(&marker_name(&of.path)).map(|it| it.mtime_ns);
+    let marked = |of: &LogDirFacts, on: &LogDirFacts| on.entry(&marker_name(&of.path)).map(|marker| marker.mtime_ns);
     // A replaced disk can have become the target of a later evacuation.
     let targets = facts.dirs.iter();
-    let targets: Vec<_> = targets.filter(|it| marked(source, it) > marked(it, source)).collect();
+    let targets: Vec<_> = targets.filter(|target| marked(source, target) > marked(target, source)).collect();
     targets.first()?;
     let copies = targets.iter().flat_map(|dir| {
         let logs = dir.partitions.iter();
@@ -49,7 +49,7 @@ fn progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evac
     let copies: HashMap<_, _> = copies.collect();
     let mut found = Evacuated {
         source,
-        targets: targets.iter().map(|it| it.path.as_path()).collect(),
+        targets: targets.iter().map(|target| target.path.as_path()).collect(),
         copied: BTreeSet::new(),
         left: Vec::new(),
         metadata_dir: None,
@@ -71,9 +71,9 @@ fn progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evac
 
 /// Gives the step for each evacuated log dir in the broker's own paths, which a rule does not know.
 pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, problems: &mut [Problem]) {
-    for problem in problems.iter_mut().filter(|it| it.kind == ProblemKind::Evacuation && it.partition.is_none()) {
+    for problem in problems.iter_mut().filter(|problem| problem.kind == ProblemKind::Evacuation && problem.partition.is_none()) {
         let sources = evacuated(facts);
-        if let Some(found) = sources.iter().find(|it| Some(&it.source.path) == problem.dir.as_ref()) {
+        if let Some(found) = sources.iter().find(|evacuated| Some(&evacuated.source.path) == problem.dir.as_ref()) {
             problem.finding = still_in_use(facts, found, view).finding;
         }
     }
@@ -82,10 +82,10 @@ pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, probl
 /// Reports each evacuated log dir that is still in use, and each copy that waits for its salvage.
 pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
     let sources = evacuated(facts);
-    let mut problems: Vec<_> = sources.iter().map(|it| still_in_use(facts, it, &BrokerView::default())).collect();
+    let mut problems: Vec<_> = sources.iter().map(|source| still_in_use(facts, source, &BrokerView::default())).collect();
     for dir in &facts.dirs {
-        let has_map = |log: &&PartitionFacts| log.entries.iter().any(|it| it.name.ends_with(MAP_SUFFIX));
-        let logs = dir.logs().filter(|it| matches!(it.parsed, DirName::Normal(_)));
+        let has_map = |log: &&PartitionFacts| log.entries.iter().any(|file| file.name.ends_with(MAP_SUFFIX));
+        let logs = dir.logs().filter(|log| matches!(log.parsed, DirName::Normal(_)));
         for log in logs.filter(has_map) {
             let next = format!("Run {}.", CommandLine::salvage().partition(&log.dir_name));
             problems.extend(unsalvaged(&stamps(log)).map(|file| {
@@ -104,11 +104,12 @@ pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
 }
 
 fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>, view: &BrokerView) -> Problem {
-    let (source, config) = (&found.source.path, &facts.config);
-    let others = facts.dirs.iter().filter(|it| it.has_logs && it.path != *source);
+    let source = &found.source.path;
+    let config = &facts.config;
+    let others = facts.dirs.iter().filter(|dir| dir.has_logs && dir.path != *source);
     let change = view.config_change(
         (config.file.as_deref(), config.log_dirs_line),
-        others.map(|it| it.path.as_path()),
+        others.map(|dir| dir.path.as_path()),
         found.metadata_dir,
     );
     let copied = counted(found.copied.len(), "partition");

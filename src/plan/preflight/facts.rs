@@ -327,7 +327,7 @@ impl PartitionFacts {
         // Many rules ask for the segments, and a suffix is much cheaper to compare than a name is to parse.
         let files = |suffix: &'static str| {
             let entries = self.entries.iter();
-            entries.filter(move |it| it.kind == EntryKind::File && it.name.ends_with(suffix))
+            entries.filter(move |entry| entry.kind == EntryKind::File && entry.name.ends_with(suffix))
         };
         for entry in files(".log") {
             if let PartitionFile::Segment { offset, kind: FileKind::Log } = PartitionFile::parse(&entry.name) {
@@ -392,8 +392,8 @@ impl LogDirFacts {
 
     /// Returns the partition dirs that the log manager loads.
     pub(crate) fn logs(&self) -> impl Iterator<Item = &PartitionFacts> {
-        let logs = self.partitions.iter().filter(|log| !log.is_metadata_log());
-        logs.filter(|_| self.has_logs)
+        let partitions = if self.has_logs { self.partitions.as_slice() } else { &[] };
+        partitions.iter().filter(|log| !log.is_metadata_log())
     }
 }
 

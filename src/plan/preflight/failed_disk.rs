@@ -253,7 +253,7 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerV
         next
     } else {
         let dirs = left.iter().map(Path::new);
-        let home = dirs.clone().next().filter(|_| is_home);
+        let home = if is_home { dirs.clone().next() } else { None };
         view.config_change((facts.config.file.as_deref(), facts.config.log_dirs_line), dirs, home)
     };
     let next = if is_home {

@@ -23,11 +23,12 @@ pub(crate) struct History {
 impl History {
     pub(crate) fn of(facts: &StartupFacts) -> Self {
         let mut history = Self { is_complete: true, ..Self::default() };
-        for dir in facts.dirs.iter().filter(|it| it.has_logs) {
-            let (deleted, points) = (deleted_dirs(facts, dir), recovery_points(dir));
-            let written = |name: &str| dir.entry(name).map(|it| it.mtime_ns);
-            let (checkpointed_at, flushed_at) =
-                (written(HIGH_WATERMARK_CHECKPOINT), written(RECOVERY_POINT_CHECKPOINT));
+        for dir in facts.dirs.iter().filter(|dir| dir.has_logs) {
+            let deleted = deleted_dirs(facts, dir);
+            let points = recovery_points(dir);
+            let written = |name: &str| dir.entry(name).map(|file| file.mtime_ns);
+            let checkpointed_at = written(HIGH_WATERMARK_CHECKPOINT);
+            let flushed_at = written(RECOVERY_POINT_CHECKPOINT);
             let is_copy =
                 LazyCell::new(|| has_times_of_copy(dir.meta.bytes()?, written(META_PROPERTIES)?, checkpointed_at?));
             let mut has_watermarks = false;
@@ -38,10 +39,10 @@ impl History {
                 has_watermarks |= file.name == HIGH_WATERMARK_CHECKPOINT;
                 for (partition, offset) in checkpoint.into_entries() {
                     let is_dropped = file.name == HIGH_WATERMARK_CHECKPOINT
-                        && points.as_ref().is_some_and(|it| it.get(&partition).is_none());
+                        && points.as_ref().is_some_and(|points| points.get(&partition).is_none());
                     let past = PartitionPast {
                         checkpointed_at,
-                        dropped_at: flushed_at.filter(|_| is_dropped),
+                        dropped_at: if is_dropped { flushed_at } else { None },
                         has_deleted_dir: deleted.contains(&partition),
                         is_moving_in: false,
                         recreated_at: None,
@@ -76,13 +77,13 @@ fn deleted_dirs<'a>(facts: &StartupFacts, dir: &'a LogDirFacts) -> BTreeSet<&'a 
         let DirName::Delete(partition) = &log.parsed else {
             return None;
         };
-        let topic = facts.image.as_ref().and_then(|it| it.topic(&partition.topic));
-        topic.is_none_or(|it| Some(it.topic_id) != log.topic_id()).then_some(partition)
+        let topic = facts.image.as_ref().and_then(|image| image.topic(&partition.topic));
+        topic.is_none_or(|topic| Some(topic.topic_id) != log.topic_id()).then_some(partition)
     });
     deleted.collect()
 }
 
 fn recovery_points(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
-    let points = dir.checkpoints.iter().find(|it| it.name == RECOVERY_POINT_CHECKPOINT)?;
-    OffsetCheckpoint::parse(points.file.bytes().filter(|it| !it.is_empty())?).ok()
+    let points = dir.checkpoints.iter().find(|checkpoint| checkpoint.name == RECOVERY_POINT_CHECKPOINT)?;
+    OffsetCheckpoint::parse(points.file.bytes().filter(|bytes| !bytes.is_empty())?).ok()
 }

@@ -62,7 +62,7 @@ pub(super) fn meta_properties(ids: &KnownIds<'_>) -> Vec<Problem> {
                  A broker in ZooKeeper mode writes a new one at startup."
                     .to_owned()
             }
-            (None, SmallFile::Missing) if dir.entries.iter().all(|it| it.name == "lost+found") => {
+            (None, SmallFile::Missing) if dir.entries.iter().all(|entry| entry.name == "lost+found") => {
                 let (cause, chown) = unwritable(facts, dir).unzip();
                 text.extend(cause.map(|cause| format!(" {cause}")));
                 empty_dir_step(facts, dir, chown)
@@ -98,7 +98,7 @@ fn without_node_id(facts: &StartupFacts, path: &Path, bytes: &[u8]) -> Option<St
     let mut all = facts.dirs.iter().filter_map(parsed);
     let error = if facts.config.is_kraft() {
         "Error: node ID not found"
-    } else if facts.version < KafkaVersion::new(3, 7, 0) && all.any(|it| it.node_id.is_some()) {
+    } else if facts.version < KafkaVersion::new(3, 7, 0) && all.any(|meta| meta.node_id.is_some()) {
         "BrokerMetadata is not consistent across log.dirs"
     } else {
         return None;
@@ -115,7 +115,7 @@ fn without_node_id(facts: &StartupFacts, path: &Path, bytes: &[u8]) -> Option<St
 fn empty_dir_step(facts: &StartupFacts, dir: &LogDirFacts, chown: Option<String>) -> String {
     // A mount point without its volume is empty and belongs to root too, but it is on the root volume.
     let volume = dir.volume.as_ref();
-    let is_mounted = volume.is_some_and(|it| it.mount_point.parent().is_some());
+    let is_mounted = volume.is_some_and(|volume| volume.mount_point.parent().is_some());
     let format = format_command(facts);
     match chown {
         Some(chown) if is_mounted => format!(

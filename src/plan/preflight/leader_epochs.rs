@@ -34,11 +34,12 @@ pub(super) fn leader_epochs(facts: &StartupFacts) -> Vec<Problem> {
                 SmallFile::Unreadable(cause) => {
                     let problem =
                         unreadable(facts, &dir.path, cause).partition(&log.dir_name).file(LEADER_EPOCH_CHECKPOINT);
-                    let file = log.entries.iter().find(|it| it.name == LEADER_EPOCH_CHECKPOINT);
-                    problems.push(match file.filter(|_| cause.failure == Some(IoFailure::BAD_SECTOR)) {
-                        Some(file) => with_rebuild(problem, log, (&[], file.len), "has a bad sector"),
-                        None => problem,
-                    });
+                    let file = log.entries.iter().find(|file| file.name == LEADER_EPOCH_CHECKPOINT);
+                    if cause.failure == Some(IoFailure::BAD_SECTOR) && let Some(file) = file {
+                        problems.push(with_rebuild(problem, log, (&[], file.len), "has a bad sector"));
+                    } else {
+                        problems.push(problem);
+                    }
                 }
                 SmallFile::Bytes(bytes) => {
                     if let Err(error) = leader_epoch_checkpoint::parse(bytes) {

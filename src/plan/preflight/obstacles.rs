@@ -22,7 +22,7 @@ pub(crate) fn startup_obstacles(
         for dir in &facts.dirs {
             let mut fatal = problems
                 .iter()
-                .filter(|it| it.finding.severity == Severity::Fatal && it.dir.as_ref() == Some(&dir.path));
+                .filter(|problem| problem.finding.severity == Severity::Fatal && problem.dir.as_ref() == Some(&dir.path));
             let Some(first) = fatal.next() else { continue };
             let others = match fatal.count() {
                 0 => String::new(),

@@ -116,7 +116,7 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                     Problem::new(FindingCode::SegmentTooLarge, StartupEffect::Exits, text).next(
                         "Kafka did not write this file. Find out what did, and restore the segment from a backup.",
                     )
-                } else if emptied.binary_search_by_key(&segment.base_offset, |it| it.0).is_ok() {
+                } else if emptied.binary_search_by_key(&segment.base_offset, |emptied| emptied.0).is_ok() {
                     let text = format!(
                         "{file} has lost its records: it is empty, but later \
                          segments exist. Kafka will load it without a warning."
@@ -154,13 +154,15 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
 pub(super) fn indexes(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &facts.dirs {
-        let (mut count, mut bytes, mut first) = (0_u64, 0_u64, None);
+        let mut count = 0_u64;
+        let mut bytes = 0_u64;
+        let mut first = None;
         for log in dir.logs() {
             let segments = log.segments();
             for segment in segments.iter().filter(|segment| segment.index.is_none()) {
                 let file = segment_file_name(segment.base_offset, FileKind::Index);
                 if !is_index_lost(&file, segment.bytes, |name| {
-                    log.entries.binary_search_by(|it| it.name.as_str().cmp(name)).is_ok()
+                    log.entries.binary_search_by(|file| file.name.as_str().cmp(name)).is_ok()
                 }) {
                     continue;
                 }

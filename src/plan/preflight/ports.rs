@@ -95,7 +95,9 @@ mod tests {
     fn voters_need_a_majority_and_bootstrap_servers_need_one() {
         const VOTERS: &str = "controller.quorum.voters";
         const SERVERS: &str = "controller.quorum.bootstrap.servers";
-        let (reachable, unreachable, own) = ((false, true), (false, false), (true, true));
+        let reachable = (false, true);
+        let unreachable = (false, false);
+        let own = (true, true);
         let warning = Some((StartupEffect::Nothing, Severity::Warning));
         let dies = Some((StartupEffect::Exits, Severity::Fatal));
         let waits = Some((StartupEffect::TakesLonger, Severity::Warning));

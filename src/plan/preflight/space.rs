@@ -94,7 +94,7 @@ impl OnVolume<'_> {
 /// Returns how many more inodes must be free on the volume of `dir`.
 pub(crate) fn missing_inodes(facts: &StartupFacts, dir: &Path) -> u64 {
     let mut volumes = by_volume(facts).into_iter();
-    let of = volumes.find(|of| of.dirs.iter().any(|it| it.path == dir));
+    let of = volumes.find(|of| of.dirs.iter().any(|log_dir| log_dir.path == dir));
     of.and_then(|of| of.inode_needs().1.checked_sub(of.volume.free_inodes?)).unwrap_or(0)
 }
 
@@ -143,21 +143,21 @@ fn is_quiet(log: &PartitionFacts) -> bool {
         return false;
     };
     let base = segment.base_offset;
-    let files = || log.entries.iter().filter(|it| it.kind == EntryKind::File && it.len > 0);
+    let files = || log.entries.iter().filter(|entry| entry.kind == EntryKind::File && entry.len > 0);
     let has = |kind| {
         let name = segment_file_name(base, kind);
-        files().any(|it| it.name == name)
+        files().any(|file| file.name == name)
     };
     // Kafka deletes this snapshot before it writes the new one. The shutdown or recovery that left it also wrote the
     // first page of the time index.
     let has_later_snapshot = || {
-        files().any(|it| {
-            matches!(PartitionFile::parse(&it.name),
+        files().any(|file| {
+            matches!(PartitionFile::parse(&file.name),
                 PartitionFile::Segment { offset, kind: FileKind::Snapshot } if offset > base)
         })
     };
     let is_rewritten = segment.bytes <= SMALL_SEGMENT
-        && log.epochs.bytes().is_some_and(|it| !it.is_empty())
+        && log.epochs.bytes().is_some_and(|bytes| !bytes.is_empty())
         && has(FileKind::TimeIndex)
         && has_later_snapshot();
     (segment.bytes == 0 || is_rewritten) && (base.0 == 0 || has(FileKind::Snapshot))
@@ -167,7 +167,7 @@ impl OnVolume<'_> {
     /// Returns the part of [`Self::startup_bytes`] that the quiet logs do not need.
     fn unused_bytes(&self) -> u64 {
         let unclean = self.dirs.iter().filter(|dir| !dir.is_clean());
-        let quiet = unclean.flat_map(|dir| dir.logs()).filter(|it| is_quiet(it));
+        let quiet = unclean.flat_map(|dir| dir.logs()).filter(|log| is_quiet(log));
         quiet.skip(QUIET_LOGS_IN_FULL).count() as u64 * unused_by_quiet_log(self.volume.block)
     }
 
@@ -249,17 +249,18 @@ impl SpaceNeed {
     pub(crate) fn of(facts: &StartupFacts) -> Vec<Self> {
         let is_root = facts.user.as_ref().is_some_and(|user| user.uid == 0);
         let need = |of: OnVolume<'_>| {
-            let (volume, dirs) = (of.volume, || of.dirs.iter().copied());
+            let volume = of.volume;
+            let dirs = || of.dirs.iter().copied();
             let of_log = |dir: &LogDirFacts, log: &PartitionFacts| {
-                let scanned = log.scanned().into_iter().filter(|_| !dir.is_clean());
-                log_need(volume.block, &scanned.map(|it| it.bytes).collect::<Vec<_>>())
+                let scanned = if dir.is_clean() { Vec::new() } else { log.scanned() };
+                log_need(volume.block, &scanned.iter().map(|segment| segment.bytes).collect::<Vec<_>>())
             };
             let logs: u64 = dirs().flat_map(|dir| dir.logs().map(move |log| of_log(dir, log))).sum();
             let unused = of.unused_bytes();
             let minimum = of.startup_bytes().saturating_sub(unused).max(MIN_BLOCKS * volume.block);
             let free = if is_root { volume.free } else { volume.available };
             Self {
-                dirs: dirs().map(|it| it.path.clone()).collect(),
+                dirs: dirs().map(|dir| dir.path.clone()).collect(),
                 mount_point: volume.mount_point.clone(),
                 free,
                 startup: logs.saturating_sub(unused).max(minimum) + SPARE_BLOCKS * volume.block,
@@ -329,7 +330,8 @@ impl SpaceNeed {
         } else {
             return None;
         };
-        let (mount, free) = (self.mount_point.display(), size_text(self.free));
+        let mount = self.mount_point.display();
+        let free = size_text(self.free);
         let state = if has_failed { "is still full, with" } else { "has" };
         let text = format!("{}, but its volume {state} only {free} free. {effect}.", self.text());
         let mut next = format!("Free space on {mount} before you start the broker.");
@@ -349,5 +351,5 @@ impl SpaceNeed {
 /// Compares the free blocks with the bytes that startup writes.
 pub(super) fn blocks(facts: &StartupFacts) -> Vec<Problem> {
     let needs = SpaceNeed::of(facts);
-    needs.iter().filter_map(|it| it.problem(facts)).collect()
+    needs.iter().filter_map(|need| need.problem(facts)).collect()
 }

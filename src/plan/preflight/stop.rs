@@ -200,7 +200,8 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let age = metadata_age(image.timestamp, facts.now);
     for (topic, of_topic) in image.topics() {
         let min = min_isr_of(image, topic, stop.min_isr);
-        let (mut gone, mut below) = (Vec::new(), Vec::new());
+        let mut gone = Vec::new();
+        let mut below = Vec::new();
         let mut dead_peer = None;
         for (number, partition) in of_topic.partitions.numbered() {
             if !partition.isr.contains(&node) {
@@ -214,7 +215,7 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
             } else {
                 continue;
             }
-            let is_dead = |id: &i32| *id != node && image.broker(*id).is_some_and(|it| it.fenced);
+            let is_dead = |id: &i32| *id != node && image.broker(*id).is_some_and(|broker| broker.fenced);
             dead_peer = dead_peer.or_else(|| partition.replicas.iter().copied().find(is_dead));
         }
         // No replica on a dead broker catches up by itself.

@@ -53,24 +53,27 @@ pub(super) fn stray_except(
             let DirName::Normal(partition) = &log.parsed else {
                 continue;
             };
-            let Some(why) = why(facts, image, log, partition).filter(|_| !skip(log)) else {
-                continue;
+            let Some(why) = why(facts, image, log, partition) else {
+            continue;
             };
+            if skip(log) {
+            continue;
+            }
             let is_missing = log.metadata == SmallFile::Missing;
             let at_boot = if is_missing && facts.version < MISSING_ID_IS_STRAY {
                 StartupEffect::Exits
             } else {
                 StartupEffect::MarksStray
             };
-            let is_empty = || log.segments().iter().all(|it| it.bytes == 0 && it.base_offset.0 == 0);
+            let is_empty = || log.segments().iter().all(|segment| segment.bytes == 0 && segment.base_offset.0 == 0);
             let routine = if log.topic_id().is_some_and(is_deleted) {
                 Some("its topic was deleted")
             } else if is_missing && is_empty() && (is_running || !history.had_records(partition)) {
                 Some("Kafka had not finished creating it")
             } else {
-                image.filter(|it| is_reassigned(it, log, partition)).map(|_| "it was reassigned to other brokers")
+                image.filter(|image| is_reassigned(image, log, partition)).map(|_| "it was reassigned to other brokers")
             };
-            if let Some(cause) = routine.filter(|_| at_boot == StartupEffect::MarksStray) {
+            if at_boot == StartupEffect::MarksStray && let Some(cause) = routine {
                 let text = format!("Kafka will rename the directory to -stray, because {cause}.");
                 let note = Problem::new(FindingCode::StrayPartition, StartupEffect::Nothing, text);
                 problems.push(note.dir(&dir.path).partition(&log.dir_name));
@@ -121,13 +124,13 @@ fn is_reassigned(image: &MetadataImage, log: &PartitionFacts, partition: &TopicP
     log.topic_id().and_then(|id| image.topic_name(id)) == Some(partition.topic.as_str())
         && image
             .partition(partition)
-            .is_some_and(|it| !it.isr.is_empty() && epochs.last().map_or(0, |last| last.epoch.0) < it.leader_epoch.0)
+            .is_some_and(|state| !state.isr.is_empty() && epochs.last().map_or(0, |last| last.epoch.0) < state.leader_epoch.0)
 }
 
 /// Checks whether the partition was created during this check, and so after the metadata was read.
 fn is_created_since(facts: &StartupFacts, log: &PartitionFacts) -> bool {
-    let file = log.entries.iter().find(|it| it.name == PARTITION_METADATA);
-    file.zip(facts.host.clock).is_some_and(|(it, began)| it.mtime_ns / 1_000_000 > began.0)
+    let file = log.entries.iter().find(|file| file.name == PARTITION_METADATA);
+    file.zip(facts.host.clock).is_some_and(|(file, began)| file.mtime_ns / 1_000_000 > began.0)
 }
 
 fn why(

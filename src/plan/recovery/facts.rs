@@ -123,7 +123,7 @@ impl Facts {
         match need {
             Need::Read { file } => self.files.contains_key(file),
             Need::Lookup(request) => self.lookups.contains_key(request),
-            Need::Scan(requests) => requests.iter().all(|it| self.scans.contains_key(&it.base_offset)),
+            Need::Scan(requests) => requests.iter().all(|request| self.scans.contains_key(&request.base_offset)),
             Need::Replay(request) => self.replays.contains_key(request),
             Need::Walk(request) => self.walks.contains_key(request),
             Need::Cut(request) => self.cuts.contains_key(request),

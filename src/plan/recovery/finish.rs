@@ -49,9 +49,10 @@ impl Recovery {
         self.truncate(state, &mut producers, Ends { log_start, log_end })?;
         self.check_high_watermark(state, log_end);
         let is_cut =
-            state.log_end_offset < Some(log_end) || state.findings.iter().any(|it| it.severity == Severity::Loss);
-        let open = producers.state.first_undecided_offset().filter(|_| is_cut);
-        state.findings.extend(open.map(findings::open_at_cut));
+            state.log_end_offset < Some(log_end) || state.findings.iter().any(|finding| finding.severity == Severity::Loss);
+        if is_cut && let Some(open) = producers.state.first_undecided_offset() {
+            state.findings.push(findings::open_at_cut(open));
+        }
         state.phase = Phase::Compare;
         Ok(())
     }
@@ -70,7 +71,7 @@ impl Recovery {
         }
         for base in state.segments_from(first) {
             // A lookup cannot fail in a segment that has passed a scan.
-            let is_found = if let Some(end) = state.segments.get(&base).and_then(|it| it.next_offset) {
+            let is_found = if let Some(end) = state.segments.get(&base).and_then(|segment| segment.next_offset) {
                 end > first.max(base)
             } else {
                 let walked = self.facts.walk(WalkRequest {
@@ -152,7 +153,8 @@ impl Recovery {
     /// Follows the last segment's headers from its last index entry on, as a clean load does.
     fn walk_to_end(&self, state: &mut State, base: Offset, segment: &Segment) -> Result<Offset, Interrupt> {
         let index = name_of(base, FileKind::Index);
-        let (mut from, mut target) = (Position(0), base);
+        let mut from = Position(0);
+        let mut target = base;
         if state.dir.get(&index).is_some_and(|file| file.len() > 0) {
             let bytes = self.bytes(state, &index)?;
             (from, target) = last_entry(&bytes, base);
@@ -239,15 +241,15 @@ impl Recovery {
             let is_settled = state.loss.reasons.is_empty() && self.inputs.truncation.is_none();
             // Zeros hold nothing that a decision could keep.
             let cuts = state.findings.iter();
-            let cuts = cuts.filter(|it| it.code != FindingCode::ZeroTail);
-            let bytes = cuts.clone().map(|it| it.lost_bytes).sum();
-            let is_lost = |cut: &Finding| cut.file.as_ref().is_some_and(|it| self.lost_tails.contains(it));
-            let has_choice = cuts.filter(|it| it.lost_bytes > 0).any(|it| !is_lost(it));
-            let proof = self.proof.filter(|it| match bytes {
-                0 => it.refills(log_end, high_watermark),
-                _ => it.covers(high_watermark),
+            let cuts = cuts.filter(|finding| finding.code != FindingCode::ZeroTail);
+            let bytes = cuts.clone().map(|cut| cut.lost_bytes).sum();
+            let is_lost = |cut: &Finding| cut.file.as_ref().is_some_and(|file| self.lost_tails.contains(file));
+            let has_choice = cuts.filter(|cut| cut.lost_bytes > 0).any(|cut| !is_lost(cut));
+            let proof = self.proof.filter(|proof| match bytes {
+                0 => proof.refills(log_end, high_watermark),
+                _ => proof.covers(high_watermark),
             });
-            if let Some(proof) = proof.filter(|_| is_settled) {
+            if is_settled && let Some(proof) = proof {
                 let refetched = findings::refetched_from(proof.leader, log_end, high_watermark);
                 return state.findings.push(refetched);
             }

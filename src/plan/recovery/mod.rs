@@ -255,7 +255,8 @@ impl Recovery {
         let is_loaded = self.state.log_end_offset.is_some() || self.swap_left_to_broker().is_some();
         let refuses_truncation = no_effect && is_loaded;
         let set_aside = self.is_set_aside();
-        let asked = self.decision().filter(|_| self.stopped.is_none() || self.kafka_outcome.is_some() || set_aside);
+        let may_ask = self.stopped.is_none() || self.kafka_outcome.is_some() || set_aside;
+        let asked = if may_ask { self.decision() } else { None };
         // The decision cannot be applied, and the computed steps do not match Kafka's recovery either.
         let reopened = asked.as_ref().is_some_and(|(ask, _)| !ask.accepted)
             && matches!(self.inputs.on_loss, OnLoss::CutHere | OnLoss::Leave | OnLoss::SetAside);
@@ -265,7 +266,7 @@ impl Recovery {
             let start = self.inputs.log_start_or_zero();
             (self.state.log_start_offset, self.state.log_end_offset) = (Some(start), Some(start));
         }
-        let more = self.refused_set_aside().filter(|_| asked.is_none());
+        let more = if asked.is_none() { self.refused_set_aside() } else { None };
         let steps = if untouched {
             Vec::new()
         } else if set_aside {
@@ -297,8 +298,8 @@ impl Recovery {
             findings,
             steps,
             segments: self.state.summaries.into_values().collect(),
-            log_start_offset: self.state.log_start_offset.filter(|_| ends),
-            log_end_offset: self.state.log_end_offset.filter(|_| ends),
+            log_start_offset: if ends { self.state.log_start_offset } else { None },
+            log_end_offset: if ends { self.state.log_end_offset } else { None },
             recovery_point: match self.kafka_outcome {
                 Some(kafkas_way) => kafkas_way.recovery_point,
                 None => self.inputs.recovery_point,

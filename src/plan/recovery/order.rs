@@ -148,16 +148,18 @@ impl<'a> Order<'a> {
     ///   it, so the swap stays until the result exists.
     fn prerequisite<'s>(&self, step: &Step, steps: &'s [Step], renamed_to: &BTreeSet<&str>) -> Option<&'s Step> {
         if let StepAction::Rename { to } = &step.action {
-            return steps.iter().find(|it| it.file == *to && removes(it));
+            return steps.iter().find(|other| other.file == *to && removes(other));
         }
         if matches!(step.action, StepAction::SetLen { .. }) && renamed_to.contains(step.file.as_str()) {
-            let gives_name = |it: &&Step| matches!(&it.action, StepAction::Rename { to } if *to == step.file);
+            let gives_name = |other: &&Step| matches!(&other.action, StepAction::Rename { to } if *to == step.file);
             return steps.iter().find(gives_name);
         }
         let name = step.file.strip_suffix(SWAP_SUFFIX)?;
         let is_valid_index = !self.state.invalid_swaps.contains(&step.file) && !PartitionFile::parse(name).is_log();
-        let writer = steps.iter().find(|it| it.file == name && !removes(it));
-        writer.filter(|_| removes(step) && is_valid_index && !self.is_of_hidden(name, FileKind::Index))
+        if !removes(step) || !is_valid_index || self.is_of_hidden(name, FileKind::Index) {
+            return None;
+        }
+        steps.iter().find(|other| other.file == name && !removes(other))
     }
 
     /// Returns whether a sync is needed between two steps, because Kafka would be misled if a power loss kept only the
@@ -242,7 +244,8 @@ impl<'a> Order<'a> {
     }
 
     fn stage_of_index(&self, step: &Step, base: Offset, kind: FileKind, renamed_to: &BTreeSet<&str>) -> Stage {
-        let (state, is_new) = (self.state, step.action.is_new_file());
+        let state = self.state;
+        let is_new = step.action.is_new_file();
         let is_hidden = self.hidden.contains(&base);
         let is_split = is_hidden || state.split_bases.contains(&base);
         // Without this index Kafka scans the segment, regardless of the recovery point.

@@ -182,7 +182,8 @@ impl<'a> Producers<'a> {
     /// Loads the newest snapshot that decodes; removes those that do not (`loadFromSnapshot`).
     fn load_newest(&mut self, state: &mut State, log_start: Offset) -> Result<(), Interrupt> {
         self.state.clear();
-        let (mut corrupt, mut replayed) = (0, ReplayedBytes::default());
+        let mut corrupt = 0;
+        let mut replayed = ReplayedBytes::default();
         while let Some(offset) = self.newest_snapshot(&state.dir) {
             let name = name_of(offset, FileKind::Snapshot);
             let on_disk = !matches!(state.dir.get(&name), Some(VirtualFile::New(_)));
@@ -282,9 +283,9 @@ impl ReplayedBytes {
     fn extend_to(&mut self, state: &State, from: Offset) -> u64 {
         let counted = self.first;
         let bases = state.segments_from(from);
-        for base in bases.take_while(|base| counted.is_none_or(|it| *base < it)) {
-            self.first = Some(self.first.map_or(base, |it| it.min(base)));
-            self.bytes += state.segments.get(&base).map_or(0, |it| it.len);
+        for base in bases.take_while(|base| counted.is_none_or(|counted| *base < counted)) {
+            self.first = Some(self.first.map_or(base, |first| first.min(base)));
+            self.bytes += state.segments.get(&base).map_or(0, |segment| segment.len);
         }
         self.bytes
     }

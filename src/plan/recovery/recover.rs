@@ -76,16 +76,19 @@ impl Recovery {
         producers.rebuild(state, log_start, base, false)?;
         let aborted = self.apply_events(state, &mut producers, scan, segment)?;
         let skips_epochs = self.is_kafka_2() && matches!(state.phase, Phase::Load(_));
-        for entry in scan.epochs.iter().filter(|_| !skips_epochs) {
+        if !skips_epochs {
+        for entry in &scan.epochs {
             let known = state.epochs.latest();
             if known < Some(entry.epoch) {
                 Arc::make_mut(&mut state.epochs).on_recovered_batch(*entry);
             }
             state.adds_epochs |= state.epochs.latest() != known;
+            }
         }
         state.note_scan(scan);
         if let ScanStop::Fatal { cause } = &scan.stop {
-            let (file, position) = (name_of(base, FileKind::Log), scan.valid_up_to);
+            let file = name_of(base, FileKind::Log);
+            let position = scan.valid_up_to;
             return Err(refused(format!("{file} at byte {position}: {cause}")));
         }
         let txn = name_of(base, FileKind::TxnIndex);

@@ -11,7 +11,8 @@ use crate::terms::Offset;
 
 /// Returns the steps from `listing` to the dir of `state`, in their order.
 pub(super) fn steps(listing: &[DirEntry], state: &State, on_loss: OnLoss) -> Vec<Step> {
-    let (dir, order) = (&state.dir, Order::new(state, on_loss));
+    let dir = &state.dir;
+    let order = Order::new(state, on_loss);
     let on_disk: BTreeMap<&str, u64> = listing
         .iter()
         .filter(|entry| entry.kind == EntryKind::File)

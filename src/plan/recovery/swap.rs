@@ -59,7 +59,8 @@ impl Recovery {
     /// Returns the offset after the last batch of a `.log.swap` (`LogSegment.readNextOffset`).
     fn swap_end(&self, state: &mut State, base: Offset, name: &str) -> Result<Offset, Interrupt> {
         let index = segment_file_name(base, FileKind::Index) + SWAP_SUFFIX;
-        let (mut from, mut target) = (Position(0), base);
+        let mut from = Position(0);
+        let mut target = base;
         if state.dir.contains(&index) {
             let bytes = self.bytes(state, &index)?;
             (from, target) = last_entry(&bytes, base);

@@ -42,7 +42,7 @@ impl Recovery {
         if target < ends.log_start {
             return Err(refused(below_log_start(asked, target, state, ends)));
         }
-        if let Some(first) = state.segments.keys().next().filter(|it| target < **it) {
+        if let Some(first) = state.segments.keys().next().filter(|base| target < **base) {
             return Err(refused(format!(
                 "{} is in tiered storage: the first local segment starts at offset {first}",
                 named(asked, target)
@@ -69,7 +69,7 @@ impl Recovery {
             Self::remove_segments(state, producers, ends.log_start);
             self.add_first_segment(state, ends.log_start)?;
             let offsets = ends.log_end.0.abs_diff(ends.log_start.0);
-            truncation.lost_records = truncation.lost_records.map(|it| it.min(offsets));
+            truncation.lost_records = truncation.lost_records.map(|records| records.min(offsets));
             truncation.active_base = ends.log_start;
         } else {
             Arc::make_mut(&mut state.epochs).truncate_from_end(target);
@@ -123,7 +123,8 @@ impl Recovery {
                 // A transaction whose marker is at or after the high watermark counts as open. The exception is a
                 // marker before the loaded snapshot, because snapshots record only open transactions.
                 let end = high_watermark.max(producers.loaded_from).min(ends.log_end);
-                let (mut scratch, mut at_end) = (state.scratch_copy(), producers.clone());
+                let mut scratch = state.scratch_copy();
+                let mut at_end = producers.clone();
                 at_end.rebuild(&mut scratch, ends.log_start, end, false)?;
                 let open = at_end.state.first_undecided_offset();
                 Ok(open.map_or(high_watermark, |first| first.max(ends.log_start).min(high_watermark)))
@@ -221,9 +222,11 @@ impl Recovery {
 
     /// Rejects a cut after damage. The segment becomes the last one, which Kafka scans after a crash.
     fn check_kept_part(&self, state: &State, base: Offset, cut_at: u64) -> Result<(), Interrupt> {
-        let is_checked = state.summaries.get(&base).is_some_and(|it| it.scanned);
-        let request = self.scan_request(state, base).filter(|_| cut_at > 0 && !is_checked && !self.inputs.is_clean());
-        let Some(request) = request else {
+        let is_checked = state.summaries.get(&base).is_some_and(|summary| summary.scanned);
+        if cut_at == 0 || is_checked || self.inputs.is_clean() {
+            return Ok(());
+        }
+        let Some(request) = self.scan_request(state, base) else {
             return Ok(());
         };
         let scan = self.facts.scan(base).ok_or_else(|| Interrupt::Need(Need::Scan(vec![request])))?;

@@ -16,7 +16,7 @@ pub(crate) fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
         findings: Vec::new(),
         removes_target_marker: false,
         log_start_offset: log_start(inputs),
-        log_end_offset: inputs.recovery_point.filter(|_| inputs.stop == StopState::Clean),
+        log_end_offset: if inputs.stop == StopState::Clean { inputs.recovery_point } else { None },
     };
     if let Some(cause) = refusal(inputs) {
         plan.verdict = Verdict::Refused { cause };
@@ -50,7 +50,8 @@ pub(crate) fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
 /// Returns the reason why the partition cannot be moved, if there is one.
 fn refusal(inputs: &RelocationInputs) -> Option<String> {
     let partition = &inputs.topic_partition;
-    let (from, to) = (inputs.from.display(), inputs.to.display());
+    let from = inputs.from.display();
+    let to = inputs.to.display();
     if DirName::parse(&partition.to_string()).is_cluster_metadata() {
         return Some("the metadata log cannot be moved: metadata.log.dir sets its location".to_owned());
     }
@@ -129,7 +130,8 @@ struct Moves<'a> {
 
 impl Moves<'_> {
     fn steps(&self) -> Vec<Step> {
-        let (from, to) = (&self.inputs.from, &self.inputs.to);
+        let from = &self.inputs.from;
+        let to = &self.inputs.to;
         if self.inputs.same_volume && self.inputs.target == TargetCopy::Nothing {
             let action = StepAction::MoveDir { from: from.join(&self.name), to: to.join(&self.name) };
             return vec![self.dir_step(action, "both log dirs are on the same volume")];
@@ -181,7 +183,8 @@ impl Moves<'_> {
 
 fn findings(inputs: &RelocationInputs, removes_target_marker: bool) -> Vec<Finding> {
     let mut found = Vec::new();
-    let (from, to) = (inputs.from.display(), inputs.to.display());
+    let from = inputs.from.display();
+    let to = inputs.to.display();
     let mut report = |code, severity, text: String| found.push(Finding::new(code, severity, text));
     if let Some(evidence) = &inputs.replicas {
         let source = evidence.source(inputs.now);

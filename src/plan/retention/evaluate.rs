@@ -97,7 +97,7 @@ impl Evaluator<'_> {
             (Time | Size, Some((older, HighWatermark | NotUploaded)), _) => older,
             _ => return,
         };
-        judged.held_by = self.passes.log.segments.get(older).map(|it| it.base_offset);
+        judged.held_by = self.passes.log.segments.get(older).map(|segment| segment.base_offset);
     }
 
     fn segment(&mut self, index: usize) -> SegmentRetention {
@@ -225,8 +225,10 @@ impl Evaluator<'_> {
 
     fn over_ms(&self, index: usize) -> Option<i64> {
         let limit = self.passes.limits.retention_ms;
-        let limited = limit >= 0 && self.passes.limits.deletes();
-        let age = self.passes.age_ms(index).filter(|_| limited)?;
+        if limit < 0 || !self.passes.limits.deletes() {
+            return None;
+        }
+        let age = self.passes.age_ms(index)?;
         Some(clamp(age - i128::from(limit)))
     }
 
@@ -478,7 +480,7 @@ mod tests {
             let found = dirty(&compact);
             assert_eq!(found.first_uncleanable, Offset(until), "{lag}");
             let verdicts = labels(&plan_retention(&log, &compact, Timestamp(NOW)));
-            let held = verdicts.iter().filter(|it| *it == "keep compaction_lag");
+            let held = verdicts.iter().filter(|label| *label == "keep compaction_lag");
             assert_eq!(held.count(), usize::try_from((3000 - until) / 1000).unwrap());
         }
         compact.min_compaction_lag_ms = 0;

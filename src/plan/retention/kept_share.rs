@@ -149,7 +149,9 @@ mod tests {
 
     #[test]
     fn only_records_that_stay_in_both_halves_are_lasting() {
-        let (all, quarter, few) = (range(1, 100), range(4, 100), range(50, 100));
+        let all = range(1, 100);
+        let quarter = range(4, 100);
+        let few = range(50, 100);
         assert_eq!(percents(all, all, all), "100 100 100", "new keys");
         assert_eq!(percents(quarter, quarter, quarter), "25 25 25", "some new keys");
         assert_eq!(percents(EMPTY, few, quarter), "1 0 0", "a small key set");

@@ -56,7 +56,9 @@ impl KeySample {
             return None;
         }
         let coverage = (sampled / float(uncleaned_bytes)).min(1.0);
-        let (mut distinct, mut once, mut twice) = (0.0, 0.0, 0.0);
+        let mut distinct = 0.0;
+        let mut once = 0.0;
+        let mut twice = 0.0;
         for key in sightings(uncleaned) {
             distinct += key.last.bytes;
             match key.places {
@@ -154,13 +156,14 @@ mod tests {
     /// Reads one in ten batches of the `offsets`.
     fn read(offsets: Range<u64>, key_at: &dyn Fn(u64) -> u64) -> Vec<SampledRecord> {
         let chosen = offsets.filter(|offset| random(u64::MAX - offset / BATCH).is_multiple_of(10));
-        chosen.map(|it| SampledRecord { key_hash: key_at(it), bytes: float(RECORD), place: it / BATCH }).collect()
+        chosen.map(|offset| SampledRecord { key_hash: key_at(offset), bytes: float(RECORD), place: offset / BATCH }).collect()
     }
 
     /// Judges a log whose first `cleaned` records have keys of their own. The cleaner's history shows `lasting`.
     fn judge(cleaned: u64, lasting: f64, uncleaned: u64, key_at: &dyn Fn(u64) -> u64) -> Option<KeptShare> {
         let history = (cleaned > 0).then(|| KeptShare::of_share(lasting));
-        let (oldest, newer) = (read(0..cleaned / 2, &|offset| offset), read(cleaned..cleaned + uncleaned, key_at));
+        let oldest = read(0..cleaned / 2, &|offset| offset);
+        let newer = read(cleaned..cleaned + uncleaned, key_at);
         KeySample::of(&oldest, cleaned * RECORD, &newer, uncleaned * RECORD).unwrap().correct(history)
     }
 

@@ -70,7 +70,8 @@ impl RetentionLimits {
             && !policy.compacts()
             && !is_internal(topic);
         let local = |local: i64, all: i64| if tiered && local != -2 { local } else { all };
-        let (ms, bytes) = (config.retention_ms.value, config.retention_bytes.value);
+        let ms = config.retention_ms.value;
+        let bytes = config.retention_bytes.value;
         Self {
             retention_ms: local(config.local_retention_ms.value, ms),
             retention_bytes: local(config.local_retention_bytes.value, bytes),

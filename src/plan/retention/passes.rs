@@ -51,8 +51,7 @@ impl Passes<'_> {
             return victims;
         }
         let first = victims.count();
-        let budget = self.budget(first).filter(|_| !self.is_compacted_first);
-        if let Some(mut budget) = budget {
+        if !self.is_compacted_first && let Some(mut budget) = self.budget(first) {
             victims.over_size = self.take(first, |index| {
                 let bytes = self.bytes(index);
                 budget -= bytes;

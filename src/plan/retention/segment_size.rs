@@ -25,12 +25,12 @@ pub(crate) struct OversizedSegments<'a> {
 /// [`LogConfig::min_segment_bytes`]: crate::cluster::LogConfig::min_segment_bytes
 pub(crate) fn fitting_segment_bytes(volume_bytes: u64, partitions: u64, current: u64, least: u64) -> Option<u64> {
     let share = (volume_bytes / ACTIVE_DIVISOR).checked_div(partitions)?;
-    Some(valid_size(share, least)?).filter(|it| *it < current)
+    Some(valid_size(share, least)?).filter(|bytes| *bytes < current)
 }
 
 /// Returns a `segment.bytes` that keeps about a quarter of `active_bytes` in the active segment, or `None` if it is small.
 pub(crate) fn smaller_segment_bytes(active_bytes: u64, least: u64) -> Option<u64> {
-    valid_size(active_bytes / 4, least).filter(|it| *it <= active_bytes / 2)
+    valid_size(active_bytes / 4, least).filter(|bytes| *bytes <= active_bytes / 2)
 }
 
 /// Rounds `wanted` down to a power of two, but not below `least`, which is rounded up to whole MiB.
@@ -44,11 +44,11 @@ pub(crate) fn oversized_segments<'a>(
     volume_bytes: u64,
 ) -> Vec<OversizedSegments<'a>> {
     let mut topics: BTreeMap<&str, Vec<&RetainedLog>> = BTreeMap::new();
-    for log in logs.filter(|it| it.facts.role == LogRole::Current) {
+    for log in logs.filter(|log| log.facts.role == LogRole::Current) {
         topics.entry(&log.facts.topic_partition.topic).or_default().push(log);
     }
     let oversized = topics.into_iter().filter_map(|(topic, logs)| {
-        let active_bytes: u64 = logs.iter().filter_map(|it| it.facts.segments.last()).map(|it| it.allocated).sum();
+        let active_bytes: u64 = logs.iter().filter_map(|log| log.facts.segments.last()).map(|segment| segment.allocated).sum();
         let config = &logs.first()?.config;
         let current = u64::try_from(config.segment_bytes.value).ok()?;
         let segment_bytes = fitting_segment_bytes(volume_bytes, logs.len() as u64, current, config.min_segment_bytes)?;

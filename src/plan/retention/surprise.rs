@@ -27,7 +27,8 @@ impl LateWrite {
     ///
     /// A file that changed after `broker_alive`, the last sign of the broker, was changed by a repair and not by a producer.
     pub(crate) fn find(log: &RetainedLog, written: &[Timestamp], broker_alive: Timestamp) -> Option<Self> {
-        let (segments, limit) = (&log.facts.segments, log.limits.retention_ms);
+        let segments = &log.facts.segments;
+        let limit = log.limits.retention_ms;
         let newest = segments.iter().rposition(|segment| segment.bytes > 0)?;
         let writes = segments.iter().zip(written).enumerate();
         let late = writes.filter_map(|(index, (segment, &at))| {
@@ -108,14 +109,15 @@ fn old_timestamps(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> O
 }
 
 fn future_timestamp(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<Surprise> {
-    let (facts, first) = (&log.facts, judged.deleted());
+    let facts = &log.facts;
+    let first = judged.deleted();
     let ahead = facts.segments.get(first)?.largest_timestamp.0;
     if judged.segments.get(first)?.reason != RetentionReason::FutureTimestamp
         || ahead.saturating_sub(now.0) <= USUAL_SKEW_MS
     {
         return None;
     }
-    let delete_before = end_of_deletion(facts, judged, now).filter(|_| !log.limits.may_be_tiered());
+    let delete_before = if log.limits.may_be_tiered() { None } else { end_of_deletion(facts, judged, now) };
     Some(Surprise::FutureTimestamp { segment: first, delete_before })
 }
 
@@ -126,8 +128,9 @@ fn future_timestamp(log: &RetainedLog, judged: &LogRetention, now: Timestamp) ->
 fn end_of_deletion(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> Option<Offset> {
     let first = judged.deleted();
     let mut obstacle_end = facts.segments.get(first + 1)?.base_offset;
-    let (mut end, mut follows_future) = (obstacle_end, false);
-    let next_bases = facts.segments.iter().skip(1).map(|it| Some(it.base_offset));
+    let mut end = obstacle_end;
+    let mut follows_future = false;
+    let next_bases = facts.segments.iter().skip(1).map(|segment| Some(segment.base_offset));
     let segments = (facts.segments.iter().zip(&judged.segments)).zip(next_bases.chain([facts.log_end_offset]));
     for ((segment, verdict), next_offset) in segments.skip(first) {
         let is_future = segment.largest_timestamp > now;
@@ -147,7 +150,8 @@ fn end_of_deletion(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> O
 }
 
 fn active_segment(log: &RetainedLog, judged: &LogRetention) -> Option<Surprise> {
-    let (facts, active) = (&log.facts, log.facts.segments.last()?);
+    let facts = &log.facts;
+    let active = log.facts.segments.last()?;
     let offsets = facts.log_end_offset?.0.saturating_sub(active.base_offset.0);
     let has_nearly_all = facts.bytes() - active.bytes <= active.bytes / 10;
     let can_be_compacted = log.limits.is_visited()

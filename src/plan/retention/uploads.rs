@@ -20,7 +20,7 @@ pub(crate) struct Lineage {
 impl Lineage {
     /// Returns the offsets of `epoch`. Those of the latest epoch have no end.
     fn offsets_of(&self, epoch: LeaderEpoch) -> Option<(Offset, Offset)> {
-        let at = self.epochs.binary_search_by_key(&epoch, |it| it.epoch);
+        let at = self.epochs.binary_search_by_key(&epoch, |entry| entry.epoch);
         let at = at.ok()?;
         let next = self.epochs.get(at + 1);
         let end = next.map_or(Offset(i64::MAX), |next| next.start_offset);
@@ -33,7 +33,7 @@ impl Lineage {
         if first.is_none_or(|first| first.start_offset > from.max(segment.base_offset)) {
             return false;
         }
-        let ends = segment.epochs.iter().skip(1).map(|it| it.start_offset);
+        let ends = segment.epochs.iter().skip(1).map(|entry| entry.start_offset);
         let mut parts = segment.epochs.iter().zip(ends.chain([segment.next_offset]));
         parts.all(|(entry, end)| {
             let start = entry.start_offset.max(from);

@@ -25,7 +25,7 @@ impl Transaction {
     fn is_listed_by(&self, entry: &AbortedTxn) -> bool {
         entry.producer_id == self.producer_id
             && self.after < Some(entry.first_offset)
-            && self.first.is_none_or(|it| entry.first_offset <= it)
+            && self.first.is_none_or(|first| entry.first_offset <= first)
     }
 }
 
@@ -40,9 +40,9 @@ pub(crate) struct Aborts {
 impl Aborts {
     /// Adds the transactions that are open before the first batch that is read.
     pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
-        self.open.extend(entries.iter().map(|it| {
-            let open = Transaction { producer_id: it.producer_id, after: None, first: it.current_txn_first_offset };
-            (it.producer_id, open)
+        self.open.extend(entries.iter().map(|entry| {
+            let open = Transaction { producer_id: entry.producer_id, after: None, first: entry.current_txn_first_offset };
+            (entry.producer_id, open)
         }));
     }
 
@@ -59,7 +59,7 @@ impl Aborts {
             return;
         }
         let ended = std::mem::replace(open, new(Some(header.base_offset)));
-        if marker.is_some_and(|it| it.control_type == ControlType::Abort) {
+        if marker.is_some_and(|marker| marker.control_type == ControlType::Abort) {
             self.aborted.insert(header.base_offset, ended);
         }
     }
@@ -72,12 +72,12 @@ impl Aborts {
     /// Adds the markers that are written again. Each splits the transaction that seemed to run across it.
     pub(crate) fn restore(&mut self, markers: &BTreeMap<Offset, RestoredMarker>) {
         for (&offset, marker) in markers {
-            let mut later = self.aborted.range_mut(offset..).map(|(_, it)| it);
-            let across = later.find(|it| it.producer_id == marker.producer_id);
-            let across = across.filter(|it| it.after < Some(offset));
+            let mut later = self.aborted.range_mut(offset..).map(|(_, transaction)| transaction);
+            let across = later.find(|transaction| transaction.producer_id == marker.producer_id);
+            let across = across.filter(|transaction| transaction.after < Some(offset));
             if let Some(across) = across {
                 across.after = Some(offset);
-                across.first = across.first.filter(|it| *it > offset);
+                across.first = across.first.filter(|first| *first > offset);
             }
             if marker.outcome == TransactionOutcome::Abort {
                 let restored =
@@ -99,21 +99,21 @@ impl Aborts {
         let offsets = offsets.start..offsets.end.max(offsets.start);
         let mut entries: BTreeMap<_, _> = (listed.range(offsets.clone()))
             .filter(|(at, _)| Gap::find(gaps, **at).is_some())
-            .map(|(at, it)| (*at, *it))
+            .map(|(at, entry)| (*at, *entry))
             .collect();
         for (&last_offset, transaction) in self.aborted.range(offsets) {
             // Without the marker before it, a transaction seems to start with the records of the previous one.
             let is_unsure = |entry: &AbortedTxn| {
                 let from = transaction.first.unwrap_or(last_offset);
-                let gap = gaps.get(gaps.partition_point(|it| it.last < from));
-                entry.producer_id == transaction.producer_id && gap.is_some_and(|it| it.first < entry.first_offset)
+                let gap = gaps.get(gaps.partition_point(|gap| gap.last < from));
+                entry.producer_id == transaction.producer_id && gap.is_some_and(|gap| gap.first < entry.first_offset)
             };
             let kept = listed.get(&last_offset).copied();
-            let kept = kept.filter(|it| transaction.is_listed_by(it) || is_unsure(it));
-            let is_split = transaction.after.is_some_and(|it| Gap::find(gaps, it).is_some());
-            let first = transaction.first;
-            let first = first.or(transaction.after.filter(|_| is_split).map(|it| it.plus(1)));
-            let new = first.filter(|it| *it < last_offset).map(|first_offset| AbortedTxn {
+            let kept = kept.filter(|entry| transaction.is_listed_by(entry) || is_unsure(entry));
+            let is_split = transaction.after.is_some_and(|after| Gap::find(gaps, after).is_some());
+            let after_split = if is_split { transaction.after.map(|after| after.plus(1)) } else { None };
+            let first = transaction.first.or(after_split);
+            let new = first.filter(|first| *first < last_offset).map(|first_offset| AbortedTxn {
                 version: txn_index::VERSION,
                 producer_id: transaction.producer_id,
                 first_offset,
@@ -121,7 +121,7 @@ impl Aborts {
                 // Kafka stops its search at an entry whose value is high enough, so a low one is always safe.
                 last_stable_offset: Offset::ZERO,
             });
-            entries.extend(kept.or(new).map(|it| (last_offset, it)));
+            entries.extend(kept.or(new).map(|entry| (last_offset, entry)));
         }
         entries.into_values().collect()
     }

@@ -22,7 +22,7 @@ pub(crate) struct SalvageChoices {
 pub(crate) fn parse_transaction(text: &str) -> Result<(Offset, TransactionOutcome), String> {
     let error = || "expected the transaction's first offset and commit or abort, such as 1500=commit".to_owned();
     let (offset, outcome) = text.split_once('=').ok_or_else(error)?;
-    let offset = offset.trim().parse::<i64>().ok().filter(|it| *it >= 0).ok_or_else(error)?;
+    let offset = offset.trim().parse::<i64>().ok().filter(|offset| *offset >= 0).ok_or_else(error)?;
     let outcome = match outcome.trim().to_ascii_lowercase().as_str() {
         "commit" => TransactionOutcome::Commit,
         "abort" => TransactionOutcome::Abort,

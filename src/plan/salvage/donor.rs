@@ -36,7 +36,7 @@ impl Neighbor {
         let theirs = batch.header();
         self.header == *theirs
             || differ_in_horizon(&self.header, theirs)
-                && (self.records).is_none_or(|it| Some(it) == records_checksum(theirs, batch.bytes()))
+                && (self.records).is_none_or(|checksum| Some(checksum) == records_checksum(theirs, batch.bytes()))
     }
 }
 
@@ -48,7 +48,7 @@ fn records_checksum(header: &BatchHeader, batch: &[u8]) -> Option<u32> {
         let headers = record.headers().flat_map(|(name, value)| [Some(name), value]);
         let fields = [Some(numbers.as_flattened()), record.key, record.value];
         Some(fields.into_iter().chain(headers).fold(crc, |crc, field| {
-            let len = field.map_or(u64::MAX, |it| it.len() as u64);
+            let len = field.map_or(u64::MAX, |bytes| bytes.len() as u64);
             crc32c_append(crc32c_append(crc, &len.to_be_bytes()), field.unwrap_or_default())
         }))
     })
@@ -143,8 +143,8 @@ impl<'a> DonorCheck<'a> {
 
     /// Returns how many bytes are still needed from `offset`: the rest of the range, and its neighbors.
     pub(crate) fn wanted_bytes(&self, offset: Offset) -> u64 {
-        let neighbors = self.neighbors.iter().flatten().map(|it| &it.header);
-        let ahead = neighbors.filter(|it| it.last_offset() >= offset);
+        let neighbors = self.neighbors.iter().flatten().map(|neighbor| &neighbor.header);
+        let ahead = neighbors.filter(|header| header.last_offset() >= offset);
         let refill = if self.refills() { REFILL_READ } else { 0 };
         ahead.map(BatchHeader::size).sum::<u64>() + self.left().max(refill)
     }
@@ -166,14 +166,14 @@ impl<'a> DonorCheck<'a> {
     fn is_short(&self) -> bool {
         self.segment.is_dense_at(self.range.first_offset)
             && self.range.after.is_none()
-            && self.known_end().is_some_and(|it| self.next_offset < it)
+            && self.known_end().is_some_and(|end| self.next_offset < end)
     }
 
     /// Checks whether the rest of the range is the end of the log above all checkpoints, which is a torn tail.
     fn is_at_tail(&self) -> bool {
         self.range.resume_offset.is_none()
             && self.copied > 0
-            && self.known_end().is_some_and(|it| it <= self.next_offset)
+            && self.known_end().is_some_and(|end| end <= self.next_offset)
     }
 
     /// Checks the donor's next batch. `local` is the damaged segment.
@@ -193,7 +193,7 @@ impl<'a> DonorCheck<'a> {
             return Ok(DonorBatch::Before);
         }
         let resume = self.range.resume_offset;
-        if resume.map_or(self.left() == 0 && !self.refills(), |it| header.base_offset >= it) {
+        if resume.map_or(self.left() == 0 && !self.refills(), |offset| header.base_offset >= offset) {
             return Ok(DonorBatch::After);
         }
         let has_gap = header.base_offset != self.next_offset || shows_compaction(header, self.next_offset);
@@ -212,21 +212,22 @@ impl<'a> DonorCheck<'a> {
 
     /// Checks that a batch fits the next place in the range, and returns the size that it had here.
     fn check_inside(&mut self, local: &mut impl SegmentSource, batch: Batch<'_>) -> Result<u64, String> {
-        let (header, resume) = (batch.header(), self.range.resume_offset);
+        let header = batch.header();
+        let resume = self.range.resume_offset;
         let offsets = || offsets_text([header.base_offset, header.last_offset()]);
-        if header.base_offset < self.next_offset || resume.is_some_and(|it| header.last_offset() >= it) {
+        if header.base_offset < self.next_offset || resume.is_some_and(|offset| header.last_offset() >= offset) {
             return Err(format!("its batch at {} does not fit between the valid ones here", offsets()));
         }
         let end = self.range.position + self.copied + header.size();
         let may_refill = self.refills() && i32::try_from(end).is_ok();
         let remains = header_at(local, self.range.position + self.copied);
-        let restamped = remains.filter(|it| differ_in_horizon(it, header));
+        let restamped = remains.filter(|own| differ_in_horizon(own, header));
         let slack = u64::from(header.records_count.unsigned_abs()) * MAX_HORIZON_BYTES;
         if header.attributes.has_delete_horizon() || restamped.is_some() {
             self.slack += slack;
         }
-        let size = restamped.map(|it| it.size());
-        let size = size.filter(|it| it.abs_diff(header.size()) <= slack);
+        let size = restamped.map(|own| own.size());
+        let size = size.filter(|size| size.abs_diff(header.size()) <= slack);
         let size = size.unwrap_or(header.size());
         if size > self.left() + self.slack && !may_refill {
             if !self.segment.is_dense_at(self.range.first_offset) && self.range.after.is_none() {
@@ -289,20 +290,21 @@ impl<'a> DonorCheck<'a> {
 
     fn has_right_epoch(&self, header: &BatchHeader) -> bool {
         let epoch = header.partition_leader_epoch;
-        let [before, after] = self.neighbors.map(|it| Some(it?.header.partition_leader_epoch));
+        let [before, after] = self.neighbors.map(|neighbor| Some(neighbor?.header.partition_leader_epoch));
         // A startup can have spoiled the checkpoint. Two equal neighbors leave no choice.
         if before.is_some() && before == after {
             return before == Some(epoch);
         }
         let listed = self.segment.epoch_at(header.base_offset);
-        listed.is_none_or(|it| it.epoch == epoch)
-            && before.is_none_or(|it| it <= epoch)
-            && after.is_none_or(|it| epoch <= it)
+        listed.is_none_or(|entry| entry.epoch == epoch)
+            && before.is_none_or(|before| before <= epoch)
+            && after.is_none_or(|after| epoch <= after)
     }
 
     /// Compares a batch with what is left at its place. A damaged header contradicts nothing.
     fn matches_remains(&mut self, local: &mut impl SegmentSource, batch: Batch<'_>) -> bool {
-        let (theirs, position) = (batch.header(), self.range.position + self.copied);
+        let theirs = batch.header();
+        let position = self.range.position + self.copied;
         let Some(ours) = BatchHeader::decode(local.read(position, HEADER_LEN as u64)) else {
             return true;
         };

@@ -49,14 +49,14 @@ impl Gap {
         min_bytes_per_offset: u64,
     ) -> Self {
         let offsets = super::count(&[[range.first_offset, last]]);
-        let is_only_batch = |it: &BatchHeader| {
-            it.size() == range.len
-                && it.size() != MARKER_SIZE
-                && it.magic == MAGIC
-                && !it.attributes.is_control()
-                && range.first_offset <= it.base_offset
-                && (it.base_offset..=last).contains(&it.last_offset())
-                && (!segment.is_gapless || it.last_offset() == last)
+        let is_only_batch = |header: &BatchHeader| {
+            header.size() == range.len
+                && header.size() != MARKER_SIZE
+                && header.magic == MAGIC
+                && !header.attributes.is_control()
+                && range.first_offset <= header.base_offset
+                && (header.base_offset..=last).contains(&header.last_offset())
+                && (!segment.is_gapless || header.last_offset() == last)
         };
         Self {
             segment: segment.base_offset,
@@ -65,21 +65,21 @@ impl Gap {
             only_batch: header.filter(is_only_batch),
             may_lack_segment: range.after.is_none()
                 && offsets.saturating_mul(min_bytes_per_offset.min(MARKER_SIZE)) > range.len,
-            epochs: [range.epoch_before, range.after.map(|it| it.partition_leader_epoch)],
-            timestamp: before.map_or(Timestamp(0), |it| it.max_timestamp),
+            epochs: [range.epoch_before, range.after.map(|header| header.partition_leader_epoch)],
+            timestamp: before.map_or(Timestamp(0), |header| header.max_timestamp),
         }
     }
 
     /// Returns the position in `gaps`, which are in ascending order, of the one that contains `offset`.
     pub(crate) fn find(gaps: &[Self], offset: Offset) -> Option<usize> {
-        let at = gaps.partition_point(|it| it.last < offset);
-        gaps.get(at).filter(|it| it.first <= offset).map(|_| at)
+        let at = gaps.partition_point(|gap| gap.last < offset);
+        gaps.get(at).filter(|gap| gap.first <= offset).map(|_| at)
     }
 
     fn empty_header(&self, log: &SegmentContext, offset: Offset) -> BatchHeader {
         let [before, after] = self.epochs;
-        let fits = |epoch: &LeaderEpoch| before.is_none_or(|it| it <= *epoch) && after.is_none_or(|it| *epoch <= it);
-        let listed = log.epoch_at(offset).map(|it| it.epoch).filter(fits);
+        let fits = |epoch: &LeaderEpoch| before.is_none_or(|before| before <= *epoch) && after.is_none_or(|after| *epoch <= after);
+        let listed = log.epoch_at(offset).map(|entry| entry.epoch).filter(fits);
         BatchHeader {
             base_offset: offset,
             batch_length: 0,
@@ -135,7 +135,8 @@ fn marker_batch(marker: &RestoredMarker, empty: &BatchHeader) -> Vec<u8> {
         coordinator_epoch: marker.coordinator_epoch,
         timestamp: empty.max_timestamp,
     };
-    let (key, value) = (control_type.encode_key(), value.encode_value());
+    let key = control_type.encode_key();
+    let value = value.encode_value();
     let record = NewRecord { key: Some(&key), value: Some(&value), ..NewRecord::default() };
     let mut records = Vec::new();
     record.encode_into(&mut records);

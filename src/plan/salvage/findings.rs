@@ -29,10 +29,10 @@ pub(crate) struct Effects<'a> {
 /// Returns a finding for each range, and then one for each effect.
 pub(crate) fn findings(salvage: &Salvage, effects: &Effects<'_>) -> Vec<Finding> {
     let ranges = salvage.ranges.iter();
-    let mut findings: Vec<_> = ranges.map(|it| range_finding(salvage, it)).collect();
+    let mut findings: Vec<_> = ranges.map(|range| range_finding(salvage, range)).collect();
     let effect = |text: String| Finding::new(FindingCode::SalvageEffect, Severity::Warning, text);
-    for rewrite in salvage.rewrites.iter().filter(|it| !it.unreadable.is_empty()) {
-        let bytes = rewrite.unreadable.iter().map(|it| it.end - it.start).sum();
+    for rewrite in salvage.rewrites.iter().filter(|rewrite| !rewrite.unreadable.is_empty()) {
+        let bytes = rewrite.unreadable.iter().map(|range| range.end - range.start).sum();
         let text = format!(
             "The disk cannot read {} of this segment. No backup can be complete, so the original file is kept.",
             size_text(bytes)
@@ -42,7 +42,7 @@ pub(crate) fn findings(salvage: &Salvage, effects: &Effects<'_>) -> Vec<Finding>
             CommandLine::evacuate()
         )));
     }
-    let is_unproven = |it: &SalvagedRange| matches!(it.repair, RangeRepair::Copy { is_proven: false, .. });
+    let is_unproven = |range: &SalvagedRange| matches!(range.repair, RangeRepair::Copy { is_proven: false, .. });
     if effects.is_compacted && salvage.ranges.iter().any(is_unproven) {
         findings.push(effect(
             "No checksum survived in a copied range. If the donor was compacted differently, an older value can return."
@@ -100,7 +100,7 @@ fn loss_effects(lost: &[[Offset; 2]], effects: &Effects<'_>) -> Vec<String> {
 
 fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
     let size = size_text(range.len);
-    let place = range.offsets.map_or("between two batches".to_owned(), |it| format!("at {}", offsets_text(it)));
+    let place = range.offsets.map_or("between two batches".to_owned(), |offsets| format!("at {}", offsets_text(offsets)));
     let lost = range.lost(salvage.log_start);
     let text = match &range.repair {
         RangeRepair::Copy { donor, .. } => format!("Copies the batches {place} from {donor}."),
@@ -108,9 +108,9 @@ fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
             format!("Rewrites the batch {place}. Its checksum shows that its unreadable bytes were zeros.")
         }
         RangeRepair::Correct { corrections } => {
-            let changes: Vec<_> = corrections.iter().map(|it| correction_text(*it)).collect();
+            let changes: Vec<_> = corrections.iter().map(|correction| correction_text(*correction)).collect();
             let mut text = format!("Corrects the batch {place}: {}.", changes.join(", "));
-            if corrections.iter().any(|it| matches!(it, Correction::Bit { .. })) {
+            if corrections.iter().any(|correction| matches!(correction, Correction::Bit { .. })) {
                 let chance = chance_text(range.len);
                 let _ = write!(text, " Other damage looks like one bit with a chance of {chance}.");
             }
@@ -184,7 +184,7 @@ pub(crate) fn runs_text(runs: &[[Offset; 2]]) -> String {
         .map(|[first, last]| if first == last { first.to_string() } else { format!("{first} to {last}") });
     let noun = if count(runs) == 1 { "offset" } else { "offsets" };
     let mut text = format!("{noun} {}", named.collect::<Vec<_>>().join(", "));
-    if let Some(rest) = runs.get(MAX_RUNS..).filter(|it| !it.is_empty()) {
+    if let Some(rest) = runs.get(MAX_RUNS..).filter(|rest| !rest.is_empty()) {
         let _ = write!(text, " and {} more", count(rest));
     }
     text

@@ -33,14 +33,14 @@ impl TxnIndex {
     /// Decodes the entries up to the first invalid one. `bytes` is `None` if the file cannot be trusted.
     pub(crate) fn new(bytes: Option<&[u8]>, offsets: Range<Offset>, is_flushed: bool) -> Self {
         let mut lowest = offsets.start;
-        let is_valid = |it: &AbortedTxn| {
-            let rises = std::mem::replace(&mut lowest, it.last_offset.plus(1)) <= it.last_offset;
-            rises && it.version == txn_index::VERSION && it.first_offset <= it.last_offset
+        let is_valid = |entry: &AbortedTxn| {
+            let rises = std::mem::replace(&mut lowest, entry.last_offset.plus(1)) <= entry.last_offset;
+            rises && entry.version == txn_index::VERSION && entry.first_offset <= entry.last_offset
         };
         let entries = txn_index::decode(bytes.unwrap_or_default()).take_while(is_valid);
         let entries: Vec<_> = entries.collect();
         Self {
-            is_intact: bytes.is_some_and(|it| it.len() == entries.len() * txn_index::ENTRY_LEN),
+            is_intact: bytes.is_some_and(|bytes| bytes.len() == entries.len() * txn_index::ENTRY_LEN),
             entries,
             offsets,
             is_flushed,
@@ -50,19 +50,19 @@ impl TxnIndex {
     /// Checks whether the file has an entry for the ABORT at this offset.
     fn lists(&self, abort: Offset) -> bool {
         let entries = &self.entries;
-        entries.binary_search_by_key(&abort, |it| it.last_offset).is_ok()
+        entries.binary_search_by_key(&abort, |entry| entry.last_offset).is_ok()
     }
 
     /// Returns the offset below which the file lists every abort of its segment. `aborts` are the surviving ones.
     fn complete_until(&self, aborts: &[Offset]) -> Offset {
-        let first = aborts.partition_point(|it| *it < self.offsets.start);
+        let first = aborts.partition_point(|abort| *abort < self.offsets.start);
         let ours = aborts.iter().skip(first);
-        let mut ours = ours.take_while(|it| **it < self.offsets.end);
-        let lists_all = ours.all(|it| self.lists(*it));
+        let mut ours = ours.take_while(|abort| **abort < self.offsets.end);
+        let lists_all = ours.all(|abort| self.lists(*abort));
         match self.entries.last() {
             _ if !self.is_intact || !lists_all => self.offsets.start,
             _ if self.is_flushed => self.offsets.end,
-            last => last.map_or(self.offsets.start, |it| it.last_offset.plus(1)),
+            last => last.map_or(self.offsets.start, |entry| entry.last_offset.plus(1)),
         }
     }
 }
@@ -105,38 +105,39 @@ impl Transactions {
     ) -> Result<BTreeMap<Offset, RestoredMarker>, Vec<Refusal>> {
         self.finish();
         let mut aborted: HashMap<ProducerId, Vec<AbortedTxn>> = HashMap::new();
-        for entry in evidence.indexes.values().flat_map(|it| &it.entries) {
+        for entry in evidence.indexes.values().flat_map(|index| &index.entries) {
             aborted.entry(entry.producer_id).or_default().push(*entry);
         }
         let mut markers = self.listed_aborts(evidence);
         let mut missing = self.missing(evidence, &aborted);
         // Proven markers choose first, and among them the one that must come earliest.
-        missing.order_by_key(|it| (!it.is_committed, it.window.end, it.first_offset));
+        missing.order_by_key(|missing| (!missing.is_committed, missing.window.end, missing.first_offset));
         let mut refusals = Vec::new();
         let mut unused: BTreeSet<Offset> = evidence.decisions.keys().copied().collect();
         let mut decided = BTreeSet::new();
-        for it in missing {
-            let free = self.offsets_for(&it).find(|at| !markers.contains_key(at));
-            let (id, first) = (it.crossing.producer_id, it.first_offset);
-            let decision = evidence.decisions.get(&first).filter(|_| !it.is_committed);
-            let outcome = it.is_committed.then_some(TransactionOutcome::Commit);
+        for unended in missing {
+            let free = self.offsets_for(&unended).find(|at| !markers.contains_key(at));
+            let id = unended.crossing.producer_id;
+            let first = unended.first_offset;
+            let decision = if unended.is_committed { None } else { evidence.decisions.get(&first) };
+            let outcome = unended.is_committed.then_some(TransactionOutcome::Commit);
             match (free, outcome.or(decision.copied())) {
                 (Some(offset), Some(outcome)) => {
-                    let mut marker = marker(id, &it.crossing.before, [first, offset], outcome);
+                    let mut marker = marker(id, &unended.crossing.before, [first, offset], outcome);
                     marker.is_decided = decision.is_some();
                     if marker.is_decided {
                         unused.remove(&first);
                         decided.insert(offset);
                         if outcome == TransactionOutcome::Abort {
                             // The count includes an earlier transaction that ended in a gap.
-                            let records = it.crossing.before.open_records.min(offset.0.abs_diff(first.0));
+                            let records = unended.crossing.before.open_records.min(offset.0.abs_diff(first.0));
                             marker.hidden_records = NonZeroU64::new(records);
                         }
                     }
                     markers.insert(offset, marker);
                 }
                 // Proven markers fill the gaps, so this transaction did not end in them.
-                (None, _) if !it.is_committed && !self.offsets_for(&it).any(|at| decided.contains(&at)) => {}
+                (None, _) if !unended.is_committed && !self.offsets_for(&unended).any(|at| decided.contains(&at)) => {}
                 (None, _) => refusals.push(Refusal::no_offset_for_marker(id, first)),
                 (Some(_), None) => refusals.push(Refusal::unknown_transaction(id, first)),
             }
@@ -149,12 +150,13 @@ impl Transactions {
     /// skip the producer's later records.
     fn listed_aborts(&self, evidence: &Evidence<'_>) -> BTreeMap<Offset, RestoredMarker> {
         let crossings = self.crossings.iter();
-        let states: BTreeMap<_, _> = crossings.map(|it| ((it.producer_id, it.gaps.start), it.before)).collect();
-        let entries = evidence.indexes.values().flat_map(|it| &it.entries);
+        let states: BTreeMap<_, _> = crossings.map(|crossing| ((crossing.producer_id, crossing.gaps.start), crossing.before)).collect();
+        let entries = evidence.indexes.values().flat_map(|index| &index.entries);
         let lost = entries.filter_map(|entry| {
-            let (id, gap) = (entry.producer_id, Gap::find(&self.gaps, entry.last_offset)?);
+            let id = entry.producer_id;
+            let gap = Gap::find(&self.gaps, entry.last_offset)?;
             let known = states.range((id, 0)..=(id, gap)).next_back();
-            let state = known.map_or(ProducerState::new(ProducerEpoch(0), 0), |(_, it)| *it);
+            let state = known.map_or(ProducerState::new(ProducerEpoch(0), 0), |(_, state)| *state);
             let offsets = [entry.first_offset, entry.last_offset];
             Some((entry.last_offset, marker(id, &state, offsets, TransactionOutcome::Abort)))
         });
@@ -163,7 +165,7 @@ impl Transactions {
 
     fn missing(&self, evidence: &Evidence<'_>, aborted: &HashMap<ProducerId, Vec<AbortedTxn>>) -> Vec<Missing<'_>> {
         let indexes = evidence.indexes.iter();
-        let complete = indexes.map(|(base, it)| (*base, it.complete_until(&self.aborts)));
+        let complete = indexes.map(|(base, index)| (*base, index.complete_until(&self.aborts)));
         let complete: BTreeMap<Offset, Offset> = complete.collect();
         // Where a transaction ended in a gap, the batches after that gap belong to a new one.
         let mut restarts: HashMap<ProducerId, Offset> = HashMap::new();
@@ -173,9 +175,9 @@ impl Transactions {
                 continue;
             };
             let id = crossing.producer_id;
-            let first_offset = restarts.get(&id).map_or(first, |it| first.max(*it));
+            let first_offset = restarts.get(&id).map_or(first, |restart| first.max(*restart));
             let entries = aborted.get(&id).map_or(&[][..], Vec::as_slice);
-            let entry = entries.get(entries.partition_point(|it| it.last_offset <= last));
+            let entry = entries.get(entries.partition_point(|entry| entry.last_offset <= last));
             let has_ended = match self.fate(crossing, last, entry, &complete) {
                 Fate::Continues => false,
                 Fate::Aborted => true,
@@ -184,7 +186,7 @@ impl Transactions {
                     is_committed || evidence.decisions.contains_key(&first_offset)
                 }
             };
-            if let Some(next) = crossing.next.filter(|_| has_ended) {
+            if has_ended && let Some(next) = crossing.next {
                 restarts.insert(id, next.base_offset);
             }
         }
@@ -199,34 +201,34 @@ impl Transactions {
         entry: Option<&AbortedTxn>,
         complete: &BTreeMap<Offset, Offset>,
     ) -> Fate {
-        let next = crossing.next.map_or(Offset(i64::MAX), |it| it.base_offset);
-        let covering = entry.filter(|it| it.first_offset <= last);
+        let next = crossing.next.map_or(Offset(i64::MAX), |header| header.base_offset);
+        let covering = entry.filter(|entry| entry.first_offset <= last);
         match covering {
-            Some(it) if it.last_offset >= next => return Fate::Continues,
-            Some(it) if Gap::find(&self.gaps, it.last_offset).is_some() => return Fate::Aborted,
+            Some(abort) if abort.last_offset >= next => return Fate::Continues,
+            Some(abort) if Gap::find(&self.gaps, abort.last_offset).is_some() => return Fate::Aborted,
             _ => {}
         }
         let has_new_epoch =
-            |it: &&BatchHeader| !it.attributes.is_control() && it.producer_epoch > crossing.before.epoch;
+            |header: &&BatchHeader| !header.attributes.is_control() && header.producer_epoch > crossing.before.epoch;
         let mut ends = vec![crossing.next.as_ref().filter(has_new_epoch).map(|_| next)];
-        ends.push(entry.map(|it| it.first_offset).filter(|it| *it > last));
+        ends.push(entry.map(|entry| entry.first_offset).filter(|first| *first > last));
         let mut open_until = last.plus(1);
         for (offset, open) in self.snapshots.range(last.plus(1)..) {
             let first = open.get(&crossing.producer_id).copied();
-            if first.is_none_or(|it| it > last) {
+            if first.is_none_or(|first| first > last) {
                 ends.push(first.or(Some(*offset)));
                 break;
             }
             open_until = *offset;
         }
-        let ended_by = ends.into_iter().flatten().filter(|it| *it <= next).min();
+        let ended_by = ends.into_iter().flatten().filter(|end| *end <= next).min();
         let window = open_until..ended_by.unwrap_or(next);
         let mut gaps = self.gaps_for(crossing, &window).peekable();
         if gaps.peek().is_none() {
             return Fate::Continues;
         }
         let is_not_aborted = covering.is_none()
-            && gaps.all(|gap| !gap.may_lack_segment && complete.get(&gap.segment).is_some_and(|it| gap.last < *it));
+            && gaps.all(|gap| !gap.may_lack_segment && complete.get(&gap.segment).is_some_and(|until| gap.last < *until));
         if is_not_aborted && ended_by.is_none() && crossing.commits_later {
             return Fate::Continues;
         }
@@ -235,15 +237,17 @@ impl Transactions {
 
     /// Returns the gaps of a crossing that can have held a marker within `window`.
     fn gaps_for(&self, crossing: &Crossing, window: &Range<Offset>) -> impl Iterator<Item = &Gap> + use<'_> {
-        let (start, end) = (window.start, window.end);
+        let start = window.start;
+        let end = window.end;
         let gaps = self.gaps.get(crossing.gaps.clone()).unwrap_or_default().iter();
-        gaps.filter(move |it| it.only_batch.is_none() && start <= it.last && it.first < end)
+        gaps.filter(move |gap| gap.only_batch.is_none() && start <= gap.last && gap.first < end)
     }
 
     fn offsets_for(&self, missing: &Missing<'_>) -> impl Iterator<Item = Offset> + use<'_> {
-        let (start, end) = (missing.window.start, missing.window.end);
+        let start = missing.window.start;
+        let end = missing.window.end;
         let gaps = self.gaps_for(missing.crossing, &missing.window);
-        gaps.flat_map(move |it| (it.first.max(start).0..it.last.plus(1).min(end).0).map(Offset))
+        gaps.flat_map(move |gap| (gap.first.max(start).0..gap.last.plus(1).min(end).0).map(Offset))
     }
 }
 

@@ -52,7 +52,7 @@ impl Salvage {
     /// Returns the first and the last offset of each run of lost offsets.
     pub fn lost_offsets(&self) -> Vec<[Offset; 2]> {
         let ranges = self.ranges.iter();
-        ranges.flat_map(|it| it.lost(self.log_start)).collect()
+        ranges.flat_map(|range| range.lost(self.log_start)).collect()
     }
 
     /// Returns the most records that are lost: one for each lost offset, and those that a chosen ABORT hides.
@@ -64,13 +64,13 @@ impl Salvage {
     /// Returns the size of the ranges whose records are lost.
     pub(crate) fn lost_bytes(&self) -> u64 {
         let ranges = self.ranges.iter();
-        let lost = ranges.filter(|it| !it.lost(self.log_start).is_empty());
-        lost.map(|it| it.len).sum()
+        let lost = ranges.filter(|range| !range.lost(self.log_start).is_empty());
+        lost.map(|range| range.len).sum()
     }
 
     /// Checks whether each of these transactions, named by its first offset, gets a marker with this outcome.
     pub(crate) fn follows(&self, decisions: &BTreeMap<Offset, TransactionOutcome>) -> bool {
-        let written: BTreeMap<_, _> = self.markers().map(|it| (it.first_offset, it.outcome)).collect();
+        let written: BTreeMap<_, _> = self.markers().map(|marker| (marker.first_offset, marker.outcome)).collect();
         decisions.iter().all(|(first, outcome)| written.get(first) == Some(outcome))
     }
 
@@ -83,13 +83,13 @@ impl Salvage {
     }
 
     pub(crate) fn rewrite_of(&self, file: &str) -> Option<&Rewrite> {
-        let at = self.rewrites.binary_search_by(|it| it.file.as_str().cmp(file));
+        let at = self.rewrites.binary_search_by(|rewrite| rewrite.file.as_str().cmp(file));
         self.rewrites.get(at.ok()?)
     }
 
     /// Returns the new bytes that the rewritten segments contain.
     pub(crate) fn contents(&mut self) -> impl Iterator<Item = &mut Content> {
-        let parts = self.rewrites.iter_mut().flat_map(|it| &mut it.parts);
+        let parts = self.rewrites.iter_mut().flat_map(|rewrite| &mut rewrite.parts);
         parts.filter_map(|part| match part {
             Part::New(content) => Some(content),
             Part::Kept { .. } | Part::Zeros { .. } => None,
@@ -128,9 +128,9 @@ impl SalvagedRange {
         let mut runs = Vec::new();
         // Only a `.txnindex` tells where a marker was. Any other marker can have taken the offset of a record.
         let has_no_data = self.len == fill::MARKER_SIZE * markers.len() as u64;
-        let is_listed = |it: &RestoredMarker| it.outcome == TransactionOutcome::Abort && !it.is_decided;
-        let certain = markers.iter().filter(|it| has_no_data || is_listed(it));
-        for until in certain.map(|it| it.offset).chain([last.plus(1)]) {
+        let is_listed = |marker: &RestoredMarker| marker.outcome == TransactionOutcome::Abort && !marker.is_decided;
+        let certain = markers.iter().filter(|marker| has_no_data || is_listed(marker));
+        for until in certain.map(|marker| marker.offset).chain([last.plus(1)]) {
             runs.extend((from < until).then(|| [from, until.plus(-1)]));
             from = from.max(until.plus(1));
         }
@@ -223,13 +223,14 @@ impl Part {
 
     /// Returns the parts that keep `range` of the old file, with zeros in place of its bad sectors.
     pub(crate) fn keeping(range: Range<u64>, unreadable: &[Range<u64>]) -> Vec<Self> {
-        let first = unreadable.partition_point(|it| it.end <= range.start);
+        let first = unreadable.partition_point(|gap| gap.end <= range.start);
         let inside = unreadable.iter().skip(first);
-        let inside = inside.take_while(|it| it.start < range.end).cloned();
+        let inside = inside.take_while(|gap| gap.start < range.end).cloned();
         let mut parts = Vec::new();
         let mut position = range.start;
         for bad in inside.chain(std::iter::once(range.end..range.end)) {
-            let (start, end) = (bad.start.max(position), bad.end.min(range.end));
+            let start = bad.start.max(position);
+            let end = bad.end.min(range.end);
             let len = start - position;
             parts.extend([Self::Kept { position, len }, Self::Zeros { len: end - start }]);
             position = end;

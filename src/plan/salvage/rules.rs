@@ -67,7 +67,7 @@ impl Refusal {
 
     /// Returns the finding. `is_sole` says that the partition has no other replica.
     pub(crate) fn finding(&self, is_sole: bool) -> Finding {
-        let next = self.next_if_sole.as_ref().filter(|_| is_sole);
+        let next = if is_sole { self.next_if_sole.as_ref() } else { None };
         Finding {
             offset: self.transaction,
             position: self.ambiguous,
@@ -105,7 +105,7 @@ impl Refusal {
 pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<Refusal> {
     let header = &corrected.header;
     let mut corrections = corrected.corrections.iter();
-    let is_risky = corrections.any(|it| matches!(it, Correction::Bit { .. }))
+    let is_risky = corrections.any(|correction| matches!(correction, Correction::Bit { .. }))
         && header.size() > LARGE_BATCH
         && header.attributes.compression() != Ok(Compression::Gzip);
     is_risky.then(|| {
@@ -143,7 +143,7 @@ pub(crate) fn check_ambiguous(
 /// Refuses to drop intact records because of a header field that cannot be corrected.
 fn check_misplaced(source: &mut impl SegmentSource, range: &DamagedRange, file: &str) -> Option<Refusal> {
     let first = (!range.starts_foreign()).then_some(range.position);
-    let last = range.last_intact.filter(|it| *it >= range.position);
+    let last = range.last_intact.filter(|position| *position >= range.position);
     let (position, header) = first.into_iter().chain(last).find_map(|mut position| {
         loop {
             let header = valid_at(source, position, range.end())?;
@@ -167,7 +167,8 @@ fn check_overlap(source: &mut impl SegmentSource, range: &DamagedRange, file: &s
         return None;
     }
     let room = range.resume_offset?.0.saturating_sub(range.first_offset.0);
-    let (mut position, mut offsets) = (range.position, 0_i64);
+    let mut position = range.position;
+    let mut offsets = 0_i64;
     while offsets <= room
         && let Some(header) = valid_at(source, position, range.end())
     {
@@ -200,7 +201,7 @@ pub(crate) fn check_drop(lost: &[[Offset; 2]], others: Option<&[i32]>, inputs: &
     );
     let name = inputs.topic_partition.to_string();
     let replicas = inputs.replicas.as_ref();
-    let refetch = if replicas.is_some_and(|it| it.forbids_set_aside(inputs.now).is_none()) {
+    let refetch = if replicas.is_some_and(|replicas| replicas.forbids_set_aside(inputs.now).is_none()) {
         format!(
             " Or let this broker fetch them again: {}.",
             CommandLine::truncate().partition(&name).delete_from(*first)

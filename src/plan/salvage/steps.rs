@@ -29,7 +29,8 @@ pub(crate) fn steps(rewrites: &[Rewrite], files: &[SideFile], len_of: impl Fn(&s
         after_sync: false,
         reason: reason.to_owned(),
     };
-    let (mut before, mut after) = (Vec::new(), Vec::new());
+    let mut before = Vec::new();
+    let mut after = Vec::new();
     for SideFile { name, content } in files {
         let write = |replaces, reason| {
             let content = content.clone();
@@ -41,8 +42,8 @@ pub(crate) fn steps(rewrites: &[Rewrite], files: &[SideFile], len_of: impl Fn(&s
         };
         match (kind, len_of(name)) {
             (Some(FileKind::Index), Some(from)) => {
-                let (empty, reason) =
-                    (StepAction::SetLen { from, to: 0 }, "its entries may not fit the repaired segment");
+                let empty = StepAction::SetLen { from, to: 0 };
+                let reason = "its entries may not fit the repaired segment";
                 before.extend((from > 0).then(|| step(name, empty, Quarantine::Regenerable, reason)));
                 after.extend((content.len > 0).then(|| write(Some(0), "rebuilt for the repaired segment")));
             }
@@ -82,13 +83,13 @@ fn append_stage(steps: &mut Vec<Step>, mut stage: Vec<Step>) {
 /// into that write.
 pub(crate) fn append_recovery(steps: &mut Vec<Step>, recovery: Vec<Step>) -> Result<(), Refusal> {
     let numbered = steps.iter().enumerate();
-    let last_step: HashMap<String, usize> = numbered.map(|(at, it)| (it.file.clone(), at)).collect();
+    let last_step: HashMap<String, usize> = numbered.map(|(at, step)| (step.file.clone(), at)).collect();
     let mut later: Vec<Step> = Vec::new();
     let mut needs_sync = false;
     for mut step in recovery {
         needs_sync |= step.after_sync;
         let ours = last_step.get(&step.file).and_then(|at| steps.get_mut(*at));
-        match (ours.map(|it| &mut it.action), &step.action) {
+        match (ours.map(|ours| &mut ours.action), &step.action) {
             (None, StepAction::Remove { .. } | StepAction::SetLen { .. } | StepAction::Write { .. }) => {
                 step.after_sync = std::mem::take(&mut needs_sync);
                 later.push(step);
@@ -119,8 +120,8 @@ pub(crate) fn repaired_epochs(
     seen: &[EpochEntry],
 ) -> Option<Vec<EpochEntry>> {
     // A startup empties the checkpoint of a log without records.
-    if listed.is_empty() && salvage.ranges.iter().any(|it| matches!(it.repair, RangeRepair::Copy { .. })) {
-        return Some(seen.to_vec()).filter(|it| !it.is_empty());
+    if listed.is_empty() && salvage.ranges.iter().any(|range| matches!(range.repair, RangeRepair::Copy { .. })) {
+        return Some(seen.to_vec()).filter(|entries| !entries.is_empty());
     }
     // The log now holds only the batches that fill a dropped range. If no epoch is known, they have epoch 0.
     if listed.is_empty() && seen.is_empty() {
@@ -129,7 +130,7 @@ pub(crate) fn repaired_epochs(
     }
     let corrupt: Vec<i32> = (salvage.ranges.iter())
         .filter_map(|range| match &range.repair {
-            RangeRepair::Correct { corrections } => corrections.iter().find_map(|it| match it {
+            RangeRepair::Correct { corrections } => corrections.iter().find_map(|correction| match correction {
                 Correction::LeaderEpoch { from, .. } => Some(*from),
                 _ => None,
             }),
@@ -141,10 +142,10 @@ pub(crate) fn repaired_epochs(
     }
     let start = listed.first()?.start_offset;
     let mut entries: Vec<EpochEntry> = listed.to_vec();
-    entries.retain(|it| !corrupt.contains(&it.epoch.0) || seen.iter().any(|real| real.epoch == it.epoch));
-    entries.extend(seen.iter().filter(|it| it.start_offset >= start));
-    entries.order_by_key(|it| (it.epoch, it.start_offset));
-    entries.dedup_by_key(|it| it.epoch);
+    entries.retain(|entry| !corrupt.contains(&entry.epoch.0) || seen.iter().any(|real| real.epoch == entry.epoch));
+    entries.extend(seen.iter().filter(|entry| entry.start_offset >= start));
+    entries.order_by_key(|entry| (entry.epoch, entry.start_offset));
+    entries.dedup_by_key(|entry| entry.epoch);
     let rises = entries.is_sorted_by(|a, b| a.start_offset < b.start_offset);
     (rises && entries != listed).then_some(entries)
 }

@@ -55,7 +55,7 @@ pub(crate) struct Transactions {
 impl Transactions {
     /// Adds the producers that have ended a transaction before the first batch that is read.
     pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
-        for entry in entries.iter().filter(|it| it.coordinator_epoch >= 0) {
+        for entry in entries.iter().filter(|entry| entry.coordinator_epoch >= 0) {
             let state = ProducerState {
                 coordinator_epoch: entry.coordinator_epoch,
                 ..ProducerState::new(entry.producer_epoch, 0)
@@ -66,10 +66,10 @@ impl Transactions {
 
     /// Returns the first offset of the oldest transaction that was open at a gap that can have held its marker.
     pub(crate) fn first_in_doubt(&self) -> Option<Offset> {
-        let last = self.gaps.iter().rposition(|it| it.only_batch.is_none())?;
-        let crossed = self.crossings.iter().map(|it| &it.before);
+        let last = self.gaps.iter().rposition(|gap| gap.only_batch.is_none())?;
+        let crossed = self.crossings.iter().map(|crossing| &crossing.before);
         let states = crossed.chain(self.producers.values());
-        states.filter(|it| it.gaps_before <= last).filter_map(|it| it.open.map(|[first, _]| first)).min()
+        states.filter(|state| state.gaps_before <= last).filter_map(|state| state.open.map(|[first, _]| first)).min()
     }
 
     /// Adds a valid batch. `marker` is its record if it is a control batch that still has one.
@@ -131,7 +131,8 @@ impl Transactions {
 
     /// Adds an open transaction whose batches are deleted or lost. Without its marker it would hang all the same.
     fn adopt(&mut self, entry: &SnapshotEntry, first: Offset) {
-        let (id, gaps) = (entry.producer_id, self.gaps.len());
+        let id = entry.producer_id;
+        let gaps = self.gaps.len();
         let state = self.producers.entry(id);
         let state = state.or_insert_with(|| ProducerState::new(entry.producer_epoch, gaps));
         if state.open.is_some_and(|[_, last]| first <= last) {
@@ -150,9 +151,9 @@ impl Transactions {
     /// Adds the crossings of the producers that have no batch after the last gap.
     pub(super) fn finish(&mut self) {
         let gaps = self.gaps.len();
-        let silent = self.producers.iter().filter(|(_, it)| it.gaps_before < gaps);
-        let mut last: Vec<_> = silent.map(|(id, it)| it.cross(*id, gaps, None)).collect();
-        last.order_by_key(|it| it.producer_id);
+        let silent = self.producers.iter().filter(|(_, state)| state.gaps_before < gaps);
+        let mut last: Vec<_> = silent.map(|(id, state)| state.cross(*id, gaps, None)).collect();
+        last.order_by_key(|crossing| crossing.producer_id);
         self.crossings.extend(last);
     }
 

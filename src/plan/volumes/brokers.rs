@@ -99,7 +99,8 @@ impl BrokerSpace {
     /// Returns the share of their retention that topics can keep here. Each comes with the factor by which it grows
     /// until it levels off. Returns `None` if the broker has none of them.
     pub(super) fn kept_share<'a>(&self, topics: impl Iterator<Item = (&'a str, f64)>) -> Option<f64> {
-        let (mut now, mut level) = (0_u64, 0.0);
+        let mut now = 0_u64;
+        let mut level = 0.0;
         for (topic, growth) in topics {
             let bytes = self.topics.get(topic).map_or(0, |space| space.bytes);
             now = now.saturating_add(bytes);

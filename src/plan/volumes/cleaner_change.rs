@@ -98,10 +98,13 @@ impl Pressure {
 
         let fitting = judged.iter().filter(|(_, effect)| effect.full_in.is_none());
         let Some(lowest) = fitting.clone().map(|(_, effect)| effect.level).min_by(f64::total_cmp) else {
+            if source.limits.cleaner.delete_delay_ms == 0 {
+                return None;
+            }
             let wanted = present.full_in? * MIN_POSTPONEMENT;
             let postpones = |effect: &Effect| effect.full_in.is_some_and(|seconds| seconds > wanted);
-            let mut found = judged.iter().filter(|(change, effect)| change.lag_ms.is_none() && postpones(effect));
-            return found.next().filter(|_| source.limits.cleaner.delete_delay_ms > 0).map(|(change, _)| *change);
+            let postponing = judged.iter().find(|(change, effect)| change.lag_ms.is_none() && postpones(effect));
+            return postponing.map(|(change, _)| *change);
         };
         // The projection has no time between a log becoming due and its run.
         let backlog = bytes_per_s * float(CLEANER_BACKOFF_MS) / 1000.0 / float(self.projection.capacity);

@@ -53,7 +53,7 @@ impl Curve {
 
     /// Returns the curve after `bytes` of the oldest records were deleted. Retention cannot delete those again.
     pub(crate) fn without_oldest(&self, bytes: u64) -> Self {
-        Self(self.0.iter().map(|it| Totals { deleted: (it.deleted - float(bytes)).max(0.0), ..*it }).collect())
+        Self(self.0.iter().map(|point| Totals { deleted: (point.deleted - float(bytes)).max(0.0), ..*point }).collect())
     }
 
     /// Returns the seconds until `free` bytes are used up.
@@ -70,19 +70,20 @@ impl Curve {
     /// Returns how many bytes of the oldest records must be deleted, so that `free` bytes hold `first` more and then
     /// the next `seconds`.
     pub(crate) fn shortage(&self, free: u64, first: u64, seconds: u64) -> u64 {
-        let (room, end) = (float(free) - float(first), self.at(float(seconds)));
-        let points = self.0.iter().take_while(|it| it.time < end.time).chain([&end]);
-        points.filter(|it| it.growth() > room).map(|it| whole(it.written - room)).max().unwrap_or(0)
+        let room = float(free) - float(first);
+        let end = self.at(float(seconds));
+        let points = self.0.iter().take_while(|point| point.time < end.time).chain([&end]);
+        points.filter(|point| point.growth() > room).map(|point| whole(point.written - room)).max().unwrap_or(0)
     }
 
     /// Returns the highest growth between two times. It is negative while the usage is lower than now.
     pub(super) fn peak(&self, from: f64, to: f64) -> f64 {
-        let between = self.0.iter().filter(|it| it.time >= from && it.time <= to);
-        between.map(|it| it.growth()).fold(self.at(to).growth(), f64::max)
+        let between = self.0.iter().filter(|point| point.time >= from && point.time <= to);
+        between.map(|point| point.growth()).fold(self.at(to).growth(), f64::max)
     }
 
     pub(super) fn at(&self, time: f64) -> Totals {
-        let (before, after) = self.0.split_at(self.0.partition_point(|it| it.time <= time));
+        let (before, after) = self.0.split_at(self.0.partition_point(|point| point.time <= time));
         let (Some(a), Some(b)) = (before.last(), after.first()) else {
             return before.last().copied().unwrap_or(Totals::at(time));
         };

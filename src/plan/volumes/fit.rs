@@ -101,11 +101,11 @@ impl Pressure {
             return None;
         }
         let mut topics = self.projection.large_topics(&TopicChoices::new());
-        topics.retain(|it| it.is_chosen);
-        (topics.iter().map(|it| it.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR).then(|| OrdinaryGrowth {
+        topics.retain(|topic| topic.is_chosen);
+        (topics.iter().map(|topic| topic.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR).then(|| OrdinaryGrowth {
             at: self.at,
-            kept: topics.into_iter().map(|it| (it.name, it.before.min(it.age))).collect(),
-            fit: self.projection.fit(&TopicChoices::new(), None).filter(|it| it.is_proportionate),
+            kept: topics.into_iter().map(|topic| (topic.name, topic.before.min(topic.age))).collect(),
+            fit: self.projection.fit(&TopicChoices::new(), None).filter(|fit| fit.is_proportionate),
         })
     }
 }
@@ -113,7 +113,7 @@ impl Pressure {
 impl Fit {
     /// Returns each topic that is shortened, with its new limit in seconds.
     pub(crate) fn shortened(&self) -> impl Iterator<Item = (&FitTopic, u64)> + Clone {
-        self.topics.iter().filter_map(|it| Some((it, it.after?)))
+        self.topics.iter().filter_map(|topic| Some((topic, topic.after?)))
     }
 
     pub(crate) fn change(&self) -> Change {
@@ -137,7 +137,7 @@ impl Fit {
     }
 
     fn shorten_to(&mut self, share: f64) {
-        for topic in self.topics.iter_mut().filter(|it| it.is_chosen) {
+        for topic in self.topics.iter_mut().filter(|topic| topic.is_chosen) {
             let seconds = whole((float(topic.before) * share).floor());
             let unit = UNITS.into_iter().find(|unit| seconds / unit >= 10).unwrap_or(1);
             topic.after = Some((seconds / unit * unit).max(1));
@@ -179,7 +179,8 @@ impl Layout {
             let has_others = fit.topics.iter().any(|topic| !topic.is_chosen);
             return (has_others && unchanged.saturating_sub(all) < part(FALLBACK_PERCENT)).then_some(fit);
         };
-        let (mut enough, mut too_long) = (MIN_SHARE, 1.0);
+        let mut enough = MIN_SHARE;
+        let mut too_long = 1.0;
         while too_long > enough * 1.01 {
             let share = (enough * too_long).sqrt();
             tried.shorten_to(share);
@@ -189,7 +190,7 @@ impl Layout {
                 too_long = share;
             }
         }
-        if let Some(shared) = self.share_of_all_brokers(&fit).filter(|_| asked.is_none())
+        if asked.is_none() && let Some(shared) = self.share_of_all_brokers(&fit)
             && shared <= enough * f64::from(MAX_SHARED_FACTOR)
         {
             // Each host tries the same shares, so different estimates of the rates rarely give different limits.
@@ -227,21 +228,23 @@ impl Projection {
     }
 
     fn smaller_segments(&self, topics: &[FitTopic]) -> Option<u64> {
-        let chosen = || topics.iter().filter(|it| it.is_chosen);
-        let active: u64 = chosen().map(|it| it.segment_bytes.saturating_mul(it.partitions).min(it.level)).sum();
-        let largest =
-            chosen().map(|it| it.segment_bytes).max().filter(|_| active > self.capacity / SEGMENTS_DIVISOR)?;
-        let least = chosen().map(|it| it.min_segment_bytes).max()?;
-        fitting_segment_bytes(self.capacity, chosen().map(|it| it.partitions).sum(), largest, least)
+        let chosen = || topics.iter().filter(|topic| topic.is_chosen);
+        let active: u64 = chosen().map(|topic| topic.segment_bytes.saturating_mul(topic.partitions).min(topic.level)).sum();
+        if active <= self.capacity / SEGMENTS_DIVISOR {
+            return None;
+        }
+        let largest = chosen().map(|topic| topic.segment_bytes).max()?;
+        let least = chosen().map(|topic| topic.min_segment_bytes).max()?;
+        fitting_segment_bytes(self.capacity, chosen().map(|topic| topic.partitions).sum(), largest, least)
     }
 
     fn large_topics(&self, choices: &TopicChoices) -> Vec<FitTopic> {
-        let mut topics: Vec<FitTopic> = self.sources.iter().filter_map(|it| FitTopic::of(it, choices)).collect();
+        let mut topics: Vec<FitTopic> = self.sources.iter().filter_map(|source| FitTopic::of(source, choices)).collect();
         topics.dedup_by(|a, b| a.name == b.name);
-        topics.order_by_key(|it| Reverse(it.level));
-        let largest = topics.iter().find(|it| it.protection.is_none()).or(topics.first());
-        let least = largest.map_or(0, |it| it.level) / LARGE_DIVISOR;
-        topics.retain(|it| it.level > least || choices.contains_key(&it.name));
+        topics.order_by_key(|topic| Reverse(topic.level));
+        let largest = topics.iter().find(|topic| topic.protection.is_none()).or(topics.first());
+        let least = largest.map_or(0, |topic| topic.level) / LARGE_DIVISOR;
+        topics.retain(|topic| topic.level > least || choices.contains_key(&topic.name));
         topics
     }
 }
@@ -249,7 +252,7 @@ impl Projection {
 impl FitTopic {
     fn of(source: &Source, choices: &TopicChoices) -> Option<Self> {
         // The limit of a tiered topic would delete its remote segments too.
-        let limits = Some(source.limits).filter(|it| it.deletes && !it.is_tiered)?;
+        let limits = Some(source.limits).filter(|limits| limits.deletes && !limits.is_tiered)?;
         let Cause::Topic(name) = &source.cause else { return None };
         let protection = match limits.ms {
             _ if name.starts_with("__") => Some(Protection::Internal),

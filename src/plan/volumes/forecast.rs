@@ -62,12 +62,13 @@ pub(crate) struct Forecast {
 
 impl Forecast {
     pub(super) fn new(used: u64, capacity: u64, proved: Curve, sustained: Curve, view: f64) -> Self {
-        let (mut known, free) = (0.0_f64, float(capacity - used));
+        let mut known = 0.0_f64;
+        let free = float(capacity - used);
         let agreed = proved.0.iter().zip(&sustained.0).take_while(|(proved, sustained)| {
             known = known.max(proved.growth());
             sustained.growth() <= free.min(known + MAX_DOUBT * float(capacity))
         });
-        let view = agreed.last().map_or(0.0, |it| it.0.time).min(view);
+        let view = agreed.last().map_or(0.0, |pair| pair.0.time).min(view);
         let outlook = match proved.lasts(capacity - used) {
             Some(seconds) => Outlook::Full { seconds },
             None => outlook(&sustained, view, float(used), SAME_LEVEL * float(capacity)),
@@ -106,9 +107,11 @@ impl Forecast {
 /// Returns the outlook of a volume that does not fill within `view` seconds.
 fn outlook(curve: &Curve, view: f64, used: f64, same: f64) -> Outlook {
     let rise = curve.peak(view / 2.0, view) - curve.peak(view / 8.0, view / 2.0);
-    let (half, end) = (curve.at(view / 2.0), curve.at(view));
+    let half = curve.at(view / 2.0);
+    let end = curve.at(view);
     let level = curve.peak(view / 4.0, view);
-    let (bytes, kept) = (whole(used + level), rise / (end.written - half.written).max(1.0));
+    let bytes = whole(used + level);
+    let kept = rise / (end.written - half.written).max(1.0);
     // A rise that is tiny beside the writes only shows that two points met the deletions differently.
     if kept > MAX_KEPT || rise > same && kept > MAX_KEPT / 10.0 {
         return Outlook::Grows { bytes, seconds: whole(view) };
@@ -116,6 +119,6 @@ fn outlook(curve: &Curve, view: f64, used: f64, same: f64) -> Outlook {
     if level.abs() <= same {
         return Outlook::Steady { bytes };
     }
-    let reached = curve.0.iter().find(|it| (level - it.growth()) * level.signum() <= same / 2.0);
-    Outlook::LevelsOff { bytes, seconds: whole(reached.map_or(view, |it| it.time)) }
+    let reached = curve.0.iter().find(|point| (level - point.growth()) * level.signum() <= same / 2.0);
+    Outlook::LevelsOff { bytes, seconds: whole(reached.map_or(view, |point| point.time)) }
 }

@@ -45,8 +45,10 @@ impl Heading {
         if level >= 100.0 {
             let full = samples.iter().position(|bytes| percent(*bytes) >= 100.0)?;
             let before = full.saturating_sub(1);
-            let (from, to) = (percent(*samples.get(before)?), percent(*samples.get(full)?));
-            let (start, end) = (*times.get(before)?, *times.get(full)?);
+            let from = percent(*samples.get(before)?);
+            let to = percent(*samples.get(full)?);
+            let start = *times.get(before)?;
+            let end = *times.get(full)?;
             let share = if to > from { (100.0 - from) / (to - from) } else { 0.0 };
             return Some(Self::Fills { seconds: whole(start + (end - start) * share) });
         }

@@ -165,7 +165,7 @@ impl Layout {
 
     /// Keeps the replicas on `volume` in place whose size `is_too_large`.
     pub(crate) fn forbid_moves(&mut self, volume: usize, is_too_large: impl Fn(u64) -> bool) {
-        let replicas = self.volumes.get(volume).into_iter().flat_map(|it| &it.sources).flat_map(Source::sizes);
+        let replicas = self.volumes.get(volume).into_iter().flat_map(|volume| &volume.sources).flat_map(Source::sizes);
         for partition in
             replicas.filter(|(_, bytes)| is_too_large(whole(*bytes))).filter_map(|(dir, _)| partition_at(dir))
         {
@@ -260,7 +260,7 @@ impl Layout {
     pub(crate) fn end_paused_floods(&mut self) {
         for topic in self.floods.clone() {
             let continues = self.volumes.iter().any(|volume| volume.is_flooded_by(&topic));
-            let mut sources: Vec<_> = self.sources_mut().filter(|it| it.cause.topic() == Some(&topic)).collect();
+            let mut sources: Vec<_> = self.sources_mut().filter(|source| source.cause.topic() == Some(&topic)).collect();
             sources.order_by(|a, b| b.rate.sustained().total_cmp(&a.rate.sustained()));
             if continues && sources.first().is_none_or(|fastest| fastest.if_ended.is_none()) {
                 continue;
@@ -275,12 +275,12 @@ impl Layout {
     }
 
     pub(crate) fn apply_moves(&mut self, moves: &[ReplicaMove]) {
-        self.moved.extend(moves.iter().map(|it| (it.partition.clone(), it.to)));
+        self.moved.extend(moves.iter().map(|planned| (planned.partition.clone(), planned.to)));
     }
 
     /// Returns `percent` of a volume in bytes.
     pub(crate) fn part(&self, volume: usize, percent: u64) -> u64 {
-        self.volumes.get(volume).map_or(0, |it| it.capacity / 100 * percent)
+        self.volumes.get(volume).map_or(0, |volume| volume.capacity / 100 * percent)
     }
 
     /// Returns the highest usage of each volume from the next retention check on.
@@ -296,7 +296,7 @@ impl Layout {
             let least = MINOR_TOPIC * float(volume.capacity);
             // The first minutes of a small topic say nothing about the coming days.
             let is_new = |source: &Source| source.bytes() <= least && source.lasting.horizon(Reach::Proved) < HOUR;
-            for source in volume.sources.iter_mut().filter(|it| it.cause.topic().is_some() && is_new(it)) {
+            for source in volume.sources.iter_mut().filter(|source| source.cause.topic().is_some() && is_new(source)) {
                 source.lasting = Rate::default();
             }
         }
@@ -354,7 +354,7 @@ impl Layout {
             usage.add(to, &replica.bytes, 1.0);
             moves.push(ReplicaMove { partition: replica.partition, to });
         }
-        let samples = usage.volumes.get(volume).and_then(|it| it.get(usage.settled..));
+        let samples = usage.volumes.get(volume).and_then(|samples| samples.get(usage.settled..));
         Relief { moves, peak: whole(self.peak_of(&usage, volume)), level: whole(highest(samples.unwrap_or_default())) }
     }
 
@@ -387,8 +387,8 @@ impl Layout {
         for (index, volume) in self.volumes.iter().enumerate() {
             for source in &volume.sources {
                 for future in source.futures(&times, self.rate_of(source), change.applied_to(source)) {
-                    let partition = future.path.filter(|_| may_move).and_then(partition_at);
-                    let new_volume = partition.as_ref().and_then(|it| self.moved.get(it)).copied();
+                    let partition = if may_move { future.path.and_then(partition_at) } else { None };
+                    let new_volume = partition.as_ref().and_then(|partition| self.moved.get(partition)).copied();
                     usage.remove_present(index, future.now);
                     usage.add(new_volume.unwrap_or(index), &future.bytes, 1.0);
                     if let Some(partition) = partition
@@ -414,7 +414,7 @@ impl Layout {
         let mut longest = 0.0_f64;
         let mut expiries = Vec::new();
         for volume in &self.volumes {
-            for source in volume.sources.iter().filter(|it| it.bytes() > MINOR_TOPIC * float(volume.capacity)) {
+            for source in volume.sources.iter().filter(|source| source.bytes() > MINOR_TOPIC * float(volume.capacity)) {
                 let limits = change.applied_to(source);
                 let Some(kept) = limits.ms.map(|ms| float(ms) / 1000.0) else { continue };
                 longest = longest.max(kept);

@@ -38,7 +38,7 @@ impl Past {
     }
 
     pub(crate) fn holds(&self, dir: &Path) -> bool {
-        self.dirs.iter().any(|it| it == dir)
+        self.dirs.iter().any(|own_dir| own_dir == dir)
     }
 
     /// Gives each partition in `facts` its writes. A partition that is newer than `all` has none yet.
@@ -75,7 +75,9 @@ impl ReplicaLoad {
 
 /// Adds up the growth of the `replicas` in the day before `until`.
 fn net_growth<'a>(replicas: impl Iterator<Item = &'a ReplicaLoad>, until: Timestamp) -> Option<Trace> {
-    let (mut traces, mut bytes, mut doubt) = (Vec::new(), 0.0, 0.0);
+    let mut traces = Vec::new();
+    let mut bytes = 0.0;
+    let mut doubt = 0.0;
     for replica in replicas {
         let writes = replica.full_trace(until, 1.0);
         let change = DayChange::of(replica, &writes, until);
@@ -100,7 +102,8 @@ struct DayChange {
 impl DayChange {
     fn of(replica: &ReplicaLoad, writes: &Trace, until: Timestamp) -> Self {
         let limits = limits_of(&[replica], until);
-        let (span, written) = (writes.span(), writes.within(DAY));
+        let span = writes.span();
+        let written = writes.within(DAY);
         let unknown = Self { grown: 0.0, doubt: written };
         let may_be_cleaned = limits.is_compacted && replica.segments.len() > 1;
         if replica.is_copying() || may_be_cleaned {

@@ -135,8 +135,8 @@ impl Pressure {
     pub(crate) fn of(load: &VolumeLoad) -> Self {
         let projection = Projection::of(load);
         let forecast = projection.forecast(&Change::default());
-        let limits = load.replicas().filter_map(|it| it.limits?.bytes).fold(0, u64::saturating_add);
-        let slowed = projection.sources.iter().filter(|it| it.before_quota.is_some()).filter_map(|it| it.cause.topic());
+        let limits = load.replicas().filter_map(|replica| replica.limits?.bytes).fold(0, u64::saturating_add);
+        let slowed = projection.sources.iter().filter(|source| source.before_quota.is_some()).filter_map(|source| source.cause.topic());
         let limited_at = load.replicas().filter_map(|replica| load.limited.get(replica.cause.topic()?)).flatten();
         Self {
             dirs: load.dirs.clone(),
@@ -145,7 +145,7 @@ impl Pressure {
             is_served: load.is_served,
             shares: shares(load, &projection, forecast.outlook.full_in()).into(),
             excess_limits: (limits > load.space.total).then_some(limits),
-            incoming: load.replicas().map(|it| it.incoming).sum(),
+            incoming: load.replicas().map(|replica| replica.incoming).sum(),
             restrained: load.cleaned_up.iter().cloned().chain(slowed.map(str::to_owned)).collect(),
             limit_age: limited_at.clone().max().map(|at| whole(age(*at, load.now))),
             first_limit_age: limited_at.min().map(|at| whole(age(*at, load.now))),
@@ -158,7 +158,7 @@ impl Pressure {
 
     /// Returns the rate of all writes, before deletions.
     pub(crate) fn bytes_per_s(&self) -> u64 {
-        self.shares.iter().map(|it| it.bytes_per_s).sum()
+        self.shares.iter().map(|share| share.bytes_per_s).sum()
     }
 
     /// Returns the seconds until the volume is full, or `None` if it does not fill.
@@ -167,7 +167,7 @@ impl Pressure {
     }
 
     pub(crate) fn holds(&self, dir: &Path) -> bool {
-        self.dirs.iter().any(|it| it == dir)
+        self.dirs.iter().any(|own_dir| own_dir == dir)
     }
 
     /// Checks whether a quota or a cleanup has bought the time that `topic` leaves, without ending its growth.
@@ -199,12 +199,12 @@ impl Pressure {
 
     /// Returns the seconds until the volume is full, if that is soon.
     pub(crate) fn time_left(&self) -> Option<u64> {
-        self.full_in().filter(|it| *it <= SOON_SECONDS)
+        self.full_in().filter(|seconds| *seconds <= SOON_SECONDS)
     }
 
     /// Checks whether the volume is full within an hour.
     pub(crate) fn is_soon_full(&self) -> bool {
-        self.full_in().is_some_and(|it| float(it) <= HOUR)
+        self.full_in().is_some_and(|seconds| float(seconds) <= HOUR)
     }
 
     /// Returns the key that sorts the worst volume first.
@@ -215,26 +215,29 @@ impl Pressure {
 
     /// Returns what takes the most space.
     pub(crate) fn largest(&self) -> Option<&Share> {
-        self.shares.iter().rev().filter(|it| it.bytes > 0).max_by_key(|it| it.bytes)
+        self.shares.iter().rev().filter(|share| share.bytes > 0).max_by_key(|share| share.bytes)
     }
 
     /// Returns what uses up the free space of a volume that is filling. A flood or a dead cleaner comes before a busier
     /// topic whose segments are only deleted later.
     pub(crate) fn fastest(&self) -> Option<&Share> {
         self.time_left()?;
-        let first = self.shares.iter().rev().filter(|it| it.bytes_per_s > 0).max_by_key(|it| it.until_full)?;
+        let first = self.shares.iter().rev().filter(|share| share.bytes_per_s > 0).max_by_key(|share| share.until_full)?;
+        if !matches!(first.cause, Cause::Topic(_)) {
+            return Some(first);
+        }
         let is_uncleaned =
-            |it: &&Share| matches!(it.cause, Cause::DeadCleaner(_)) && it.until_full > first.until_full / 4;
+            |share: &&Share| matches!(share.cause, Cause::DeadCleaner(_)) && share.until_full > first.until_full / 4;
         let unbounded =
-            self.flood().map(|it| it.1).filter(|it| it.bytes_per_s > 0).or(self.shares.iter().find(is_uncleaned));
-        Some(unbounded.filter(|_| matches!(first.cause, Cause::Topic(_))).unwrap_or(first))
+            self.flood().map(|flood| flood.1).filter(|share| share.bytes_per_s > 0).or(self.shares.iter().find(is_uncleaned));
+        Some(unbounded.unwrap_or(first))
     }
 
     /// Counts the topics that use up the free space together, if no single one is the cause.
     pub(crate) fn growing_topics(&self) -> usize {
-        let first = self.fastest().filter(|it| matches!(it.cause, Cause::Topic(_)) && self.flood().is_none());
-        let least = first.map_or(u64::MAX, |it| it.until_full / MIN_FLOOD_DIVISOR);
-        self.shares.iter().filter(|it| matches!(it.cause, Cause::Topic(_)) && it.until_full > least).count()
+        let first = self.fastest().filter(|share| matches!(share.cause, Cause::Topic(_)) && self.flood().is_none());
+        let least = first.map_or(u64::MAX, |share| share.until_full / MIN_FLOOD_DIVISOR);
+        self.shares.iter().filter(|share| matches!(share.cause, Cause::Topic(_)) && share.until_full > least).count()
     }
 
     /// Returns the topics that have filled the volume, those that grew most first. Each has doubled in a day, and they
@@ -244,11 +247,11 @@ impl Pressure {
         let grown = self
             .shares
             .iter()
-            .filter(|it| it.growth().min(it.bytes) > (self.space.total / MIN_FLOOD_DIVISOR).max(it.bytes / 2));
-        let is_joint = grown.clone().map(|it| it.bytes).sum::<u64>() > used / 2;
-        let mut grown: Vec<_> = grown.filter(|it| is_joint || it.bytes > used / 4).collect();
-        grown.order_by_key(|it| Reverse(it.growth()));
-        grown.iter().filter_map(|it| Some(it.cause.topic()?.to_owned())).collect()
+            .filter(|share| share.growth().min(share.bytes) > (self.space.total / MIN_FLOOD_DIVISOR).max(share.bytes / 2));
+        let is_joint = grown.clone().map(|share| share.bytes).sum::<u64>() > used / 2;
+        let mut grown: Vec<_> = grown.filter(|share| is_joint || share.bytes > used / 4).collect();
+        grown.order_by_key(|share| Reverse(share.growth()));
+        grown.iter().filter_map(|share| Some(share.cause.topic()?.to_owned())).collect()
     }
 
     /// Works like [`Self::flood`], but also finds a flood that its size limit hides.
@@ -275,14 +278,14 @@ impl Pressure {
         let part = |share: &Share, of: fn(&Share) -> u64, least: u64| {
             float(of(share)) / float(self.shares.iter().map(of).fold(0, u64::saturating_add).max(least))
         };
-        let older = |it: &Share| it.cause.topic().map_or(0, |_| it.bytes.saturating_sub(it.last_day));
-        let produced = |it: &Share| if it.cause == Cause::CatchUp { 0 } else { it.until_full };
-        let jumped = self.shares.iter().filter(|it| it.has_jumped).max_by_key(|it| it.until_full);
-        let jumped = jumped.filter(|it| self.time_left().is_some() && part(it, produced, 1) > FLOOD_SHARE);
-        let grown = self.shares.iter().max_by_key(|it| it.growth()).filter(|it| {
-            let is_new = it.has_jumped || it.last_day > it.bytes / 2;
-            let expected = if is_new { 0.0 } else { part(it, older, least) + DISPROPORTION };
-            it.growth() > least && part(it, Share::growth, 1) > FLOOD_SHARE.max(expected)
+        let older = |share: &Share| share.cause.topic().map_or(0, |_| share.bytes.saturating_sub(share.last_day));
+        let produced = |share: &Share| if share.cause == Cause::CatchUp { 0 } else { share.until_full };
+        let jumped = self.shares.iter().filter(|share| share.has_jumped).max_by_key(|share| share.until_full);
+        let jumped = jumped.filter(|share| self.time_left().is_some() && part(share, produced, 1) > FLOOD_SHARE);
+        let grown = self.shares.iter().max_by_key(|share| share.growth()).filter(|share| {
+            let is_new = share.has_jumped || share.last_day > share.bytes / 2;
+            let expected = if is_new { 0.0 } else { part(share, older, least) + DISPROPORTION };
+            share.growth() > least && part(share, Share::growth, 1) > FLOOD_SHARE.max(expected)
         });
         // While the flood of a nearly full volume pauses, any small topic can take the rest.
         let share = if self.is_nearly_full() { grown.or(jumped) } else { jumped.or(grown) }?;
@@ -294,7 +297,7 @@ impl Pressure {
 }
 
 fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> Vec<Share> {
-    let stale = Share { bytes: load.replicas().map(|it| it.stale_bytes).sum(), ..Share::new(Cause::StaleFiles) };
+    let stale = Share { bytes: load.replicas().map(|replica| replica.stale_bytes).sum(), ..Share::new(Cause::StaleFiles) };
     let mut by_cause = BTreeMap::from([(&Cause::StaleFiles, stale)]);
     for replica in load.replicas() {
         let share = by_cause.entry(&replica.cause).or_insert_with(|| Share::new(replica.cause.clone()));
@@ -324,7 +327,7 @@ fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> V
         shares.push(Share { bytes: held, ..Share::new(Cause::HeldFiles) });
         shares.push(Share { bytes: load.other_bytes() - held, ..Share::new(Cause::OtherFiles) });
     }
-    shares.retain(|it| it.bytes > 0 || it.bytes_per_s > 0);
-    shares.order_by_key(|it| Reverse((it.bytes_per_s, it.bytes)));
+    shares.retain(|share| share.bytes > 0 || share.bytes_per_s > 0);
+    shares.order_by_key(|share| Reverse((share.bytes_per_s, share.bytes)));
     shares
 }

@@ -96,7 +96,7 @@ pub(crate) struct DelayedDeletion {
 impl Projection {
     pub(crate) fn of(load: &VolumeLoad) -> Self {
         let mut groups: BTreeMap<(&Cause, bool), Vec<&ReplicaLoad>> = BTreeMap::new();
-        for replica in load.replicas().filter(|it| !it.segments.is_empty() || it.incoming > 0) {
+        for replica in load.replicas().filter(|replica| !replica.segments.is_empty() || replica.incoming > 0) {
             let is_catching_up = replica.replication == Replication::CatchingUp;
             groups.entry((&replica.cause, is_catching_up)).or_default().push(replica);
             if is_catching_up {
@@ -112,20 +112,20 @@ impl Projection {
             }
         };
         let mut sources: Vec<Source> = groups.into_iter().map(source).collect();
-        let (rest, files): (Vec<_>, Vec<_>) = load.others.iter().partition(|it| it.0 == Cause::Unexplained);
-        let files: Vec<_> = files.iter().map(|it| Source::new(it.0.clone(), Rate::current(&it.1))).collect();
-        let named: f64 = files.iter().map(|it| it.rate.bytes_per_s).sum();
-        let unexplained = rest.first().map(|it| Rate::current(&it.1));
+        let (rest, files): (Vec<_>, Vec<_>) = load.others.iter().partition(|other| other.0 == Cause::Unexplained);
+        let files: Vec<_> = files.iter().map(|other| Source::new(other.0.clone(), Rate::current(&other.1))).collect();
+        let named: f64 = files.iter().map(|source| source.rate.bytes_per_s).sum();
+        let unexplained = rest.first().map(|other| Rate::current(&other.1));
         let new_rate =
-            whole(sources.iter().map(|it| &it.rate).chain(&unexplained).map(|it| it.newer_than(NEW_WRITES)).sum());
+            whole(sources.iter().map(|source| &source.rate).chain(&unexplained).map(|rate| rate.newer_than(NEW_WRITES)).sum());
         // The rest includes the named files, so only one of the two counts.
-        match rest.first().map(|it| Rate::persistent(&it.1)).filter(|it| it.bytes_per_s > 2.0 * named) {
+        match rest.first().map(|other| Rate::persistent(&other.1)).filter(|rate| rate.bytes_per_s > 2.0 * named) {
             Some(rate) => sources.push(Source::new(Cause::Unexplained, rate)),
             None => sources.extend(files),
         }
         let used = load.space.used();
-        let returning = load.replicas().map(|it| it.returning).sum();
-        let copies = load.replicas().filter(|it| it.cause == Cause::Move);
+        let returning = load.replicas().map(|replica| replica.returning).sum();
+        let copies = load.replicas().filter(|replica| replica.cause == Cause::Move);
         let arriving = copies.filter_map(|copy| Some((partition_at(&copy.path)?, copy.bytes))).collect();
         let capacity = used.saturating_add(load.space.free);
         let is_cordoned = !load.dirs.is_empty() && load.cordoned == load.dirs;
@@ -160,7 +160,8 @@ impl Projection {
     /// Returns the future of the volume after `change`.
     pub(crate) fn forecast(&self, change: &Change) -> Forecast {
         let used = self.used.saturating_add(change.startup).saturating_sub(change.records.saturating_add(change.files));
-        let (mut step, mut sustained) = (DAY, self.curve(change, Reach::Sustained));
+        let mut step = DAY;
+        let mut sustained = self.curve(change, Reach::Sustained);
         // Near the top, it matters whether the peak before one deletion fits.
         if sustained.need(whole(DAY)) > self.capacity.saturating_sub(used) / 2 {
             (step, sustained) = (FINE_STEP, self.sampled(change, Reach::Sustained, FINE_STEP));
@@ -171,11 +172,11 @@ impl Projection {
 
     /// Returns the seconds for which the history of the major sources says anything.
     pub(super) fn view(&self) -> f64 {
-        let rates = self.sources.iter().map(|it| it.rate.sustained());
+        let rates = self.sources.iter().map(|source| source.rate.sustained());
         let least = (rates.clone().sum::<f64>() * MINOR_SHARE).min(rates.fold(0.0, f64::max));
-        let is_major = |it: &&Source| it.rate.sustained() >= least || it.bytes() > MINOR_SHARE * float(self.used);
+        let is_major = |source: &&Source| source.rate.sustained() >= least || source.bytes() > MINOR_SHARE * float(self.used);
         let major = self.sources.iter().filter(is_major);
-        major.map(|it| it.rate.horizon(Reach::Proved)).fold(HOUR, f64::max).min(MAX_VIEW)
+        major.map(|source| source.rate.horizon(Reach::Proved)).fold(HOUR, f64::max).min(MAX_VIEW)
     }
 
     pub(crate) fn view_s(&self) -> u64 {
@@ -198,7 +199,7 @@ impl Projection {
             source.add_to(&mut curve.0, limits, reach, change.moved.as_deref());
         }
         let delay = float(self.delay_s()).min(RETURN_DELAY);
-        for totals in curve.0.iter_mut().filter(|it| it.time > delay) {
+        for totals in curve.0.iter_mut().filter(|totals| totals.time > delay) {
             totals.deleted += float(self.returning);
         }
         curve.without_oldest(change.records)
@@ -207,7 +208,7 @@ impl Projection {
     /// Checks whether the volume would be full within a day if all rates went on.
     pub(crate) fn may_fill(&self) -> bool {
         let free = self.capacity - self.used;
-        let written: f64 = self.sources.iter().map(|it| it.rate.written(DAY, Reach::Sustained)).sum();
+        let written: f64 = self.sources.iter().map(|source| source.rate.written(DAY, Reach::Sustained)).sum();
         written > float(free) && self.curve(&Change::default(), Reach::Sustained).need(whole(DAY)) > free
     }
 
@@ -218,7 +219,7 @@ impl Projection {
 
     /// Returns the longest time from reaching a limit to the removal of a file, in seconds.
     pub(crate) fn delay_s(&self) -> u64 {
-        let known = self.sources.iter().filter(|it| it.limits.deletes).map(|it| it.limits.delay_ms);
+        let known = self.sources.iter().filter(|source| source.limits.deletes).map(|source| source.limits.delay_ms);
         known.max().unwrap_or(SizeLimits::NONE.delay_ms).div_ceil(1000)
     }
 
@@ -251,15 +252,19 @@ impl Projection {
 
     /// Returns the seconds of records that a size limit keeps of a topic: at its rate, or else of those on disk.
     pub(crate) fn seconds_in(&self, topic: &str, bytes: u64) -> Option<u64> {
-        let sources = self.sources.iter().filter(|it| it.cause.topic() == Some(topic));
-        sources.filter_map(|it| it.seconds_in(bytes).or_else(|| it.age_of_newest(bytes))).map(whole).min()
+        let sources = self.sources.iter().filter(|source| source.cause.topic() == Some(topic));
+        sources.filter_map(|source| source.seconds_in(bytes).or_else(|| source.age_of_newest(bytes))).map(whole).min()
     }
 }
 
 /// The limits of a tiered topic are its local ones, which a change of the total ones can only lower.
 fn changed(limits: SizeLimits, new: WhatIf) -> SizeLimits {
-    let limit = |new: Option<i64>, old: Option<u64>| match new.filter(|_| limits.deletes) {
-        Some(new) => u64::try_from(new).into_iter().chain(old.filter(|_| limits.is_tiered)).min(),
+    if !limits.deletes {
+        return limits;
+    }
+    let limit = |new: Option<i64>, old: Option<u64>| match new {
+    Some(new) if limits.is_tiered => u64::try_from(new).into_iter().chain(old).min(),
+    Some(new) => u64::try_from(new).ok(),
         None => old,
     };
     SizeLimits { ms: limit(new.retention_ms, limits.ms), bytes: limit(new.retention_bytes, limits.bytes), ..limits }

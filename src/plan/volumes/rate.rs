@@ -98,7 +98,9 @@ impl Rate {
 
     /// `pause_after` returns the seconds of a pause that a rate survives, given those for which it has lasted.
     fn surviving(trace: &Trace, pause_after: impl Fn(f64) -> f64) -> Self {
-        let (mut levels, mut current, mut since) = (Vec::new(), 0.0_f64, 0.0_f64);
+        let mut levels = Vec::new();
+        let mut current = 0.0_f64;
+        let mut since = 0.0_f64;
         for ages in trace.periods() {
             let length = (ages.end - ages.start).max(MIN_PERIOD);
             let own = without_backlog(trace, ages.start..ages.start + length.min(DAY));
@@ -194,13 +196,13 @@ impl Rate {
     /// Returns the rate without its bursts.
     pub(super) fn without_bursts(mut self) -> Self {
         self.bytes_per_s -= self.newer_than(MIN_SUSTAINED);
-        self.layers.retain(|it| it.held >= MIN_SUSTAINED);
+        self.layers.retain(|layer| layer.held >= MIN_SUSTAINED);
         self
     }
 
     /// Lets the usual rate count for at least a day, although its history is gone.
     pub(super) fn prolong(&mut self) {
-        if let Some(usual) = self.layers.first_mut().filter(|it| it.held >= MIN_SUSTAINED) {
+        if let Some(usual) = self.layers.first_mut().filter(|layer| layer.held >= MIN_SUSTAINED) {
             usual.held = usual.held.max(DAY / LOOK_AHEAD);
         }
     }
@@ -223,7 +225,7 @@ impl Rate {
 
     /// Returns the seconds after which nothing is known about the writes.
     pub(super) fn horizon(&self, reach: Reach) -> f64 {
-        self.layers.first().map_or(0.0, |it| it.horizon(reach))
+        self.layers.first().map_or(0.0, |layer| layer.horizon(reach))
     }
 
     /// Returns the average rate without the bursts.
@@ -233,7 +235,7 @@ impl Rate {
 
     /// Returns the part of the rate that has held for less than `seconds`.
     pub(super) fn newer_than(&self, seconds: f64) -> f64 {
-        self.layers.iter().filter(|it| it.held < seconds).map(|it| it.bytes_per_s).sum()
+        self.layers.iter().filter(|layer| layer.held < seconds).map(|layer| layer.bytes_per_s).sum()
     }
 
     /// Returns the bytes that it has written since it jumped, beyond its earlier rate and a backlog in its `trace`.
@@ -241,7 +243,7 @@ impl Rate {
         let mut before = self.usual();
         for (at, layer) in self.layers.iter().enumerate().skip(1) {
             if layer.held >= MIN_SUSTAINED && before + layer.bytes_per_s > JUMP * before {
-                let risen: f64 = self.layers.iter().skip(at).map(|it| it.bytes_per_s * it.held).sum();
+                let risen: f64 = self.layers.iter().skip(at).map(|layer| layer.bytes_per_s * layer.held).sum();
                 let backlog = trace.backlog_at(trace.idle() + layer.held, before);
                 return if risen > 2.0 * backlog { risen - backlog } else { 0.0 };
             }
@@ -252,13 +254,13 @@ impl Rate {
 
     /// Returns the rate before its latest rises.
     pub(super) fn usual(&self) -> f64 {
-        self.layers.first().map_or(0.0, |it| it.bytes_per_s)
+        self.layers.first().map_or(0.0, |layer| layer.bytes_per_s)
     }
 
     /// Returns the seconds of history behind most of the next day's writes.
     pub(super) fn basis(&self) -> f64 {
         let bytes = |layer: &Layer| layer.written(DAY, Reach::Proved);
-        self.layers.iter().max_by(|a, b| bytes(a).total_cmp(&bytes(b))).map_or(0.0, |it| it.held.min(DAY))
+        self.layers.iter().max_by(|a, b| bytes(a).total_cmp(&bytes(b))).map_or(0.0, |layer| layer.held.min(DAY))
     }
 }
 
@@ -270,7 +272,7 @@ fn without_backlog(trace: &Trace, ages: Range<f64>) -> f64 {
     if own <= usual || ages.end - ages.start > MAX_FLUSH {
         return own;
     }
-    let earlier = trace.intervals().map(|it| it.0.end - ages.end).take_while(|seconds| *seconds <= MAX_BACKLOG);
+    let earlier = trace.intervals().map(|interval| interval.0.end - ages.end).take_while(|seconds| *seconds <= MAX_BACKLOG);
     let missing = |seconds: f64| (usual - trace.rate(ages.end..ages.end + seconds)) * seconds;
     let backlog = earlier.filter(|seconds| *seconds > 0.0).map(missing).fold(0.0, f64::max);
     let risen = (own - usual) * (ages.end - ages.start);
@@ -280,7 +282,7 @@ fn without_backlog(trace: &Trace, ages: Range<f64>) -> f64 {
 /// Checks whether the time since the period `ages` may be a pause like those that it had.
 fn is_usual_pause(trace: &Trace, ages: &Range<f64>) -> bool {
     let end = ages.end.min(ages.start + DAY);
-    let gaps = || trace.intervals().map(|it| it.0).filter(|gap| (ages.start..end).contains(&gap.start));
+    let gaps = || trace.intervals().map(|interval| interval.0).filter(|gap| (ages.start..end).contains(&gap.start));
     let as_long = || gaps().filter(|gap| ages.start < 1.5 * (gap.end - gap.start)).count();
     let needed = if ages.start < (end - ages.start) / LOOK_AHEAD { 1 } else { MIN_REPEATS };
     ages.start < DAY / LOOK_AHEAD && as_long() >= needed
@@ -289,6 +291,7 @@ fn is_usual_pause(trace: &Trace, ages: &Range<f64>) -> bool {
 /// Repeats the day that ended `start` seconds ago, whose `average` rate is given.
 fn daily_cycle(trace: &Trace, start: f64, average: f64) -> Trace {
     let worth = |time: f64| time - time % DAY - trace.within(start + DAY - time % DAY) / average;
-    let (hours, now) = ((1..=24).map(|hour| f64::from(hour) * HOUR), worth(start));
+    let hours = (1..=24).map(|hour| f64::from(hour) * HOUR);
+    let now = worth(start);
     Trace::new(hours.map(|age| Point { age, bytes: worth(start + age) - now }))
 }

@@ -143,13 +143,15 @@ impl VolumeLoad {
 
     /// Returns the bytes in use outside of the partition dirs.
     pub(crate) fn other_bytes(&self) -> u64 {
-        self.space.used().saturating_sub(self.replicas().map(|it| it.bytes + it.stale_bytes).sum())
+        self.space.used().saturating_sub(self.replicas().map(|replica| replica.bytes + replica.stale_bytes).sum())
     }
 
     /// Returns the time at which rates are measured: now, or the last write to a volume that Kafka does not serve.
     pub(crate) fn measured_at(&self) -> Timestamp {
-        let last = self.replicas().filter_map(ReplicaLoad::written_at).max();
-        last.filter(|_| !self.is_served).unwrap_or(self.now)
+        if self.is_served {
+            return self.now;
+        }
+        self.replicas().filter_map(ReplicaLoad::written_at).max().unwrap_or(self.now)
     }
 
     /// Returns the replicas that were written in the last day, those with the most bytes of that day first. There are
@@ -166,21 +168,22 @@ impl VolumeLoad {
     fn recently_written(&mut self) -> Vec<&mut ReplicaLoad> {
         let at = self.measured_at();
         let recent = |replica: &ReplicaLoad| -> u64 {
-            replica.segments.iter().rev().take_while(|it| age(it.written_at, at) < DAY).map(|it| it.bytes).sum()
+            replica.segments.iter().rev().take_while(|segment| age(segment.written_at, at) < DAY).map(|segment| segment.bytes).sum()
         };
-        let mut all: Vec<_> = self.replicas_mut().map(|it| (recent(it), it)).filter(|it| it.0 > 0).collect();
-        all.order_by_key(|it| std::cmp::Reverse(it.0));
-        all.into_iter().map(|it| it.1).collect()
+        let mut all: Vec<_> = self.replicas_mut().map(|replica| (recent(replica), replica)).filter(|pair| pair.0 > 0).collect();
+        all.order_by_key(|pair| std::cmp::Reverse(pair.0));
+        all.into_iter().map(|pair| pair.1).collect()
     }
 
     /// Returns the replicas that [`Self::date_by_records`] may ask for, in that order.
     pub(crate) fn datable(&mut self) -> impl Iterator<Item = &mut ReplicaLoad> {
-        self.busiest().into_iter().filter(|it| !it.is_copying()).take(MAX_DATED)
+        self.busiest().into_iter().filter(|replica| !replica.is_copying()).take(MAX_DATED)
     }
 
     /// Dates the busiest replicas by their records. `read` takes a replica and the base offset of one of its segments.
     pub(crate) fn date_by_records(&mut self, read: impl Fn(&ReplicaLoad, i64) -> Option<RecordTimes>) {
-        let (mut originals, has_filled_up) = (0, self.has_filled_up());
+        let mut originals = 0;
+        let has_filled_up = self.has_filled_up();
         for replica in self.datable() {
             originals = if replica.date_by_records(&read, has_filled_up) == Some(true) { 0 } else { originals + 1 };
             if originals == MAX_ORIGINALS {
@@ -277,11 +280,11 @@ impl ReplicaLoad {
     }
 
     pub(crate) fn log_bytes(&self) -> u64 {
-        self.segments.iter().map(|it| it.bytes).sum()
+        self.segments.iter().map(|segment| segment.bytes).sum()
     }
 
     pub(crate) fn written_at(&self) -> Option<Timestamp> {
-        Some(self.segments.iter().rfind(|it| it.bytes > 0)?.written_at)
+        Some(self.segments.iter().rfind(|segment| segment.bytes > 0)?.written_at)
     }
 
     pub(super) fn is_copying(&self) -> bool {
@@ -290,7 +293,7 @@ impl ReplicaLoad {
 
     /// Checks whether it has lost older segments.
     pub(super) fn is_trimmed(&self) -> bool {
-        self.segments.first().is_some_and(|it| it.base_offset > 0)
+        self.segments.first().is_some_and(|segment| segment.base_offset > 0)
     }
 
     /// Checks whether its oldest segment was past a limit two retention checks before `now`.
@@ -299,20 +302,20 @@ impl ReplicaLoad {
             return false;
         };
         let due = now.0.saturating_sub_unsigned(limits.delay_ms.saturating_mul(2));
-        let settled = || later.iter().filter(|it| it.written_at.0 < due).map(|it| it.bytes).sum::<u64>();
+        let settled = || later.iter().filter(|segment| segment.written_at.0 < due).map(|segment| segment.bytes).sum::<u64>();
         limits.ms.is_some_and(|ms| first.bytes > 0 && first.written_at.0.saturating_add_unsigned(ms) < due)
             || limits.bytes.is_some_and(|bytes| settled() > bytes)
     }
 
     /// Counts the segments that the cleaner has finished.
     pub(super) fn cleaned_segments(&self) -> usize {
-        let bases = self.segments.iter().map(|it| Offset(it.base_offset));
+        let bases = self.segments.iter().map(|segment| Offset(segment.base_offset));
         self.cleaned.map_or(0, |cleaned| cleaned_segments(bases, cleaned.first_dirty))
     }
 
     /// Works like [`Self::trace`], but includes the records that the cleaner has removed.
     pub(super) fn trace_before_cleaning(&self, until: Timestamp) -> Trace {
-        let kept = self.cleaned.map(|it| it.kept.lasting).filter(|kept| *kept >= MIN_TRACEABLE_SHARE);
+        let kept = self.cleaned.map(|cleaned| cleaned.kept.lasting).filter(|kept| *kept >= MIN_TRACEABLE_SHARE);
         self.scaled_trace(until, kept.unwrap_or(1.0))
     }
 
@@ -331,15 +334,16 @@ impl ReplicaLoad {
     /// Returns the trace if the cleaned segments have the share `kept` of their original size.
     pub(super) fn full_trace(&self, until: Timestamp, kept: f64) -> Trace {
         let cleaned = self.cleaned_segments();
-        let (mut points, mut after) = (Vec::<Point>::new(), 0.0);
+        let mut points = Vec::<Point>::new();
+        let mut after = 0.0;
         let mut samples = self.samples.iter().rev().peekable();
         for (index, segment) in self.segments.iter().enumerate().rev() {
             let end = age(segment.written_at, until);
-            if segment.bytes > 0 && points.last().is_none_or(|it| it.age < DETAILED_SPAN || index == 0) {
+            if segment.bytes > 0 && points.last().is_none_or(|point| point.age < DETAILED_SPAN || index == 0) {
                 points.push(Point { age: end, bytes: after });
             }
             after += float(segment.bytes) / if index < cleaned { kept } else { 1.0 };
-            while let Some(sample) = samples.next_if(|it| it.base_offset >= segment.base_offset) {
+            while let Some(sample) = samples.next_if(|sample| sample.base_offset >= segment.base_offset) {
                 if sample.base_offset == segment.base_offset && sample.bytes < segment.bytes {
                     points.push(Point { age: age(sample.written_at, until), bytes: after - float(sample.bytes) });
                 }
@@ -356,14 +360,14 @@ impl ReplicaLoad {
         let Some((active, closed)) = self.segments.split_last() else { return Vec::new() };
         let first = self.samples.first().unwrap_or(active);
         let is_compacted = self.limits.is_some_and(|limits| limits.is_compacted);
-        let previous = closed.last().filter(|it| !is_compacted && age(it.written_at, active.written_at) < HOUR);
+        let previous = closed.last().filter(|segment| !is_compacted && age(segment.written_at, active.written_at) < HOUR);
         let mut samples = Vec::new();
-        for segment in previous.into_iter().chain([active]).filter(|it| it.base_offset <= first.base_offset) {
+        for segment in previous.into_iter().chain([active]).filter(|segment| segment.base_offset <= first.base_offset) {
             let earlier = sizes(*segment).into_iter().rev();
             samples.extend(earlier.map(|(written_at, bytes)| SegmentTimes { bytes, written_at, ..*segment }));
         }
-        samples.retain(|it| {
-            it.written_at < first.written_at && (it.base_offset, it.bytes) < (first.base_offset, first.bytes)
+        samples.retain(|sample| {
+            sample.written_at < first.written_at && (sample.base_offset, sample.bytes) < (first.base_offset, first.bytes)
         });
         samples
     }
@@ -401,7 +405,8 @@ impl ReplicaLoad {
         let (Some(first), Some(last)) = (self.samples.first(), self.samples.last()) else {
             return false;
         };
-        let (trace, seen) = (self.trace(last.written_at), age(first.written_at, last.written_at));
+        let trace = self.trace(last.written_at);
+        let seen = age(first.written_at, last.written_at);
         let whole = trace.rate(0.0..trace.span()).max(trace.rate(0.0..trace.span().min(MAX_LAG)));
         trace.rate(0.0..seen) > whole / 2.0
     }
@@ -416,7 +421,8 @@ impl ReplicaLoad {
         self.is_dated = true;
         // A producer can write old records too, as a mirror does. Only a replica that is in sync can show that.
         let is_produced = self.replication == Replication::InSync && (has_filled_up || self.keeps_its_rate());
-        let (first, closed) = (*self.segments.first()?, self.segments.len() - 1);
+        let first = *self.segments.first()?;
+        let closed = self.segments.len() - 1;
         let head = read(self, first.base_offset)?;
         let newest = |index: usize| {
             let segment = self.segments.get(index)?;
@@ -430,14 +436,14 @@ impl ReplicaLoad {
         let lag = head.newest.map_or(0.0, |newest| age(newest, first.written_at)).max(start_lag);
         // A copy is written much faster than its records were.
         let took = age(self.begun.unwrap_or(first.written_at), self.written_at()?);
-        let is_late = tail_lag.is_some_and(|it| it > MAX_LAG);
+        let is_late = tail_lag.is_some_and(|lag| lag > MAX_LAG);
         let is_copy = is_late || lag - tail_lag.unwrap_or(0.0) > (took / 4.0).clamp(2.0 * MIN_PERIOD, MAX_LAG);
-        let begun = Some(head.oldest).filter(|it| *it < head.newest.unwrap_or(first.written_at).min(first.written_at));
+        let begun = Some(head.oldest).filter(|oldest| *oldest < head.newest.unwrap_or(first.written_at).min(first.written_at));
         if !is_copy {
             // A startup deletes the snapshot that showed when the oldest segment began.
-            let shift = head.newest.map_or(0, |it| first.written_at.0.saturating_sub(it.0).max(0));
-            self.begun = self.begun.max(begun.map(|it| Timestamp(it.0.saturating_add(shift))));
-            let is_ahead = head.newest.is_some_and(|it| age(first.written_at, it) > MAX_LAG);
+            let shift = head.newest.map_or(0, |newest| first.written_at.0.saturating_sub(newest.0).max(0));
+            self.begun = self.begun.max(begun.map(|time| Timestamp(time.0.saturating_add(shift))));
+            let is_ahead = head.newest.is_some_and(|newest| age(first.written_at, newest) > MAX_LAG);
             self.is_blocked |= is_ahead && self.is_overdue(self.written_at()?);
             self.date_catch_ups(read);
             return Some(false);
@@ -451,7 +457,7 @@ impl ReplicaLoad {
         let known: Vec<_> = earlier.filter_map(newest).chain(tail).collect();
         for (&(from, start), &(to, end)) in known.iter().zip(known.iter().skip(1).chain(known.last())) {
             // Segments that came after the copy have their own times.
-            let is_original = self.segments.get(from).is_some_and(|it| age(start, it.written_at) < MIN_PERIOD);
+            let is_original = self.segments.get(from).is_some_and(|segment| age(start, segment.written_at) < MIN_PERIOD);
             if is_original && !is_late {
                 continue;
             }
@@ -483,9 +489,9 @@ impl ReplicaLoad {
             }
         }
         let latest =
-            pauses.first().filter(|it| self.segments.get(it.1).is_some_and(|it| age(it.written_at, now) < MAX_LAG));
+            pauses.first().filter(|pause| self.segments.get(pause.1).is_some_and(|segment| age(segment.written_at, now) < MAX_LAG));
         let longest =
-            pauses.iter().filter(|it| it.0 > MAX_LAG && Some(*it) != latest).max_by(|a, b| a.0.total_cmp(&b.0));
+            pauses.iter().filter(|pause| pause.0 > MAX_LAG && Some(*pause) != latest).max_by(|a, b| a.0.total_cmp(&b.0));
         for &(pause, first) in latest.into_iter().chain(longest) {
             self.date_catch_up(first, pause, read);
         }

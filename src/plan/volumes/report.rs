@@ -42,7 +42,10 @@ pub struct VolumeRow {
 impl VolumeRow {
     /// Returns the finding that the volume is full, if it is.
     pub(crate) fn full_finding(&self) -> Option<Finding> {
-        let space = self.facts.space.filter(|_| self.is_exhausted())?;
+        if !self.is_exhausted() {
+            return None;
+        }
+        let space = self.facts.space?;
         let text = format!("The volume is full: the broker has {} free.", size_text(space.free));
         let next = format!(
             "Run {} to list the ways to free space, least loss first.",
@@ -245,7 +248,8 @@ impl VolumeReport {
     ///
     /// The reported size leaves out the file system's journal and tables, so a difference that they may explain is `None`.
     pub(crate) fn growable(row: &VolumeRow) -> Option<u64> {
-        let (device, total) = (row.facts.device_bytes?, row.facts.space?.total);
+        let device = row.facts.device_bytes?;
+        let total = row.facts.space?.total;
         let beyond = device.checked_sub(total)?;
         (beyond > total / TABLES_SHARE + total.min(MAX_JOURNAL_BYTES)).then_some(beyond)
     }
@@ -298,7 +302,8 @@ fn share(rows: &mut [VolumeRow]) {
 
 fn balance(rows: &mut [VolumeRow]) {
     let sizes: Vec<u64> = rows.iter().filter(|row| row.facts.volume.is_some()).map(VolumeRow::kafka).collect();
-    let (count, sum) = (sizes.len() as u64, sizes.iter().sum::<u64>());
+    let count = sizes.len() as u64;
+    let sum = sizes.iter().sum::<u64>();
     if count < 2 || sum == 0 {
         return;
     }
@@ -511,7 +516,7 @@ mod tests {
             let mut facts = facts("/a", vec![]);
             facts.space.as_mut().unwrap().free_inodes = Some(free_inodes);
             let report = VolumeReport::of(vec![facts], &[], Timestamp(0), 100);
-            report.findings(&report.rows[0]).iter().map(|it| it.severity).collect::<Vec<_>>()
+            report.findings(&report.rows[0]).iter().map(|finding| finding.severity).collect::<Vec<_>>()
         };
         assert_eq!(severities(15), [Severity::Fatal]);
         assert_eq!(severities(16), [Severity::Warning]);

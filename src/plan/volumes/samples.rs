@@ -20,7 +20,7 @@ pub(crate) struct Sizes(Vec<(Timestamp, u64)>);
 
 impl Sizes {
     pub(crate) fn note(&mut self, at: Timestamp, size: u64) {
-        push(&mut self.0, (at, size), |it| it.0);
+        push(&mut self.0, (at, size), |sample| sample.0);
     }
 
     pub(crate) fn trace(&self) -> Trace {
@@ -65,27 +65,31 @@ pub(crate) struct VolumeSamples {
 impl VolumeSamples {
     /// Remembers the sizes in `load` and `folders`, and gives `load` all that was seen so far.
     pub(crate) fn note(&mut self, load: &mut VolumeLoad, folders: &[FolderSample]) {
-        let (now, mut before) = (load.now, std::mem::take(&mut self.logs));
+        let now = load.now;
+        let mut before = std::mem::take(&mut self.logs);
         for replica in load.replicas_mut() {
             let mut log = before.remove(&replica.path).unwrap_or_default();
-            let Some(mut active) = replica.segments.last().copied().filter(|_| !replica.is_copying()) else {
+            if replica.is_copying() {
+                continue;
+            }
+            let Some(mut active) = replica.segments.last().copied() else {
                 continue;
             };
             if age(active.written_at, now) > IDLE {
                 active.written_at = now;
             }
-            log.active.retain(|it| (it.base_offset, it.bytes) < (active.base_offset, active.bytes));
-            push(&mut log.active, active, |it| it.written_at);
+            log.active.retain(|sample| (sample.base_offset, sample.bytes) < (active.base_offset, active.bytes));
+            push(&mut log.active, active, |sample| sample.written_at);
             replica.samples.clone_from(&log.active);
             // A limit that was just lowered leaves overdue segments too, but only until the next retention check.
-            let first = replica.segments.first().filter(|_| replica.is_overdue(now)).map(|it| it.base_offset);
-            log.overdue = first.map(|first| log.overdue.filter(|it| it.0 == first).unwrap_or((first, now)));
-            let grace = replica.limits.map_or(0.0, |it| float(it.delay_ms) / 500.0).max(MAX_RECENT);
-            replica.is_blocked = log.overdue.is_some_and(|it| age(it.1, now) > grace);
+            let first = if replica.is_overdue(now) { replica.segments.first().map(|segment| segment.base_offset) } else { None };
+            log.overdue = first.map(|first| log.overdue.filter(|overdue| overdue.0 == first).unwrap_or((first, now)));
+            let grace = replica.limits.map_or(0.0, |limits| float(limits.delay_ms) / 500.0).max(MAX_RECENT);
+            replica.is_blocked = log.overdue.is_some_and(|overdue| age(overdue.1, now) > grace);
             self.logs.insert(replica.path.clone(), log);
         }
-        self.folders.retain(|dir, _| folders.iter().any(|it| it.dir == *dir));
-        load.others = folders.iter().filter_map(|it| self.note_folder(it, now)).collect();
+        self.folders.retain(|dir, _| folders.iter().any(|folder| folder.dir == *dir));
+        load.others = folders.iter().filter_map(|folder| self.note_folder(folder, now)).collect();
         if load.replicas.is_some() {
             self.rest.note(now, load.other_bytes());
             load.others.push((Cause::Unexplained, self.rest.trace()));
@@ -99,7 +103,7 @@ impl VolumeSamples {
             (folder.bytes, Sizes(created.into_iter().collect()))
         });
         sizes.note(now, folder.bytes);
-        let grown = folder.bytes.checked_sub(*first).filter(|it| *it > 0)?;
+        let grown = folder.bytes.checked_sub(*first).filter(|bytes| *bytes > 0)?;
         let name = if folder.file_bytes >= grown { &folder.file } else { &folder.dir };
         Some((Cause::File(name.clone()), sizes.trace()))
     }
@@ -111,21 +115,21 @@ impl VolumeSamples {
 
     /// Checks whether files in other folders have just grown fast enough to use up `free` bytes in two days.
     pub(crate) fn has_unnamed_growth(&self, free: u64) -> bool {
-        let named: u64 = self.folders.values().map(|it| it.1.rate(IDLE)).sum();
+        let named: u64 = self.folders.values().map(|folder| folder.1.rate(IDLE)).sum();
         float(self.rest.rate(IDLE).saturating_sub(2 * named)) * 2.0 * DAY > float(free)
     }
 
     /// Checks whether the samples show the rates at `now`.
     pub(crate) fn is_current(&self, now: Timestamp) -> bool {
-        self.rest.0.iter().any(|it| (MIN_PERIOD + 0.4..MAX_RECENT).contains(&age(it.0, now)))
+        self.rest.0.iter().any(|sample| (MIN_PERIOD + 0.4..MAX_RECENT).contains(&age(sample.0, now)))
     }
 }
 
 /// Appends a sample, and thins out the older ones. If the clock has gone back, the later samples are dropped.
 fn push<T>(samples: &mut Vec<T>, new: T, time: impl Fn(&T) -> Timestamp) {
     let now = time(&new);
-    samples.retain(|it| time(it) < now);
-    let outdated = samples.iter().skip(1).take_while(|it| age(time(it), now) > DETAILED_SPAN).count();
+    samples.retain(|sample| time(sample) < now);
+    let outdated = samples.iter().skip(1).take_while(|sample| age(time(sample), now) > DETAILED_SPAN).count();
     samples.drain(..outdated);
     samples.dedup_by(|later, kept| age(time(kept), time(later)) < MIN_GAP * (age(time(later), now) - MAX_RECENT));
     samples.push(new);

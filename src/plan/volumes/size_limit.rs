@@ -102,7 +102,7 @@ impl Layout {
             is_rescue && current.cleaner.delete_delay_ms > 0 && self.relief(volume, &lowest.change()).peak > goal;
         let limit = |bytes| SizeLimit { bytes, ..lowest.clone() };
         let peak = |bytes| self.relief(volume, &limit(bytes).change()).peak;
-        let mut too_high = self.volumes.iter().map(|it| it.capacity).max()?;
+        let mut too_high = self.volumes.iter().map(|volume| volume.capacity).max()?;
         while too_high > enough + enough / 64 {
             let middle = (u128::from(enough) * u128::from(too_high)).isqrt().try_into().ok()?;
             if peak(middle) <= goal {
@@ -112,7 +112,7 @@ impl Layout {
             }
         }
         // A little less margin is better than deleting records now.
-        let on_all_volumes = self.volumes.iter().flat_map(|it| &it.sources).filter(is_of_topic);
+        let on_all_volumes = self.volumes.iter().flat_map(|volume| &volume.sources).filter(is_of_topic);
         let largest = whole(on_all_volumes.map(Source::largest).fold(0.0, f64::max));
         let mut bytes = self.rounded(enough);
         if bytes < largest && peak(largest) <= tolerated {
@@ -154,9 +154,9 @@ impl Layout {
             Horizon::Lasting => (goal, move_limit(self.part(volume, 100))),
             Horizon::Rescue(_) => {
                 // It can use another percent if the settings, and so the growth, of all topics are known.
-                let mut sources = self.volumes.iter().flat_map(|it| &it.sources);
+                let mut sources = self.volumes.iter().flat_map(|volume| &volume.sources);
                 let is_unknown =
-                    |it: &Source| it.cause.topic().is_some() && !it.limits.deletes && !it.limits.is_compacted;
+                    |source: &Source| source.cause.topic().is_some() && !source.limits.deletes && !source.limits.is_compacted;
                 let goal = if sources.any(is_unknown) { goal } else { goal + self.part(volume, 1) };
                 let written = self.written_until_check(volume);
                 RATE_MARGIN_PERCENTS.map(|percent| goal.saturating_sub(written / 100 * percent)).into()
@@ -166,7 +166,7 @@ impl Layout {
 
     /// Returns the limit that all brokers of `topic` can hold, if each partition exceeds it by `excess` bytes.
     fn fullest_broker_limit(&self, topic: &str, excess: u64) -> Option<u64> {
-        let limits = self.brokers.iter().filter_map(|it| it.size_limit(topic, excess, self.horizon.goal_percent()));
+        let limits = self.brokers.iter().filter_map(|broker| broker.size_limit(topic, excess, self.horizon.goal_percent()));
         limits.min().map(|bytes| self.rounded(bytes))
     }
 

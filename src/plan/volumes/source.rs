@@ -65,19 +65,19 @@ impl Source {
 
     /// Returns the copy of `replicas`. One that has no rate yet is taken to need an hour.
     pub(super) fn of_copy(cause: Cause, replicas: &[&ReplicaLoad], until: Timestamp) -> Self {
-        let end = float(replicas.iter().map(|it| it.incoming).sum());
-        let traces = replicas.iter().map(|it| it.trace(until));
-        let rate: f64 = traces.map(|it| it.rate(0.0..it.span().min(COPY_WINDOW))).sum();
+        let end = float(replicas.iter().map(|replica| replica.incoming).sum());
+        let traces = replicas.iter().map(|replica| replica.trace(until));
+        let rate: f64 = traces.map(|trace| trace.rate(0.0..trace.span().min(COPY_WINDOW))).sum();
         Self { end, ..Self::new(cause, Rate::known(if rate > 0.0 { rate } else { end / HOUR })) }
     }
 
     /// Returns the producers of a topic. Its rate is the one at the time `until`.
     pub(super) fn of_topic(cause: Cause, replicas: &[&ReplicaLoad], load: &VolumeLoad, until: Timestamp) -> Self {
-        let own = |it: &&ReplicaLoad| if it.is_copying() { Trace::new([]) } else { it.trace_before_cleaning(until) };
+        let own = |replica: &&ReplicaLoad| if replica.is_copying() { Trace::new([]) } else { replica.trace_before_cleaning(until) };
         let mut traces: Vec<Trace> = replicas.iter().map(own).collect();
         let limits = limits_of(replicas, until);
         let grown = replicas.iter().zip(&traces).map(|(replica, trace)| grown(replica, trace, limits, until)).sum();
-        let limits = replicas.iter().find_map(|it| it.new_limits).unwrap_or(limits);
+        let limits = replicas.iter().find_map(|replica| replica.new_limits).unwrap_or(limits);
         if let Some(started) = load.started {
             let min_bytes = float(load.space.total / BURST_DIVISOR / replicas.len().max(1) as u64);
             for trace in &mut traces {
@@ -85,7 +85,7 @@ impl Source {
             }
         }
         // The leaders show the rate now, and the files show that of the last days.
-        let has_leader = replicas.iter().any(|it| it.leader.is_some());
+        let has_leader = replicas.iter().any(|replica| replica.leader.is_some());
         let of_files = has_leader.then(|| sum_of(&mut traces.clone(), replicas)).filter(|sum| sum.span() > 0.0);
         for (trace, replica) in traces.iter_mut().zip(replicas) {
             if let Some(leader) = &replica.leader {
@@ -93,18 +93,18 @@ impl Source {
             }
         }
         let sum = sum_of(&mut traces, replicas);
-        let is_current = load.is_served || replicas.iter().all(|it| it.leader.is_some());
+        let is_current = load.is_served || replicas.iter().all(|replica| replica.leader.is_some());
         // A burst before a stop, such as the fetches of a startup that failed, does not go on after the next start.
         let rate = if is_current { Rate::current(&sum) } else { Rate::of(&sum, OUTAGE_PAUSE).without_bursts() };
         let basis = sum.idle() + rate.basis().max(MIN_PAUSE);
-        let all = traces.iter().map(|it| it.within(basis)).sum::<f64>().max(1.0);
-        let log = |(it, trace): (&&ReplicaLoad, &Trace)| {
-            let mut log = Log::of(it, limits, trace.within(basis) / all, load);
-            log.note_compaction(it, limits, rate.sustained(), age(until, load.now));
+        let all = traces.iter().map(|trace| trace.within(basis)).sum::<f64>().max(1.0);
+        let log = |(replica, trace): (&&ReplicaLoad, &Trace)| {
+            let mut log = Log::of(replica, limits, trace.within(basis) / all, load);
+            log.note_compaction(replica, limits, rate.sustained(), age(until, load.now));
             log
         };
         let mut logs: Vec<Log> = replicas.iter().zip(&traces).map(log).collect();
-        let cleaned: f64 = logs.iter().filter_map(|log| log.compaction).map(|it| it.cleaned_bytes).sum();
+        let cleaned: f64 = logs.iter().filter_map(|log| log.compaction).map(|compaction| compaction.cleaned_bytes).sum();
         if cleaned < float(load.space.total) * SMALL_KEY_SET {
             for compaction in logs.iter_mut().filter_map(|log| log.compaction.as_mut()) {
                 compaction.kept.at_most = compaction.kept.lasting;
@@ -112,14 +112,16 @@ impl Source {
         }
         // A topic that had stopped before the quota was set was not stopped by it.
         let quota =
-            load.quota.filter(|it| it.first_set > load.now || sum.idle() < age(it.first_set, load.now) + QUOTA_SLACK);
+            load.quota.filter(|quota| quota.first_set > load.now || sum.idle() < age(quota.first_set, load.now) + QUOTA_SLACK);
         let slowed = quota.and_then(|quota| held_back(&sum, &rate, quota, load.now));
-        let before_quota = quota.filter(|_| slowed.is_some()).map(|quota| {
-            let since = age(quota.first_set, load.now);
-            sum.rate(since..sum.span().clamp(since, since + COPY_WINDOW)).max(sum.rate(0.0..COPY_WINDOW))
-        });
+        let before_quota = if slowed.is_some() && let Some(quota) = quota {
+        let since = age(quota.first_set, load.now);
+        Some(sum.rate(since..sum.span().clamp(since, since + COPY_WINDOW)).max(sum.rate(0.0..COPY_WINDOW)))
+        } else {
+        None
+        };
         let mut rate = slowed.unwrap_or(rate);
-        if cause.topic().is_some_and(|it| load.cleaned_up.contains(it)) {
+        if cause.topic().is_some_and(|topic| load.cleaned_up.contains(topic)) {
             rate.prolong();
         }
         let history = of_files.as_ref().unwrap_or(&sum);
@@ -201,33 +203,33 @@ impl Source {
 
     /// Returns the age of its oldest record in seconds.
     pub(super) fn age(&self) -> f64 {
-        self.logs.iter().map(|it| it.age).fold(0.0, f64::max)
+        self.logs.iter().map(|log| log.age).fold(0.0, f64::max)
     }
 
     /// Returns the seconds of records that its busiest replica holds in `bytes`, at its rate without a quota.
     pub(super) fn seconds_in(&self, bytes: u64) -> Option<f64> {
         let rate = self.rate_without_quota().unwrap_or(self.rate.sustained())
-            * self.logs.iter().map(|it| it.share).fold(0.0, f64::max);
+            * self.logs.iter().map(|log| log.share).fold(0.0, f64::max);
         (rate > 0.0).then(|| float(bytes) / rate)
     }
 
     /// Returns the age of the oldest segment that a size limit of `bytes` keeps of its largest replica.
     pub(super) fn age_of_newest(&self, bytes: u64) -> Option<f64> {
-        let log = self.logs.iter().max_by(|a, b| a.bytes().total_cmp(&b.bytes())).filter(|it| !it.is_blocked)?;
-        log.segments.iter().rfind(|it| it.end <= log.bytes() - float(bytes)).map(|it| it.age)
+        let log = self.logs.iter().max_by(|a, b| a.bytes().total_cmp(&b.bytes())).filter(|log| !log.is_blocked)?;
+        log.segments.iter().rfind(|segment| segment.end <= log.bytes() - float(bytes)).map(|segment| segment.age)
     }
 
     /// Adds its future under `limits` to `curve`, without the replica that is `moved` away.
     pub(super) fn add_to(&self, curve: &mut [Totals], limits: SizeLimits, reach: Reach, moved: Option<&str>) {
         let is_moved = |log: &&Log| moved.is_some_and(|name| log.path.ends_with(Path::new(name)));
-        let staying = 1.0 - self.logs.iter().filter(is_moved).map(|it| it.share).sum::<f64>();
+        let staying = 1.0 - self.logs.iter().filter(is_moved).map(|log| log.share).sum::<f64>();
         let horizon = self.rate.horizon(reach);
         for totals in curve.iter_mut().take_while(|_| horizon > 0.0) {
             totals.written += (staying * self.rate.written(totals.time, reach)).min(self.end);
         }
-        let moments = moments(curve.iter().map(|it| it.time), &self.rate, limits, reach);
+        let moments = moments(curve.iter().map(|point| point.time), &self.rate, limits, reach);
         let mut effects = Effects::new(moments.len());
-        for log in self.logs.iter().filter(|it| !is_moved(it)) {
+        for log in self.logs.iter().filter(|log| !is_moved(log)) {
             self.delete_from(log, &self.rate, limits, log.cleaning(reach), &moments, &mut effects);
         }
         let mut deleted = 0.0;
@@ -284,7 +286,7 @@ impl Source {
             return;
         }
         let bytes_per_s = log.share * rate.newer_than(f64::MAX);
-        if let Some(compaction) = cleaning.on_schedule.filter(|_| limits.is_compacted) {
+        if limits.is_compacted && let Some(compaction) = cleaning.on_schedule {
             let runs = log.cleaner_runs(compaction, cleaning.kept, limits, bytes_per_s);
             let has_retention = limits.ms.is_some() || limits.bytes.is_some();
             log.add_runs(runs, has_retention, moments, effects);
@@ -298,11 +300,11 @@ impl Source {
         // What is overdue now waits for the next retention check.
         let checked = rate.written(-delay, Reach::Sustained);
         let present = Moment { time: 0.0, checked, expired: f64::MIN, written: 0.0, settled: 0.0 };
-        let is_overdue = log.segments.first().is_some_and(|it| retention.is_due(it, &present));
+        let is_overdue = log.segments.first().is_some_and(|segment| retention.is_due(segment, &present));
         if is_overdue && log.is_blocked && limits.bytes == self.limits.bytes {
             return;
         }
-        let first = moments.partition_point(|it| it.time <= if is_overdue { delay } else { 0.0 });
+        let first = moments.partition_point(|moment| moment.time <= if is_overdue { delay } else { 0.0 });
         if let Some((moments, steps)) = moments.get(first..).zip(effects.deleted.get_mut(first..)) {
             retention.delete_existing(moments, steps);
             retention.delete_future(moments, steps);
@@ -350,8 +352,8 @@ fn moments(times: impl Iterator<Item = f64>, rate: &Rate, limits: SizeLimits, re
 
 /// Adds up the `traces` of `replicas`. The older writes of one whose history was deleted would otherwise be missing.
 fn sum_of(traces: &mut [Trace], replicas: &[&ReplicaLoad]) -> Trace {
-    let weighted = traces.iter().map(|it| it.span() * it.within(it.span())).sum::<f64>();
-    let span = weighted / traces.iter().map(|it| it.within(it.span())).sum::<f64>().max(1.0);
+    let weighted = traces.iter().map(|trace| trace.span() * trace.within(trace.span())).sum::<f64>();
+    let span = weighted / traces.iter().map(|trace| trace.within(trace.span())).sum::<f64>().max(1.0);
     for (trace, replica) in traces.iter_mut().zip(replicas) {
         if replica.is_trimmed() || replica.leader.is_some() {
             trace.extend_to(span);
@@ -387,12 +389,13 @@ impl Retention<'_> {
     fn delete_existing(&self, moments: &[Moment], steps: &mut [f64]) {
         // The active segment expires only if it is no longer written.
         let count = self.log.segments.len().saturating_sub(usize::from(self.rate > 0.0));
-        let (mut left, mut deleted) = (self.log.segments.get(..count).unwrap_or_default(), 0.0);
+        let mut left = self.log.segments.get(..count).unwrap_or_default();
+        let mut deleted = 0.0;
         while let Some(oldest) = left.first() {
-            let at = moments.partition_point(|it| !self.is_due(oldest, it));
+            let at = moments.partition_point(|moment| !self.is_due(oldest, moment));
             let Some((moment, step)) = moments.get(at).zip(steps.get_mut(at)) else { return };
-            let (due, rest) = left.split_at(left.partition_point(|it| self.is_due(it, moment)).max(1));
-            let end = due.last().map_or(deleted, |it| it.end);
+            let (due, rest) = left.split_at(left.partition_point(|segment| self.is_due(segment, moment)).max(1));
+            let end = due.last().map_or(deleted, |segment| segment.end);
             *step += end - deleted;
             (left, deleted) = (rest, end);
         }
@@ -403,7 +406,9 @@ impl Retention<'_> {
         if self.rate <= 0.0 {
             return;
         }
-        let (log, limits, bytes) = (self.log, self.limits, self.log.bytes());
+        let log = self.log;
+        let limits = self.limits;
+        let bytes = self.log.bytes();
         let active = log.active_bytes();
         let (until_roll, size) = log.rolls(limits, self.rate);
         let mut deleted = 0.0;
@@ -446,7 +451,8 @@ fn rate_in_pause(trace: &Trace, rate: &Rate) -> Option<f64> {
 ///
 /// Kafka gives the quota to each client id on each broker, so only the writes since then show what it allows.
 fn held_back(trace: &Trace, rate: &Rate, quota: Quota, now: Timestamp) -> Option<Rate> {
-    let (wanted, allowed) = (Rate::of(trace, QUOTA_PAUSE).sustained(), float(quota.bytes_per_s));
+    let wanted = Rate::of(trace, QUOTA_PAUSE).sustained();
+    let allowed = float(quota.bytes_per_s);
     if wanted < allowed / 4.0 {
         return None;
     }
@@ -461,10 +467,10 @@ fn held_back(trace: &Trace, rate: &Rate, quota: Quota, now: Timestamp) -> Option
 
 /// Without its settings, a topic that is being written and has lost its first segments is taken to be at its time limit.
 pub(super) fn limits_of(replicas: &[&ReplicaLoad], until: Timestamp) -> SizeLimits {
-    replicas.iter().find_map(|it| it.limits).unwrap_or_else(|| {
-        let kept = |it: &&ReplicaLoad| {
-            let oldest = age(it.segments.first()?.written_at, until);
-            (it.is_trimmed() && age(it.written_at()?, until) < oldest / 2.0).then(|| whole(oldest * 1000.0))
+    replicas.iter().find_map(|replica| replica.limits).unwrap_or_else(|| {
+        let kept = |replica: &&ReplicaLoad| {
+            let oldest = age(replica.segments.first()?.written_at, until);
+            (replica.is_trimmed() && age(replica.written_at()?, until) < oldest / 2.0).then(|| whole(oldest * 1000.0))
         };
         SizeLimits { ms: replicas.iter().filter_map(kept).max(), ..SizeLimits::NONE }
     })
@@ -477,7 +483,7 @@ pub(super) fn grown(replica: &ReplicaLoad, trace: &Trace, limits: SizeLimits, un
     let span = trace.span();
     // A limit that was just set has not deleted anything yet.
     let is_at_limit =
-        limits.bytes.is_some_and(|it| replica.log_bytes() >= it) && replica.is_trimmed() && !replica.is_overdue(until);
+        limits.bytes.is_some_and(|limit| replica.log_bytes() >= limit) && replica.is_trimmed() && !replica.is_overdue(until);
     if replica.is_copying() || is_at_limit {
         0.0
     } else if replica.is_trimmed() && limits.ms.is_some_and(|ms| span >= float(ms) / 2000.0) {

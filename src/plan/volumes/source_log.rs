@@ -105,15 +105,16 @@ impl Log {
                 segments.push(last);
             }
         } else if share > 0.0 {
-            let (bytes, span) = (float(replica.log_bytes() + replica.incoming), float(limits.ms.unwrap_or(0)) / 1000.0);
+            let bytes = float(replica.log_bytes() + replica.incoming);
+            let span = float(limits.ms.unwrap_or(0)) / 1000.0;
             let parts = (1..=COPY_SEGMENTS).map(|number| f64::from(number) / f64::from(COPY_SEGMENTS));
             segments.extend(parts.map(|part| Segment { end: bytes * part, age: span * (1.0 - part) }));
         }
-        let oldest = replica.begun.map(|at| age(at, load.now)).or(segments.first().map(|it| it.age)).unwrap_or(0.0);
+        let oldest = replica.begun.map(|at| age(at, load.now)).or(segments.first().map(|segment| segment.age)).unwrap_or(0.0);
         Self {
             path: replica.path.clone(),
             allocated: float(replica.bytes),
-            active_age: segments.iter().rev().nth(1).map_or(oldest, |it| it.age),
+            active_age: segments.iter().rev().nth(1).map_or(oldest, |segment| segment.age),
             age: oldest,
             segments,
             share,
@@ -144,7 +145,7 @@ impl Log {
         let compaction = Compaction { kept: progress.kept, cleaned_bytes, copied, is_overdue: false };
         let waiting = downtime + CLEANER_TIMEOUT + float(limits.cleaner.min_lag_ms) / 1000.0;
         let closed = self.segments.split_last().map_or(&[][..], |(_, closed)| closed);
-        let waited = closed.iter().rfind(|it| it.age > waiting).map_or(0.0, |it| it.end - cleaned_bytes);
+        let waited = closed.iter().rfind(|segment| segment.age > waiting).map_or(0.0, |segment| segment.end - cleaned_bytes);
         let mut runs = self.cleaner_runs(compaction, 1.0, limits, self.share * bytes_per_s);
         runs.ends.closed = waited;
         let is_overdue = waited > 0.0 && runs.next_end() <= waited && copied == 0.0;
@@ -153,10 +154,10 @@ impl Log {
 
     /// An alarm assumes that the cleaner keeps no more than its history shows, and a promise that it removes no more.
     pub(super) fn cleaning(&self, reach: Reach) -> Cleaning {
-        let on_schedule = self.compaction.filter(|it| !it.is_overdue);
+        let on_schedule = self.compaction.filter(|compaction| !compaction.is_overdue);
         let kept = match reach {
-            Reach::Proved => self.compaction.map_or(0.0, |it| it.kept.lasting),
-            Reach::Sustained => on_schedule.map_or(1.0, |it| it.kept.at_most),
+            Reach::Proved => self.compaction.map_or(0.0, |compaction| compaction.kept.lasting),
+            Reach::Sustained => on_schedule.map_or(1.0, |compaction| compaction.kept.at_most),
         };
         Cleaning { kept, on_schedule }
     }
@@ -211,16 +212,17 @@ impl Log {
 
     /// Returns the bytes until the active segment is rolled, and the size of the later segments.
     pub(super) fn rolls(&self, limits: SizeLimits, bytes_per_s: f64) -> (f64, f64) {
-        let (roll_bytes, roll_time) = (float(limits.segment_bytes), float(limits.segment_ms) / 1000.0);
+        let roll_bytes = float(limits.segment_bytes);
+        let roll_time = float(limits.segment_ms) / 1000.0;
         let until_roll = (roll_bytes - self.active_bytes()).min(bytes_per_s * (roll_time - self.active_age)).max(0.0);
         (until_roll, roll_bytes.min(bytes_per_s * roll_time).max(1.0))
     }
 
     pub(super) fn active_bytes(&self) -> f64 {
-        self.bytes() - self.segments.iter().rev().nth(1).map_or(0.0, |it| it.end)
+        self.bytes() - self.segments.iter().rev().nth(1).map_or(0.0, |segment| segment.end)
     }
 
     pub(super) fn bytes(&self) -> f64 {
-        self.segments.last().map_or(0.0, |it| it.end)
+        self.segments.last().map_or(0.0, |segment| segment.end)
     }
 }

@@ -36,8 +36,9 @@ pub(crate) struct Trace(Vec<Point>);
 
 impl Trace {
     pub(super) fn new(points: impl IntoIterator<Item = Point>) -> Self {
-        let (mut all, mut age) = (vec![Point { age: 0.0, bytes: 0.0 }], 0.0);
-        for point in points.into_iter().filter(|it| it.age > 0.0 || it.bytes != 0.0) {
+        let mut all = vec![Point { age: 0.0, bytes: 0.0 }];
+        let mut age = 0.0;
+        for point in points.into_iter().filter(|point| point.age > 0.0 || point.bytes != 0.0) {
             age = point.age.max(age + TICK);
             all.push(Point { age, ..point });
         }
@@ -62,9 +63,10 @@ impl Trace {
             }
             bends.push(Point { age: trace.span(), bytes: -before });
         }
-        bends.retain(|it| it.age <= span);
+        bends.retain(|bend| bend.age <= span);
         bends.order_by(|a, b| a.age.total_cmp(&b.age));
-        let (mut last, mut rate) = (Point { age: 0.0, bytes: 0.0 }, 0.0);
+        let mut last = Point { age: 0.0, bytes: 0.0 };
+        let mut rate = 0.0;
         let mut points = vec![last];
         for bend in bends {
             if bend.age > last.age {
@@ -123,20 +125,20 @@ impl Trace {
     }
 
     pub(super) fn span(&self) -> f64 {
-        self.0.last().map_or(0.0, |it| it.age)
+        self.0.last().map_or(0.0, |point| point.age)
     }
 
     /// Returns the seconds since the last change.
     pub(super) fn idle(&self) -> f64 {
-        self.0.iter().take_while(|it| it.bytes == 0.0).last().map_or(0.0, |it| it.age)
+        self.0.iter().take_while(|point| point.bytes == 0.0).last().map_or(0.0, |point| point.age)
     }
 
     /// Returns the bytes of the last `age` seconds.
     pub(super) fn within(&self, age: f64) -> f64 {
-        let (newer, older) = self.0.split_at(self.0.partition_point(|it| it.age <= age));
+        let (newer, older) = self.0.split_at(self.0.partition_point(|point| point.age <= age));
         match (newer.last(), older.first()) {
             (Some(a), Some(b)) => a.bytes + (b.bytes - a.bytes) * (age - a.age) / (b.age - a.age),
-            (last, _) => last.map_or(0.0, |it| it.bytes),
+            (last, _) => last.map_or(0.0, |point| point.bytes),
         }
     }
 
@@ -161,7 +163,9 @@ impl Trace {
 
     /// Splits the time before the last write where the rate changed. The newest period comes first.
     pub(super) fn periods(&self) -> Vec<Range<f64>> {
-        let (start, mut end, mut periods) = (self.idle(), self.span(), Vec::new());
+        let start = self.idle();
+        let mut end = self.span();
+        let mut periods = Vec::new();
         // A long window shows the large changes, and shorter ones show those that have just begun.
         let mut window = (end - start).min(DETAILED_SPAN);
         while window > MIN_PERIOD {
@@ -182,7 +186,7 @@ impl Trace {
     fn sharpest_bend(&self, ages: Range<f64>) -> Option<f64> {
         let rate = self.within(ages.end) / (ages.end - ages.start);
         let mut best = (0.0, None);
-        for point in self.0.iter().take_while(|it| it.age < ages.end - TICK / 2.0) {
+        for point in self.0.iter().take_while(|point| point.age < ages.end - TICK / 2.0) {
             let distance = (point.bytes - rate * (point.age - ages.start)).abs();
             if distance > best.0 && point.age >= ages.start + MIN_PERIOD {
                 best = (distance, Some(point.age));
@@ -194,15 +198,17 @@ impl Trace {
     /// Checks whether the `recent` rate is outside of the ups and downs of the day before it, back to `end` at most.
     fn differs(&self, recent: Range<f64>, end: f64) -> bool {
         // The change itself is somewhere between two points, so the interval before `recent` has some of both rates.
-        let next = self.0.get(self.0.partition_point(|it| it.age <= recent.end)).map(|it| it.age);
+        let next = self.0.get(self.0.partition_point(|point| point.age <= recent.end)).map(|point| point.age);
         let from = next.filter(|age| *age < f64::midpoint(recent.end, end)).unwrap_or(recent.end);
-        let (length, earlier) = (recent.end - recent.start, (end - from).min(DAY));
+        let length = recent.end - recent.start;
+        let earlier = (end - from).min(DAY);
         let extremes = |from: f64, count: u32| {
             let edge = |slice: u32| from + earlier * f64::from(slice) / f64::from(count);
             let rates = (0..count).map(|slice| self.rate(edge(slice)..edge(slice + 1)));
             rates.fold((f64::MAX, 0.0_f64), |(low, high), rate| (low.min(rate), high.max(rate)))
         };
-        let (rate, average) = (self.rate(recent.clone()), self.rate(recent.end..from + earlier));
+        let rate = self.rate(recent.clone());
+        let average = self.rate(recent.end..from + earlier);
         let tolerance = if length < NOISY_PERIOD { 1.0 } else { TOLERANCE };
         if rate.max(average) <= rate.min(average) * (1.0 + tolerance) {
             return false;
@@ -212,7 +218,7 @@ impl Trace {
         let unseen = if earlier < DAY { high - low } else { 0.0 };
         let equally_long = (1..=SLICES).rfind(|count| f64::from(*count) * length <= earlier).unwrap_or(1);
         // A burst like those before it is part of the usual rate.
-        let starts = self.0.iter().map(|it| it.age).filter(|age| (from..from + earlier).contains(age));
+        let starts = self.0.iter().map(|point| point.age).filter(|age| (from..from + earlier).contains(age));
         let mut bursts = starts.map(|age| self.rate(age..age + length));
         rate > high + unseen.max(high * TOLERANCE) && bursts.all(|burst| rate > burst * (1.0 + TOLERANCE))
             || rate < low - unseen.max(low * TOLERANCE)

@@ -34,7 +34,8 @@ pub(crate) enum Placeholder {
 impl Word {
     /// Returns `KEY=VALUE`, with each side quoted by itself so that a placeholder stays outside the quotes.
     pub(crate) fn pair(key: impl Into<Self>, value: impl Into<Self>) -> Self {
-        let (key, value) = (key.into(), value.into());
+        let key = key.into();
+        let value = value.into();
         Self { plain: format!("{}={}", key.plain, value.plain), quoted: format!("{}={}", key.quoted, value.quoted) }
     }
 

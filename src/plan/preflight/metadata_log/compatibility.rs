@@ -37,7 +37,7 @@ pub(super) fn predict<'a>(node: &Node<'a>, is_damaged: bool) -> Vec<Prediction<'
 
 /// Only Apache Kafka is known to reject the metadata of Confluent Server. What that one accepts is unknown.
 fn of_vendor<'a>(node: &Node<'a>) -> Vec<Prediction<'a>> {
-    let replayed = node.inspection.filter(|_| node.log.installed == Distribution::Apache);
+    let replayed = if node.log.installed == Distribution::Apache { node.inspection } else { None };
     let mut predictions = replayed.map_or_default(|log| features(node, &log.replayed));
     predictions.push(Prediction::new(Cause::OfVendor, Outcome::NotChecked { is_expected: false }));
     predictions

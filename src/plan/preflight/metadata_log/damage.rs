@@ -34,7 +34,7 @@ pub(super) fn predict<'a>(node: &Node<'a>, inspection: &'a LogInspection, has_st
     }
     predictions.extend(too_high);
     // A damaged tail may or may not have held committed records. These checks can tell.
-    let is_settled = |it: &Prediction<'_>| it.breaks_replay() && it.outcome != Outcome::MayLoseMetadata;
+    let is_settled = |prediction: &Prediction<'_>| prediction.breaks_replay() && prediction.outcome != Outcome::MayLoseMetadata;
     if node.has_records() && !predictions.iter().any(is_settled) {
         predictions.extend(log.end_missing().or_else(|| log.forgotten()));
     }
@@ -50,7 +50,8 @@ struct Log<'a, 'n> {
 impl<'a> Log<'a, '_> {
     fn snapshot(&self) -> Option<Prediction<'a>> {
         let snapshots = &self.inspection.snapshots;
-        let (file, damage) = (snapshots.last()?, self.inspection.snapshot_damage?);
+        let file = snapshots.last()?;
+        let damage = self.inspection.snapshot_damage?;
         let replayed = &self.inspection.replayed;
         let has_version = replayed.features.keys().any(|name| is_metadata_version(name));
         let outcome = match damage.fault {
@@ -216,7 +217,8 @@ impl<'a> Log<'a, '_> {
     /// Checks whether the broker has acted on records that the only voter no longer has. A broker acts only on
     /// committed records, and the voter syncs them first.
     fn forgotten(&self) -> Option<Prediction<'a>> {
-        let (node, replayed) = (self.node, &self.inspection.replayed);
+        let node = self.node;
+        let replayed = &self.inspection.replayed;
         let traces = node.log.traces.as_ref()?;
         // Unknown topics have problems of their own, whose repair covers the rest.
         if node.role != Role::OnlyVoter || self.has_strays || node.is_of_vendor || replayed.has_unknown_records() {
@@ -230,7 +232,8 @@ impl<'a> Log<'a, '_> {
         let by_leader =
             || node.facts.dirs.iter().flat_map(LogDirFacts::logs).find_map(|log| self.newer_leader_epoch(log));
         let by_broker = || {
-            let (epoch, end_offset) = (traces.broker_epoch?, self.inspection.end_offset);
+            let epoch = traces.broker_epoch?;
+            let end_offset = self.inspection.end_offset;
             // A rebuilt log has no registration, and its offsets do not continue those of the lost one.
             let is_registered = replayed.brokers.contains(&node.facts.config.node_id?);
             (is_registered && epoch >= end_offset.0).then_some(Forgotten::BrokerEpoch { epoch, end_offset })

@@ -58,7 +58,7 @@ pub(super) fn check_metadata_log(facts: &StartupFacts, log: &MetadataLogFacts) -
         // A partition without a topic id becomes stray whatever the metadata says.
         partition.metadata != SmallFile::Missing && (!is_loaded || loss.is_some() && is_listed())
     };
-    let is_deleted = |id| node.inspection.is_some_and(|it| it.replayed.deleted_topics.contains_key(&id));
+    let is_deleted = |id| node.inspection.is_some_and(|log| log.replayed.deleted_topics.contains_key(&id));
     let strays = stray_except(facts, node.image(), &is_explained, &is_deleted);
     Checked { problems, strays }
 }

@@ -134,8 +134,8 @@ impl<'a> Node<'a> {
 
     fn has_vendor_metadata(&self) -> bool {
         let replayed = self.inspection.map(|log| &log.replayed);
-        replayed.is_some_and(|it| it.feature_records.keys().any(|(name, _)| is_vendor_feature(name)))
-            || self.log.bootstrap.bytes().is_some_and(|it| inspect_bootstrap(it) == BootstrapContents::OfVendor)
+        replayed.is_some_and(|replayed| replayed.feature_records.keys().any(|(name, _)| is_vendor_feature(name)))
+            || self.log.bootstrap.bytes().is_some_and(|bytes| inspect_bootstrap(bytes) == BootstrapContents::OfVendor)
             || self.log.installed == Distribution::ConfluentServer
     }
 
@@ -221,6 +221,6 @@ impl<'a> Node<'a> {
     /// Returns the image that the node loads from its own disk.
     pub(super) fn image(&self) -> Option<&'a MetadataImage> {
         let replayed = self.inspection.and_then(|log| log.replayed.image.as_ref());
-        replayed.filter(|_| self.has_records()).or(self.facts.image.as_deref())
+        if replayed.is_some() && self.has_records() { replayed } else { self.facts.image.as_deref() }
     }
 }

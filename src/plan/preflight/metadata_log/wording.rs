@@ -27,7 +27,7 @@ pub(super) fn message(node: &Node<'_>, prediction: &Prediction<'_>, strays: &[&P
 fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
     let version = node.facts.version;
     let is_unknown = is_newer_than_known(version);
-    let duplicate = node.inspection.and_then(|it| it.replayed.duplicate_topic.as_deref());
+    let duplicate = node.inspection.and_then(|log| log.replayed.duplicate_topic.as_deref());
     match cause {
         Cause::VoteLost => {
             format!("This voter's {QUORUM_STATE} is missing, so it has forgotten its vote.")
