@@ -195,8 +195,8 @@ impl<'a> AdminRun<'a> {
             return Err(error);
         }
         let is_stale = error.code == ErrorCode::PlanStale;
-        let again = |it: &AdminRequest| self.live.run(self.route().passing_plan(it.clone().into()));
-        let next = if self.request.filter(|_| is_stale).and_then(again).is_some() {
+        let again = |request: &AdminRequest| self.live.run(self.route().passing_plan(request.clone().into()));
+        let next = if is_stale && self.request.and_then(again).is_some() {
             let code = Some(error.code.name());
             step(self.context, "make the plan again", &self.arguments, code)
         } else {
@@ -215,7 +215,8 @@ impl<'a> AdminRun<'a> {
     }
 
     fn apply(&mut self, plan: &AdminPlan, confirmed: Confirmed) -> Result<Exit, OpError> {
-        let (route, words) = (self.route(), self.words());
+        let route = self.route();
+        let words = self.words();
         // Write errors are ignored: the broker continues the move either way.
         let mut on_progress = |moving_left, moved_in_s| {
             let text = replicas::move_left(moving_left, moved_in_s);
@@ -285,10 +286,10 @@ impl<'a> AdminRun<'a> {
                 .with(&planning_options(self.context))
                 .to_string(),
         };
-        let Some(keep) = ClusterRequest::keeping(parts).filter(|_| parts.iter().all(LivePlan::limits_size)) else {
-            return Some((false, restore));
-        };
-        Some((true, keep.command_line().apply().with(&planning_options(self.context)).to_string()))
+        if parts.iter().all(LivePlan::limits_size) && let Some(keep) = ClusterRequest::keeping(parts) {
+return Some((true, keep.command_line().apply().with(&planning_options(self.context)).to_string()));
+}
+Some((false, restore))
     }
 
     /// Reports an apply that was refused or has failed.
@@ -297,7 +298,8 @@ impl<'a> AdminRun<'a> {
             return self.refuse(plan, error);
         }
         let _ = error.write(&mut output::stderr());
-        let (next, cause) = (Proposal::outside(&error).shown, Some(error.to_string()));
+        let next = Proposal::outside(&error).shown;
+        let cause = Some(error.to_string());
         self.finish(plan, error.exit, &next, cause, Some(error.code))
     }
 
@@ -370,7 +372,8 @@ impl<'a> AdminRun<'a> {
     }
 
     fn write_result(&mut self, applied: &AppliedPlan) -> io::Result<()> {
-        let (done, loss) = (&applied.result, &applied.loss);
+        let done = &applied.result;
+        let loss = &applied.loss;
         verdict::withdraw();
         if done.left.is_empty() {
             verdict::write(self.out, Style::Good, "Applied.")?;

@@ -30,7 +30,7 @@ pub(super) fn ask(review: &PlanReview<'_>, host: &str) -> Result<(), OpError> {
             format!("Type \"{text}\" ({meaning}) to apply this plan: ")
         }
     };
-    let warning = review.warning().map(|it| danger(it).to_string());
+    let warning = review.warning().map(|warning| danger(warning).to_string());
     let question = output::lines(warning.into_iter().chain([question]));
     typed(&question, |typed| confirmation.accepts(typed))
 }
@@ -69,8 +69,8 @@ pub(super) fn check_allowed(
     like_kafka: bool,
 ) -> Result<(), OpError> {
     let policy = &context.settings.policy;
-    let yes_to_all = policy.forbids_yes_to_all().filter(|_| answers.yes_to_all);
-    let kafka_repair = policy.forbids_like_kafka().filter(|_| like_kafka);
+    let yes_to_all = if answers.yes_to_all { policy.forbids_yes_to_all() } else { None };
+    let kafka_repair = if like_kafka { policy.forbids_like_kafka() } else { None };
     check_may_change(context, command, yes_to_all.or(kafka_repair))?;
     if answers.yes.is_none() && !answers.yes_to_all {
         check_answer()?;

@@ -69,5 +69,5 @@ fn command_config_variable() -> Option<PathBuf> {
     if broker_login::is_requested() {
         return None;
     }
-    std::env::var_os("KRESCUE_COMMAND_CONFIG").filter(|it| !it.is_empty()).map(Into::into)
+    std::env::var_os("KRESCUE_COMMAND_CONFIG").filter(|path| !path.is_empty()).map(Into::into)
 }

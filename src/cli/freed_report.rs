@@ -40,9 +40,11 @@ impl FreedReport<'_> {
             !freed.so_far.brokers.is_empty()
         };
         if is_final && !self.json {
-            let (context, live) = (self.context, self.live);
+            let context = self.context;
+            let live = self.live;
             let local = Host::find(context, HostAccess::FILES).ok();
-            let (host, local) = (live.host.as_ref(), local.as_ref());
+            let host = live.host.as_ref();
+            let local = local.as_ref();
             let reasons = self.watch.why_segments_remain(context, &live.client, host, local);
             let reasons = live.run(reasons)?;
             writeln!(out, "\n{}", output::heading("Remaining segments"))?;
@@ -95,8 +97,8 @@ impl FreedReport<'_> {
                 freed_bytes: broker.freed,
                 promised_bytes: freed.so_far.promised,
                 freed_records: broker.records.unwrap_or(0),
-                pending_bytes: broker.pending.map_or(0, |it| it.bytes),
-                pending_until: broker.pending.and_then(|it| it.until).map(Timestamp::rfc3339),
+                pending_bytes: broker.pending.map_or(0, |pending| pending.bytes),
+                pending_until: broker.pending.and_then(|pending| pending.until).map(Timestamp::rfc3339),
                 reason: broker.reason,
             }))?;
         }

@@ -45,7 +45,7 @@ pub(super) fn parse_further_topic(text: &str) -> Result<String, String> {
 
 /// Parses `KEY=VALUE` or `TOPIC:KEY=VALUE`. The topic stays in front of the key.
 pub(super) fn parse_setting(text: &str) -> Result<(String, String), String> {
-    match text.split_once(':').filter(|it| !it.0.contains('=')) {
+    match text.split_once(':').filter(|parts| !parts.0.contains('=')) {
         Some((topic, rest)) => {
             crate::plan::parse_topic_setting(rest).map(|(key, value)| ([topic, &key].join(":"), value))
         }
@@ -57,7 +57,7 @@ pub(super) fn parse_setting(text: &str) -> Result<(String, String), String> {
 pub(super) fn parse_topic_or_partition(text: &str) -> Result<String, String> {
     let text = text.trim();
     if text.contains('/') {
-        return parse_partition(text).map(|it| format!("{}:{}", it.topic, it.partition));
+        return parse_partition(text).map(|partition| format!("{}:{}", partition.topic, partition.partition));
     }
     if text.contains(':') && !text.ends_with(':') {
         parse_partition(text)?;
@@ -106,10 +106,10 @@ pub(super) fn parse_seconds(text: &str) -> Result<u64, String> {
 /// Parses a whole percentage from 1 to 100, with or without the percent sign.
 pub(super) fn parse_whole_percent(text: &str) -> Result<u8, String> {
     let hundredths = parse_percent(text)?;
-    let whole = u8::try_from(hundredths / 100).ok();
-    whole
-        .filter(|_| hundredths.is_multiple_of(100))
-        .ok_or_else(|| "expected a whole percentage, such as 90%".to_owned())
+    match u8::try_from(hundredths / 100) {
+Ok(whole) if hundredths.is_multiple_of(100) => Ok(whole),
+_ => Err("expected a whole percentage, such as 90%".to_owned()),
+}
 }
 
 pub(super) fn parse_job_id(text: &str) -> Result<JobId, OpError> {

@@ -27,7 +27,7 @@ pub(crate) fn disable_network() {
 
 /// Disables the network for this process if one of `paths` is inside the folder of a demo, and simulates its volumes.
 pub(crate) fn disable_network_inside(paths: impl IntoIterator<Item: AsRef<Path>>) {
-    for folder in paths.into_iter().filter_map(|it| folder_of(it.as_ref())) {
+    for folder in paths.into_iter().filter_map(|path| folder_of(path.as_ref())) {
         crate::demo::volumes::simulate(&folder);
         let marker = folder.join(MARKER);
         network::disable(&format!("{REASON} ({} marks one)", marker.display()));
@@ -95,7 +95,7 @@ fn folder_of(path: &Path) -> Option<PathBuf> {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     first_contact(&path, |path| {
         // The state dir may not exist yet.
-        let real = path.ancestors().find_map(|it| it.canonicalize().ok())?;
+        let real = path.ancestors().find_map(|ancestor| ancestor.canonicalize().ok())?;
         let folder = real.ancestors().find(|folder| is_marked(folder));
         folder.map(Path::to_owned)
     })?

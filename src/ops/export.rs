@@ -104,7 +104,7 @@ impl ExportSelection {
         // The current directory of a single partition is all that was asked for.
         selection.may_lack_partitions &= replicas
             .iter()
-            .all(|(it, dirs)| it.topic == target.trim_end_matches(':') || !dirs.iter().any(|it| it.is_current));
+            .all(|(partition, dirs)| partition.topic == target.trim_end_matches(':') || !dirs.iter().any(|replica| replica.is_current));
         let log_dirs = selection.list(replicas, below_log_start)?;
         if let Some(broker) = &candidate {
             selection.mark_compacted(context, broker, &usable);
@@ -120,7 +120,9 @@ impl ExportSelection {
     ///
     /// A folder that cannot be listed is an error only if the others have no match.
     fn search(&mut self, mut folders: Vec<PathBuf>, target: &str, is_deep: bool) -> Result<Replicas, OpError> {
-        let (mut found, mut seen, mut failure) = (Replicas::new(), BTreeSet::new(), None);
+        let mut found = Replicas::new();
+        let mut seen = BTreeSet::new();
+        let mut failure = None;
         while let Some(folder) = folders.pop() {
             let entries = ExportSource::entries(&RealStorage, &folder).unwrap_or_else(|error| {
                 self.warnings.push(format!("{} is left out: {}.", folder.display(), error.source));
@@ -130,11 +132,12 @@ impl ExportSelection {
             });
             for (file, stat) in entries {
                 // Symbolic links are followed, and may form a loop.
-                if stat.is_ok_and(|it| it.kind != EntryKind::Dir || !seen.insert((it.device, it.inode))) {
+                if stat.is_ok_and(|stat| stat.kind != EntryKind::Dir || !seen.insert((stat.device, stat.inode))) {
                     continue;
                 }
-                let (name, dir) = (DirName::parse(&file), folder.join(&file));
-                match name.partition().filter(|it| is_match(it, target)) {
+                let name = DirName::parse(&file);
+                let dir = folder.join(&file);
+                match name.partition().filter(|partition| is_match(partition, target)) {
                     // In the quarantine, a folder above the log dir can have such a name too.
                     Some(partition)
                         if !is_deep || has_segments(&dir).unwrap_or(true) || dir.join(PARTITION_METADATA).exists() =>
@@ -150,9 +153,9 @@ impl ExportSelection {
         }
         for segment in &self.open {
             let name = segment.dir_name();
-            if let Some(partition) = name.partition().filter(|it| is_match(it, target)) {
+            if let Some(partition) = name.partition().filter(|partition| is_match(partition, target)) {
                 let replicas = found.entry(partition.clone()).or_default();
-                if replicas.iter().all(|it| it.dir != segment.dir) {
+                if replicas.iter().all(|replica| replica.dir != segment.dir) {
                     let is_current = matches!(name, DirName::Normal(_));
                     replicas.push(Replica { dir: segment.dir.clone(), is_current });
                 }
@@ -167,13 +170,14 @@ impl ExportSelection {
     /// Lists the files of one replica of each partition. Returns the folders that the replicas are in.
     fn list(&mut self, replicas: Replicas, below_log_start: bool) -> Result<BTreeSet<PathBuf>, OpError> {
         let mut checkpoints: BTreeMap<PathBuf, ExportCheckpoints> = BTreeMap::new();
-        let (none, mut left_out) = (ExportCheckpoints::default(), 0);
+        let none = ExportCheckpoints::default();
+        let mut left_out = 0;
         for (partition, replicas) in replicas {
             let replica = self.choose(&partition, replicas)?;
             let entries = RealStorage.list(&replica.dir).unwrap_or_default();
             let (wanted, renamed): (Vec<_>, Vec<_>) = DeletedSegment::of_dir(&replica.dir, &entries, &self.open)
                 .into_iter()
-                .partition(|it| below_log_start || !it.is_renamed);
+                .partition(|segment| below_log_start || !segment.is_renamed);
             self.disk.hold(wanted);
             left_out += renamed.len() as u64;
             let parent = replica.dir.parent().unwrap_or(&replica.dir).to_owned();
@@ -210,7 +214,7 @@ impl ExportSelection {
     /// Chooses the current directory of a partition, or else its only one.
     fn choose(&mut self, partition: &TopicPartition, replicas: Vec<Replica>) -> Result<Replica, OpError> {
         let command = |replica: &Replica| CommandLine::export().target(&replica.dir).to_string();
-        let (mut best, mut others): (Vec<_>, Vec<_>) = replicas.into_iter().partition(|it| it.is_current);
+        let (mut best, mut others): (Vec<_>, Vec<_>) = replicas.into_iter().partition(|replica| replica.is_current);
         if best.is_empty() {
             best = std::mem::take(&mut others);
         }
@@ -294,7 +298,7 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
     // `absolute` keeps the name of a symbolic link, but cannot resolve `..`.
     let dir = std::path::absolute(dir)
         .ok()
-        .filter(|it| it.file_name().is_some())
+        .filter(|absolute| absolute.file_name().is_some())
         .or_else(|| dir.canonicalize().ok())
         .unwrap_or_else(|| dir.to_owned());
     let name = DirName::parse(&dir.file_name().unwrap_or_default().to_string_lossy());
@@ -321,7 +325,7 @@ fn is_match(partition: &TopicPartition, target: &str) -> bool {
 
 /// Checks that `found` has partitions of exactly one topic. Errors call the searched folders `place`.
 fn matching(found: Replicas, target: &str, place: &str) -> Result<Replicas, OpError> {
-    let topics: BTreeSet<&str> = found.keys().map(|it| it.topic.as_str()).collect();
+    let topics: BTreeSet<&str> = found.keys().map(|partition| partition.topic.as_str()).collect();
     match (topics.len(), as_partition(target)) {
         (0, _) => Err(OpError::usage(format!("no segments of {target} are in {place}"))
             .code(ErrorCode::PartitionNotFound)

@@ -29,7 +29,7 @@ pub(crate) fn listed_facts(plan: &RecoveryPlan, host: &Host) -> Vec<LogDirFacts>
     for dir in &mut facts {
         let of_partitions = dir.partitions.iter_mut().flat_map(|log| {
             let mut findings = log.findings.iter();
-            if findings.any(|it| denials.explains(it)) {
+            if findings.any(|finding| denials.explains(finding)) {
                 log.boot_reads = None;
             }
             &mut log.findings
@@ -121,7 +121,7 @@ pub(crate) fn broker_facts(context: &Context, host: &Host, at: Timestamp) -> Bro
         }),
         flags: flags(context, host),
         metadata: metadata_lines(host),
-        act_refused: check_version_before_planning(host, PlanKind::Recover).err().map(|it| it.message),
+        act_refused: check_version_before_planning(host, PlanKind::Recover).err().map(|refusal| refusal.message),
         at,
     }
 }

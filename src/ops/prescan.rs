@@ -48,11 +48,11 @@ impl FollowedBroker {
     /// Takes the configuration with which the broker runs now. That of a stopped broker may lack its overrides.
     fn find_again(&mut self, context: &Context) -> Option<()> {
         let known = &self.candidate.broker;
-        let candidate = find_candidates(context).ok()?.candidates.into_iter().find(|it| {
-            let dirs = &it.broker.log_dirs.value;
+        let candidate = find_candidates(context).ok()?.candidates.into_iter().find(|candidate| {
+            let dirs = &candidate.broker.log_dirs.value;
             let is_same = dirs.iter().any(|dir| known.log_dirs.value.contains(dir))
-                || (known.path.is_some() && it.broker.path == known.path);
-            is_same && presence_of(it, dirs).is_running()
+                || (known.path.is_some() && candidate.broker.path == known.path);
+            is_same && presence_of(candidate, dirs).is_running()
         })?;
         if candidate.broker.log_dirs.value == self.log_dirs() {
             self.candidate = candidate;
@@ -67,9 +67,9 @@ impl FollowedBroker {
         if refresh {
             self.find_again(context);
         }
-        let dirs: Vec<_> = self.log_dirs().iter().map(|it| PassDir::list(it)).collect();
+        let dirs: Vec<_> = self.log_dirs().iter().map(|dir| PassDir::list(dir)).collect();
         let topics = || dirs.iter().flat_map(PassDir::topics);
-        if refresh || topics().any(|it| !self.topics.contains(it)) {
+        if refresh || topics().any(|topic| !self.topics.contains(topic)) {
             // Without the metadata the known settings stay, because other index settings would restart the scans.
             if let Ok(read) = cluster_topic_settings(&context.settings, &self.candidate, self.log_dirs())
                 && (read.image.is_some() || read.file.is_some())
@@ -160,7 +160,7 @@ pub(crate) fn run_prescan(
             }
         }
         let failures = outcome.failures.iter().map(|(dir, failure)| problem(context, dir, failure, state_dir));
-        let wrong_indexes = indexes.iter().flat_map(|it| &it.problems).filter_map(|it| index_problem(context, it));
+        let wrong_indexes = indexes.iter().flat_map(|check| &check.problems).filter_map(|problem| index_problem(context, problem));
         on_pass(PassReport {
             time: clock::now().rfc3339(),
             partitions: outcome.partitions,
@@ -170,7 +170,7 @@ pub(crate) fn run_prescan(
             sync_ms: millis(outcome.sync_time),
             problems: failures.chain(wrong_indexes).collect(),
         });
-        if refresh || indexes.as_ref().is_none_or(|it| it.unread_segments > 0) {
+        if refresh || indexes.as_ref().is_none_or(|check| check.unread_segments > 0) {
             indexes = broker.check_txn_indexes(state_dir, index_bytes, &rate_limit());
         }
         damaged = broker.check_skipped(context, index_bytes, stop).unwrap_or_default();
@@ -210,7 +210,8 @@ fn unusable_state(state_dir: &Path, error: &io::Error) -> OpError {
 }
 
 fn index_problem(context: &Context, wrong: &Problem) -> Option<PassProblem> {
-    let (name, file) = (wrong.partition.as_ref()?, wrong.finding.file.as_ref()?);
+    let name = wrong.partition.as_ref()?;
+    let file = wrong.finding.file.as_ref()?;
     let text = format!(
         "The transaction index {name}/{file} is missing or wrong, so read_committed consumers can get aborted records. \
          Stop the broker, and follow the steps of: {}",
@@ -220,7 +221,8 @@ fn index_problem(context: &Context, wrong: &Problem) -> Option<PassProblem> {
 }
 
 fn problem(context: &Context, log_dir: &Path, failure: &PassFailure, state_dir: &Path) -> PassProblem {
-    let (dir, state) = (log_dir.display().to_string(), state_dir.display());
+    let dir = log_dir.display().to_string();
+    let state = state_dir.display();
     let (reason, text) = match failure {
         PassFailure::Unreadable(cause) => ("unreadable", format!("The log dir {dir} was not fully scanned: {cause}.")),
         PassFailure::Unsupported => (
@@ -237,7 +239,7 @@ fn problem(context: &Context, log_dir: &Path, failure: &PassFailure, state_dir: 
         ),
         PassFailure::Corrupt(path) => {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
-            let only = CommandLine::verify().each(parse_partition(&name), |line, it| line.partition(&it));
+            let only = CommandLine::verify().each(parse_partition(&name), |line, partition| line.partition(&partition));
             let command = only.with(&location_options(context));
             (
                 "corrupt_batch",

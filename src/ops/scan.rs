@@ -63,7 +63,7 @@ pub(crate) fn host_problems(host: &Host, plan: &RecoveryPlan) -> Vec<Problem> {
     let mut problems: Vec<Problem> =
         of_host.map(|(dir, finding)| Problem::of_finding(&finding, dir.as_deref())).collect();
     for dir in &plan.log_dirs {
-        problems.extend(dir.findings.iter().map(|it| Problem::of_finding(it, Some(&dir.path))));
+        problems.extend(dir.findings.iter().map(|finding| Problem::of_finding(finding, Some(&dir.path))));
     }
     problems
 }
@@ -73,8 +73,8 @@ pub(crate) fn problems(host: &Host, plan: &RecoveryPlan) -> Vec<Problem> {
     let mut problems = host_problems(host, plan);
     for dir in &plan.log_dirs {
         for log in &dir.partitions {
-            let found = log.findings.iter().map(|it| Problem::of_finding(it, Some(&dir.path)));
-            let all = found.chain(unexplained_failure(log).map(|it| it.dir(&dir.path)));
+            let found = log.findings.iter().map(|finding| Problem::of_finding(finding, Some(&dir.path)));
+            let all = found.chain(unexplained_failure(log).map(|problem| problem.dir(&dir.path)));
             problems.extend(all.map(|problem| problem.partition(&log.dir_name)));
         }
     }

@@ -49,7 +49,7 @@ pub(crate) fn check_state_dir(context: &Context) -> Result<(), OpError> {
 }
 
 fn fault(context: &Context) -> Option<OpError> {
-    let message = match context.state_dir().map(|it| &it.value) {
+    let message = match context.state_dir().map(|dir| &dir.value) {
         Err(error) => return Some(OpError { hints: Vec::new(), ..error }),
         Ok(dir) if !is_writable(dir) => format!("user {} cannot write to the state dir {}", geteuid(), dir.display()),
         Ok(dir) if !has_free_space(dir) => {
@@ -63,7 +63,8 @@ fn fault(context: &Context) -> Option<OpError> {
 /// Returns `context` with another state dir, if its own is unusable. The text names what is kept there, and where.
 pub(crate) fn with_spare_dir(context: &Context) -> Option<(Context, String)> {
     let spare = fault(context).and_then(|_| spare_dir(context))?;
-    let (mut context, text) = (context.clone(), kept_text(&spare));
+    let mut context = context.clone();
+    let text = kept_text(&spare);
     // Printed commands repeat only the settings of flags.
     context.settings.state_dir = Some(Sourced::new(spare, Source::Flag { name: "--state-dir" }));
     Some((context, text))
@@ -87,14 +88,14 @@ fn spare_dir(context: &Context) -> Option<PathBuf> {
         return None;
     }
     let in_home =
-        own_variable("HOME").map(|it| Path::new(&it).join(".local/state/krescue")).filter(|it| it.is_absolute());
+        own_variable("HOME").map(|home| Path::new(&home).join(".local/state/krescue")).filter(|dir| dir.is_absolute());
     let shared =
-        ["/var/tmp", "/tmp", "/run", "/dev/shm"].map(|it| Path::new(it).join(format!("krescue-{}", geteuid())));
+        ["/var/tmp", "/tmp", "/run", "/dev/shm"].map(|parent| Path::new(parent).join(format!("krescue-{}", geteuid())));
     // Another user could take the name in a shared directory before the printed command runs.
     let claim = |dir: &Path| files::create_dir_all(dir, 0o700).is_ok() && PrivateDir::open(dir).is_ok();
     // After sudo, HOME may be that of another user.
     let in_home = in_home
-        .filter(|it| it.ancestors().find_map(|it| it.metadata().ok()).is_some_and(|it| it.uid() == geteuid().as_raw()));
+        .filter(|dir| dir.ancestors().find_map(|ancestor| ancestor.metadata().ok()).is_some_and(|metadata| metadata.uid() == geteuid().as_raw()));
     let mut all = Pod::of_session().map(Pod::temporary_state_dir).into_iter().chain(in_home).chain(shared);
     all.find(|dir| is_usable(dir) && claim(dir))
 }
@@ -102,9 +103,9 @@ fn spare_dir(context: &Context) -> Option<PathBuf> {
 /// A plan that could not be stored cannot be applied by its hash, so the command leaves that out too.
 fn current_command_with(state_dir: &Path) -> String {
     let mut words = vec!["--state-dir".to_owned(), state_dir.display().to_string()];
-    let mut typed = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned());
+    let mut typed = std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned());
     while let Some(word) = typed.next() {
-        match word.split_once('=').map_or(word.as_str(), |it| it.0) {
+        match word.split_once('=').map_or(word.as_str(), |(name, _)| name) {
             "--state-dir" | "--yes" if word.contains('=') => {}
             "--state-dir" | "--yes" => drop(typed.next()),
             _ => words.push(word),
@@ -116,12 +117,16 @@ fn current_command_with(state_dir: &Path) -> String {
 /// Returns the default state dir in a pod. Once a change is recorded in krescue's container, that place stays.
 pub(crate) fn default_in_pod(context: &Context) -> Option<Sourced<PathBuf>> {
     static CHOSEN: OnceLock<PathBuf> = OnceLock::new();
-    let pod = Pod::of_session().filter(|_| is_default(context))?;
+    let pod = Pod::of_session()?;
+if !is_default(context) { return None; }
     let choose = || {
-        let brokers = SearchResult::to_check(context).unwrap_or_default().candidates.into_iter().map(|it| it.broker);
-        let dirs = brokers.flat_map(|it| it.log_dirs.value.into_iter().chain(it.metadata_log_dir.map(|it| it.value)));
+        let brokers = SearchResult::to_check(context).unwrap_or_default().candidates.into_iter().map(|candidate| candidate.broker);
+        let dirs = brokers.flat_map(|broker| broker.log_dirs.value.into_iter().chain(broker.metadata_log_dir.map(|dir| dir.value)));
         let temporary = pod.temporary_state_dir();
-        pod.lasting_state_dir(&dirs.collect::<Vec<_>>()).filter(|_| !has_changes(&temporary)).unwrap_or(temporary)
+        match pod.lasting_state_dir(&dirs.collect::<Vec<_>>()) {
+Some(lasting) if !has_changes(&temporary) => lasting,
+_ => temporary,
+}
     };
     Some(Sourced::new(CHOSEN.get_or_init(choose).clone(), Source::Detected { how: "the pod's volumes".to_owned() }))
 }

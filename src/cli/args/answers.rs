@@ -48,6 +48,6 @@ pub(crate) struct Answers {
 impl Answers {
     /// Returns the hash of the stored plan to apply, if one was given.
     pub(crate) fn stored(&self) -> Option<&HashPrefix> {
-        self.yes.as_ref().filter(|_| self.apply)
+        if self.apply { self.yes.as_ref() } else { None }
     }
 }

@@ -51,14 +51,14 @@ pub(super) fn with_hint(mut error: clap::Error, root: &clap::Command, words: &[O
     };
     let applies = match context {
         ContextKind::InvalidSubcommand => {
-            words.iter().take_while(|it| **it != *word).all(|it| root.find_subcommand(it).is_none())
+            words.iter().take_while(|earlier| **earlier != *word).all(|earlier| root.find_subcommand(earlier).is_none())
         }
         ContextKind::InvalidValue => {
-            error.get(ContextKind::InvalidArg).is_some_and(|it| it.to_string().contains("TOPIC[-N]"))
+            error.get(ContextKind::InvalidArg).is_some_and(|arg| arg.to_string().contains("TOPIC[-N]"))
         }
         _ => true,
     };
-    let guessed = known.iter().find(|(guesses, _)| guesses.split(' ').any(|it| it == word));
+    let guessed = known.iter().find(|(guesses, _)| guesses.split(' ').any(|guess| guess == word));
     if applies && let Some(hint) = guessed.map(|(_, hint)| (*hint).to_owned()).or_else(|| path_hint(&word)) {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
@@ -68,8 +68,8 @@ pub(super) fn with_hint(mut error: clap::Error, root: &clap::Command, words: &[O
 }
 
 fn path_hint(word: &str) -> Option<String> {
-    let path = Some(Path::new(word)).filter(|it| word.contains('/') || it.exists())?;
-    let is_config = path.extension().is_some_and(|it| it == "properties") && !path.ends_with("meta.properties");
+    let path = Some(Path::new(word)).filter(|path| word.contains('/') || path.exists())?;
+    let is_config = path.extension().is_some_and(|extension| extension == "properties") && !path.ends_with("meta.properties");
     let start = if is_config {
         "to open the broker of this file: krescue --config"
     } else if path.is_file() {

@@ -33,7 +33,7 @@ fn offer(console: Console, words: &[OsString]) -> String {
         return format!("To {PURPOSE}, press {LOGIN_KEY} in any pane.");
     }
     // A URL can have a password, and a word that is not UTF-8 would not be printed as it is.
-    let arguments = words.iter().skip(1).map(|word| word.to_str().filter(|it| !it.contains("://")));
+    let arguments = words.iter().skip(1).map(|word| word.to_str().filter(|text| !text.contains("://")));
     let Some(arguments) = arguments.collect::<Option<Vec<&str>>>() else {
         return general_step();
     };

@@ -47,9 +47,9 @@ impl Invocation {
     }
 
     fn parse_incomplete(words: &[OsString]) -> Option<Self> {
-        let optional = |group| move |command: clap::Command| command.mut_group(group, |it| it.required(false));
+        let optional = |group| move |command: clap::Command| command.mut_group(group, |group| group.required(false));
         let parser = help::grammar()
-            .mut_subcommand("undo", |undo| undo.mut_arg("plan", |it| it.required(false)))
+            .mut_subcommand("undo", |undo| undo.mut_arg("plan", |arg| arg.required(false)))
             .mut_subcommand("cleanup", optional("goal"))
             .mut_subcommand("truncate", optional("TargetArgs"));
         let words = normalize(&parser, words.to_vec()).ok()?;
@@ -81,7 +81,7 @@ pub fn normalized(words: Vec<OsString>) -> Result<Vec<OsString>, clap::Error> {
 /// Parses a command line that asks for help or is wrong, with the parser that has the texts for both.
 fn parse_with_help(words: &[OsString]) -> Result<ArgMatches, clap::Error> {
     let mut parser = help::parser().color(color_for_help(words));
-    if words.iter().any(|it| it == "-h") {
+    if words.iter().any(|word| word == "-h") {
         parser = help::with_short_overview(parser);
     }
     parser.try_get_matches_from_mut(words).map_err(|error| with_hint(error, &parser, words))

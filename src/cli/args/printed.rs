@@ -17,18 +17,19 @@ const LOG_DIR_ARGUMENTS: [(&str, &str); 5] =
     [("cordon", "dir"), ("evacuate", "source"), ("evacuate", "to"), ("move", "to"), ("preflight", "failed")];
 
 fn has_value_name(word: &Word<'_>, names: &[&str]) -> bool {
-    let name = word.value_of.and_then(|it| it.get_value_names()?.first());
-    name.is_some_and(|it| names.contains(&it.as_str()))
+    let name = word.value_of.and_then(|arg| arg.get_value_names()?.first());
+    name.is_some_and(|name| names.contains(&name.as_str()))
 }
 
 /// Removes the commas between the thousands of a whole number.
 pub(super) fn ungroup_digits(word: &mut Word<'_>) {
     let is_number = has_value_name(word, &["N", "OFFSET", "EPOCH", "OFFSET=commit|abort"]);
-    let Some(text) = word.text.to_str().filter(|_| is_number) else {
+    if !is_number { return; }
+let Some(text) = word.text.to_str() else {
         return;
     };
     let mut groups = text.split('=').next().unwrap_or(text).split(',');
-    if groups.next().is_some_and(|it| (1..=3).contains(&it.len())) && groups.all(|it| it.len() == 3) {
+    if groups.next().is_some_and(|group| (1..=3).contains(&group.len())) && groups.all(|group| group.len() == 3) {
         word.text = text.replace(',', "").into();
     }
 }
@@ -44,7 +45,7 @@ pub(super) fn is_unit_of(number: &Word<'_>, next: &OsStr) -> bool {
 /// Replaces the short names of log dirs, and the mount points that name a volume, with the paths of the log dirs.
 pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error> {
     // Another broker has other log dirs.
-    if words.iter().any(|it| it.is_value_of("broker")) {
+    if words.iter().any(|word| word.is_value_of("broker")) {
         return Ok(());
     }
     let global = broker_options(words);
@@ -57,7 +58,7 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
             let dir = log_dir_of_volume(&global, word.command, Path::new(name))?;
             word.text = [OsStr::new(amount), dir.as_os_str()].join(OsStr::new(":"));
         }
-        if !word.value_of.is_some_and(|it| LOG_DIR_ARGUMENTS.contains(&(word.command, it.get_id().as_str()))) {
+        if !word.value_of.is_some_and(|arg| LOG_DIR_ARGUMENTS.contains(&(word.command, arg.get_id().as_str()))) {
             continue;
         }
         let names = if word.is_list() { items(&word.text).collect() } else { vec![word.text.as_os_str()] };
@@ -73,12 +74,12 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
 
 /// Returns the options among `words` that say where the broker is.
 pub(super) fn broker_options(words: &[Word<'_>]) -> GlobalArgs {
-    let values = |long: &'static str| words.iter().filter(move |it| it.is_value_of(long)).map(|it| it.text.as_os_str());
+    let values = |long: &'static str| words.iter().filter(move |word| word.is_value_of(long)).map(|word| word.text.as_os_str());
     let log_dirs: Vec<_> = values("log-dirs").flat_map(items).map(PathBuf::from).collect();
     GlobalArgs {
         config: values("config").next().map(PathBuf::from),
         state_dir: values("state-dir").next().map(PathBuf::from),
-        log_dirs: Some(log_dirs).filter(|it| !it.is_empty()),
+        log_dirs: Some(log_dirs).filter(|dirs| !dirs.is_empty()),
         ..GlobalArgs::default()
     }
 }
@@ -100,7 +101,7 @@ fn log_dir_named(global: &GlobalArgs, command: &str, name: &Path) -> Result<Opti
     };
     let mut dirs = log_dirs_named(&context, name);
     if let Ok(real) = name.canonicalize() {
-        dirs.retain(|dir| dir.canonicalize().is_ok_and(|it| it == real));
+        dirs.retain(|dir| dir.canonicalize().is_ok_and(|resolved| resolved == real));
     }
     if dirs.len() > 1 {
         let message =

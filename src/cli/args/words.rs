@@ -98,7 +98,8 @@ fn classify(root: &Command, words: Vec<OsString>) -> Vec<Word<'_>> {
             let (name, value) = bytes.split_at(end.map_or(bytes.len(), |at| at + 1));
             open = option(&commands, name.strip_suffix(b"=").unwrap_or(name));
             if end.is_some() && open.is_some() {
-                let (name, value) = (OsStr::from_bytes(name), OsStr::from_bytes(value));
+                let name = OsStr::from_bytes(name);
+                let value = OsStr::from_bytes(value);
                 (word.prefix, word.text) = (name.to_owned(), value.to_owned());
                 word.value_of = open.take();
             }
@@ -135,9 +136,10 @@ fn is_name(text: &OsStr, open: Option<&Arg>) -> bool {
 /// Keeps clap from reading a value as an option: it joins the value to its option, or moves it after a `--`.
 fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
     let is_bare = |word: &Word<'_>| word.prefix.is_empty() && word.value_of.is_some();
-    let dashed = words.iter().filter(|it| is_bare(it) && is_dashed(&it.text));
-    let dashed: Vec<&Arg> = dashed.filter_map(|it| it.value_of).collect();
-    let (mut escaped, mut positionals) = (Vec::<Word<'_>>::new(), Vec::new());
+    let dashed = words.iter().filter(|word| is_bare(word) && is_dashed(&word.text));
+    let dashed: Vec<&Arg> = dashed.filter_map(|word| word.value_of).collect();
+    let mut escaped = Vec::<Word<'_>>::new();
+    let mut positionals = Vec::new();
     for mut word in words {
         match word.value_of.filter(|arg| is_bare(&word) && dashed.contains(arg)) {
             Some(arg) if arg.is_positional() => positionals.push(word),
@@ -161,7 +163,7 @@ fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
 /// Returns the option `--name` if it takes a value.
 fn option<'a>(commands: &[&'a Command], word: &[u8]) -> Option<&'a Arg> {
     let name = std::str::from_utf8(word.strip_prefix(b"--")?).ok()?;
-    let mut args = commands.iter().rev().flat_map(|&it| it.get_arguments());
+    let mut args = commands.iter().rev().flat_map(|&command| command.get_arguments());
     let arg =
         args.find(|arg| arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|all| all.contains(&name)))?;
     arg.get_action().takes_values().then_some(arg)
@@ -195,11 +197,11 @@ fn with_earlier_values(word: &Word<'_>, earlier: &[Word<'_>], texts: Vec<OsStrin
         return texts;
     };
     let earlier = earlier.iter().rev();
-    let mut earlier = earlier.filter(|it| it.value_of.is_some_and(|of| of.get_id() == arg.get_id())).peekable();
+    let mut earlier = earlier.filter(|other| other.value_of.is_some_and(|of| of.get_id() == arg.get_id())).peekable();
     if earlier.peek().is_none_or(|last| last.depth == word.depth) {
         return texts;
     }
-    let mut earlier: Vec<&OsString> = earlier.map(|it| &it.text).collect();
+    let mut earlier: Vec<&OsString> = earlier.map(|word| &word.text).collect();
     earlier.reverse();
     let mut values: Vec<OsString> = Vec::new();
     for text in earlier.into_iter().chain(&texts) {

@@ -94,7 +94,7 @@ fn write_entries(out: &mut dyn Write, entries: &[AuditRecord]) -> io::Result<()>
             if let Some(user) = broker_login {
                 paragraph(out, 2, format!("Sent with the broker's login, as {user}."))?;
             }
-            if let Some(loss) = loss_account.as_ref().filter(|it| !it.entries.is_empty()) {
+            if let Some(loss) = loss_account.as_ref().filter(|loss| !loss.entries.is_empty()) {
                 let lines = if output::verbose() { account::detail_lines(loss) } else { account::lines(loss) };
                 write_lines(out, &lines)?;
             }

@@ -103,11 +103,12 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
         return PlanRun::new(context, request, (&args.answers, args.json), out).run();
     }
     let live = BlockingClient::new(context)?;
-    let (broker, tolerance) = (live.broker(args.broker)?, args.tolerance);
+    let broker = live.broker(args.broker)?;
+    let tolerance = args.tolerance;
     let request = AdminRequest::Balance { broker, tolerance };
     let mut arguments = request.arguments();
-    arguments.extend(pace.at_once.iter().flat_map(|it| shell::option("--at-once", it)));
-    arguments.extend(pace.throttle.iter().flat_map(|it| shell::option("--throttle", it)));
+    arguments.extend(pace.at_once.iter().flat_map(|count| shell::option("--at-once", count)));
+    arguments.extend(pace.throttle.iter().flat_map(|rate| shell::option("--throttle", rate)));
     throttle::reminders(context).into_iter().for_each(output::warn);
     let mut run = AdminRun {
         permanence: Permanence::Temporary,
@@ -121,9 +122,9 @@ pub(in crate::cli) fn balance(context: &Context, args: &BalanceArgs, out: &mut d
         applied: None,
     };
     let has_pace = |act: &LiveAction| {
-        matches!(act, LiveAction::Balance(it)
-            if pace.at_once.is_none_or(|count| it.at_once() == usize::from(count))
-                && pace.throttle.is_none_or(|rate| it.throttle == Some(rate)))
+        matches!(act, LiveAction::Balance(balance)
+            if pace.at_once.is_none_or(|count| balance.at_once() == usize::from(count))
+                && pace.throttle.is_none_or(|rate| balance.throttle == Some(rate)))
     };
     let is_requested =
         |plan: &AdminPlan| plan.live().is_some_and(|live| request.is_met_by(live) && has_pace(&live.act));

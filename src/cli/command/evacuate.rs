@@ -60,7 +60,7 @@ pub(in crate::cli) struct EvacuateArgs {
 }
 
 pub(in crate::cli) fn evacuate(context: &Context, args: &EvacuateArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    if let Some(from) = args.from.as_ref().filter(|it| !it.join("meta.properties").is_file()) {
+    if let Some(from) = args.from.as_ref().filter(|dir| !dir.join("meta.properties").is_file()) {
         let text = format!("--from {}: this is not a log dir", from.display());
         return Err(OpError::usage(text).hint("Name the directory that has the other broker's meta.properties."));
     }

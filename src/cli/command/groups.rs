@@ -111,10 +111,10 @@ fn narrow(report: &mut GroupReport, args: &GroupsArgs) -> Result<ClusterRequest,
         return Ok(ClusterRequest::ResetGroups(args.group.clone()));
     }
     report.narrow(&args.only).map_err(OpError::failed)?;
-    let beyond = report.rows.iter().filter(|it| it.cut.is_some());
-    let groups: BTreeSet<_> = beyond.clone().map(|it| it.group.clone()).collect();
+    let beyond = report.rows.iter().filter(|row| row.cut.is_some());
+    let groups: BTreeSet<_> = beyond.clone().map(|row| row.group.clone()).collect();
     let mut only = args.only.clone();
-    only.retain(|name| beyond.clone().any(|it| it.has_name(name)));
+    only.retain(|name| beyond.clone().any(|row| row.has_name(name)));
     Ok(ClusterRequest::reset(Vec::from_iter(groups), only))
 }
 
@@ -137,12 +137,12 @@ fn read_disk(context: &Context, args: &GroupsArgs, error: OpError) -> Result<(Gr
         return Err(error);
     }
     let host = Host::find(context, HostAccess::FILES);
-    let Some(host) = host.ok().filter(|it| it.presence.is_down()) else {
+    let Some(host) = host.ok().filter(|host| host.presence.is_down()) else {
         return Err(error);
     };
     let mut report = on_disk(context, &host, &args.group)?;
     let reset = narrow(&mut report, args)?;
-    let next = report.rows.iter().any(|it| it.cut.is_some()).then(|| {
+    let next = report.rows.iter().any(|row| row.cut.is_some()).then(|| {
         let command = reset.command_line().with(&planning_options(context));
         NextStep::from(ClusterStep::ResetGroupsLater(command)).with_code(NextStep::BEYOND_CUT)
     });
@@ -153,7 +153,7 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
     let style = if report.has_findings() { Style::Warning } else { Style::Good };
     write_verdict(out, style, &report.headline())?;
     let mut rows: Vec<_> = report.rows.iter().collect();
-    rows.order_by_key(|it| it.state());
+    rows.order_by_key(|row| row.state());
     let shown = if output::verbose() { rows.len() } else { MAX_ROWS };
     let mut table = Table::new(&[
         ("GROUP", Align::Left),
@@ -168,7 +168,7 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
             row.group.clone(),
             row.partition.to_string(),
             offset(row.commit.offset),
-            row.log.map_or_else(|| "unknown".to_owned(), |it| offset(it.1)),
+            row.log.map_or_else(|| "unknown".to_owned(), |bounds| offset(bounds.1)),
             row.lag().map_or_else(|| "-".to_owned(), count),
             row.state().label().to_owned(),
         ]);
@@ -213,12 +213,12 @@ impl<'a> GroupLine<'a> {
             partition: row.partition.partition,
             committed: row.commit.offset,
             leader_epoch: row.commit.leader_epoch,
-            log_start_offset: row.log.map(|it| it.0),
-            log_end_offset: row.log.map(|it| it.1),
+            log_start_offset: row.log.map(|bounds| bounds.0),
+            log_end_offset: row.log.map(|bounds| bounds.1),
             lag_records: row.lag(),
             state: row.state(),
-            cut_offset: row.cut.map(|it| it.offset),
-            cut_source: row.cut.map(|it| it.source),
+            cut_offset: row.cut.map(|cut| cut.offset),
+            cut_source: row.cut.map(|cut| cut.source),
             has_members: row.has_members,
             from_disk,
         }

@@ -82,15 +82,17 @@ fn write_jobs(context: &Context, state_dir: &Path, jobs: &[JobSummary], out: &mu
             JobState::Ended(JobOutcome::DoneButLeft { .. }) => Style::Warning.paint("partly done"),
             _ => Style::Danger.paint(line.state),
         };
-        let (plan, started) = (short_hash(&line.plan).to_owned(), age(job.spec.started_at, context.now));
+        let plan = short_hash(&line.plan).to_owned();
+        let started = age(job.spec.started_at, context.now);
         table.row(vec![line.id, plan, state.to_string(), started, line.who]);
         if jobs.len() - index <= MAX_DESCRIBED
             && let Ok(stored) = store.find(&job.spec.plan)
         {
             table.under(format!("  {}", title(&stored.plan)));
         }
-        if let Some(progress) = job.progress.as_ref().filter(|_| job.state == JobState::Running) {
-            let (done, total) = (progress.steps_done, progress.steps_total);
+        if job.state == JobState::Running && let Some(progress) = &job.progress {
+            let done = progress.steps_done;
+            let total = progress.steps_total;
             let steps = plural(total, "step", "steps");
             table.under(format!("  {} {} of {steps}", bar(done, total, BAR_CELLS), count(done)));
         }

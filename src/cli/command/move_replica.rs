@@ -73,7 +73,7 @@ pub(in crate::cli) fn move_replica(context: &Context, args: &MoveArgs, out: &mut
     };
     let live = BlockingClient::new(context).map_err(|error| {
         let to = args.to.as_deref().unwrap_or_default();
-        let refusal = presence.and_then(|it| no_listener_refusal(&it, &args.partition, to));
+        let refusal = presence.and_then(|presence| no_listener_refusal(&presence, &args.partition, to));
         refusal.unwrap_or(error)
     })?;
     let request = AdminRequest::Move {

@@ -158,7 +158,8 @@ fn wants_plan(args: &PreflightArgs) -> bool {
 
 /// Checks whether the broker can be started, and plans the repairs on request.
 fn start(run: &mut PlanRun<'_>, host: &Host, depth: Depth, args: &PreflightArgs) -> Result<Exit, OpError> {
-    let (context, reading) = (run.context, depth.reading(host));
+    let context = run.context;
+    let reading = depth.reading(host);
 
     let line = host.run_line(context, "preflight", reading);
     write_json(run, Some(&line), &[])?;
@@ -210,10 +211,10 @@ impl Observer for Printer<'_, '_> {
 
 impl CheckObserver for Printer<'_, '_> {
     fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        if let Some(note) = self.early_step.take().filter(|_| outlasts(&handle, EARLY_STEP_DELAY)) {
+        if let Some(note) = self.early_step.take() && outlasts(&handle, EARLY_STEP_DELAY) {
             self.run.note(&printable(&note))?;
             flush_keeping(self.run.out, 0)?;
-        } else if let Some(risk) = self.start_risk.filter(|_| outlasts(&handle, EARLY_STEP_DELAY)) {
+        } else if let Some(risk) = self.start_risk && outlasts(&handle, EARLY_STEP_DELAY) {
             // Like the progress, it is no part of the result, and a closed stderr must not end the scan.
             let _ = writeln!(crate::cli::output::stderr(), "{}", risk.text());
         }
@@ -264,7 +265,7 @@ fn outlasts(handle: &PlanHandle, time: Duration) -> bool {
 fn early_step(report: &HostReport) -> Option<String> {
     let step = report.next_step();
     let verdict = report.verdict().map(|_| start_headline(report) + " ");
-    let command = step.command().map(|it| format!(" Stop the scan with Ctrl-C, and run: {it}"));
+    let command = step.command().map(|command| format!(" Stop the scan with Ctrl-C, and run: {command}"));
     Some(format!(
         "{}This step need not wait for the scan: {}{}",
         verdict.unwrap_or_default(),
@@ -278,9 +279,9 @@ fn write_report(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError>
     let report = &checked.report;
     let verdict = report.assessment.verdict;
     let mut listed = report.problems.clone();
-    let is_running = listed.iter().any(|it| report.is_own_lock(it));
+    let is_running = listed.iter().any(|problem| report.is_own_lock(problem));
     let (style, headline) = if is_running && verdict != StartVerdict::DoNotStart {
-        listed.retain(|it| !report.is_own_lock(it));
+        listed.retain(|problem| !report.is_own_lock(problem));
         (Style::Plain, running_text())
     } else {
         (verdict_style(verdict), start_headline(report))
@@ -288,7 +289,7 @@ fn write_report(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError>
     if run.json {
         run.note(&printable(&headline))?;
 
-        listed.retain(|it| it.kind == ProblemKind::Log || !checked.by_rules.contains(it));
+        listed.retain(|problem| problem.kind == ProblemKind::Log || !checked.by_rules.contains(problem));
         return write_json(run, None, &listed);
     }
     listed.extend_from_slice(&report.skipped);
@@ -355,7 +356,7 @@ fn write_json(run: &mut PlanRun<'_>, line: Option<&RunLine>, problems: &[Problem
 
 /// Plans the repairs, and applies them on request.
 fn fix(run: &mut PlanRun<'_>, host: &Host, problems: &[Problem]) -> Result<Exit, OpError> {
-    let remains = |it: &&Problem| it.finding.severity > Severity::Routine && it.fixes.is_empty();
+    let remains = |problem: &&Problem| problem.finding.severity > Severity::Routine && problem.fixes.is_empty();
     run.unfixed_problems = problems.iter().filter(remains).count();
     if !run.json {
         writeln!(run.out)?;

@@ -50,7 +50,7 @@ pub(in crate::cli) struct PrescanArgs {
 /// Parses a number of seconds, or a duration with units.
 fn parse_interval(text: &str) -> Result<Duration, String> {
     let seconds = text.trim().parse::<i32>();
-    match seconds.map(|it| i64::from(it) * 1000).or_else(|_| parse_duration_ms(text))? {
+    match seconds.map(|seconds| i64::from(seconds) * 1000).or_else(|_| parse_duration_ms(text))? {
         ..=0 => Err("the interval must be greater than 0".to_owned()),
         ms => Ok(Duration::from_millis(ms.unsigned_abs())),
     }
@@ -65,7 +65,7 @@ pub(in crate::cli) fn prescan(context: &Context, args: &PrescanArgs, out: &mut d
     }
     let mut reported = Vec::new();
     let mut print = |pass: PassReport| {
-        for problem in pass.problems.iter().filter(|it| !reported.contains(*it)) {
+        for problem in pass.problems.iter().filter(|problem| !reported.contains(*problem)) {
             warn(&problem.text);
         }
         let written =

@@ -161,8 +161,8 @@ pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut 
 
 fn quarantine_purge(context: &Context, args: &PurgeArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if !args.dry_run {
-        let yes_to_all = context.settings.policy.forbids_yes_to_all();
-        check_may_change(context, "quarantine purge", yes_to_all.filter(|_| args.yes_to_all))?;
+        let yes_to_all = if args.yes_to_all { context.settings.policy.forbids_yes_to_all() } else { None };
+check_may_change(context, "quarantine purge", yes_to_all)?;
         if !args.yes_to_all {
             check_answer()?;
         }
@@ -227,9 +227,9 @@ fn quarantine_save(context: &Context, args: &SaveArgs, out: &mut dyn Write) -> R
         }
     })?;
     let exit = if saved.failures.is_empty() { Exit::Ok } else { Exit::Failed };
-    let partitions = saved.segments.iter().filter_map(|it| it.dir_name().partition().cloned());
-    let topics: BTreeSet<_> = partitions.map(|it| it.topic).collect();
-    let size: u64 = saved.segments.iter().map(|it| it.stat.len).sum();
+    let partitions = saved.segments.iter().filter_map(|segment| segment.dir_name().partition().cloned());
+    let topics: BTreeSet<_> = partitions.map(|partition| partition.topic).collect();
+    let size: u64 = saved.segments.iter().map(|segment| segment.stat.len).sum();
     if args.json {
         let line = serde_json::json!({
             "kind": "saved", "plan": saved.id, "dir": saved.dir.to_string_lossy(), "topics": topics,
@@ -245,18 +245,19 @@ fn quarantine_save(context: &Context, args: &SaveArgs, out: &mut dyn Write) -> R
     let count = plural(saved.segments.len() as u64, "segment", "segments");
     let names = topic_list(topics.iter().map(String::as_str));
     paragraph(out, 0, format!("Saved {count} ({}) of {names}.", bytes(size)))?;
-    let topic_of = |it: &DeletedSegment| it.dir_name().partition().map(|it| it.topic.clone());
-    let (removed, deleted): (Vec<_>, Vec<_>) = saved.segments.iter().partition(|it| it.is_served());
+    let topic_of = |segment: &DeletedSegment| segment.dir_name().partition().map(|partition| partition.topic.clone());
+    let (removed, deleted): (Vec<_>, Vec<_>) = saved.segments.iter().partition(|segment| segment.is_served());
     let removed: BTreeSet<_> = removed.into_iter().filter_map(topic_of).collect();
     if !removed.is_empty() {
-        let (names, options) = (topic_list(removed.iter().map(String::as_str)), location_options(context));
+        let names = topic_list(removed.iter().map(String::as_str));
+        let options = location_options(context);
         let text = format!(
             "Unless another replica is in sync, copy the segments of {names} back once the broker is stopped. This then prints the command: {}",
             CommandLine::preflight().with(&options)
         );
         paragraph(out, 0, text)?;
     }
-    let Some(largest) = deleted.into_iter().max_by_key(|it| it.stat.len).and_then(topic_of) else {
+    let Some(largest) = deleted.into_iter().max_by_key(|segment| segment.stat.len).and_then(topic_of) else {
         write_next(out, context, "Check whether the broker may stop now:", CommandLine::status())?;
         return Ok(exit);
     };

@@ -83,7 +83,7 @@ pub(crate) struct RecoverArgs {
 }
 
 pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let (rest, given): (Vec<_>, Vec<_>) = args.decide.iter().cloned().partition(|(_, it)| *it == OnLoss::Ask);
+    let (rest, given): (Vec<_>, Vec<_>) = args.decide.iter().cloned().partition(|(_, choice)| *choice == OnLoss::Ask);
     if args.like_kafka && !rest.is_empty() {
         return Err(OpError::usage("--decide rest=best cannot be combined with --like-kafka")
             .hint("Both choose for the remaining partitions. Leave out one of them."));
@@ -100,7 +100,7 @@ pub(in crate::cli) fn recover(context: &Context, args: &RecoverArgs, out: &mut d
     let mut decisions = Vec::new();
     for (partition, choice) in given {
         match lists::parse_name(&partition.topic) {
-            Some(hash) => decisions.extend(lists::load(context, hash)?.into_iter().map(|it| (it, choice))),
+            Some(hash) => decisions.extend(lists::load(context, hash)?.into_iter().map(|listed| (listed, choice))),
             None => decisions.push((partition, choice)),
         }
     }

@@ -166,9 +166,10 @@ fn yaml(value: &Value) -> Vec<String> {
     match value {
         Value::Object(fields) if !fields.is_empty() => {
             for (key, field) in fields {
-                let (key, inner) = (yaml_text(key), yaml(field));
-                let is_block = field.as_object().is_some_and(|it| !it.is_empty())
-                    || field.as_array().is_some_and(|it| !it.is_empty());
+                let key = yaml_text(key);
+                let inner = yaml(field);
+                let is_block = field.as_object().is_some_and(|fields| !fields.is_empty())
+                    || field.as_array().is_some_and(|items| !items.is_empty());
                 if is_block {
                     lines.push(format!("{key}:"));
                     lines.extend(inner.iter().map(|line| format!("  {line}")));

@@ -76,7 +76,7 @@ pub(crate) struct SalvageArgs {
 pub(in crate::cli) fn salvage(context: &Context, args: &SalvageArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let mut transactions = BTreeMap::new();
     for (first, outcome) in &args.transaction {
-        if transactions.insert(*first, *outcome).is_some_and(|it| it != *outcome) {
+        if transactions.insert(*first, *outcome).is_some_and(|earlier| earlier != *outcome) {
             return Err(OpError::usage(format!("--transaction gives both commit and abort for offset {first}")));
         }
     }

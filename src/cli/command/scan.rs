@@ -101,7 +101,8 @@ struct Scanned<'a> {
 
 impl Scanned<'_> {
     fn write_json(&self, out: &mut dyn Write) -> Result<(), OpError> {
-        let (host, plan) = (self.host, self.plan);
+        let host = self.host;
+        let plan = self.plan;
         let mut report = JsonReport::new(out);
         for (dir, finding) in host.findings() {
             report.finding(dir.as_deref(), None, &finding)?;
@@ -122,7 +123,8 @@ impl Scanned<'_> {
         run: &RunLine,
         out: &mut dyn Write,
     ) -> Result<(), OpError> {
-        let (host, plan) = (self.host, self.plan);
+        let host = self.host;
+        let plan = self.plan;
         let found = problems(host, plan);
         let danger = start_warning(plan, &host.holders());
         if let Some(danger) = &danger {

@@ -109,12 +109,12 @@ pub(in crate::cli) fn list_truncations(
         let request = Request::Truncate { partition: partition.clone(), target, hand_over: None };
         let plan = try_plan(context, &host, &request, &mut Unobserved)?;
         let mut logs = plan.iter().flat_map(RecoveryPlan::partitions);
-        let Some(log) = logs.find(|it| it.topic_partition.as_ref() == Some(partition)) else {
+        let Some(log) = logs.find(|log| log.topic_partition.as_ref() == Some(partition)) else {
             continue;
         };
         let (effect, end) = match &log.verdict {
             Verdict::Truncate(cut) => {
-                let lost = cut.lost_records.map(|it| plural(it, "record", "records"));
+                let lost = cut.lost_records.map(|count| plural(count, "record", "records"));
                 let lost = lost.unwrap_or_else(|| bytes(cut.lost_bytes));
                 let effect = format!("offset {}, which deletes {lost}", offset(cut.offset));
                 (effect, Some(cut.end_before))
@@ -132,7 +132,8 @@ pub(in crate::cli) fn list_truncations(
         }
     }
     let range = range.map_or_else(String::new, |(start, end)| {
-        let (start, end) = (offset(start), offset(end));
+        let start = offset(start);
+        let end = offset(end);
         format!(" between the log start offset {start} and the log end offset {end}")
     });
     let truncate = || CommandLine::truncate().partition(partition);

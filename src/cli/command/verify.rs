@@ -113,12 +113,12 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         false => host,
     };
     let report =
-        is_judged.then(|| check(&host, Depth::Batches, &mut Verified(&result))).transpose()?.map(|it| it.report);
+        is_judged.then(|| check(&host, Depth::Batches, &mut Verified(&result))).transpose()?.map(|checked| checked.report);
     if args.json {
         write_json(run.out, &result)?;
     } else {
         // HEALTHY is about the replicas, and must not be read as the result of the verification.
-        let notable = report.as_ref().filter(|it| it.health.is_none() || it.notable_health().is_some());
+        let notable = report.as_ref().filter(|report| report.health.is_none() || report.notable_health().is_some());
         if let Some((style, text)) = notable.map(headline) {
             write_verdict(run.out, style, &text)?;
         }
@@ -222,8 +222,10 @@ fn next_step(
         return NextStep::NOTHING;
     }
     // A salvage rewrites the indexes of its segments, so the damage comes first.
-    let report = report.filter(|_| wrong.is_empty() || result.unrepairable() > 0);
-    let of_broker = report.map_or(NextStep::NOTHING, |it| it.next_step().clone());
+    let of_broker = match report {
+Some(report) if wrong.is_empty() || result.unrepairable() > 0 => report.next_step().clone(),
+_ => NextStep::NOTHING,
+};
     if of_broker.arguments().is_some() {
         return of_broker;
     }
@@ -240,7 +242,7 @@ fn next_step(
     }
     let code = Some(FindingCode::IndexCorrupt.name());
     let proposal = advisor.propose(rebuild, "rebuild the invalid indexes", code);
-    proposal.map_or(of_broker, |it| it.shown)
+    proposal.map_or(of_broker, |proposal| proposal.shown)
 }
 
 fn write_json(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError> {

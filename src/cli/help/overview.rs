@@ -28,7 +28,7 @@ const OPTION_WIDTH: usize = 22;
 pub(super) fn short_overview(root: &Command) -> StyledStr {
     let mut lines = introduction(root);
     lines.push(String::new());
-    lines.extend(MAIN_GROUPS.iter().flat_map(|it| group(root, it)));
+    lines.extend(MAIN_GROUPS.iter().flat_map(|listed| group(root, listed)));
     lines.extend([
         String::new(),
         "All commands and options: krescue --help. One command: krescue COMMAND -h".to_owned(),
@@ -46,14 +46,14 @@ fn introduction(root: &Command) -> Vec<String> {
 
 fn group(root: &Command, (title, names): &(&str, &[&str])) -> Vec<String> {
     let commands = names.iter().filter_map(|name| root.find_subcommand(name));
-    let rows = commands.map(|it| row(it.get_name(), COMMAND_WIDTH, &plain(it.get_about())));
+    let rows = commands.map(|command| row(command.get_name(), COMMAND_WIDTH, &plain(command.get_about())));
     std::iter::once(heading(title)).chain(rows).collect()
 }
 
 /// Returns the text of `krescue --help`.
 pub(super) fn overview(root: &Command) -> StyledStr {
     let mut lines = introduction(root);
-    lines.extend(GROUPS.map(|it| group(root, &it)).join(&String::new()));
+    lines.extend(GROUPS.map(|listed| group(root, &listed)).join(&String::new()));
     lines.push(row("help", COMMAND_WIDTH, "Explain a command, or the topics \"options\" and \"json\""));
     lines.extend([String::new(), heading("Options (before or after the command):")]);
     for arg in root.get_arguments() {
@@ -92,7 +92,7 @@ fn row(name: &str, width: usize, text: &str) -> String {
 fn option_name(arg: &Arg) -> String {
     let short = arg.get_short().map(|short| format!("-{short},"));
     let long = arg.get_long().map(|long| format!("--{long}"));
-    let value = arg.get_value_names().filter(|_| arg.get_action().takes_values());
+    let value = if arg.get_action().takes_values() { arg.get_value_names() } else { None };
     let value = value.and_then(<[_]>::first).map(ToString::to_string);
     let words: Vec<String> = [short, long, value].into_iter().flatten().collect();
     words.join(" ")

@@ -123,10 +123,12 @@ struct MarkedText<'a> {
 
 impl<'a> MarkedText<'a> {
     fn parse(all: &'a str, mark: &str) -> Self {
-        let (mut parsed, mut open, mut list) = (Self::default(), Vec::<Turn>::new(), None);
+        let mut parsed = Self::default();
+        let mut open = Vec::<Turn>::new();
+        let mut list = None;
         for (position, text) in all.split_inclusive('\n').enumerate() {
             let turn = open.last().copied().unwrap_or(ALWAYS);
-            let words = text.strip_prefix(mark).and_then(|it| it.trim_end().split_once(' '));
+            let words = text.strip_prefix(mark).and_then(|rest| rest.trim_end().split_once(' '));
             match words.map(|(kind, number)| (kind, number.parse().unwrap_or(NEVER))) {
                 None => parsed.lines.push(MarkedLine { text, turn, list: list.take() }),
                 Some(("keep", lines)) => parsed.kept = Some(lines),
@@ -146,12 +148,12 @@ impl<'a> MarkedText<'a> {
 
     /// Returns the fullest text that has at most `max` lines, or else the shortest one.
     fn fit(&self, max: usize) -> Vec<String> {
-        let mut turns: Vec<Turn> = self.lines.iter().map(|it| it.turn).filter(|it| it.0 != NEVER).collect();
-        turns.order_by_key(|it| *it);
+        let mut turns: Vec<Turn> = self.lines.iter().map(|line| line.turn).filter(|turn| turn.0 != NEVER).collect();
+        turns.order_by_key(|turn| *turn);
         turns.truncate(max);
         turns.dedup();
         let mut texts = turns.into_iter().rev().map(|last| self.up_to(last));
-        texts.find(|it| it.len() <= max).unwrap_or_else(|| self.up_to(ALWAYS))
+        texts.find(|lines| lines.len() <= max).unwrap_or_else(|| self.up_to(ALWAYS))
     }
 
     /// Returns the lines whose turn is not after `until`, and those that say what is left out.
@@ -161,7 +163,8 @@ impl<'a> MarkedText<'a> {
         let mut run: Option<(Turn, usize, u64)> = None;
         // The items of an inner list that the same line counts.
         let mut inner = 0;
-        let (mut gap, mut is_counted) = (None, false);
+        let mut gap = None;
+        let mut is_counted = false;
         for line in &self.lines {
             if line.turn <= until {
                 shown.push(line.text.to_owned());
@@ -169,7 +172,7 @@ impl<'a> MarkedText<'a> {
                 continue;
             }
             gap = Some(shown.len());
-            let Some(list) = line.list.filter(|it| *it <= until) else {
+            let Some(list) = line.list.filter(|turn| *turn <= until) else {
                 continue;
             };
             let own_indent = line.text.len() - line.text.trim_start_matches(' ').len();
@@ -195,8 +198,8 @@ impl<'a> MarkedText<'a> {
             shown.push(format!("{:indent$}... {above}{} more (--verbose)\n", "", count(items)));
             (run, is_counted) = (Some((list, indent, items)), true);
         }
-        if let Some(gap) = gap.filter(|_| !is_counted) {
-            let rest = shown.iter().skip(gap).take_while(|it| *it != "\n").count();
+        if !is_counted && let Some(gap) = gap {
+            let rest = shown.iter().skip(gap).take_while(|line| *line != "\n").count();
             shown.insert(gap + rest, "--verbose shows more details.\n".to_owned());
         }
         shown

@@ -122,7 +122,8 @@ pub(crate) fn next_command(out: &mut dyn Write, text: &str, line: impl Display) 
 
 /// Returns the lines of a paragraph with a hanging indent, for a terminal of `columns`.
 pub(super) fn layout(prefix: &str, text: &str, columns: Option<usize>) -> Vec<String> {
-    let (prefix, text) = (escape(prefix), escape(text));
+    let prefix = escape(prefix);
+    let text = escape(text);
     let indent = width(&prefix);
     let available = columns
         .map(|columns| columns.min(MAX_COLUMNS).saturating_sub(indent))
@@ -158,7 +159,8 @@ fn wrap(line: &str, max: usize) -> Vec<String> {
 fn unbreakable_pieces(line: &str) -> Vec<String> {
     let plain = |word: &str| anstream::adapter::strip_str(word).to_string();
     let mut pieces: Vec<String> = Vec::new();
-    let (mut in_command, mut in_quotes) = (false, false);
+    let mut in_command = false;
+    let mut in_quotes = false;
     let mut words = line.split(' ').peekable();
     while let Some(word) = words.next() {
         let text = plain(word);

@@ -65,7 +65,7 @@ impl Screen {
             _ if *IS_TERMINAL => {
                 self.line = Line::Progress;
                 // A line that wraps cannot be overwritten.
-                let max = terminal_columns(io::stderr()).map_or(usize::MAX, |it| it - 1);
+                let max = terminal_columns(io::stderr()).map_or(usize::MAX, |columns| columns - 1);
                 ERASE.chars().chain(text.chars().take(max)).collect()
             }
             _ => format!("{text}\n"),
@@ -163,7 +163,7 @@ pub(in crate::cli) fn question_answered() {
 /// Returns standard output.
 pub(in crate::cli) fn stdout() -> Box<dyn Write> {
     let out = io::stdout().lock();
-    let is_file = fstat(&out).is_ok_and(|it| FileType::from_raw_mode(it.st_mode) == FileType::RegularFile);
+    let is_file = fstat(&out).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode) == FileType::RegularFile);
     if is_file && *IS_TERMINAL {
         // The operator does not see this output, so it is no sign of progress.
         return Box::new(out);
@@ -184,7 +184,7 @@ impl<W: Write> Write for Shared<W> {
         if let Some(last) = bytes.last() {
             screen.line = if *last == b'\n' { Line::Empty } else { Line::Text };
         }
-        screen.heartbeat.take_if(|it| *it == Heartbeat::UntilOutput);
+        screen.heartbeat.take_if(|heartbeat| *heartbeat == Heartbeat::UntilOutput);
         screen.next_beat = Instant::now() + MAX_SILENCE;
         Ok(bytes.len())
     }

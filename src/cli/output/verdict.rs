@@ -31,10 +31,11 @@ pub(crate) fn write(out: &mut dyn Write, style: Style, text: impl Display) -> io
 /// Writes a verdict that has styles of its own. Of several verdicts, the first with the gravest `style` is repeated.
 pub(crate) fn write_styled(out: &mut dyn Write, style: Style, text: impl Display) -> io::Result<()> {
     let gravity = |style| (style == Style::Danger, style == Style::Warning);
-    if let Some(size) = rustix::termios::tcgetwinsize(io::stdout()).ok().filter(|it| it.ws_col > 0 && it.ws_row > 0) {
+    if let Some(size) = rustix::termios::tcgetwinsize(io::stdout()).ok().filter(|size| size.ws_col > 0 && size.ws_row > 0) {
         let mut verdict = current();
         if verdict.as_ref().is_none_or(|earlier| gravity(style) > gravity(earlier.style)) {
-            let (columns, rows_left) = (size.ws_col.into(), size.ws_row.into());
+            let columns = size.ws_col.into();
+            let rows_left = size.ws_row.into();
             *verdict = Some(Verdict { style, text: text.to_string(), columns, rows_left });
         }
     }
@@ -48,8 +49,8 @@ pub(crate) fn withdraw() {
 
 /// Counts the rows that `bytes` take on the terminal.
 pub(super) fn scroll(bytes: &[u8]) {
-    if let Some(verdict) = current().as_mut().filter(|it| it.rows_left > 0) {
-        let rows = String::from_utf8_lossy(bytes).lines().map(|it| width(it).div_ceil(verdict.columns).max(1)).sum();
+    if let Some(verdict) = current().as_mut().filter(|verdict| verdict.rows_left > 0) {
+        let rows = String::from_utf8_lossy(bytes).lines().map(|line| width(line).div_ceil(verdict.columns).max(1)).sum();
         verdict.rows_left = verdict.rows_left.saturating_sub(rows);
     }
 }
@@ -58,7 +59,7 @@ pub(super) fn scroll(bytes: &[u8]) {
 pub(crate) fn finish(out: &mut dyn Write) -> io::Result<()> {
     out.flush()?;
     let verdict = current().take();
-    if let Some(verdict) = verdict.filter(|it| it.rows_left == 0) {
+    if let Some(verdict) = verdict.filter(|verdict| verdict.rows_left == 0) {
         writeln!(out)?;
         paragraph(out, 0, verdict.text)?;
         out.flush()?;

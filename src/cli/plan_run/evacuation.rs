@@ -22,8 +22,8 @@ impl PlanRun<'_> {
             return Ok(false);
         }
         let context = shown.plan.evacuation().and_then(|_| request.salvage_context(self.context, shown.host));
-        self.sequel = context.map(|it| (it, shown.host.candidate.clone()));
-        let is_partial = shown.plan.partitions().any(|it| it.verdict.is_unresolved());
+        self.sequel = context.map(|context| (context, shown.host.candidate.clone()));
+        let is_partial = shown.plan.partitions().any(|log| log.verdict.is_unresolved());
         if self.sequel.is_some() {
             summary.exit = if is_partial { Exit::Findings } else { Exit::Ok };
             self.with_text(shown, |text| writeln!(text.out))?;

@@ -149,7 +149,7 @@ impl<'a> PlanRun<'a> {
         let context = self.context;
         prepare::check_request(context, &self.request, self.purpose())?;
         if self.answers.apply {
-            let like_kafka = matches!(&self.request, Request::Recover(it) if it.like_kafka);
+            let like_kafka = matches!(&self.request, Request::Recover(recovery) if recovery.like_kafka);
             check_allowed(context, self.request.command(), self.answers, like_kafka)?;
         }
         let Some(hash) = self.answers.stored() else {
@@ -177,7 +177,9 @@ impl<'a> PlanRun<'a> {
 
     /// Plans the request, prints the plan, and applies it if `--apply` was given.
     pub(super) fn plan_and_show(&mut self, host: &Host) -> Result<Exit, OpError> {
-        let (context, request, purpose) = (self.context, self.request.clone(), self.purpose());
+        let context = self.context;
+        let request = self.request.clone();
+        let purpose = self.purpose();
         let mut printer = Printer::new(self, host);
         let mut planner = Planner { context, host, purpose, earlier: None, observer: &mut printer };
         let prepared = planner.prepare(&request);
@@ -203,7 +205,8 @@ impl<'a> PlanRun<'a> {
 
     /// Prints a plan, and applies it if `--apply` was given.
     pub(super) fn show(&mut self, host: &Host, prepared: &Prepared) -> Result<Exit, OpError> {
-        let (kept, plan) = (&prepared.kept, prepared.kept.plan());
+        let kept = &prepared.kept;
+        let plan = prepared.kept.plan();
         let shown = Shown { host, plan, hash: kept.hash(), loss: &prepared.loss };
         self.print_plan(shown)?;
         let exit = match kept {
@@ -268,12 +271,12 @@ impl<'a> PlanRun<'a> {
             let mut logs = shown.plan.partitions();
             logs.any(|log| log.topic_partition.as_ref() == Some(partition) && log.verdict.is_unresolved())
         };
-        let decided = recovery.decisions.iter().filter(|(it, _)| !is_applied && !is_open(it));
+        let decided = recovery.decisions.iter().filter(|(partition, _)| !is_applied && !is_open(partition));
         let base = Recovery { decisions: decided.cloned().collect(), ..recovery.clone() };
         let scan = (!is_applied).then(|| Arc::new(shown.plan.clone()));
         let mut progress = ScanProgress(|_| Ok(()));
         let mut advisor = Advisor::new(self.context, shown.host, scan, &mut progress);
-        let next = advisor.repair(base).map_or(NextStep::NOTHING, |it| it.shown);
+        let next = advisor.repair(base).map_or(NextStep::NOTHING, |proposal| proposal.shown);
         self.print_skipped(&shown.host.plan_ledger.measured(shown.plan))?;
         // The text of a plan that is only shown has opened with the warning.
         let repeats_warning = self.json || self.answers.apply;
@@ -307,12 +310,12 @@ impl<'a> PlanRun<'a> {
         let mut error = refusal.error;
         if self.json {
             let summary = Summary {
-                plan: shown.map(|it| it.hash.to_owned()),
+                plan: shown.map(|shown| shown.hash.to_owned()),
                 stored: shown.is_some(),
-                advice: Advice::of(&next, shown.map(|it| it.loss)),
+                advice: Advice::of(&next, shown.map(|shown| shown.loss)),
                 ..Summary::empty()
             };
-            JsonReport::new(self.out).end_with_refusal(&error, shown.map(|it| it.plan), summary)?;
+            JsonReport::new(self.out).end_with_refusal(&error, shown.map(|shown| shown.plan), summary)?;
         }
         match (next.text(), next.command()) {
             (Some(text), Some(command)) => error.hints.push(format!("{}: {command}", text.trim_end_matches('.'))),
@@ -328,7 +331,8 @@ impl<'a> PlanRun<'a> {
 
     /// Asks the gate, and then the operator.
     fn confirm(&mut self, shown: Shown<'_>) -> Result<(Token, Confirmed), Refusal> {
-        let (context, answers) = (self.context, self.answers);
+        let context = self.context;
+        let answers = self.answers;
         let pass = || gate::pass(context, shown.host, (shown.plan, shown.hash), answers.yes_to_all);
         let token = pass()?;
         if answers.yes_to_all {
@@ -349,7 +353,8 @@ impl<'a> PlanRun<'a> {
             Err(refusal) => return self.refuse(&shown.host.refreshed(), Some(shown), refusal),
         };
         self.out.flush()?;
-        let (context, plan) = (self.context, shown.plan);
+        let context = self.context;
+        let plan = shown.plan;
         // The job outdates the listings, and needs their memory for its own copy of the plan.
         shown.host.disk().forget();
         release_free_memory();
@@ -456,7 +461,7 @@ impl Observer for Printer<'_, '_> {
         self.run.with_report(|report| {
             for dir in &plan.log_dirs {
                 for log in &dir.partitions {
-                    refusals(log).try_for_each(|it| report.finding(Some(&dir.path), Some(log), it))?;
+                    refusals(log).try_for_each(|finding| report.finding(Some(&dir.path), Some(log), finding))?;
                 }
             }
             Ok(())

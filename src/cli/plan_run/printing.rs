@@ -65,7 +65,7 @@ impl PlanRun<'_> {
             self.print_skipped(&host.plan_ledger.measured(plan))?;
         }
         let unit = host.candidate.unit.as_ref();
-        if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker && !is_unattended()) {
+        if let Some(unit) = unit && has_work(plan) && !plan.beside_broker && !is_unattended() {
             let hold = UnitCommands::of(unit).hold;
             self.note(&format!("Warning: systemd could start the broker during the apply. Prevent that: {hold}"))?;
         }
@@ -78,11 +78,12 @@ impl PlanRun<'_> {
 
     /// Says how much the saved scan spared, and offers a full scan. JSON has the number in its summary.
     pub(in crate::cli) fn print_skipped(&mut self, used: &SavedScanUse) -> Result<(), OpError> {
-        if let Some(text) = unused_text(used).filter(|_| !self.json) {
+        if self.json { return Ok(()); }
+if let Some(text) = unused_text(used) {
             writeln!(self.out)?;
             output::paragraph(self.out, 0, text.as_str())?;
         }
-        if let Some(text) = skipped_text(used, "run:").filter(|_| !self.json) {
+        if let Some(text) = skipped_text(used, "run:") {
             writeln!(self.out)?;
             output::paragraph(self.out, 0, text.as_str())?;
             let scan = CommandLine::scan().with(&repeated_options(self.context)).to_string();
@@ -133,7 +134,8 @@ impl PlanRun<'_> {
         let Some(text) = better.text() else {
             return Ok(());
         };
-        let (text, command) = (format!("Another way loses less. {text}"), better.command());
+        let text = format!("Another way loses less. {text}");
+        let command = better.command();
         self.note(&output::lines(["", &text].into_iter().chain(command.as_deref())))
     }
 

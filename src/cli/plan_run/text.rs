@@ -73,7 +73,8 @@ impl PlanText<'_> {
         } else {
             String::new()
         };
-        let (hash, host_name) = (short_hash(self.hash), &self.context.host);
+        let hash = short_hash(self.hash);
+        let host_name = &self.context.host;
         let backup = backup_evidence(self.context, self.plan);
         let copy = moves::of_plan(self.plan);
         let mut review =
@@ -140,7 +141,8 @@ impl PlanText<'_> {
             )?;
         }
         if !unfinished.is_empty() {
-            let (count, names) = (partitions(unfinished.len()), name_some(&unfinished, MAX_NAMES));
+            let count = partitions(unfinished.len());
+            let names = name_some(&unfinished, MAX_NAMES);
             paragraph(self.out, 0, format!("The job did not finish {count}: {names}."))?;
         }
         output::detail(self.out, format!("Job: {}", applied.job))?;
@@ -175,7 +177,7 @@ impl PlanText<'_> {
         if plan.keeps_backup() && applied.began {
             return Some(undo_command(self.context, self.hash));
         }
-        move_back_command(self.context, plan).filter(|_| applied.exit == Exit::Ok)
+        if applied.exit == Exit::Ok { move_back_command(self.context, plan) } else { None }
     }
 
     fn how_to_start(&mut self) -> io::Result<()> {
@@ -188,7 +190,7 @@ impl PlanText<'_> {
             return next(self.out, "Restart the broker. Kafka brings an offline log dir back only at startup.");
         }
         let findings = self.plan.partitions().flat_map(|log| &log.findings);
-        for step in findings.filter(|it| it.code == FindingCode::ManualStep) {
+        for step in findings.filter(|finding| finding.code == FindingCode::ManualStep) {
             paragraph(self.out, 0, warning(format!("{} {}", step.text, step.next).trim_end()))?;
             writeln!(self.out)?;
         }

@@ -85,7 +85,9 @@ fn finish(run: &mut PlanRun<'_>, host: &Host, planned: &Prepared) -> Result<Exit
 }
 
 fn prepare(run: &mut PlanRun<'_>, host: &Host) -> Result<Prepared, OpError> {
-    let (context, request, purpose) = (run.context, run.request.clone(), run.purpose());
+    let context = run.context;
+    let request = run.request.clone();
+    let purpose = run.purpose();
     let mut planner = Planner { context, host, purpose, earlier: None, observer: &mut Printer::new(run, host) };
     planner.prepare(&request)?.ok_or_else(|| OpError::refused("there is nothing to plan"))
 }

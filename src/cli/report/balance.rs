@@ -25,14 +25,14 @@ pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: b
     let dirs = &report.balance.dirs;
     if json {
         let mut json = JsonReport::new(out);
-        for it in dirs {
+        for dir in dirs {
             json.line_of(
                 "balance",
                 &BalanceLine {
-                    dir: it.dir.display().to_string(),
-                    bytes: it.bytes,
-                    share: it.share,
-                    bytes_after: it.bytes_after,
+                    dir: dir.dir.display().to_string(),
+                    bytes: dir.bytes,
+                    share: dir.share,
+                    bytes_after: dir.bytes_after,
                 },
             )?;
         }
@@ -48,9 +48,9 @@ pub(crate) fn write_balance(out: &mut dyn Write, report: &BalanceReport, json: b
         ("AFTER", Align::Right),
         ("SHARE", Align::Right),
     ]);
-    for it in dirs {
-        let [now, after, share] = [it.bytes, it.bytes_after, it.share].map(bytes);
-        table.row(vec![it.dir.display().to_string(), now, after, share]);
+    for dir in dirs {
+        let [now, after, share] = [dir.bytes, dir.bytes_after, dir.share].map(bytes);
+        table.row(vec![dir.dir.display().to_string(), now, after, share]);
         table.fold(Fold::Item(1));
     }
     writeln!(out)?;

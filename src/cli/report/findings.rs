@@ -73,7 +73,7 @@ pub(in crate::cli) fn headline(report: &HostReport) -> (Style, String) {
 
 /// Prints what has filled a volume of a stopped broker.
 pub(in crate::cli) fn write_filled_volume(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
-    report.filled_volume().map_or(Ok(()), |it| write_answer(out, Style::Warning, &filled_text(it)))
+    report.filled_volume().map_or(Ok(()), |volume| write_answer(out, Style::Warning, &filled_text(volume)))
 }
 
 /// Prints the diagnoses that the verdict does not show, each after an empty line.

@@ -260,8 +260,8 @@ impl Advice {
     pub(crate) fn of_report(report: &HostReport) -> Self {
         Self {
             last_stop: report.last_stop.clone().map(Box::new),
-            health: report.health.as_ref().map(|it| it.label.name()),
-            healthy: report.health.as_ref().map(|it| it.label == crate::check::label::Label::Healthy),
+            health: report.health.as_ref().map(|health| health.label.name()),
+            healthy: report.health.as_ref().map(|health| health.label == crate::check::label::Label::Healthy),
             writes: report.writes().map(crate::check::health::Writes::name),
             health_text: report.health.as_ref().map(health_headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),

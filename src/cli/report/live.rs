@@ -49,7 +49,7 @@ impl<'a> AdminPlanLine<'a> {
     /// `options` connect Kafka's own tools.
     pub(crate) fn of(plan: &'a AdminPlan, kafka_line: String, options: &str) -> Self {
         let line = |part: &'a LivePlan, command: String| LivePlanLine {
-            retained: plan.retained.iter().find(|it| part.topic() == Some(it.topic.as_str())),
+            retained: plan.retained.iter().find(|retained| part.topic() == Some(retained.topic.as_str())),
             ..LivePlanLine::of(&plan.hash, part, command)
         };
         match &plan.change {
@@ -61,7 +61,7 @@ impl<'a> AdminPlanLine<'a> {
                     class: plan.class(),
                     cluster_id: plan.cluster_id(),
                     act: "topics",
-                    topics: all.parts.iter().map(|it| line(it, it.kafka_command(options))).collect(),
+                    topics: all.parts.iter().map(|part| line(part, part.kafka_command(options))).collect(),
                     skipped: &all.skipped,
                     text: action_text(plan),
                     notes: plan.notes(),

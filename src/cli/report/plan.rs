@@ -85,14 +85,15 @@ fn dir_heading(plan: &RecoveryPlan, dir: &LogDirPlan) -> String {
 }
 
 fn worst(log: &PartitionPlan) -> Severity {
-    log.findings.iter().map(|it| it.severity).max().unwrap_or(Severity::Routine)
+    log.findings.iter().map(|finding| finding.severity).max().unwrap_or(Severity::Routine)
 }
 
 fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io::Result<()> {
-    let (mut notable, mut routine) = (Vec::new(), Vec::new());
+    let mut notable = Vec::new();
+    let mut routine = Vec::new();
     let mut logs: Vec<&PartitionPlan> = dir.partitions.iter().collect();
     logs.order_by_key(|log| {
-        let lost = log.findings.iter().filter_map(|it| it.lost_records).fold(0, u64::saturating_add);
+        let lost = log.findings.iter().filter_map(|finding| finding.lost_records).fold(0, u64::saturating_add);
         std::cmp::Reverse((log.verdict.is_unresolved(), worst(log), lost))
     });
     for log in logs {
@@ -108,9 +109,10 @@ fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io:
         notable.append(&mut routine);
     }
     // Among many partitions, the findings of one stand for those with the same codes.
-    let (is_brief, mut seen) = (notable.len() > MAX_NAMES && !output::verbose(), HashSet::new());
+    let is_brief = notable.len() > MAX_NAMES && !output::verbose();
+    let mut seen = HashSet::new();
     for (index, log) in notable.into_iter().enumerate() {
-        let codes: Vec<_> = log.findings.iter().map(|it| it.code).collect();
+        let codes: Vec<_> = log.findings.iter().map(|finding| finding.code).collect();
         let is_repeat = is_brief && !seen.insert(codes);
         Fold::Item(4 * index).write(out, |out| {
             paragraph(out, 2, format!("{}: {}", heading(&log.dir_name), planned_text(act, log)))?;
@@ -129,8 +131,8 @@ fn write_details(out: &mut dyn Write, log: &PartitionPlan) -> io::Result<()> {
     let mut findings = log.findings.clone();
     if matches!(log.verdict, Verdict::Ask(_)) {
         // Each damaged segment advises choosing a repair. The options are explained once, after the plan.
-        let damaged = findings.iter_mut().filter(|it| it.file.is_some() && it.severity == Severity::Loss);
-        damaged.for_each(|it| it.next.clear());
+        let damaged = findings.iter_mut().filter(|finding| finding.file.is_some() && finding.severity == Severity::Loss);
+        damaged.for_each(|finding| finding.next.clear());
     }
     write_findings(out, 4, &findings)?;
     if is_changed(log) && output::verbose() {
@@ -142,8 +144,8 @@ fn write_details(out: &mut dyn Write, log: &PartitionPlan) -> io::Result<()> {
 fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> io::Result<()> {
     // The heading of a log dir says how it was shut down.
     let is_shown =
-        |it: &&Finding| it.code != FindingCode::UncleanStop && (it.severity > Severity::Routine || output::verbose());
-    for (code, group) in group_by(findings.iter().filter(is_shown), |it| it.code) {
+        |finding: &&Finding| finding.code != FindingCode::UncleanStop && (finding.severity > Severity::Routine || output::verbose());
+    for (code, group) in group_by(findings.iter().filter(is_shown), |finding| finding.code) {
         for (index, finding) in group.into_iter().enumerate() {
             let rank = match code {
                 // These findings do not repeat each other.
@@ -164,7 +166,8 @@ pub(in crate::cli) fn write_lines<'a>(
     lines: impl IntoIterator<Item = &'a PlanLine>,
 ) -> io::Result<()> {
     let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-    let (mut seen, mut label) = (HashMap::<&str, usize>::new(), "");
+    let mut seen = HashMap::<&str, usize>::new();
+    let mut label = "";
     for line in lines {
         let style = match line.tone {
             Tone::Plain => Style::Plain,

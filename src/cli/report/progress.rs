@@ -55,7 +55,7 @@ impl ProgressReport {
             return None;
         }
         if is_scan && self.follows_scan {
-            let left = seconds_left(&line).map(|it| format!("; this pass needs {}", duration(it)));
+            let left = seconds_left(&line).map(|seconds| format!("; this pass needs {}", duration(seconds)));
             status_line::show(&(status_line::activity() + &left.unwrap_or_default()));
             return None;
         }

@@ -23,7 +23,7 @@ pub(in crate::cli) fn write_options(
         paragraph(out, 0, title)?;
         let columns = ["OPTION", "LOSES", "RESULT"].map(|name| (name, Align::Left));
         let mut table = Table::new(&columns).indented(2);
-        for option in partition.options.iter().filter(|it| it.decision != OnLoss::Ask) {
+        for option in partition.options.iter().filter(|option| option.decision != OnLoss::Ask) {
             let result = match &option.outcome {
                 Ok(text) => text.clone(),
                 Err(why) if option.needs_marker => why.clone(),

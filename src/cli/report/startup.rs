@@ -120,8 +120,8 @@ impl StartupText {
     }
 
     fn troubles(&mut self, out: &mut dyn Write, troubles: &[BootProblem]) -> io::Result<()> {
-        let losses = troubles.iter().filter(|it| it.is_loss());
-        let damaged: HashSet<_> = losses.filter_map(|it| TroubleText::of(it).partition).collect();
+        let losses = troubles.iter().filter(|trouble| trouble.is_loss());
+        let damaged: HashSet<_> = losses.filter_map(|loss| TroubleText::of(loss).partition).collect();
         let mut harmless: BTreeMap<&str, u64> = BTreeMap::new();
         for trouble in troubles {
             let event = TroubleText::of(trouble);
@@ -132,7 +132,7 @@ impl StartupText {
                 (false, _) => ("Note", Style::Plain),
             };
             let urgent = remedy::urgent(trouble);
-            let explains_loss = event.partition.as_ref().is_some_and(|it| damaged.contains(it));
+            let explains_loss = event.partition.as_ref().is_some_and(|partition| damaged.contains(partition));
             if style == Style::Plain && !explains_loss && urgent.is_none() && !output::verbose() {
                 let count = harmless.entry(event.code).or_default();
                 *count += 1;
@@ -148,7 +148,7 @@ impl StartupText {
                 labelled(out, "Next", sentence(event.next))?;
             }
         }
-        for (code, count) in harmless.into_iter().filter(|(_, it)| *it > MAX_SIMILAR) {
+        for (code, count) in harmless.into_iter().filter(|(_, count)| *count > MAX_SIMILAR) {
             let events = plural(count - MAX_SIMILAR, "similar event is", "similar events are");
             let code = dim(format!("[{code}]"));
             labelled(out, "Note", format!("{events} hidden. Use --verbose to see all. {code}"))?;
@@ -159,7 +159,7 @@ impl StartupText {
     /// Prints the crash loop, the predicted kill and the advice when they first appear or change.
     fn forecast(&mut self, out: &mut dyn Write, report: &BootReport) -> io::Result<()> {
         let history = self.history.as_ref();
-        let now = history.map_or_default(|it| forecast_report(report, it, self.reads));
+        let now = history.map_or_default(|history| forecast_report(report, history, self.reads));
         let before = &self.forecast;
         if let (Some(text), None, None) = (&now.crash_loop, &before.crash_loop, self.has_step) {
             labelled(out, output::danger("Warning"), sentence(text))?;
@@ -178,7 +178,7 @@ impl StartupText {
             labelled(out, output::warning("Warning"), text)?;
         }
         // The numbers in the advice change with every poll, so only its first words are compared.
-        let kind = |it: &Forecast| Some(it.advice.as_ref()?.split([':', ',']).next()?.to_owned());
+        let kind = |forecast: &Forecast| Some(forecast.advice.as_ref()?.split([':', ',']).next()?.to_owned());
         if let Some(text) = &now.advice
             && kind(&now) != kind(before)
             && self.has_step != Some(true)
@@ -214,7 +214,7 @@ impl StartupText {
     fn progress(&mut self, out: &mut dyn Write, report: &BootReport) -> io::Result<()> {
         let mut cells = vec![capitalized(&progress::activity(report))];
         let is_loading = report.phase == BootPhase::Loading;
-        if let Some((done, total)) = progress::fraction(report).filter(|_| is_loading) {
+        if is_loading && let Some((done, total)) = progress::fraction(report) {
             cells.push(output::bar(done, total, BAR_CELLS));
         }
         cells.extend(progress::figures(report));

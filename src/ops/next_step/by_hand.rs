@@ -33,17 +33,17 @@ pub(super) fn keeps_more(log: &PartitionPlan, repairs: &PartitionRepairs, option
 /// Checks that no segment was deleted for a damaged swap yet. Kafka deletes the one with the same name first.
 fn has_originals(log: &PartitionPlan) -> bool {
     let swaps = log.findings.iter();
-    let mut swaps = swaps.filter(|it| it.code == FindingCode::SwapIncomplete);
+    let mut swaps = swaps.filter(|finding| finding.code == FindingCode::SwapIncomplete);
     swaps.all(|swap| {
-        let original = swap.file.as_deref().and_then(|it| it.strip_suffix(".swap"));
-        log.stamps.iter().any(|it| Some(&*it.name) == original)
+        let original = swap.file.as_deref().and_then(|name| name.strip_suffix(".swap"));
+        log.stamps.iter().any(|stamp| Some(&*stamp.name) == original)
     })
 }
 
 /// Returns what the operator can do about damage that stays, because its salvage is refused.
 pub(super) fn for_refused_salvage(repairs: &PartitionRepairs) -> Option<NextStep> {
     let mut options = repairs.options.iter();
-    let salvage = options.find(|it| it.decision == OnLoss::Salvage)?;
+    let salvage = options.find(|option| option.decision == OnLoss::Salvage)?;
     let refusal = salvage.outcome.as_ref().err()?.clone();
     let step = HostStep::AllowSalvage { partition: repairs.dir_name.clone(), refusal };
     Some(NextStep::from(step).about(FindingCode::DecisionRefused))

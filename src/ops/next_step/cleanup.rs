@@ -108,7 +108,8 @@ impl Advisor<'_> {
             if !self.host.offline_dirs().any(|offline| offline == dir) {
                 return Err(Box::new(Proposal::outside(&error).shown));
             }
-            let (dir, stop) = (dir.to_owned(), hold_line(self.host));
+            let dir = dir.to_owned();
+            let stop = hold_line(self.host);
             return Err(Box::new(SpaceStep::Restart { dir, stop, cause: RestartCause::FilesAreOpen }.into()));
         }
         let access = HostAccess { batches: self.host.access().batches, ..HostAccess::PLAN_WITH_METADATA };
@@ -164,7 +165,7 @@ impl Advisor<'_> {
                     let mut proposal =
                         step.propose(&(action(&plan, volumes) + &kept), Some(FindingCode::NoSpace.name()));
                     let moved: Vec<_> =
-                        volumes.iter().flat_map(|it| it.selection.marked()).filter(|it| it.is_move()).collect();
+                        volumes.iter().flat_map(|volume| volume.selection.marked()).filter(|remedy| remedy.is_move()).collect();
                     if let StepKind::Plan { action, .. } = &mut proposal.shown.kind
                         && !moved.is_empty()
                     {
@@ -213,7 +214,8 @@ impl Advisor<'_> {
 
     /// Only the operator knows whether files that are not Kafka's are still needed, so this step has no command.
     pub(super) fn ask_about_files(&self, dir: &Path, needed: u64, files: &Remedy, mut choices: Choices) -> NextStep {
-        let (files, now) = (files.clone(), self.context.now);
+        let files = files.clone();
+        let now = self.context.now;
         if files.is_unrecognized() {
             let list = self.cleanup_request(dir, needed, choices).command_line(&self.context);
             return SpaceStep::AskOwner { files, now, list }.into();
@@ -247,14 +249,14 @@ impl Advisor<'_> {
     pub(super) fn free_inodes(&mut self, facts: &StartupFacts, dir: &Path) -> Option<Proposal> {
         let read = self.inspect(self.host, dir, &Choices::default()).ok()?;
         let list = read.list();
-        let mut moves: Vec<&Remedy> = list.others.ways.iter().filter(|it| it.is_move()).collect();
-        moves.order_by_key(|it| it.gain());
+        let mut moves: Vec<&Remedy> = list.others.ways.iter().filter(|remedy| remedy.is_move()).collect();
+        moves.order_by_key(|remedy| remedy.gain());
         let mut missing = missing_inodes(facts, dir);
         let mut choices = Choices { is_lossless: true, ..Choices::default() };
         for way in moves {
             let mut logs =
                 (facts.dirs.iter()).flat_map(|dir| dir.logs().filter(|log| way.takes(&dir.path, &log.dir_name)));
-            if let Some(log) = logs.next().filter(|_| missing > 0) {
+            if missing > 0 && let Some(log) = logs.next() {
                 missing = missing.saturating_sub(log.entries.len() as u64 + 1);
                 choices.rows.extend(way.name());
             }
@@ -299,26 +301,26 @@ fn request(dir: &Path, bytes: u64) -> CleanupRequest {
 
 /// Describes what a cleanup does, as a command in lower case.
 fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
-    let selections = || volumes.iter().map(|it| &it.selection);
-    let losing = volumes.iter().filter(|it| it.selection.deletes_records());
-    let topics: Option<BTreeSet<&str>> = losing.map(|it| it.choices.topic.as_deref()).collect();
-    let of = topics.map_or_default(|it| format!(" of {}", Vec::from_iter(it).join(" and ")));
-    let mut segments = selections().flat_map(|it| it.plan.segments().into_values());
+    let selections = || volumes.iter().map(|volume| &volume.selection);
+    let losing = volumes.iter().filter(|volume| volume.selection.deletes_records());
+    let topics: Option<BTreeSet<&str>> = losing.map(|volume| volume.choices.topic.as_deref()).collect();
+    let of = topics.map_or_default(|topics| format!(" of {}", Vec::from_iter(topics).join(" and ")));
+    let mut segments = selections().flat_map(|selection| selection.plan.segments().into_values());
     let has_expired = segments.any(|(_, cost)| cost == DeletionCost::PastRetention);
-    let moves = selections().flat_map(Selection::marked).filter(|it| it.is_move()).count() as u64;
-    let emptied: u64 = volumes.iter().map(|it| it.emptied as u64).sum();
+    let moves = selections().flat_map(Selection::marked).filter(|remedy| remedy.is_move()).count() as u64;
+    let emptied: u64 = volumes.iter().map(|volume| volume.emptied as u64).sum();
     let how = match moves {
         _ if emptied > 0 => {
             format!("by deleting records{of}, which empties {}", plural(emptied, "partition", "partitions"))
         }
         _ if selections().any(Selection::deletes_records) => {
-            let is_shared = of.is_empty() && volumes.iter().any(|it| it.budget.ordinary.is_some());
+            let is_shared = of.is_empty() && volumes.iter().any(|volume| volume.budget.ordinary.is_some());
             format!(
                 "by deleting the oldest records{}",
                 if is_shared { ", the same percentage of each large topic" } else { &of }
             )
         }
-        0 if selections().any(|it| it.also().contains(&Also::Replicas)) => {
+        0 if selections().any(|selection| selection.also().contains(&Also::Replicas)) => {
             "by dropping replicas that Kafka fetches again".to_owned()
         }
         0 if plan.has_compaction() => format!("by compacting {}", compacted_count_text(plan)),
@@ -331,8 +333,10 @@ fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
         _ => format!("on {} volumes", volumes.len()),
     };
     // After a move, its destination may fill first. The next check judges both volumes.
-    let first_full = volumes.iter().min_by_key(|it| it.budget.lasts(it.selection.gain).unwrap_or(u64::MAX));
-    let lasts = first_full.filter(|_| moves == 0).and_then(|it| refill_remark(&it.budget, it.selection.gain));
-    let lasts = lasts.unwrap_or_default();
+    let first_full = volumes.iter().min_by_key(|volume| volume.budget.lasts(volume.selection.gain).unwrap_or(u64::MAX));
+    let lasts = match first_full {
+Some(volume) if moves == 0 => refill_remark(&volume.budget, volume.selection.gain).unwrap_or_default(),
+_ => String::new(),
+};
     format!("free {} {place} {how}{lasts}", bytes(PlanSummary::of(plan).freed_bytes))
 }

@@ -135,7 +135,7 @@ impl Advisor<'_> {
         let mut budgets =
             if report.broker == BrokerState::Starting { Vec::new() } else { budgets(self.host, &startup) };
         for budget in &mut budgets {
-            budget.cleaner = report.cleaner_needs.iter().find(|need| budget.holds(&need.dir)).map_or(0, |it| it.wanted);
+            budget.cleaner = report.cleaner_needs.iter().find(|need| budget.holds(&need.dir)).map_or(0, |need| need.wanted);
         }
         let choose =
             |space: Space<'_>, has_repair_needs| route::choose(Facts { report, is_scanned, has_repair_needs, space });
@@ -144,7 +144,7 @@ impl Advisor<'_> {
         let mut known = Known::new(self.host, budgets, choices);
         let voters = &startup.config.controllers;
         known.broker.lacks_voters =
-            voters.iter().any(|it| it.is_self) && voters.iter().any(|it| !it.is_self && it.refused.is_some());
+            voters.iter().any(|voter| voter.is_self) && voters.iter().any(|voter| !voter.is_self && voter.refused.is_some());
         let (first, mut proposal) = self.follow(&mut known, Some(found), &choose);
         if self.is_outlining {
             let outliner = Outliner { advisor: self, known, found, startup_bytes };
@@ -216,10 +216,10 @@ impl Advisor<'_> {
             Step::SendLimits(limits) => self.prepare_limits(limits),
             Step::LiftQuota => self.prepare_end_of_quota(),
             Step::Cleanup(volumes) => {
-                self.for_cleanups(known.cleanups.as_ref(), |it| it.prepare_cleanup(volumes, &known.budgets))
+                self.for_cleanups(known.cleanups.as_ref(), |driver| driver.prepare_cleanup(volumes, &known.budgets))
             }
             Step::NameTopic { dir, needed, topic } => {
-                self.for_cleanups(known.cleanups.as_ref(), |it| it.prepare_named_topic(dir, *needed, topic))
+                self.for_cleanups(known.cleanups.as_ref(), |driver| driver.prepare_named_topic(dir, *needed, topic))
             }
             Step::AskAboutFiles { dir, needed, files, choices } => {
                 Ok(self.ask_about_files(dir, *needed, files, choices.clone()).into())
@@ -264,7 +264,7 @@ impl Advisor<'_> {
                 known.cluster.get_or_insert_default().commits = Some(commits);
             }
             Unread::OtherWrites(topic) => {
-                let rate = of_host::ask(&self.context, self.host, async |it| of_host::other_writes(it, &topic).await);
+                let rate = of_host::ask(&self.context, self.host, async |client| of_host::other_writes(client, &topic).await);
                 known.cluster.get_or_insert_default().other_writes = Some(rate.unwrap_or(0));
             }
         }

@@ -21,23 +21,23 @@ impl Advisor<'_> {
     pub(super) fn evacuation(&mut self, found: Situation<'_>) -> Option<Proposal> {
         if let Some(problem) = found.report.evacuation() {
             let sources = evacuated(found.facts);
-            let begun = sources.iter().find(|it| Some(&it.source.path) == problem.dir.as_ref());
+            let begun = sources.iter().find(|evacuation| Some(&evacuation.source.path) == problem.dir.as_ref());
             let rest = begun
-                .filter(|it| !it.left.is_empty())
-                .and_then(|it| self.evacuate(problem, &it.targets, "finish the evacuation of", false));
+                .filter(|evacuation| !evacuation.left.is_empty())
+                .and_then(|evacuation| self.evacuate(problem, &evacuation.targets, "finish the evacuation of", false));
             return Some(rest.unwrap_or_else(|| NextStep::fix(problem).into()));
         }
         let problem = found.report.read_only_volume()?;
         let is_healthy = |dir: &Path| {
-            let mut problems = found.report.problems.iter().filter(|it| it.dir.as_deref() == Some(dir));
-            problems.all(|it| {
+            let mut problems = found.report.problems.iter().filter(|problem| problem.dir.as_deref() == Some(dir));
+            problems.all(|problem| {
                 use FindingCode::{FailedDisk, NotMounted, ReadOnlyVolume};
-                !matches!(it.finding.code, FailedDisk | NotMounted | ReadOnlyVolume)
+                !matches!(problem.finding.code, FailedDisk | NotMounted | ReadOnlyVolume)
             })
         };
         let dirs = self.host.log_dirs.iter().map(PathBuf::as_path);
         let closed = cordoned(self.host, self.host.topics().image.as_deref(), &self.host.log_dirs);
-        let targets: Vec<_> = dirs.filter(|it| is_healthy(it) && closed.iter().all(|dir| dir != it)).collect();
+        let targets: Vec<_> = dirs.filter(|target| is_healthy(target) && closed.iter().all(|dir| dir != target)).collect();
         targets.first()?;
         self.evacuate(problem, &targets, "copy the partitions off the read-only disk of", true)
     }
@@ -46,7 +46,7 @@ impl Advisor<'_> {
     fn evacuate(&mut self, problem: &Problem, targets: &[&Path], verb: &str, needs_all: bool) -> Option<Proposal> {
         let source = problem.dir.clone()?;
         let action = format!("{verb} {}", source.display());
-        let targets = targets.iter().map(|it| it.to_path_buf()).collect();
+        let targets = targets.iter().map(|target| target.to_path_buf()).collect();
         let step = self.step(Request::Evacuate(EvacuationRequest::new(source, targets)));
         let plan = self.trial(&step).ok()??;
         let is_partial = plan.partitions().any(|log| log.verdict.is_unresolved());
@@ -58,10 +58,10 @@ impl Advisor<'_> {
         let problem = report.unreadable_files().next()?;
         let code = FindingCode::Unreadable;
         let mut requests = Vec::new();
-        if report.problems.iter().any(|it| !it.fixes.is_empty() && it.finding.code == code) {
+        if report.problems.iter().any(|problem| !problem.fixes.is_empty() && problem.finding.code == code) {
             requests.push((Request::Fix, "rebuild the files that have bad sectors".to_owned()));
         }
-        let indexes = || report.unreadable_files().filter(|it| is_unreadable_index(&it.finding));
+        let indexes = || report.unreadable_files().filter(|problem| is_unreadable_index(&problem.finding));
         let wrong: BTreeSet<_> = indexes().filter_map(wrong_index).collect();
         let partitions = partitions_of(indexes());
         if !partitions.is_empty() {
@@ -84,7 +84,7 @@ impl Advisor<'_> {
             }
         }
         // A finding says more than a refusal, unless it is about a copy that an evacuation has made.
-        let refused = refused.filter(|_| problem.kind == ProblemKind::Evacuation);
-        Some(refused.unwrap_or_else(|| NextStep::fix(problem)).into())
+        if problem.kind == ProblemKind::Evacuation && let Some(refused) = refused { return Some(refused.into()); }
+Some(NextStep::fix(problem).into())
     }
 }

@@ -15,7 +15,7 @@ impl Advisor<'_> {
         // What is not stored, the recovery would have to read in Kafka's place.
         let stored = self.host.stored_scan();
         let scan = self.scan.as_ref()?;
-        let recovered = || scan.partitions().filter(|it| it.verdict.is_applied());
+        let recovered = || scan.partitions().filter(|log| log.verdict.is_applied());
         let skipped: u64 = recovered().map(PartitionPlan::skipped_bytes).sum();
         let saved = (stored.bytes + skipped).min(recovered().map(unflushed_bytes).sum());
         // Kafka's own recovery would truncate at any damage in the skipped batches, so no saving is too small then.
@@ -31,13 +31,14 @@ impl Advisor<'_> {
             tried => tried,
         };
         plan.ok()??;
-        let action = faster_recovery(saved, stored.bytes_per_second.filter(|_| skipped == 0));
+        let bytes_per_second = if skipped == 0 { stored.bytes_per_second } else { None };
+let action = faster_recovery(saved, bytes_per_second);
         Some(step.propose(&action, Some(FindingCode::UncleanStop.name())))
     }
 }
 
 /// Returns the bytes that startup reads. It stops at the zeros of a preallocated segment.
 fn unflushed_bytes(log: &PartitionPlan) -> u64 {
-    let scanned = log.segments.iter().filter(|it| it.scanned);
-    scanned.filter_map(|it| it.valid_bytes).sum()
+    let scanned = log.segments.iter().filter(|segment| segment.scanned);
+    scanned.filter_map(|segment| segment.valid_bytes).sum()
 }

@@ -114,7 +114,7 @@ fn count(
             continue;
         };
         let losing = deletions.iter().filter(|(_, deletion)| deletion.start < new_start(deletion));
-        cost.loss.merge(losing.map(|(name, it)| entry(&name.to_string(), (Some(it.start), Some(new_start(it))))));
+        cost.loss.merge(losing.map(|(name, deletion)| entry(&name.to_string(), (Some(deletion.start), Some(new_start(deletion))))));
         all.extend(deletions);
     }
     (cost, all)
@@ -155,7 +155,7 @@ fn deletions(context: &Context, host: &Host, limit: &PendingLimit) -> Option<BTr
 
 fn local_logs(context: &Context, host: &Host, limit: &PendingLimit) -> BTreeMap<TopicPartition, LocalLog> {
     let partitions: BTreeSet<_> =
-        partitions_in(&host.log_dirs).into_iter().filter(|it| it.topic == limit.topic).collect();
+        partitions_in(&host.log_dirs).into_iter().filter(|partition| partition.topic == limit.topic).collect();
     let extent = Extent::Cleanup(&[], limit.what_if(), EndNeed::Now);
     let Ok(read) = read_logs(context, host, (Some(partitions), None), extent, &|| true).map(|logs| logs.host) else {
         return BTreeMap::new();

@@ -79,7 +79,8 @@ impl From<NextStep> for Proposal {
 impl Proposal {
     /// Returns the step that an error names, which is outside krescue.
     pub(crate) fn outside(error: &OpError) -> Self {
-        let (cause, hints) = (error.to_string(), error.hints.clone());
+        let cause = error.to_string();
+        let hints = error.hints.clone();
         let step = if error.code == ErrorCode::VersionUnknown {
             HostStep::NameVersion { cause, hints }
         } else {
@@ -93,7 +94,7 @@ impl Step {
     /// Returns the same step without a backup, unless it has none.
     fn without_backup(&self) -> Option<Self> {
         let current = self.context.settings.quarantine.as_ref();
-        if !self.request.takes_quarantine() || current.is_some_and(|it| it.value == Quarantine::None) {
+        if !self.request.takes_quarantine() || current.is_some_and(|quarantine| quarantine.value == Quarantine::None) {
             return None;
         }
         let mut step = self.clone();
@@ -112,7 +113,7 @@ impl Step {
     fn propose(self, action: &str, code: Option<String>) -> Proposal {
         let quarantine = self.context.settings.quarantine.as_ref();
         let has_no_backup =
-            self.request.takes_quarantine() && quarantine.is_some_and(|it| it.value == Quarantine::None);
+            self.request.takes_quarantine() && quarantine.is_some_and(|quarantine| quarantine.value == Quarantine::None);
         let action = format!("{action}{}", if has_no_backup { ", without a backup" } else { "" });
         let shown = NextStep { code, ..NextStep::plan(action, self.request.arguments(&self.context)) };
         Proposal { step: Some(self), ..shown.into() }
@@ -156,7 +157,7 @@ impl<'a> Advisor<'a> {
     ) -> Self {
         let mut state_dir = context.settings.state_dir.iter();
         let saves_lists = context.forbidden().is_none()
-            && state_dir.all(|dir| !host.log_dirs.iter().any(|it| dir.value.starts_with(it)));
+            && state_dir.all(|dir| !host.log_dirs.iter().any(|log_dir| dir.value.starts_with(log_dir)));
         let mut context = context.clone();
         // The step is another command, which does not inherit `--read-only`.
         if gate::is_read_only_by_flag(&context) {
@@ -197,7 +198,7 @@ impl<'a> Advisor<'a> {
             earlier,
             observer: &mut self.observer,
         };
-        let Some(draft) = planner.plan(&step.request)?.filter(|it| has_work(&it.made.plan)) else {
+        let Some(draft) = planner.plan(&step.request)?.filter(|draft| has_work(&draft.made.plan)) else {
             return Ok(None);
         };
         if self.is_outlining {

@@ -49,7 +49,8 @@ impl Preview {
         let cost = cost::of_offline(advisor.host, plan);
         let room = backup_evidence(context, plan);
         let review = PlanReview::of_offline(plan, "", &cost.loss).with_backup(&room);
-        let (mut details, backup) = (review.brief(&ReviewContext::default()).effect, backup_line(plan, &room));
+        let mut details = review.brief(&ReviewContext::default()).effect;
+        let backup = backup_line(plan, &room);
         details.retain(|line| Some(line) != backup.as_ref());
         Self { details, backup, sum: PlanSummary::of(plan), cost }
     }
@@ -133,7 +134,7 @@ impl Outliner<'_, '_> {
     /// Returns the outline of a broker that needs no step.
     pub(super) fn without_steps(self) -> Outline {
         let pending = &self.known.choices.pending;
-        let steps = self.unplanned(&Step::SendLimits(pending.clone())).filter(|_| !pending.is_empty());
+        let steps = if pending.is_empty() { None } else { self.unplanned(&Step::SendLimits(pending.clone())) };
         self.finish(Outline { steps: steps.into_iter().collect(), ..Outline::default() }, &[])
     }
 
@@ -187,7 +188,7 @@ impl Outliner<'_, '_> {
                 continue;
             }
             let shown =
-                if is_after_start { self.unplanned(step) } else { self.later(step).map_err(|it| (step, it))? };
+                if is_after_start { self.unplanned(step) } else { self.later(step).map_err(|error| (step, error))? };
             is_after_start |= shown.as_ref().is_some_and(|step| step.task == Task::Start);
             steps.extend(shown);
         }
@@ -266,24 +267,24 @@ impl Outliner<'_, '_> {
     fn cleanup(&self, volumes: &[VolumeCleanup], sum: PlanSummary, mut shown: OutlineStep) -> OutlineStep {
         let lost = shown.cost.lost().map(topic_of);
         let topics = short_list(lost.collect::<BTreeSet<_>>(), MAX_TOPICS);
-        let newest = volumes.iter().flat_map(|it| &it.deleted).filter_map(|it| it.newest).max();
+        let newest = volumes.iter().flat_map(|volume| &volume.deleted).filter_map(|deleted| deleted.newest).max();
         let age = newest.and_then(|at| u64::try_from((self.advisor.context.now.0 - at.0) / 1000).ok());
         let moves: Vec<&Remedy> =
-            volumes.iter().flat_map(|it| it.selection.marked()).filter(|it| it.is_move()).collect();
+            volumes.iter().flat_map(|volume| volume.selection.marked()).filter(|remedy| remedy.is_move()).collect();
         shown.seconds += copy_seconds(sum.moved_bytes + sum.quarantine_bytes);
         shown.effect = format!("frees {}", bytes(sum.freed_bytes));
         let compacted: Vec<&Remedy> =
-            volumes.iter().flat_map(|it| it.selection.marked()).filter(|it| it.is_compaction()).collect();
+            volumes.iter().flat_map(|volume| volume.selection.marked()).filter(|remedy| remedy.is_compaction()).collect();
         shown.seconds += compacted.iter().copied().map(compaction_seconds).sum::<u64>();
         shown.title = if topics.is_empty() && moves.is_empty() && !compacted.is_empty() {
-            let topics: BTreeSet<&str> = compacted.iter().filter_map(|it| it.topic()).collect();
+            let topics: BTreeSet<&str> = compacted.iter().filter_map(|remedy| remedy.topic()).collect();
             format!("Compact {}, as Kafka would", short_list(topics, MAX_TOPICS))
         } else if topics.is_empty() && moves.is_empty() {
             "Delete what Kafka no longer needs".to_owned()
         } else if topics.is_empty() {
             shown.effect = moves::brief(&moves, &self.known.budgets);
             move_title(&moves)
-        } else if let Some(seconds @ NOTABLE_SECONDS..) = age.filter(|_| volumes.iter().all(|it| it.emptied == 0)) {
+        } else if let Some(seconds @ NOTABLE_SECONDS..) = age && volumes.iter().all(|volume| volume.emptied == 0) {
             format!("Delete records of {topics} older than {}", rough_duration(seconds))
         } else {
             format!("Delete the oldest records of {topics}")
@@ -339,7 +340,7 @@ impl Outliner<'_, '_> {
             && let RemedyAction::Files { dir, names, .. } = &remedy.action
         {
             shown.code = Some(SpaceStep::OTHER_FILES.to_owned());
-            shown.cost.files = names.iter().filter(|_| task == Task::DeleteFiles).map(|name| dir.join(name)).collect();
+            shown.cost.files = if task == Task::DeleteFiles { names.iter().map(|name| dir.join(name)).collect() } else { BTreeSet::new() };
         }
         let delay = self.known.budgets.iter().map(VolumeBudget::retention_delay_s).max();
         shown.seconds = match step {
@@ -354,9 +355,9 @@ impl Outliner<'_, '_> {
         shown.details.extend(limits.iter().map(|limit| ("Sets", limit_settings(limit))));
         shown.cost = limit_loss::bound(&self.advisor.context, self.advisor.host, limits);
         for limit in &shown.cost.limits {
-            let Some(size) = limit.value("retention.bytes").and_then(|it| u64::try_from(it).ok()) else { continue };
+            let Some(size) = limit.value("retention.bytes").and_then(|bytes| u64::try_from(bytes).ok()) else { continue };
             let pressures = self.known.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
-            let seconds = pressures.filter_map(|it| it.projection.seconds_in(&limit.topic, size)).min();
+            let seconds = pressures.filter_map(|pressure| pressure.projection.seconds_in(&limit.topic, size)).min();
             shown.cost.kept_seconds.extend(seconds.map(|seconds| (limit.topic.clone(), seconds)));
         }
         shown.details.extend(first_check_text(shown).map(|text| ("Deletes", text)));

@@ -65,7 +65,7 @@ impl Advisor<'_> {
         let mut step = self.step(Request::Fix);
         let sources = (&step.context, self.host);
         let mut repairs = repair_options(sources, (&scan, base), is_open, &mut self.observer)?;
-        if repairs.iter().any(|it| lost_by(it).next().is_some())
+        if repairs.iter().any(|partition| lost_by(partition).next().is_some())
             && let Some(donors) = self.donors()
         {
             step.context.bootstrap = Some(donors);
@@ -83,16 +83,16 @@ impl Advisor<'_> {
             return Ok(RepairStep::Wait(Box::new(wait)));
         }
         let options = repeated_options(&self.context);
-        let better = repairs.iter().find_map(|it| {
-            let dir = scan.log_dirs.iter().find(|dir| dir.path == it.log_dir)?;
-            let log = (dir.partitions.iter()).find(|log| log.dir_name == it.dir_name)?;
-            by_hand::keeps_more(log, it, &options)
+        let better = repairs.iter().find_map(|partition| {
+            let dir = scan.log_dirs.iter().find(|dir| dir.path == partition.log_dir)?;
+            let log = (dir.partitions.iter()).find(|log| log.dir_name == partition.dir_name)?;
+            by_hand::keeps_more(log, partition, &options)
         });
         if let Some(better) = better {
             return Ok(RepairStep::Wait(Box::new(better.into())));
         }
         for (_, log, partition) in damaged(&scan) {
-            let ours = repairs.iter().find(|it| it.dir_name == log.dir_name);
+            let ours = repairs.iter().find(|candidate| candidate.dir_name == log.dir_name);
             let best = ours.and_then(PartitionRepairs::best);
             if base.leaves_open(log)
                 && needs_decided_salvage(log, ours)
@@ -101,15 +101,15 @@ impl Advisor<'_> {
                 return Ok(RepairStep::Salvage(Box::new(step), action));
             }
         }
-        let chosen = repairs.iter().filter_map(|it| Some((it, it.best()?.decision)));
+        let chosen = repairs.iter().filter_map(|partition| Some((partition, partition.best()?.decision)));
         let chosen: Vec<_> = chosen.collect();
         if chosen.is_empty() && !has_steps(&scan) {
             let refused = repairs.iter().find_map(by_hand::for_refused_salvage);
-            return Ok(refused.map_or(RepairStep::Nothing, |it| RepairStep::Wait(Box::new(it.into()))));
+            return Ok(refused.map_or(RepairStep::Nothing, |next| RepairStep::Wait(Box::new(next.into()))));
         }
         let action = action(&base, &chosen) + &self.export_first(&repairs).unwrap_or_default();
-        let best = chosen.iter().map(|(it, choice)| (it.partition.clone(), *choice));
-        let names: Vec<_> = chosen.iter().map(|(it, _)| &it.dir_name).collect();
+        let best = chosen.iter().map(|(repairs, choice)| (repairs.partition.clone(), *choice));
+        let names: Vec<_> = chosen.iter().map(|(repairs, _)| &repairs.dir_name).collect();
         if base.rest == Rest::Undecided && !base.like_kafka && fitting_names(&names, MAX_NAMES) < names.len() {
             base.rest = Rest::Found(best.clone().collect());
         }
@@ -121,9 +121,9 @@ impl Advisor<'_> {
     /// Returns the advice to save the intact records of a diverged follower, which no repair can keep in the log.
     fn export_first(&self, repairs: &[PartitionRepairs]) -> Option<String> {
         let holders = self.host.holders();
-        let (name, first) = repairs.iter().find_map(|it| {
-            lost_by(it).find(|it| it.state != RecordState::Missing && it.other_copies == Copies::None)?;
-            Some((&it.dir_name, holders(&it.partition).proof?.same_until()))
+        let (name, first) = repairs.iter().find_map(|repairs| {
+            lost_by(repairs).find(|loss| loss.state != RecordState::Missing && loss.other_copies == Copies::None)?;
+            Some((&repairs.dir_name, holders(&repairs.partition).proof?.same_until()))
         })?;
         let command = export_command(&repeated_options(&self.context), name, first);
         Some(format!(", after you save the records that the leader lacks ({command})"))
@@ -132,7 +132,7 @@ impl Advisor<'_> {
     /// Checks whether the last search found no option for any partition, although Kafka cannot load one.
     pub(super) fn is_beyond_repair(&self) -> bool {
         self.scan.as_deref().is_some_and(|scan| scan.partitions().any(is_unloadable))
-            && self.repairs.iter().all(|it| it.best().is_none())
+            && self.repairs.iter().all(|repairs| repairs.best().is_none())
     }
 
     fn scan_for(&mut self, base: &Recovery) -> Result<Arc<RecoveryPlan>, OpError> {
@@ -158,7 +158,7 @@ impl Advisor<'_> {
         };
         let mut decided = plan.partitions().filter_map(|log| {
             let mut decisions = recovery.decisions.iter();
-            let (_, choice) = decisions.find(|(it, _)| Some(it) == log.topic_partition.as_ref())?;
+            let (_, choice) = decisions.find(|(partition, _)| Some(partition) == log.topic_partition.as_ref())?;
             Some((log, *choice))
         });
         decided.all(|(log, choice)| decision(log) == Some(choice))
@@ -172,7 +172,7 @@ impl Advisor<'_> {
         }
         let peers = peers(&self.context, &host.candidate, host.topics().image.as_ref()?, host.node_id()?);
         let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
-        Some(peers.join(",")).filter(|it| !it.is_empty())
+        Some(peers.join(",")).filter(|list| !list.is_empty())
     }
 
     /// Returns the step that comes before giving up `entries`, if another broker may still have some of them.
@@ -184,20 +184,22 @@ impl Advisor<'_> {
         command: CommandLine,
     ) -> Option<Proposal> {
         let holders = self.host.holders();
-        let (mut silent, mut ahead, mut names) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
-        for entry in entries.filter(|it| it.other_copies == Copies::Unknown) {
+        let mut silent = BTreeSet::new();
+        let mut ahead = BTreeSet::new();
+        let mut names = BTreeSet::new();
+        for entry in entries.filter(|entry| entry.other_copies == Copies::Unknown) {
             let name = DirName::parse(&entry.partition);
             let Some(known) = name.partition().map(&holders) else {
                 continue;
             };
-            let answer = known.evidence.filter(|it| it.source == EvidenceSource::Cluster);
-            let ends = answer.as_ref().map_or(&[][..], |it| &it.ends);
+            let answer = known.evidence.filter(|evidence| evidence.source == EvidenceSource::Cluster);
+            let ends = answer.as_ref().map_or(&[][..], |answer| &answer.ends);
             // Once another broker leads without this one, waiting for that changes nothing.
-            let has_leader = answer.as_ref().is_some_and(|it| ends.iter().any(|(id, _)| Some(*id) == it.leader));
-            let is_out_of_sync = answer.as_ref().is_some_and(|it| it.broker.is_some_and(|id| !it.isr.contains(&id)));
+            let has_leader = answer.as_ref().is_some_and(|answer| ends.iter().any(|(id, _)| Some(*id) == answer.leader));
+            let is_out_of_sync = answer.as_ref().is_some_and(|answer| answer.broker.is_some_and(|id| !answer.isr.contains(&id)));
             let follows = has_leader && is_out_of_sync;
             // A gap can be refetched as soon as an in-sync replica leads without this broker.
-            let can_give_back = |broker| is_at_end(entry) || answer.as_ref().is_some_and(|it| it.isr.contains(&broker));
+            let can_give_back = |broker| is_at_end(entry) || answer.as_ref().is_some_and(|answer| answer.isr.contains(&broker));
             for broker in known.others.into_iter().flatten() {
                 let list = match ends.iter().find(|(id, _)| *id == broker) {
                     None => &mut silent,
@@ -229,18 +231,18 @@ fn is_at_end(entry: &LossEntry) -> bool {
 
 /// Returns what the best option of a partition loses. That can be a whole replica which no leader is proved to have.
 fn lost_by(repairs: &PartitionRepairs) -> impl Iterator<Item = &LossEntry> {
-    let entries = repairs.best().into_iter().flat_map(|it| &it.loss.entries);
-    entries.filter(|it| it.is_data_loss())
+    let entries = repairs.best().into_iter().flat_map(|repair| &repair.loss.entries);
+    entries.filter(|entry| entry.is_data_loss())
 }
 
 /// Checks whether a recovery cannot salvage `log`, and would lose records of it or leave it unloadable.
 pub(super) fn needs_decided_salvage(log: &PartitionPlan, ours: Option<&PartitionRepairs>) -> bool {
-    let Some(ours) = ours.filter(|it| it.best().is_some()) else {
+    let Some(ours) = ours.filter(|repairs| repairs.best().is_some()) else {
         return is_unloadable(log);
     };
     let mut options = ours.options.iter();
-    options.any(|it| it.decision == OnLoss::Salvage && it.outcome.is_err())
-        && lost_by(ours).any(|it| it.state != RecordState::Replica)
+    options.any(|option| option.decision == OnLoss::Salvage && option.outcome.is_err())
+        && lost_by(ours).any(|entry| entry.state != RecordState::Replica)
 }
 
 /// Checks whether a partition is unusable under a clean shutdown marker, which keeps Kafka from trimming the damage.
@@ -251,7 +253,7 @@ fn fails_under_marker(scan: &RecoveryPlan) -> bool {
 
 /// Checks whether Kafka cannot load `log`, or would append after an incomplete batch.
 pub(super) fn is_untrimmed(log: &PartitionPlan) -> bool {
-    let stays = |it: &Finding| it.code == FindingCode::TornTail && it.severity == Severity::Loss && !it.is_cut();
+    let stays = |finding: &Finding| finding.code == FindingCode::TornTail && finding.severity == Severity::Loss && !finding.is_cut();
     is_unloadable(log) || log.findings.iter().any(stays)
 }
 
@@ -264,7 +266,7 @@ fn is_unloadable(log: &PartitionPlan) -> bool {
 }
 
 fn action(base: &Recovery, chosen: &[(&PartitionRepairs, OnLoss)]) -> String {
-    let names: Vec<&str> = chosen.iter().map(|(it, _)| it.dir_name.as_str()).collect();
+    let names: Vec<&str> = chosen.iter().map(|(repairs, _)| repairs.dir_name.as_str()).collect();
     let all = |wanted| chosen.iter().all(|(_, choice)| *choice == wanted);
     let verb = match () {
         () if all(OnLoss::Salvage) => "salvage",

@@ -30,10 +30,10 @@ impl Advisor<'_> {
                 let recovery = Recovery { partitions: vec![partition.clone()], ..Recovery::default() };
                 // A recovery without a decision leaves the damage where it is.
                 let decides = |step: &Step| match &step.request {
-                    Request::Recover(it) => !it.decisions.is_empty(),
+                    Request::Recover(recovery) => !recovery.decisions.is_empty(),
                     other => matches!(other, Request::Salvage(..)) && other != request,
                 };
-                self.repair(recovery).filter(|it| it.step.as_ref().is_some_and(decides))
+                self.repair(recovery).filter(|proposal| proposal.step.as_ref().is_some_and(decides))
             }
             Request::Undo(plan) if refusal.error.code == ErrorCode::CannotUndo => first_to_undo(&self.context, plan)
                 .and_then(|first| {
@@ -42,9 +42,9 @@ impl Advisor<'_> {
                 }),
             Request::Metadata(_, sources) if *sources == Sources::default() => {
                 let better = recommended_request(&self.context, self.host).ok();
-                let request = better.filter(|it| it != request);
-                let found = request.and_then(|it| self.propose(it, "repair the metadata log", None));
-                found.filter(|it| it.step.is_some())
+                let request = better.filter(|better| better != request);
+                let found = request.and_then(|request| self.propose(request, "repair the metadata log", None));
+                found.filter(|proposal| proposal.step.is_some())
             }
             _ => self.instead_of_cleanup(request).or_else(|| self.same_plan(request, refusal)),
         };
@@ -99,7 +99,8 @@ impl Advisor<'_> {
         let (&CleanupAsk::Free(target), Some(dir)) = (&request.ask, cleanup.dirs().first()) else {
             return None;
         };
-        let (list, chosen) = (cleanup.list(), &cleanup.selection);
+        let list = cleanup.list();
+        let chosen = &cleanup.selection;
         // Only the name of a topic can be missing from a request that allows a loss and frees nothing.
         let lacks_topic = chosen.is_empty() && !choices.is_lossless && choices.topic.is_none();
         if !(chosen.deletes_records() || lacks_topic) || !choices.volumes.is_empty() || !choices.topics.is_empty() {
@@ -108,13 +109,13 @@ impl Advisor<'_> {
         let best = amount::choose(&list, target, Size::Exact, &Choices::all(true));
         if lacks_topic {
             best.choices.topic?;
-            return self.make_room(dir, target, Size::Exact).filter(|it| it.step.is_some());
+            return self.make_room(dir, target, Size::Exact).filter(|proposal| proposal.step.is_some());
         }
-        let has_chosen_files = chosen.marked().any(|it| it.also().is_none());
-        let flood = best.choices.topic.as_ref().filter(|_| choices.topic.is_none());
+        let has_chosen_files = chosen.marked().any(|remedy| remedy.also().is_none());
+        let flood = if choices.topic.is_none() { best.choices.topic.as_ref() } else { None };
         let budget = &list.others.budget;
         let takes_from_bystander = chosen.plan.segments().into_iter().any(|(at, (_, cost))| {
-            let topics = list.logs.get(at).map(|it| &it.topic_partition.topic).zip(flood);
+            let topics = list.logs.get(at).map(|log| &log.topic_partition.topic).zip(flood);
             cost == DeletionCost::Records
                 && topics.is_some_and(|(topic, flood)| {
                     topic != flood && (budget.topic().is_some() || !budget.growers.contains(topic))

@@ -56,7 +56,7 @@ impl<T: Into<Proposal>> From<T> for Candidate {
 /// Removes the fixed advice of the damage that the next step deals with. A running broker has no such step.
 pub(crate) fn drop_covered_advice<'f>(presence: &Presence, findings: impl Iterator<Item = &'f mut Finding>) {
     if presence.is_down() {
-        findings.filter(|it| is_covered_by_step(it)).for_each(|it| it.next.clear());
+        findings.filter(|finding| is_covered_by_step(finding)).for_each(|finding| finding.next.clear());
     }
 }
 
@@ -196,7 +196,7 @@ impl Advisor<'_> {
             // Recovering the other partitions does not bring the start closer.
             Ok(RepairStep::Recover(..) | RepairStep::Wait(_)) if self.is_beyond_repair() => None,
             Ok(RepairStep::Recover(step, mut action) | RepairStep::Salvage(step, mut action)) => {
-                let salvages = |it: &PartitionRepairs| it.best().is_some_and(|it| it.decision == OnLoss::Salvage);
+                let salvages = |repairs: &PartitionRepairs| repairs.best().is_some_and(|repair| repair.decision == OnLoss::Salvage);
                 let is_optional = report.serious().all(|problem| Impact::of(problem) > Impact::Damage);
                 if is_optional && self.repairs.iter().any(salvages) {
                     action.push_str(", which is faster than refetching");
@@ -212,14 +212,14 @@ impl Advisor<'_> {
     fn acceptance(&mut self, report: &HostReport) -> Option<Candidate> {
         let code = report.blocking().next()?.finding.code;
         let mut open = report.loss.clone();
-        open.entries.retain(|it| {
-            it.cause == Cause::AlreadyLost && it.state == RecordState::Missing && !it.accepted && it.is_data_loss()
+        open.entries.retain(|entry| {
+            entry.cause == Cause::AlreadyLost && entry.state == RecordState::Missing && !entry.accepted && entry.is_data_loss()
         });
         if let Some(wait) = self.wait_for_others(open.entries.iter(), CommandLine::accept_loss().build()) {
             return Some(wait.into());
         }
         let what = outlook(&open, None).into_iter().next();
-        let action = what.map_or_else(|| "accept the loss".to_owned(), |it| format!("accept that {it}"));
+        let action = what.map_or_else(|| "accept the loss".to_owned(), |loss| format!("accept that {loss}"));
         Some(Candidate::untried(self.step(Request::AcceptLoss), action, code))
     }
 }

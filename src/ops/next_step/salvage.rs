@@ -32,8 +32,8 @@ impl Observer for Questions<'_> {
 
     fn on_scanned(&mut self, plan: &RecoveryPlan) -> Result<(), OpError> {
         let all = || plan.partitions().flat_map(refusals);
-        self.transactions = all().filter_map(|it| it.offset).collect();
-        self.ambiguous = all().filter(|it| it.position.is_some()).count();
+        self.transactions = all().filter_map(|finding| finding.offset).collect();
+        self.ambiguous = all().filter(|finding| finding.position.is_some()).count();
         Ok(())
     }
 }
@@ -101,8 +101,8 @@ impl Advisor<'_> {
                 Count::Unknown => 0,
             };
             // Only the salvage knows where the log ended.
-            let cut = scanned.log_end_offset.filter(|it| best.decision == OnLoss::LikeKafka && *it < end);
-            let truncated = cut.map_or(0, |it| end.0.abs_diff(it.0));
+            let cut = scanned.log_end_offset.filter(|offset| best.decision == OnLoss::LikeKafka && *offset < end);
+            let truncated = cut.map_or(0, |offset| end.0.abs_diff(offset.0));
             // The records of an undecided transaction get no COMMIT either way.
             count(&salvage.lost_offsets()) < counted.max(truncated)
         });

@@ -65,7 +65,8 @@ impl Advisor<'_> {
             // The files show a new log start offset only after Kafka's next checkpoint.
             let draft = self.ask(async |client| Route::new(context, client).draft(&request).await.ok());
             if remedy.loses_records() && draft.is_some_and(|plan| plan.changes_nothing()) {
-                let (dir, within_ms) = (list.dir.clone(), remedy.within_ms.unwrap_or(list.pending_ms));
+                let dir = list.dir.clone();
+                let within_ms = remedy.within_ms.unwrap_or(list.pending_ms);
                 return Ok(NextStep::from(SpaceStep::AwaitFreeing { dir, bytes: remedy.freed, within_ms }).into());
             }
             let command = way_command(context, &change.dir, remedy);
@@ -84,7 +85,8 @@ impl Advisor<'_> {
 
     /// Only the operator knows whether an unrecognized file or a backup is still needed, so that step has no command.
     fn prepare_deletion(&mut self, files: &Remedy, list: &RemedyList, action: String) -> Prepared {
-        let (dir, amount) = (list.dir.clone(), list.target);
+        let dir = list.dir.clone();
+        let amount = list.target;
         if files.is_unrecognized() {
             let options = repeated_options(&self.context);
             let list = CommandLine::cleanup().free(size(amount)).on(&dir).with(&options);
@@ -137,7 +139,8 @@ impl Advisor<'_> {
 
     /// Makes the one plan that sends the limits which have waited for a broker.
     pub(super) fn prepare_limits(&mut self, limits: &[PendingLimit]) -> Prepared {
-        let (context, request) = (&self.context, PendingLimit::request(limits));
+        let context = &self.context;
+        let request = PendingLimit::request(limits);
         let plan =
             self.ask(async |client| trial_of_pending(context, client, limits).await).ok_or(Failure::Unavailable)?;
         self.note_admin(&plan, &request, true);
@@ -224,8 +227,8 @@ async fn limits_of(client: &Client, topic: &str) -> Option<SizeLimits> {
     let default = CleanerSettings::DEFAULT;
     // This host knows the local limits of a tiered topic.
     (!is_tiered).then_some(SizeLimits {
-        ms: number("retention.ms").filter(|_| deletes),
-        bytes: number("retention.bytes").filter(|_| deletes),
+        ms: if deletes { number("retention.ms") } else { None },
+        bytes: if deletes { number("retention.bytes") } else { None },
         deletes,
         is_compacted: policy.contains("compact"),
         is_tiered,

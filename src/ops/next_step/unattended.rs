@@ -103,11 +103,11 @@ impl Advisor<'_> {
             if !is_left_to_kafka(log) || !base.leaves_open(log) {
                 continue;
             }
-            let options = compared.iter().find(|it| it.dir_name == log.dir_name);
+            let options = compared.iter().find(|repairs| repairs.dir_name == log.dir_name);
             if let Some(salvage) = self.salvage_of_last_copy((log, partition), options, tried) {
                 return Ok(Some(salvage));
             }
-            let options = options.into_iter().flat_map(|it| &it.options);
+            let options = options.into_iter().flat_map(|repairs| &repairs.options);
             let repairs = options.filter(|repair| self.may_choose(repair, log, partition)).collect();
             open.push(OpenPartition { partition, repairs });
         }
@@ -127,12 +127,14 @@ impl Advisor<'_> {
     /// Rebuilds the transaction indexes that are known to be wrong, and the time indexes by which retention would delete
     /// records too early.
     fn index_repair(&mut self, planned: &Prepared, tried: &[Request]) -> Option<Step> {
-        let (context, host, scan) = (&self.context, self.host, planned.kept.plan());
+        let context = &self.context;
+        let host = self.host;
+        let scan = planned.kept.plan();
         let mut problems = IndexCheck::remembered(host.disk(), scan, host.usable_state_dir(context)).problems;
         if planned.loss.of_cause(Cause::StartupRetention).any(|entry| entry.state == RecordState::Valid) {
             let books = Books { context, host, inventory: Inventory::of(host, &host.startup()) };
             let found = books.account_of_start(scan, Effort::Full).1.problems;
-            let deletes = |it: &Finding| it.code == FindingCode::IndexCorrupt && it.severity >= Severity::Loss;
+            let deletes = |finding: &Finding| finding.code == FindingCode::IndexCorrupt && finding.severity >= Severity::Loss;
             problems.extend(found.into_iter().filter(|problem| deletes(&problem.finding)));
         }
         if problems.is_empty() {
@@ -150,7 +152,7 @@ impl Advisor<'_> {
         options: Option<&PartitionRepairs>,
         tried: &[Request],
     ) -> Option<Step> {
-        let is_tried = tried.iter().any(|it| matches!(it, Request::Salvage(salvaged, _) if salvaged == partition));
+        let is_tried = tried.iter().any(|request| matches!(request, Request::Salvage(salvaged, _) if salvaged == partition));
         if is_tried || !is_truncated(log) || !self.is_last_copy(partition) || !needs_decided_salvage(log, options) {
             return None;
         }
@@ -179,7 +181,7 @@ impl Advisor<'_> {
     /// Checks whether no other replica is in sync, so that Kafka would not fetch truncated records again.
     fn is_last_copy(&self, partition: &TopicPartition) -> bool {
         let holders = self.host.holders()(partition);
-        holders.is_sole_replica() || holders.evidence.is_some_and(|it| it.others().next().is_none())
+        holders.is_sole_replica() || holders.evidence.is_some_and(|evidence| evidence.others().next().is_none())
     }
 }
 
@@ -205,9 +207,9 @@ pub(crate) fn losses_for_the_operator(host: &Host) -> Vec<Problem> {
 /// Returns the sets of decisions to try, best first. The host's policy may forbid a loss, and a salvage needs space.
 fn fallbacks(open: &[OpenPartition<'_>]) -> Vec<Vec<(TopicPartition, OnLoss)>> {
     let choose = |is_wanted: fn(&Repair) -> bool| -> Vec<_> {
-        let best = |it: &OpenPartition<'_>| {
-            let repair = it.repairs.iter().find(|repair| is_wanted(repair))?;
-            Some((it.partition.clone(), repair.decision))
+        let best = |damaged: &OpenPartition<'_>| {
+            let repair = damaged.repairs.iter().find(|repair| is_wanted(repair))?;
+            Some((damaged.partition.clone(), repair.decision))
         };
         open.iter().filter_map(best).collect()
     };

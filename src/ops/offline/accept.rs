@@ -32,9 +32,9 @@ impl Acceptances {
         let valid = dirs.flat_map(|dir| {
             let stored = read_accepted_losses(&RealStorage, &dir.path);
             let current = lost_files(host, facts, dir).into_iter();
-            current.filter(move |it| stored.covers(it))
+            current.filter(move |loss| stored.covers(loss))
         });
-        Self(valid.map(|it| (it.kind, it.partition, it.offset)).collect())
+        Self(valid.map(|loss| (loss.kind, loss.partition, loss.offset)).collect())
     }
 
     pub(crate) fn covers(&self, kind: AcceptedKind, partition: &str, offset: Offset) -> bool {
@@ -64,14 +64,14 @@ fn lost_files(host: &Host, facts: &StartupFacts, dir: &LogDirFacts) -> Vec<Accep
                 kind: AcceptedKind::Segment,
                 partition: log.dir_name.clone(),
                 offset,
-                stamp: log.entries.iter().find(|it| it.name == name)?.mtime_ns,
+                stamp: log.entries.iter().find(|file| file.name == name)?.mtime_ns,
             })
         }));
     }
-    if facts.dirs.iter().find(|it| it.has_logs).is_some_and(|it| it.path == dir.path) {
+    if facts.dirs.iter().find(|dir| dir.has_logs).is_some_and(|first| first.path == dir.path) {
         let files =
             facts.dirs.iter().flat_map(|dir| [HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES].map(|name| dir.entry(name)));
-        let stamp = files.flatten().map(|it| it.mtime_ns).max().unwrap_or(0);
+        let stamp = files.flatten().map(|file| file.mtime_ns).max().unwrap_or(0);
         let missing = missing_replicas(host, facts);
         lost.extend(missing.iter().filter(|replica| replica.is_accountable(host)).map(|replica| AcceptedLoss {
             kind: AcceptedKind::Partition,
@@ -85,10 +85,10 @@ fn lost_files(host: &Host, facts: &StartupFacts, dir: &LogDirFacts) -> Vec<Accep
 
 /// Returns the tails of `dir` that are not on disk. One that startup would cut needs a decision instead.
 fn lost_tails(scan: &RecoveryPlan, dir: &LogDirFacts, missing: &MissingRecords) -> Vec<AcceptedLoss> {
-    let short = missing.problems.iter().filter(|it| has_lost_tail(&it.finding));
-    let short: BTreeSet<_> = short.filter_map(|it| it.partition.as_ref()).collect();
-    let scanned = scan.log_dirs.iter().filter(|it| it.path == dir.path);
-    let logs = scanned.flat_map(|it| &it.partitions);
+    let short = missing.problems.iter().filter(|problem| has_lost_tail(&problem.finding));
+    let short: BTreeSet<_> = short.filter_map(|problem| problem.partition.as_ref()).collect();
+    let scanned = scan.log_dirs.iter().filter(|planned| planned.path == dir.path);
+    let logs = scanned.flat_map(|planned| &planned.partitions);
     let logs = logs.filter(|log| {
         log.verdict.reaches_end() && (short.contains(&log.dir_name) || log.findings.iter().any(has_lost_tail))
     });
@@ -120,14 +120,14 @@ pub(super) fn plan_acceptance(
         let write = Repair::Write {
             file: ACCEPTED_LOSSES.to_owned(),
             text: current.encode(),
-            replaces: dir.entry(ACCEPTED_LOSSES).map(|it| it.len),
+            replaces: dir.entry(ACCEPTED_LOSSES).map(|file| file.len),
             reason: "lists the accepted losses; Kafka ignores it".to_owned(),
         };
-        (!current.0.iter().all(|it| stored.covers(it))).then(|| fix_of(&dir.path, write))
+        (!current.0.iter().all(|loss| stored.covers(loss))).then(|| fix_of(&dir.path, write))
     });
     let writes: Vec<Problem> = writes.collect();
     let mut made = plan_preflight_fixes(context, host, &facts, &writes)?;
-    if let Some(dir) = made.plan.log_dirs.first_mut().filter(|_| writes.is_empty()) {
+    if writes.is_empty() && let Some(dir) = made.plan.log_dirs.first_mut() {
         let text = "There is no loss to accept.";
         dir.findings.push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
     }

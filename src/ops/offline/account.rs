@@ -96,7 +96,8 @@ impl Books<'_> {
         // Kafka creates this topic for the first transactional producer.
         let image = self.host.topics().image.as_ref();
         let has_transactions = image.is_none_or(|image| image.topic(transactions::STATE_TOPIC).is_some());
-        let (disk, state_dir) = (self.host.disk(), self.host.usable_state_dir(self.context));
+        let disk = self.host.disk();
+        let state_dir = self.host.usable_state_dir(self.context);
         let of_transactions = match effort {
             Effort::Full => check_txn_indexes(disk, scan, state_dir, has_transactions, self.applied_plans()),
             Effort::Given => IndexCheck::remembered(disk, scan, state_dir),
@@ -105,11 +106,11 @@ impl Books<'_> {
         // The scan has its own read errors, and repeats the warnings of an earlier verification.
         let mut known = BTreeSet::new();
         for log in scan.partitions() {
-            let serious = log.findings.iter().filter(|it| it.severity > Severity::Routine);
-            known.extend(serious.map(|it| (Some(log.dir_name.clone()), it.code)));
+            let serious = log.findings.iter().filter(|finding| finding.severity > Severity::Routine);
+            known.extend(serious.map(|finding| (Some(log.dir_name.clone()), finding.code)));
         }
-        problems.retain(|it| {
-            it.finding.severity == Severity::Loss || !known.contains(&(it.partition.clone(), it.finding.code))
+        problems.retain(|problem| {
+            problem.finding.severity == Severity::Loss || !known.contains(&(problem.partition.clone(), problem.finding.code))
         });
         (account, IndexCheck { problems, ..of_transactions })
     }
@@ -127,13 +128,13 @@ impl Books<'_> {
         if plan.is_none() || !self.host.broken.is_empty() {
             account.unchecked.insert(Unchecked::Batches);
         }
-        if let Some(plan) = plan.filter(|_| !account.unchecked.contains(&Unchecked::Batches)) {
+        if let Some(plan) = plan && !account.unchecked.contains(&Unchecked::Batches) {
             account.unchecked.extend(limits_of_scan(plan));
         }
-        if plan.and_then(|it| self.jobs_explain_signs(it)) == Some(true) {
+        if plan.and_then(|plan| self.jobs_explain_signs(plan)) == Some(true) {
             account.unchecked.remove(&Unchecked::LostWrites);
         }
-        if plan.is_some_and(|it| self.has_lost_cache(it)) {
+        if plan.is_some_and(|plan| self.has_lost_cache(plan)) {
             account.unchecked.insert(Unchecked::LostWrites);
         }
         account.merge(self.inventory.missing.iter().cloned());
@@ -172,11 +173,11 @@ impl Books<'_> {
     /// Checks whether `prescan` has noted a reboot that the broker did not stop for.
     fn has_lost_cache(&self, plan: &RecoveryPlan) -> bool {
         let state_dir = self.context.settings.state_dir.as_ref();
-        let mut unclean = plan.log_dirs.iter().filter(|it| !it.was_closed_by_kafka(plan.kafka_version));
+        let mut unclean = plan.log_dirs.iter().filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
         plan.act == PlanKind::Recover
             && !self.host.presence.is_running()
             && state_dir.is_some_and(|state| {
-                unclean.any(|it| SavedFolders::find(&state.value, &it.path).show_lost_cache(&it.path))
+                unclean.any(|dir| SavedFolders::find(&state.value, &dir.path).show_lost_cache(&dir.path))
             })
     }
 
@@ -202,8 +203,8 @@ impl Books<'_> {
             (!loss.unchecked.contains(&Unchecked::LostWrites)).then(|| store.read(hash).ok())?
         });
         Some(without_signs.any(|then| {
-            for dir in then.log_dirs.iter().filter(|it| self.host.log_dirs.contains(&it.path)) {
-                signs.retain(|it| !dir.explains_sign(it));
+            for dir in then.log_dirs.iter().filter(|dir| self.host.log_dirs.contains(&dir.path)) {
+                signs.retain(|sign| !dir.explains_sign(sign));
             }
             signs.is_empty()
         }))
@@ -214,29 +215,29 @@ impl Books<'_> {
     fn cuts_after(&self, cleanup: &RecoveryPlan) -> Option<Vec<LossEntry>> {
         let mut spec = self.host.structure_spec(self.context);
         let mut damaged = damaged_partitions(spec.damage_state_dir.as_ref()?);
-        for dropped in cleanup.partitions().filter(|it| it.drops_replica()) {
-            damaged.retain(|it| Some(it) != dropped.topic_partition.as_ref());
+        for dropped in cleanup.partitions().filter(|log| log.drops_replica()) {
+            damaged.retain(|partition| Some(partition) != dropped.topic_partition.as_ref());
         }
         spec.selection = Some((!damaged.is_empty()).then_some(damaged)?);
         let listed = self.host.start_plan(spec).ok()?.join().ok()?.plan;
         let known = LossAccount::of_plan(&listed, Outlook::StartNow, &self.host.holders());
         let starts = offsets_of(Some(cleanup), |log| log.log_start_offset);
         let cluster = self.host.cluster();
-        let followed = listed.partitions().filter(|log| cluster.and_then(|it| has_copy(log, &known, it)) == Some(true));
+        let followed = listed.partitions().filter(|log| cluster.and_then(|cluster| has_copy(log, &known, cluster)) == Some(true));
         let followed: BTreeSet<_> = followed.map(|log| &log.dir_name).collect();
-        let cuts = known.of_cause(Cause::StartupRecovery).filter(|it| !followed.contains(&it.partition));
-        let left = cuts.filter(|it| it.first_offset >= starts.get(&*it.partition).copied());
+        let cuts = known.of_cause(Cause::StartupRecovery).filter(|entry| !followed.contains(&entry.partition));
+        let left = cuts.filter(|cut| cut.first_offset >= starts.get(&*cut.partition).copied());
         Some(left.cloned().collect())
     }
 
     /// Adds the consumer groups that notice the losses. It reads no commit for records that have a proved copy, or for
     /// retention alone, which is due at most startups.
     pub(crate) fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
-        let is_noticed = |it: &LossEntry| it.cause != Cause::StartupRetention && it.other_copies != Copies::Proved;
+        let is_noticed = |entry: &LossEntry| entry.cause != Cause::StartupRetention && entry.other_copies != Copies::Proved;
         let (commits, is_complete) = if account.entries.iter().any(is_noticed) {
             // A truncation deletes the end of a log, where the groups are that were consuming.
             let needs_all =
-                account.deleted_by_plan().next().is_some() && plan.is_some_and(|it| it.act != PlanKind::Truncate);
+                account.deleted_by_plan().next().is_some() && plan.is_some_and(|plan| plan.act != PlanKind::Truncate);
             self.commits(account, if needs_all { CommitReach::All } else { CommitReach::Recent })
         } else {
             (GroupCommits::skipped(), false)
@@ -250,13 +251,13 @@ impl Books<'_> {
     /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
     fn commits(&self, account: &LossAccount, reach: CommitReach) -> (GroupCommits, bool) {
         let host = self.host;
-        let names = account.entries.iter().map(|it| DirName::parse(&it.partition));
-        let partitions = names.filter_map(|it| it.partition().cloned()).collect::<BTreeSet<_>>();
+        let names = account.entries.iter().map(|entry| DirName::parse(&entry.partition));
+        let partitions = names.filter_map(|name| name.partition().cloned()).collect::<BTreeSet<_>>();
         let partitions = partitions.into_iter().collect::<Vec<_>>();
         let (commits, source) = commits_within(self.context, host, &partitions, reach);
-        let is_damaged = |it: &LossEntry| {
-            let name = DirName::parse(&it.partition);
-            it.is_data_loss() && name.partition().is_some_and(|it| it.topic == GROUPS_TOPIC)
+        let is_damaged = |entry: &LossEntry| {
+            let name = DirName::parse(&entry.partition);
+            entry.is_data_loss() && name.partition().is_some_and(|partition| partition.topic == GROUPS_TOPIC)
         };
         let is_complete = match source {
             CommitSource::Cluster => true,
@@ -274,46 +275,46 @@ pub(crate) fn has_copy(log: &PartitionPlan, loss: &LossAccount, cluster: &Cluste
     let cuts = loss
         .entries
         .iter()
-        .filter(|it| it.partition == log.dir_name && (it.cause == Cause::StartupRecovery || it.last_offset.is_none()));
-    let first = cuts.clone().map(|it| it.first_offset).min()??;
-    let last = cuts.filter_map(|it| it.last_offset).max().unwrap_or(first);
-    let unflushed = log.segments.iter().find(|it| it.scanned).or(log.segments.last())?;
+        .filter(|entry| entry.partition == log.dir_name && (entry.cause == Cause::StartupRecovery || entry.last_offset.is_none()));
+    let first = cuts.clone().map(|cut| cut.first_offset).min()??;
+    let last = cuts.filter_map(|cut| cut.last_offset).max().unwrap_or(first);
+    let unflushed = log.segments.iter().find(|segment| segment.scanned).or(log.segments.last())?;
     let end = last.plus(1).max(log.segments.last()?.base_offset).max(log.high_watermark.unwrap_or_default());
     Some(first >= unflushed.base_offset && proof.covers(end))
 }
 
 /// Adds what retention deletes soon after the startup.
 fn add_retention(account: &mut LossAccount, plan: Option<&RecoveryPlan>, read: &HostLogs) {
-    if read.unsure.values().any(|it| *it == Unsure::Unknown) {
+    if read.unsure.values().any(|reason| *reason == Unsure::Unknown) {
         account.unchecked.insert(Unchecked::Retention);
     }
     let starts = offsets_of(plan, |log| log.log_start_offset);
     let judged = read.host.judge(WhatIf::default(), &WhatIfScope::Host);
-    let repairs = plan.iter().filter(|it| it.act == PlanKind::Mend).flat_map(|it| it.partitions());
+    let repairs = plan.iter().filter(|plan| plan.act == PlanKind::Mend).flat_map(|plan| plan.partitions());
     let rebuilt: BTreeSet<_> =
         repairs.flat_map(|log| log.steps.iter().map(|step| (&log.dir_name, Some(&step.file)))).collect();
     let mut entries = Vec::new();
     for (log, judged) in read.host.logs.iter().zip(judged) {
         let facts = &log.facts;
-        if facts.findings.iter().any(|it| it.code == FindingCode::Unreadable) {
+        if facts.findings.iter().any(|finding| finding.code == FindingCode::Unreadable) {
             account.unchecked.insert(Unchecked::Retention);
         }
         let planned = starts.get(facts.dir_name.as_str()).copied().unwrap_or_default();
         let first = facts.log_start_offset.max(planned);
-        let too_young = || facts.findings.iter().filter(|it| is_wrong_age(it) && it.severity == Severity::Loss);
+        let too_young = || facts.findings.iter().filter(|finding| is_wrong_age(finding) && finding.severity == Severity::Loss);
         // Retention stops at the first segment whose index the plan rebuilds.
-        let kept = too_young().find(|it| rebuilt.contains(&(&facts.dir_name, it.file.as_ref())));
-        let end = kept.and_then(|it| it.offset).map_or(judged.log_start_offset, |it| it.min(judged.log_start_offset));
-        let expired_end = too_young().find_map(|it| it.offset).map_or(end, |it| it.min(end));
+        let kept = too_young().find(|finding| rebuilt.contains(&(&facts.dir_name, finding.file.as_ref())));
+        let end = kept.and_then(|finding| finding.offset).map_or(judged.log_start_offset, |offset| offset.min(judged.log_start_offset));
+        let expired_end = too_young().find_map(|finding| finding.offset).map_or(end, |offset| offset.min(end));
         // A plan that raises the log start deletes the segments below it. Otherwise retention does.
         let left_from = if planned > facts.log_start_offset { planned } else { Offset(i64::MIN) };
         let parts =
             [(left_from..expired_end, RecordState::Expired), (left_from.max(expired_end)..end, RecordState::Valid)];
         for (bases, state) in parts {
             let first = first.max(bases.start);
-            let inside = facts.segments.iter().filter(|it| bases.contains(&it.base_offset));
+            let inside = facts.segments.iter().filter(|segment| bases.contains(&segment.base_offset));
             entries.extend((first < bases.end).then(|| LossEntry {
-                bytes: inside.map(|it| it.bytes).sum(),
+                bytes: inside.map(|segment| segment.bytes).sum(),
                 other_copies: Copies::None,
                 ..LossEntry::new(&facts.dir_name, (Some(first), Some(bases.end)), Cause::StartupRetention, state)
             }));
@@ -329,8 +330,8 @@ fn is_wrong_age(finding: &Finding) -> bool {
 
 /// Returns a problem for each segment whose age is wrong, or could not be read.
 fn age_problems(log: &LogFacts) -> impl Iterator<Item = Problem> {
-    let findings = log.findings.iter().filter(|it| is_wrong_age(it) || it.code == FindingCode::Unreadable);
-    findings.map(|it| Problem::of_finding(it, Some(&log.log_dir)).partition(&log.dir_name))
+    let findings = log.findings.iter().filter(|finding| is_wrong_age(finding) || finding.code == FindingCode::Unreadable);
+    findings.map(|finding| Problem::of_finding(finding, Some(&log.log_dir)).partition(&log.dir_name))
 }
 
 /// How complete the known commits of the consumer groups are.
@@ -352,11 +353,11 @@ pub(crate) fn commits_within(
     reach: CommitReach,
 ) -> (GroupCommits, CommitSource) {
     let (mut commits, source) = consumer_commits(context, host, partitions, reach);
-    let Some(text) = unknown_share_groups(host).filter(|_| source != CommitSource::Cluster) else {
-        return (commits, source);
-    };
-    commits.unread.push(text);
-    (commits, CommitSource::Partial)
+    if let Some(text) = unknown_share_groups(host) && source != CommitSource::Cluster {
+commits.unread.push(text);
+return (commits, CommitSource::Partial);
+}
+(commits, source)
 }
 
 /// Returns a phrase about share groups, if the cluster has had any.
@@ -399,7 +400,7 @@ fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
         });
         for log in logs {
             let mut segments = log.segments.iter();
-            if segments.any(|it| it.bytes > 0 && it.valid_bytes.is_none()) {
+            if segments.any(|segment| segment.bytes > 0 && segment.valid_bytes.is_none()) {
                 limits.insert(Unchecked::FlushedBatches);
             }
             if log.high_watermark.is_none() && !dir.was_closed_by_kafka(plan.kafka_version) {

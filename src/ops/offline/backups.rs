@@ -24,7 +24,7 @@ pub(crate) fn select(
     for save in Save::list(state_dir) {
         backups.push(save.as_backup()?);
     }
-    backups.order_by_key(|it| it.at);
+    backups.order_by_key(|backup| backup.at);
     if let Some(prefix) = prefix {
         backups.retain(|backup| backup.plan.starts_with(prefix));
         if backups.is_empty() {

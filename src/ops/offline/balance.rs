@@ -42,10 +42,10 @@ pub(crate) fn plan_balance(
     let (balance, plan) = loop {
         let balance = Balance::plan(&loads, tolerance);
         let specs = balance.moves.iter();
-        let specs = specs.map(|it| RelocationSpec {
-            partition: it.partition.clone(),
-            to: it.to.clone(),
-            ..common.get_or_insert_with(|| relocation_spec(context, host, &it.partition, it.to.clone())).clone()
+        let specs = specs.map(|planned| RelocationSpec {
+            partition: planned.partition.clone(),
+            to: planned.to.clone(),
+            ..common.get_or_insert_with(|| relocation_spec(context, host, &planned.partition, planned.to.clone())).clone()
         });
         let specs: Vec<_> = specs.collect();
         let Some((first, others)) = specs.split_first() else {
@@ -62,7 +62,7 @@ pub(crate) fn plan_balance(
             break (balance, Some(made));
         }
         for load in &mut loads {
-            load.movable.retain(|(it, _)| !refused.contains_key(&it.to_string()));
+            load.movable.retain(|(partition, _)| !refused.contains_key(&partition.to_string()));
         }
     };
     let named = refused.iter().take(MAX_NAMED);
@@ -82,14 +82,16 @@ fn loads(host: &Host, report: &VolumeReport) -> (Vec<DirLoad>, Vec<String>) {
         *copies.entry(&log.name).or_default() += 1;
     }
     let replicas = host.replicas();
-    let (mut loads, mut left_out) = (Vec::new(), Vec::new());
-    let (mut without_isr, mut duplicated) = (0, 0);
+    let mut loads = Vec::new();
+    let mut left_out = Vec::new();
+    let mut without_isr = 0;
+    let mut duplicated = 0;
     for row in &report.rows {
         if host.is_foreign_dir(&row.facts.dir) && DirLoad::of(row).is_some() {
             left_out.push(format!("{}.", not_a_log_dir_text(&row.facts.dir)));
             continue;
         }
-        let load = DirLoad::of(row).filter(|_| !row.has_unreadable_parts());
+        let load = if row.has_unreadable_parts() { None } else { DirLoad::of(row) };
         let Some(mut load) = load else {
             let state = if row.has_unreadable_parts() { "not fully readable" } else { row.state.label() };
             left_out.push(format!("{} is left out: it is {state}.", row.facts.dir.display()));

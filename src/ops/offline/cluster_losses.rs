@@ -35,12 +35,12 @@ pub(super) struct Truncations {
 pub(super) fn truncations(host: &Host, plan: Option<&RecoveryPlan>, partitions: &[&TopicPartition]) -> Truncations {
     let mut found = Truncations::default();
     let cluster = host.cluster();
-    let cluster = cluster.filter(|_| host.presence.is_down());
+    if !host.presence.is_down() { return found; }
     let Some((cluster, node_id)) = cluster.zip(host.node_id()) else {
         return found;
     };
     let planned = plan.into_iter().flat_map(RecoveryPlan::partitions);
-    let planned: HashMap<&str, _> = planned.map(|it| (it.dir_name.as_str(), it)).collect();
+    let planned: HashMap<&str, _> = planned.map(|log| (log.dir_name.as_str(), log)).collect();
     let plan_of = |partition: &TopicPartition| planned.get(&*partition.to_string()).copied();
     let mut on_disk = read_follower_logs(host.disk(), &host.log_dirs);
     let mut unanswered = partitions.len();
@@ -73,7 +73,7 @@ pub(crate) fn commits(host: &Host, partitions: &[TopicPartition]) -> Option<Grou
         asked?.ok()?.ok()
     };
     let (asked, known) = cluster.commits.get_or_init(|| (partitions.iter().cloned().collect(), ask()));
-    if partitions.iter().all(|it| asked.contains(it)) { known.clone() } else { ask() }
+    if partitions.iter().all(|partition| asked.contains(partition)) { known.clone() } else { ask() }
 }
 
 /// Returns the leader's log end offset of each partition that `account` truncates to its leader.
@@ -86,7 +86,7 @@ pub(super) fn leader_ends(host: &Host, account: &LossAccount, commits: &GroupCom
     };
     let truncated = account
         .of_cause(Cause::StartupTruncation)
-        .filter_map(|it| cluster.comparisons.get_key_value(DirName::parse(&it.partition).partition()?));
+        .filter_map(|entry| cluster.comparisons.get_key_value(DirName::parse(&entry.partition).partition()?));
     let mut outdated: HashMap<i32, Vec<TopicPartition>> = HashMap::new();
     for (partition, compared) in truncated {
         let end = compared.leader_log.log_end;
@@ -111,13 +111,13 @@ pub(super) fn leader_ends(host: &Host, account: &LossAccount, commits: &GroupCom
 /// Returns the log with which a replica begins to fetch, or `None` if its files do not show its leader epochs.
 fn after_startup(local: ReplicaOnDisk, plan: Option<&PartitionPlan>) -> Option<FollowerLog> {
     let mut log = local.log;
-    let end = plan.and_then(|it| it.log_end_offset).unwrap_or(log.log_end);
+    let end = plan.and_then(|plan| plan.log_end_offset).unwrap_or(log.log_end);
     // Recovery reads the missing epochs from the batches.
     let lacks_epochs = local.is_recovered && log.epochs.latest().is_none() && end > log.log_start;
     if lacks_epochs || end > log.log_end {
         return None;
     }
-    let start = plan.and_then(|it| it.log_start_offset);
+    let start = plan.and_then(|plan| plan.log_start_offset);
     (log.log_start, log.log_end) = (start.unwrap_or(log.log_start).min(end), end);
     log.epochs.truncate_from_end(end);
     log.high_watermark = log.high_watermark.map(|at| at.min(end));
@@ -132,7 +132,7 @@ fn entry_of(
     let end = forecast.log_end;
     let records = if forecast.is_expired() { forecast.records } else { forecast.unexpired_records() };
     let first = Offset(end.0.saturating_sub_unsigned(records));
-    let may_be_resent = plan.and_then(|it| it.high_watermark).is_some_and(|it| it <= first);
+    let may_be_resent = plan.and_then(|plan| plan.high_watermark).is_some_and(|watermark| watermark <= first);
     let (state, other_copies) = match forecast.cause? {
         _ if forecast.is_expired() => (RecordState::Expired, Copies::None),
         TruncationCause::HighWatermark => (RecordState::Valid, Copies::Unknown),
@@ -144,12 +144,12 @@ fn entry_of(
     let name = partition.to_string();
     let range = (Some(first), Some(end));
     let entry = LossEntry::new(&name, range, Cause::StartupTruncation, state);
-    let is_exact = plan.is_some_and(|it| it.log_end_offset.is_some() && is_dense(it));
+    let is_exact = plan.is_some_and(|plan| plan.log_end_offset.is_some() && is_dense(plan));
     // The size of a part of a segment is unknown, so only a log that is deleted whole has one.
-    let whole = plan.filter(|_| state == RecordState::Expired);
+    let whole = if state == RecordState::Expired { plan } else { None };
     Some(LossEntry {
         count: if is_exact { Count::Exact(records) } else { entry.count },
-        bytes: whole.map_or(0, |it| it.segments.iter().map(|it| it.bytes).sum()),
+        bytes: whole.map_or(0, |log| log.segments.iter().map(|segment| segment.bytes).sum()),
         other_copies,
         ..entry
     })

@@ -17,7 +17,7 @@ use crate::terms::{CommandLine, GlobalOptions, KafkaVersion};
 pub(crate) fn planning_options(context: &Context) -> GlobalOptions {
     let options = context.bootstrap.iter().fold(repeated_options(context), GlobalOptions::bootstrap);
     let options = if broker_login::is_requested() { options.broker_login() } else { options };
-    context.command_config.iter().map(|it| it.display()).fold(options, GlobalOptions::command_config)
+    context.command_config.iter().map(|file| file.display()).fold(options, GlobalOptions::command_config)
 }
 
 /// Returns [`planning_options`] as words, for a process that krescue starts itself.
@@ -46,12 +46,12 @@ fn with_version(context: &Context, version: Option<KafkaVersion>) -> GlobalOptio
 }
 
 fn path(setting: Option<&Sourced<PathBuf>>) -> impl Iterator<Item = std::path::Display<'_>> {
-    flag(setting).into_iter().map(|it| it.display())
+    flag(setting).into_iter().map(|path| path.display())
 }
 
 /// Returns the command that applies the stored `plan` of `request`.
 pub(crate) fn apply_command(context: &Context, request: &Request, plan: &RecoveryPlan, hash: &str) -> String {
-    let version = flag(context.settings.kafka_version.as_ref()).filter(|_| plan.needs_kafka_version());
+    let version = if plan.needs_kafka_version() { flag(context.settings.kafka_version.as_ref()) } else { None };
     request.subcommand().with(&with_version(context, version.copied())).apply_hash(short_hash(hash)).to_string()
 }
 
@@ -109,6 +109,6 @@ pub(super) fn join(dirs: &[PathBuf]) -> String {
 
 /// Returns the value of a setting if a flag set it. Other sources apply to the next command by themselves.
 pub(super) fn flag<T>(setting: Option<&Sourced<T>>) -> Option<&T> {
-    let setting = setting.filter(|it| matches!(it.source, Source::Flag { .. }))?;
+    let setting = setting.filter(|setting| matches!(setting.source, Source::Flag { .. }))?;
     Some(&setting.value)
 }

@@ -23,10 +23,10 @@ pub(super) fn check_copies(host: &Host, plan: &RecoveryPlan) -> Result<(), OpErr
         let partition = log.topic_partition.as_ref()?;
         let end = on_disk.get(partition)?.log.log_end;
         let end = end.max(log.high_watermark.unwrap_or_default());
-        cluster?.proof(partition).filter(|it| it.covers(end))
+        cluster?.proof(partition).filter(|proof| proof.covers(end))
     };
-    let mut dropped = plan.partitions().filter(|it| deletes(it));
-    let Some(log) = dropped.find(|it| proof_of(it).is_none()) else {
+    let mut dropped = plan.partitions().filter(|log| deletes(log));
+    let Some(log) = dropped.find(|log| proof_of(log).is_none()) else {
         return Ok(());
     };
     let name = &log.dir_name;

@@ -64,7 +64,7 @@ impl EvacuationRequest {
             return plan.salvages_copy();
         };
         let real = |dir: &Path| real_path(&absolute(dir));
-        let given: BTreeSet<_> = self.targets.iter().map(|it| real(it)).collect();
+        let given: BTreeSet<_> = self.targets.iter().map(|target| real(target)).collect();
         real(&made.source.path) == real(&self.source)
             && (given.is_empty() || given == made.targets().map(real).collect())
     }
@@ -74,22 +74,22 @@ impl EvacuationRequest {
         let spelled = |dir: &Path| {
             let dir = absolute(dir);
             let mut known = configured.iter().chain(&host.candidate.replaced_log_dirs);
-            let same = known.find(|it| **it == dir || real_path(it) == real_path(&dir));
+            let same = known.find(|known_dir| **known_dir == dir || real_path(known_dir) == real_path(&dir));
             same.cloned().unwrap_or(dir)
         };
         let source = spelled(&self.source);
-        let others: Vec<_> = configured.iter().filter(|it| **it != source).cloned().collect();
+        let others: Vec<_> = configured.iter().filter(|dir| **dir != source).cloned().collect();
         let mut targets: Vec<PathBuf> = Vec::new();
-        for target in self.targets.iter().map(|it| spelled(it)) {
-            if targets.iter().all(|it| real_path(it) != real_path(&target)) {
+        for target in self.targets.iter().map(|target| spelled(target)) {
+            if targets.iter().all(|earlier| real_path(earlier) != real_path(&target)) {
                 targets.push(target);
             }
         }
         let closed = cordoned(host, host.topics().image.as_deref(), &others);
         if targets.is_empty() {
-            let device = |dir: &Path| Volume::of(dir).ok().filter(|it| !it.read_only).map(|it| it.device);
-            let usable = others.iter().filter(|it| host.log_dirs.contains(it) && !closed.contains(it));
-            let usable = usable.filter(|it| device(it).is_some_and(|it| Some(it) != device(&source)));
+            let device = |dir: &Path| Volume::of(dir).ok().filter(|volume| !volume.read_only).map(|volume| volume.device);
+            let usable = others.iter().filter(|dir| host.log_dirs.contains(dir) && !closed.contains(dir));
+            let usable = usable.filter(|dir| device(dir).is_some_and(|own_device| Some(own_device) != device(&source)));
             targets.extend(usable.cloned());
         }
         if targets.is_empty() {
@@ -107,7 +107,7 @@ impl EvacuationRequest {
     /// Returns the options that show the broker as it is after the evacuation, if copies wait for their salvage.
     pub(crate) fn salvage_context(&self, context: &Context, host: &Host) -> Option<Context> {
         let dirs = self.dirs(host).ok()?;
-        dirs.targets.iter().flat_map(|it| unsalvaged_in(it)).next()?;
+        dirs.targets.iter().flat_map(|target| unsalvaged_in(target)).next()?;
         let is_formatted = |dir: &PathBuf| dir.join(META_PROPERTIES).exists();
         let mut context = context.clone();
         let source = Source::Flag { name: "--log-dirs" };
@@ -120,11 +120,12 @@ impl EvacuationRequest {
 
     /// Plans the copy. Once the broker is inspected without the source, it plans the salvage of the copies instead.
     pub(super) fn plan(&self, planner: &mut Planner<'_>) -> Result<DraftPlan, OpError> {
-        let (context, host) = (planner.context, planner.host);
+        let context = planner.context;
+        let host = planner.host;
         let dirs = self.dirs(host)?;
         let is_switched = !host.candidate.broker.log_dirs.value.contains(&dirs.source);
-        let targets = dirs.targets.iter().filter(|it| is_switched && dirs.others.contains(it));
-        let damaged: BTreeSet<_> = targets.flat_map(|it| unsalvaged_in(it)).collect();
+        let targets = dirs.targets.iter().filter(|target| is_switched && dirs.others.contains(target));
+        let damaged: BTreeSet<_> = targets.flat_map(|target| unsalvaged_in(target)).collect();
         if damaged.is_empty() { dirs.plan_copy(context, host) } else { self.plan_salvage(planner, &dirs, &damaged) }
     }
 
@@ -147,13 +148,13 @@ impl EvacuationRequest {
         let mut made = planner.scan(spec)?;
         if !has_work(&made.plan) {
             planner.observer.on_scanned(&made.plan)?;
-            damaged.iter().try_for_each(|it| check_salvaged(&made.plan, it))?;
+            damaged.iter().try_for_each(|partition| check_salvaged(&made.plan, partition))?;
         }
         let candidate = &planner.host.candidate;
         // Without the configuration, it is unknown whether that still has the source.
         if candidate.broker.path.is_none() || candidate.replaced_log_dirs.contains(&dirs.source) {
             let has_metadata = |dir: &PathBuf| RealStorage.stat(&dir.join(METADATA_LOG_DIR)).is_ok();
-            let metadata_dir = dirs.targets.iter().find(|it| has_metadata(it) && has_metadata(&dirs.source));
+            let metadata_dir = dirs.targets.iter().find(|target| has_metadata(target) && has_metadata(&dirs.source));
             add_config_change(&mut made.plan, planner.host, &dirs.others, metadata_dir);
         }
         Ok(made)
@@ -170,11 +171,12 @@ impl Dirs {
         for target in &self.targets {
             self.check_target(target, identity.as_ref(), host)?;
         }
-        let (known, broker) = (host.spec(context), &host.candidate.broker);
+        let known = host.spec(context);
+        let broker = &host.candidate.broker;
         let spec = EvacuationSpec {
             source: self.source.clone(),
             targets: self.targets.clone(),
-            others: self.others.iter().filter(|it| host.log_dirs.contains(it)).cloned().collect(),
+            others: self.others.iter().filter(|dir| host.log_dirs.contains(dir)).cloned().collect(),
             identity,
             is_dynamic_controller: is_dynamic_controller(broker),
             kafka_version: known.kafka_version,
@@ -184,9 +186,9 @@ impl Dirs {
             replicas: known.replicas,
         };
         let mut draft = plan_evacuation(&RealStorage, &spec)?;
-        let after = self.afterwards(|it| draft.used.contains(it));
+        let after = self.afterwards(|dir| draft.used.contains(dir));
         add_config_change(&mut draft.made.plan, host, &after, draft.metadata_dir.as_ref());
-        if draft.used.iter().any(|it| self.others.contains(it))
+        if draft.used.iter().any(|dir| self.others.contains(dir))
             && let Some(dir) = draft.made.plan.log_dirs.first_mut()
         {
             let text = "At the first start, Kafka can elect leaders before it knows the new place of the copies. A \
@@ -201,7 +203,7 @@ impl Dirs {
 
     /// Returns `log.dirs` after the evacuation. It gains the new targets that are `used`.
     fn afterwards(&self, used: impl Fn(&PathBuf) -> bool) -> Vec<PathBuf> {
-        let new = self.targets.iter().filter(|it| !self.others.contains(it) && used(it));
+        let new = self.targets.iter().filter(|target| !self.others.contains(target) && used(target));
         self.others.iter().chain(new).cloned().collect()
     }
 
@@ -210,13 +212,13 @@ impl Dirs {
         let own = read_meta(&self.source);
         let candidate = &host.candidate;
         let mut known = candidate.broker.log_dirs.value.iter().chain(&candidate.replaced_log_dirs);
-        if !known.any(|it| *it == self.source) && !own.as_ref().is_some_and(|it| is_ours(it, host)) {
+        if !known.any(|dir| *dir == self.source) && !own.as_ref().is_some_and(|meta| is_ours(meta, host)) {
             let dirs = super::commands::join(&candidate.broker.log_dirs.value);
             return Err(invalid(format!("{} is not a log dir of this broker", self.source.display()))
                 .hint(format!("Name one of these, or a dir whose meta.properties has this broker's ids: {dirs}")));
         }
-        let of_other = || host.log_dirs.iter().find_map(|it| read_meta(it));
-        Ok(own.or_else(|| of_other().map(|it| MetaProperties { directory_id: None, ..it })))
+        let of_other = || host.log_dirs.iter().find_map(|dir| read_meta(dir));
+        Ok(own.or_else(|| of_other().map(|meta| MetaProperties { directory_id: None, ..meta })))
     }
 
     fn check_target(&self, target: &PathBuf, identity: Option<&MetaProperties>, host: &Host) -> Result<(), OpError> {
@@ -226,32 +228,33 @@ impl Dirs {
             _ => real_path(dir),
         };
         let overlaps = |other: &PathBuf| {
-            let (target, other) = (real(target), real(other));
+            let target = real(target);
+            let other = real(other);
             target.starts_with(&other) || other.starts_with(&target)
         };
         if overlaps(&self.source) {
             return Err(wrong("this is the source, or one of them contains the other"));
         }
-        let mut others = self.others.iter().chain(&self.targets).filter(|it| *it != target);
-        if let Some(other) = others.find(|it| overlaps(it)) {
+        let mut others = self.others.iter().chain(&self.targets).filter(|dir| *dir != target);
+        if let Some(other) = others.find(|dir| overlaps(dir)) {
             return Err(wrong(&format!("this dir and {} are inside each other", other.display())));
         }
-        if target.to_str().is_none_or(|it| it.contains(',')) {
+        if target.to_str().is_none_or(|text| text.contains(',')) {
             return Err(wrong("log.dirs cannot hold this path"));
         }
         if let Some(meta) = read_meta(target) {
-            let is_same = identity.is_none_or(|it| (&it.cluster_id, it.node_id) == (&meta.cluster_id, meta.node_id));
+            let is_same = identity.is_none_or(|ours| (&ours.cluster_id, ours.node_id) == (&meta.cluster_id, meta.node_id));
             return (is_same || is_ours(&meta, host))
                 .then_some(())
                 .ok_or_else(|| wrong("its meta.properties is that of another broker"));
         }
         let entries = match RealStorage.list(target) {
             Err(error) if error.is_not_found() && target.parent().is_some_and(Path::is_dir) => Vec::new(),
-            listed => listed.map_err(|it| wrong(&it.message()).hint("Check that its volume is mounted."))?,
+            listed => listed.map_err(|error| wrong(&error.message()).hint("Check that its volume is mounted."))?,
         };
         // An interrupted evacuation can have left these.
         let is_own = |name: &str| name == LOCK || name.starts_with(".kafka_clean") || name.contains(".krescue");
-        if let Some(entry) = entries.iter().find(|it| !is_own(&it.name)) {
+        if let Some(entry) = entries.iter().find(|entry| !is_own(&entry.name)) {
             return Err(wrong(&format!("it has no valid meta.properties, and is not empty ({})", entry.name)).hint(
                 "Name a log dir of this broker, or an empty directory. On ext4, use a subdirectory of the mount point.",
             ));
@@ -269,7 +272,7 @@ fn add_config_change(plan: &mut RecoveryPlan, host: &Host, log_dirs: &[PathBuf],
     let file = host.candidate.broker.path.as_deref();
     let view = host.launch.view();
     let change = view.config_change(
-        (file.map(|it| view.path(it)).as_deref(), None),
+        (file.map(|file| view.path(file)).as_deref(), None),
         log_dirs.iter().map(PathBuf::as_path),
         metadata_dir.map(PathBuf::as_path),
     );
@@ -292,8 +295,8 @@ fn absolute(dir: &Path) -> PathBuf {
 
 /// Refuses a plan that copies nothing although partitions have no copy.
 fn check_useful(plan: &RecoveryPlan) -> Result<(), OpError> {
-    let mut logs = plan.partitions().filter(|_| !has_work(plan));
-    let failure = logs.find_map(|log| match &log.verdict {
+    if has_work(plan) { return Ok(()); }
+let failure = plan.partitions().find_map(|log| match &log.verdict {
         Verdict::Refused { cause } | Verdict::Unreadable { cause } => Some((&log.dir_name, cause)),
         _ => None,
     });
@@ -306,7 +309,7 @@ fn check_useful(plan: &RecoveryPlan) -> Result<(), OpError> {
 fn unsalvaged_in(log_dir: &Path) -> Vec<TopicPartition> {
     let entries = RealStorage.list(log_dir).unwrap_or_default();
     let damaged = entries.iter().filter_map(|entry| {
-        let name = Some(DirName::parse(&entry.name)).filter(|it| !it.is_cluster_metadata());
+        let name = Some(DirName::parse(&entry.name)).filter(|name| !name.is_cluster_metadata());
         let DirName::Normal(partition) = name? else {
             return None;
         };

@@ -213,8 +213,8 @@ fn check_no_unknown_container(host: &Host) -> Result<(), OpError> {
         return Ok(());
     }
     for dir in &host.guarded {
-        let mounted = Volume::of(dir).map_or_default(|it| dirs_mounted_by_containers(&it.mount_point));
-        if mounted.iter().any(|it| it.parent().is_some() && dir.starts_with(it)) {
+        let mounted = Volume::of(dir).map_or_default(|volume| dirs_mounted_by_containers(&volume.mount_point));
+        if mounted.iter().any(|mount| mount.parent().is_some() && dir.starts_with(mount)) {
             return Err(OpError::refused(format!("Podman does not answer, and a running container has mounted {}", dir.display()))
                 .code(ErrorCode::BrokerStateUnknown)
                 .hint("That container may start the broker at any moment. Find out why `podman ps` fails, and stop the container."));
@@ -243,7 +243,8 @@ pub(crate) fn check_dirs_offline(host: &Host, dirs: &[PathBuf]) -> Result<(), Op
     let Some(user) = users_in(dirs).into_iter().next() else {
         return Ok(());
     };
-    let (pid, file) = (user.pid, user.file.display());
+    let pid = user.pid;
+    let file = user.file.display();
     let error = refused(format!("process {pid} ({}) has {file} open or mapped", user.command));
     Err(if user.command == "java" {
         error.hint(format!(

@@ -26,7 +26,7 @@ impl Inventory {
             DirName::Normal(partition) if !log.parsed.is_cluster_metadata() => Some(partition),
             _ => None,
         });
-        let replicated = partitions.filter(|it| !holders(it).is_sole_replica());
+        let replicated = partitions.filter(|partition| !holders(partition).is_sole_replica());
         Self { missing: missing_files(host, facts, &holders), replicated: replicated.cloned().collect() }
     }
 

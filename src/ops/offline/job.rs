@@ -29,7 +29,7 @@ pub(crate) fn start_job(context: &Context, token: Token, confirmed: Confirmed) -
 /// Runs a job in this process. A container may have placed a link in its log dirs since the plan was made.
 pub(crate) fn run_job(context: &Context, id: &JobId) -> Result<JobOutcome, OpError> {
     let state_dir = &context.state_dir()?.value;
-    if let Some(job) = engine::list_jobs(state_dir).into_iter().flatten().find(|it| it.id == *id) {
+    if let Some(job) = engine::list_jobs(state_dir).into_iter().flatten().find(|job| job.id == *id) {
         let log_dirs = Sourced::new(job.spec.also_locked, Source::Default);
         enter_container_of(&Candidate::new("a job", BrokerConfig::of_log_dirs(log_dirs)));
     }

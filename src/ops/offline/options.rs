@@ -26,14 +26,14 @@ pub(crate) fn repair_options(
     let mut tried = Vec::new();
     for option in OPTIONS {
         let applies = damaged.iter().filter(|(_, log, _)| may_apply(option, log));
-        let partitions: Vec<_> = applies.map(|(.., it)| (*it).clone()).collect();
+        let partitions: Vec<_> = applies.map(|(.., partition)| (*partition).clone()).collect();
         if partitions.is_empty() {
             continue;
         }
         let recovery = Recovery {
             // The marker covers a whole log dir, so a trial of some partitions cannot have it.
-            hand_over: base.hand_over.filter(|it| *it != HandOver::Clean),
-            decisions: partitions.iter().map(|it| (it.clone(), option)).collect(),
+            hand_over: base.hand_over.filter(|hand_over| *hand_over != HandOver::Clean),
+            decisions: partitions.iter().map(|partition| (partition.clone(), option)).collect(),
             partitions,
             rest: Rest::Undecided,
             like_kafka: false,
@@ -54,7 +54,7 @@ impl Planner<'_> {
         }
         let sources = (self.context, self.host);
         let repairs = repair_options(sources, (&made.plan, recovery), |log| recovery.leaves_open(log), self.observer)?;
-        let best = repairs.iter().filter_map(|it| Some((it.partition.clone(), it.best()?.decision)));
+        let best = repairs.iter().filter_map(|repairs| Some((repairs.partition.clone(), repairs.best()?.decision)));
         let mut decided = recovery.clone();
         decided.decisions.extend(best);
         if decided == *recovery {
@@ -68,6 +68,6 @@ impl Planner<'_> {
 impl Recovery {
     /// Checks whether no decision names `log`.
     pub(crate) fn leaves_open(&self, log: &PartitionPlan) -> bool {
-        !self.decisions.iter().any(|(it, _)| Some(it) == log.topic_partition.as_ref())
+        !self.decisions.iter().any(|(partition, _)| Some(partition) == log.topic_partition.as_ref())
     }
 }

@@ -139,9 +139,9 @@ pub(crate) fn check_before_planning(host: &Host, request: &Request, purpose: Pur
         Request::Metadata(..) => {}
         _ => check_stopped(host)?,
     }
-    match request.kind().filter(|_| purpose != Purpose::Review) {
-        Some(kind) => check_version_before_planning(host, kind),
-        None => Ok(()),
+    match request.kind() {
+Some(kind) if purpose != Purpose::Review => check_version_before_planning(host, kind),
+_ => Ok(()),
     }
 }
 
@@ -191,12 +191,13 @@ impl Planner<'_> {
     /// Plans `request`, and stores the plan with its loss account. Returns `None` for a balance that needs no move.
     pub(crate) fn prepare(&mut self, request: &Request) -> Result<Option<Prepared>, OpError> {
         let draft = self.plan(request)?;
-        draft.map(|it| it.store(self.context, self.host)).transpose()
+        draft.map(|draft| draft.store(self.context, self.host)).transpose()
     }
 
     /// Plans `request`. Returns `None` for a balance that needs no move.
     pub(crate) fn plan(&mut self, request: &Request) -> Result<Option<Draft>, OpError> {
-        let (context, host) = (self.context, self.host);
+        let context = self.context;
+        let host = self.host;
         check_request(context, request, self.purpose)?;
         check_before_planning(host, request, self.purpose)?;
         let made = match request {
@@ -275,13 +276,13 @@ impl Planner<'_> {
         let mut spec = plan_spec(self.context, self.host, options)?;
         spec.salvage.acknowledged = AcknowledgedCut::SalvageOrAsk;
         let from = recovery.from.as_deref();
-        spec.salvage.from = from.map(|it| donor_folder(it, self.host)).transpose()?;
+        spec.salvage.from = from.map(|donor| donor_folder(donor, self.host)).transpose()?;
         self.scan(spec)
     }
 
     fn salvage(&mut self, partition: &TopicPartition, choices: &SalvageChoices) -> Result<DraftPlan, OpError> {
         let from = choices.from.as_deref();
-        let from = from.map(|it| donor_dir(it, partition, self.host));
+        let from = from.map(|donor| donor_dir(donor, partition, self.host));
         let options = PlanOptions {
             hand_over: HandOver::None,
             selection: Some([partition.clone()].into()),
@@ -309,7 +310,8 @@ impl Planner<'_> {
         (request, choices): (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<Draft, OpError> {
-        let (context, host) = (self.context, self.host);
+        let context = self.context;
+        let host = self.host;
         let (mut read, on_disk) = CleanupInspection::read_with_facts(context, host, (request, choices), beside_broker)?;
         release_free_memory();
         let made = read.plan(context, host)?;
@@ -318,7 +320,7 @@ impl Planner<'_> {
         drop(read);
         release_free_memory();
         let must_be_enough = self.purpose != Purpose::Review && !choices.is_lossless;
-        if let Some(shortfall) = shortfall.filter(|_| must_be_enough) {
+        if must_be_enough && let Some(shortfall) = shortfall {
             return Err(shortfall_refusal(&shortfall, if choices.volumes.is_empty() { made.chosen.freed } else { 0 }));
         }
         let is_in_use = !host.presence.is_down() && !beside_broker;
@@ -338,8 +340,8 @@ impl Planner<'_> {
 
     /// Reads the batches that `spec` asks for.
     pub(crate) fn scan(&mut self, mut spec: PlanSpec) -> Result<DraftPlan, OpError> {
-        spec.state_dir = writable_state_dir(self.context).filter(|_| self.purpose != Purpose::Trial);
-        spec.records_damage &= self.purpose != Purpose::Trial;
+        spec.state_dir = writable_state_dir(self.context);
+if self.purpose == Purpose::Trial { spec.state_dir = None; spec.records_damage = false; }
         let usage = match self.purpose {
             Purpose::Trial => PlanUse::Trial,
             Purpose::Review | Purpose::Apply => PlanUse::Apply,

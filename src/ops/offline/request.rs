@@ -96,24 +96,24 @@ impl Recovery {
     /// Returns the values of `--decide`.
     fn decision_values(&self) -> Vec<String> {
         let mut listed: Vec<_> = self.decisions.iter().collect();
-        let decided: BTreeSet<_> = self.decisions.iter().map(|(it, _)| it).collect();
+        let decided: BTreeSet<_> = self.decisions.iter().map(|(partition, _)| partition).collect();
         // The dashboard's form can take a decision back.
         if let Rest::Found(best) = &self.rest
-            && best.keys().all(|it| decided.contains(it))
+            && best.keys().all(|partition| decided.contains(partition))
         {
-            listed.retain(|(it, choice)| best.get(it) != Some(choice));
+            listed.retain(|(partition, choice)| best.get(partition) != Some(choice));
         }
         let has_rest = self.rest == Rest::Best || listed.len() < self.decisions.len();
         let set_aside = lists::name_of(&self.set_aside());
-        listed.retain(|(_, it)| set_aside.is_none() || *it != OnLoss::SetAside);
-        let set_aside = set_aside.map(|it| format!("{it}={}", option_name(OnLoss::SetAside)));
-        let values = listed.iter().map(|(it, choice)| format!("{it}={}", option_name(*choice)));
+        listed.retain(|(_, choice)| set_aside.is_none() || *choice != OnLoss::SetAside);
+        let set_aside = set_aside.map(|list| format!("{list}={}", option_name(OnLoss::SetAside)));
+        let values = listed.iter().map(|(partition, choice)| format!("{partition}={}", option_name(*choice)));
         values.chain(set_aside).chain(has_rest.then(|| REST_BEST.to_owned())).collect()
     }
 
     fn set_aside(&self) -> BTreeSet<TopicPartition> {
-        let chosen = self.decisions.iter().filter(|it| it.1 == OnLoss::SetAside);
-        chosen.map(|it| it.0.clone()).collect()
+        let chosen = self.decisions.iter().filter(|decision| decision.1 == OnLoss::SetAside);
+        chosen.map(|decision| decision.0.clone()).collect()
     }
 
     /// Returns the hand-over that applies if none is given: the marker wherever it fits.
@@ -214,7 +214,7 @@ impl Request {
         let line = self.with_choices().with(&planning_options(context));
         let is_said = matches!(self, Self::Cleanup { request, .. } if request.copies == Copies::None);
         let quarantine = flag(context.settings.quarantine.as_ref());
-        let place = quarantine.filter(|_| self.takes_quarantine() && !is_said).map(quarantine_word);
+        let place = if self.takes_quarantine() && !is_said { quarantine.map(quarantine_word) } else { None };
         place.into_iter().fold(line, CommandLine::quarantine)
     }
 

@@ -129,9 +129,9 @@ fn checked_donor(dir: &Path, host: &Host) -> Result<PathBuf, String> {
     }
     let name = real.file_name().unwrap_or_default();
     let is_replica = matches!(DirName::parse(&name.to_string_lossy()), DirName::Normal(_));
-    let is_it = |path: &Path| path.canonicalize().is_ok_and(|it| it == real);
+    let is_it = |path: &Path| path.canonicalize().is_ok_and(|resolved| resolved == real);
     let mut own = host.log_dirs.iter();
-    if own.any(|it| is_it(it) || is_replica && is_it(&it.join(name))) {
+    if own.any(|log_dir| is_it(log_dir) || is_replica && is_it(&log_dir.join(name))) {
         return Err("this is the damaged replica itself".to_owned());
     }
     files::real_dir(dir).map_err(|error| error.to_string())
@@ -139,7 +139,7 @@ fn checked_donor(dir: &Path, host: &Host) -> Result<PathBuf, String> {
 
 /// Returns the findings that say why a partition is not salvaged.
 pub(crate) fn refusals(log: &PartitionPlan) -> impl Iterator<Item = &Finding> {
-    log.findings.iter().filter(|it| it.refuses_salvage())
+    log.findings.iter().filter(|finding| finding.refuses_salvage())
 }
 
 /// Fails if the salvage of `partition` was refused, with every reason and its remedy.
@@ -152,9 +152,9 @@ pub(crate) fn check_salvaged(plan: &RecoveryPlan, partition: &TopicPartition) ->
     let causes = causes.collect::<Vec<_>>().join(". Also, ");
     let error = OpError::refused(format!("cannot salvage {partition}: {causes}"));
     let mut shown = BTreeSet::new();
-    let remedies = refusals(log).flat_map(|it| it.next.split_inclusive(". "));
-    let lines = remedies.map(str::trim_end).filter(|it| shown.insert(*it)).map(str::to_owned);
-    let notes = log.findings.iter().filter(|it| it.code == FindingCode::ClusterNotAsked);
-    let hints = lines.chain(notes.map(|it| it.text.clone()));
+    let remedies = refusals(log).flat_map(|finding| finding.next.split_inclusive(". "));
+    let lines = remedies.map(str::trim_end).filter(|line| shown.insert(*line)).map(str::to_owned);
+    let notes = log.findings.iter().filter(|finding| finding.code == FindingCode::ClusterNotAsked);
+    let hints = lines.chain(notes.map(|note| note.text.clone()));
     Err(hints.fold(error, OpError::hint).hint("Nothing was changed."))
 }

@@ -55,10 +55,10 @@ pub(crate) fn inspect_broker_of(context: &Context, plan: &RecoveryPlan) -> Resul
 fn is_for(plan: &RecoveryPlan, log_dirs: &[PathBuf]) -> bool {
     // The source may be out of `log.dirs` already, and a target may not be in it yet.
     if plan.evacuation().is_some() {
-        return plan.log_dirs.iter().any(|it| log_dirs.contains(&it.path));
+        return plan.log_dirs.iter().any(|dir| log_dirs.contains(&dir.path));
     }
-    let is_planned = |dir: &PathBuf| plan.log_dirs.iter().any(|it| it.path == *dir);
-    let all_exist = partition_log_dirs(plan).all(|dir| log_dirs.iter().any(|it| it == dir));
+    let is_planned = |dir: &PathBuf| plan.log_dirs.iter().any(|planned| planned.path == *dir);
+    let all_exist = partition_log_dirs(plan).all(|dir| log_dirs.iter().any(|log_dir| log_dir == dir));
     all_exist && (plan.undoes.is_some() || plan.beside_broker || log_dirs.iter().all(is_planned))
 }
 
@@ -117,8 +117,9 @@ pub(crate) fn check_stored(context: &Context, request: &Request, stored: &Stored
         Request::Evacuate(request) => check(request.has_made(plan))?,
         Request::Metadata(..) => {
             check(plan.undoes.is_none())?;
-            let is_own = matches!(plan.act, PlanKind::Metadata(its) if its.subcommand().name() == request.command());
-            check_act(stored, request.kind().filter(|_| !is_own).unwrap_or(plan.act))?;
+            let is_own = matches!(plan.act, PlanKind::Metadata(repair) if repair.subcommand().name() == request.command());
+            let kind = if is_own { plan.act } else { request.kind().unwrap_or(plan.act) };
+check_act(stored, kind)?;
         }
         Request::Undo(undone) => check(is_undo(plan, undone))
             .map_err(|error| error.hint("An undo is a plan of its own, so --yes takes a new hash."))?,
@@ -177,7 +178,8 @@ fn is_undo(plan: &RecoveryPlan, prefix: &str) -> bool {
 
 /// Returns the error for a hash that does not belong to `command`.
 fn wrong_plan(context: &Context, stored: &StoredPlan, command: CommandLine) -> OpError {
-    let (hash, words) = (short_hash(&stored.hash), command.arguments_text());
+    let hash = short_hash(&stored.hash);
+    let words = command.arguments_text();
     OpError::usage(format!("plan {hash} was not made by `{words}`"))
         .code(ErrorCode::PlanMismatch)
         .hint(format!("Show the right plan and its hash: {}", command.with(&planning_options(context))))
@@ -192,16 +194,14 @@ fn check_decided(stored: &StoredPlan, decisions: &[(TopicPartition, OnLoss)], li
             return Err(contradicts(&option, stored, "was not made with that decision"));
         }
     }
-    let is_decided = |log: &PartitionPlan| decisions.iter().any(|(it, _)| log.topic_partition.as_ref() == Some(it));
+    let is_decided = |log: &PartitionPlan| decisions.iter().any(|(partition, _)| log.topic_partition.as_ref() == Some(partition));
     let mut others = stored.plan.partitions().filter(|log| !is_decided(log));
     let different = others.find(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.decided != OnLoss::LikeKafka));
-    match different.filter(|_| like_kafka) {
-        Some(log) => {
-            let how = format!("does not repair {} as Kafka would", log.dir_name);
-            Err(contradicts("--like-kafka", stored, &how))
-        }
-        None => Ok(()),
-    }
+    if like_kafka && let Some(log) = different {
+let how = format!("does not repair {} as Kafka would", log.dir_name);
+return Err(contradicts("--like-kafka", stored, &how));
+}
+Ok(())
 }
 
 /// Checks `--decide rest=best`. A plan does not record the options that it passed over, so they are tried again.
@@ -225,8 +225,8 @@ pub(crate) fn check_best(
     let scan = planner.recovery(&base)?.plan;
     let is_open = |log: &PartitionPlan| base.leaves_open(log);
     let repairs = repair_options((context, &host), (&scan, &base), is_open, planner.observer)?;
-    let decided = scan.partitions().filter_map(|it| Some((&it.dir_name, decision(it)?)));
-    let best = repairs.iter().filter_map(|it| Some((&it.dir_name, it.best()?.decision)));
+    let decided = scan.partitions().filter_map(|log| Some((&log.dir_name, decision(log)?)));
+    let best = repairs.iter().filter_map(|repairs| Some((&repairs.dir_name, repairs.best()?.decision)));
     let expected: BTreeMap<_, _> = decided.chain(best).collect();
     let different = stored.plan.partitions().find(|log| {
         is_open(log)
@@ -274,11 +274,11 @@ fn check_partitions(stored: &StoredPlan, given: &[TopicPartition]) -> Result<(),
         return Ok(());
     }
     let is_selected = |log: &PartitionPlan| !matches!(log.verdict, Verdict::Skipped { .. });
-    if let Some(missing) = given.iter().find(|it| !named(&stored.plan, it).any(is_selected)) {
+    if let Some(missing) = given.iter().find(|partition| !named(&stored.plan, partition).any(is_selected)) {
         return Err(contradicts("--partition", stored, &format!("does not include {missing}")));
     }
     let is_extra =
-        |log: &&PartitionPlan| is_selected(log) && log.topic_partition.as_ref().is_some_and(|it| !given.contains(it));
+        |log: &&PartitionPlan| is_selected(log) && log.topic_partition.as_ref().is_some_and(|partition| !given.contains(partition));
     match stored.plan.partitions().find(is_extra) {
         Some(log) => Err(contradicts("--partition", stored, &format!("also includes {}", log.dir_name))),
         None => Ok(()),
@@ -294,7 +294,7 @@ fn was_planned_with(log: &PartitionPlan, choice: OnLoss) -> bool {
     match &log.verdict {
         Verdict::Ask(ask) if ask.accepted => ask.decided == choice,
         Verdict::Salvage(_) => choice == OnLoss::Salvage,
-        _ => log.findings.iter().any(|it| it.code == FindingCode::DecisionRefused),
+        _ => log.findings.iter().any(|finding| finding.code == FindingCode::DecisionRefused),
     }
 }
 

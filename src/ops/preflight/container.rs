@@ -11,7 +11,7 @@ pub(super) fn add_container_advice(host: &Host, problems: &mut [Problem]) {
     if !launch.is_in_container() {
         return;
     }
-    for problem in problems.iter_mut().filter(|it| it.fixes.is_empty() && !it.finding.next.is_empty()) {
+    for problem in problems.iter_mut().filter(|problem| problem.fixes.is_empty() && !problem.finding.next.is_empty()) {
         let inside = problem.dir.as_ref().map(|dir| launch.as_seen_by_broker(dir));
         let advice = match (problem.finding.code, inside) {
             (FindingCode::LogDir | FindingCode::MetaProperties | FindingCode::IdentityMismatch, Some(dir)) => {
@@ -38,7 +38,8 @@ pub(super) fn explain_engine_mounts(host: &Host, problems: &mut Vec<Problem>) {
     for (volume, point) in host.launch.volumes_to_mount() {
         let is_in_volume = |problem: &Problem| problem.dir.as_ref().is_some_and(|dir| dir.starts_with(point));
         let is_unmounted = |problem: &Problem| problem.finding.code == FindingCode::NotMounted && is_in_volume(problem);
-        let Some((engine, command)) = host.launch.mount_command(volume).filter(|_| problems.iter().any(is_unmounted))
+        if !problems.iter().any(is_unmounted) { continue; }
+let Some((engine, command)) = host.launch.mount_command(volume)
         else {
             continue;
         };

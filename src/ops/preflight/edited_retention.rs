@@ -34,18 +34,19 @@ pub(super) fn problem(host: &Host, facts: &StartupFacts) -> Option<Problem> {
     let mut edited = running.clone();
     for edit in &edits {
         edited.remove(edit.key);
-        edited.extend(edit.in_file.clone().map(|it| (edit.key.to_owned(), it)));
+        edited.extend(edit.in_file.clone().map(|value| (edit.key.to_owned(), value)));
     }
     let configs = [running, edited].map(|in_effect| {
         EffectiveConfig::new(&host.candidate, host.topics(), host.node_id(), facts.version)
             .without(ConfigEdits::Compared { edits: Vec::new(), in_effect })
     });
-    let (mut topics, mut total) = (BTreeSet::new(), 0);
-    for log in facts.dirs.iter().flat_map(LogDirFacts::logs).filter(|it| !it.parsed.is_cluster_metadata()) {
+    let mut topics = BTreeSet::new();
+    let mut total = 0;
+    for log in facts.dirs.iter().flat_map(LogDirFacts::logs).filter(|log| !log.parsed.is_cluster_metadata()) {
         let DirName::Normal(partition) = &log.parsed else {
             continue;
         };
-        let [(before, None), (after, None)] = configs.each_ref().map(|it| it.of(&partition.topic)) else {
+        let [(before, None), (after, None)] = configs.each_ref().map(|config| config.of(&partition.topic)) else {
             continue;
         };
         let more = expired(log, &after, facts).saturating_sub(expired(log, &before, facts));
@@ -59,7 +60,7 @@ pub(super) fn problem(host: &Host, facts: &StartupFacts) -> Option<Problem> {
         "After a restart, the edited configuration deletes about {} of {}. Edited: {}.",
         bytes(total),
         topic_list(topics),
-        topic_list(edits.iter().map(|it| it.key))
+        topic_list(edits.iter().map(|edit| edit.key))
     );
     Some(warning(text).next(format!("Unless that is intended, revert the edit in {path}")))
 }
@@ -70,11 +71,11 @@ fn expired(log: &PartitionFacts, config: &LogConfig, facts: &StartupFacts) -> u6
         return 0;
     }
     let mut left = log.bytes();
-    let segments = log.segments().into_iter().take_while(|it| {
-        left = left.saturating_sub(it.bytes);
-        let age = facts.now.0.saturating_sub(it.mtime_ns / 1_000_000);
+    let segments = log.segments().into_iter().take_while(|segment| {
+        left = left.saturating_sub(segment.bytes);
+        let age = facts.now.0.saturating_sub(segment.mtime_ns / 1_000_000);
         (0..age).contains(&config.retention_ms.value)
             || u64::try_from(config.retention_bytes.value).is_ok_and(|limit| left >= limit)
     });
-    segments.map(|it| it.bytes).sum()
+    segments.map(|segment| segment.bytes).sum()
 }

@@ -16,9 +16,9 @@ pub(super) fn add_checkpoint_fixes(facts: &StartupFacts, problems: &mut [Problem
         {
             continue;
         }
-        let dir = facts.dirs.iter().find(|it| Some(&it.path) == problem.dir.as_ref());
+        let dir = facts.dirs.iter().find(|dir| Some(&dir.path) == problem.dir.as_ref());
         let file = dir.zip(finding.file.as_deref()).and_then(|(dir, name)| Some((dir, dir.entry(name)?)));
-        if let Some((dir, file)) = file.filter(|(_, it)| it.len <= limits::OFFSET_CHECKPOINT.bytes()) {
+        if let Some((dir, file)) = file.filter(|(_, file)| file.len <= limits::OFFSET_CHECKPOINT.bytes()) {
             let bytes = read_around_bad_sectors(&RealStorage, &dir.path.join(&file.name), file.len);
             rewrite_unreadable_checkpoint(dir, &bytes, problem);
         }

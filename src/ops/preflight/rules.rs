@@ -45,11 +45,11 @@ pub(crate) fn run_rules(host: &Host, facts: &StartupFacts) -> CheckFacts {
         problems.splice(0..0, [second_broker(how)].into_iter().chain(offline_problems(host, facts)));
     }
     let accepted = problems.iter().any(can_accept).then(|| Acceptances::read(host, facts).evidence(host, facts));
-    let has_evacuation = problems.iter().any(|it| it.kind == ProblemKind::Evacuation);
+    let has_evacuation = problems.iter().any(|problem| problem.kind == ProblemKind::Evacuation);
     let sources = if has_evacuation { evacuated(facts) } else { Vec::new() };
     let evidence = Evidence {
         denials: host.denials(&problems),
-        evacuated: sources.iter().flat_map(|it| &it.copied).map(ToString::to_string).collect(),
+        evacuated: sources.iter().flat_map(|evacuation| &evacuation.copied).map(ToString::to_string).collect(),
         ..accepted.unwrap_or_default()
     };
     CheckFacts { by_rules: problems, evidence, ..CheckFacts::default() }
@@ -62,7 +62,7 @@ fn advise(host: &Host, facts: &StartupFacts, problems: &mut [Problem]) {
     host.withhold_fixes(problems);
     super::container::add_container_advice(host, problems);
     let holders = host.holders();
-    for problem in problems.iter_mut().filter(|it| it.fixes.is_empty()) {
+    for problem in problems.iter_mut().filter(|problem| problem.fixes.is_empty()) {
         let name = problem.partition.as_deref().map(DirName::parse);
         if let Some(DirName::Normal(partition)) = &name {
             (problem.finding).advise_other_replicas(|| holders(partition).others);
@@ -75,7 +75,7 @@ fn advise(host: &Host, facts: &StartupFacts, problems: &mut [Problem]) {
 
 /// Names the command that can rebuild each unusable leader epoch checkpoint, for a check that reads no batch.
 fn defer_epoch_repairs(context: &Context, problems: &mut [Problem]) {
-    for finding in problems.iter_mut().map(|it| &mut it.finding) {
+    for finding in problems.iter_mut().map(|problem| &mut problem.finding) {
         if matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable)
             && finding.file.as_deref() == Some(LEADER_EPOCH_CHECKPOINT)
         {
@@ -117,8 +117,8 @@ fn retention_problem(facts: &StartupFacts) -> Option<Problem> {
         return retention_reminder(image);
     }
     let home = facts.config.metadata_dir.as_ref()?;
-    let mut logs = facts.dirs.iter().find(|it| it.path == *home)?.partitions.iter();
-    logs.find(|it| it.is_metadata_log() && may_be_repaired(it))?;
+    let mut logs = facts.dirs.iter().find(|dir| dir.path == *home)?.partitions.iter();
+    logs.find(|log| log.is_metadata_log() && may_be_repaired(log))?;
     let folded = read_metadata_dir(&RealStorage, &home.join(METADATA_LOG_DIR), None);
     retention_reminder(&folded.ok()??.image)
 }

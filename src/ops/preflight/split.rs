@@ -22,7 +22,7 @@ pub(crate) fn half_splits(context: &Context, host: &Host) -> Option<Vec<Problem>
     let logs = undone.as_ref().unwrap_or(&stored).plan.partitions();
     let splits = logs.filter(|log| {
         let mut findings = log.findings.iter();
-        findings.any(|it| it.code == FindingCode::OffsetOverflow)
+        findings.any(|finding| finding.code == FindingCode::OffsetOverflow)
     });
     let splits: Vec<&str> = splits.map(|log| log.dir_name.as_str()).collect();
     // The check itself finds what a recovery or a cleanup has left to do.

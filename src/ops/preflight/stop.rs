@@ -40,7 +40,8 @@ pub(crate) fn check_shutdown(context: &Context, host: &Host, grace_seconds: Opti
         let source = "--grace".to_owned();
         stop.grace = Grace::Seconds { seconds, source };
     } else if let Some(BrokerService::Supervisord(program)) = &host.launch.service {
-        let (seconds, source) = (program.stop_seconds, "stopwaitsecs of supervisord".to_owned());
+        let seconds = program.stop_seconds;
+        let source = "stopwaitsecs of supervisord".to_owned();
         stop.grace = Grace::Seconds { seconds, source };
     } else if let Some(seconds) = host.launch.pod.and_then(Pod::grace_seconds) {
         stop.grace = Grace::Seconds { seconds, source: "terminationGracePeriodSeconds of the pod".to_owned() };
@@ -91,9 +92,9 @@ fn next_startup_problems(host: &Host, facts: &StartupFacts) -> Vec<Problem> {
         return startup_problems(host, facts);
     }
     let controllers = controllers(broker, Ports::Try);
-    let refused = controllers.iter().filter(|it| it.refused.is_some());
-    let refused: Vec<_> = refused.flat_map(|it| Address::parse(&it.address)).collect();
-    if refused.is_empty() || !refused.iter().all(|it| host.launch.reaches_alike(it)) {
+    let refused = controllers.iter().filter(|controller| controller.refused.is_some());
+    let refused: Vec<_> = refused.flat_map(|controller| Address::parse(&controller.address)).collect();
+    if refused.is_empty() || !refused.iter().all(|address| host.launch.reaches_alike(address)) {
         return startup_problems(host, facts);
     }
     let mut facts = facts.clone();

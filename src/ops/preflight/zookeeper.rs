@@ -25,7 +25,7 @@ pub(super) fn zookeeper_problem(host: &Host) -> Option<Problem> {
         )
     };
     let is_brokers_way = || {
-        Ensemble::parse(&reading.connect).is_ok_and(|it| it.servers().iter().all(|it| host.launch.reaches_alike(it)))
+        Ensemble::parse(&reading.connect).is_ok_and(|ensemble| ensemble.servers().iter().all(|server| host.launch.reaches_alike(server)))
     };
     let problem = match &reading.outcome {
         ZooKeeperOutcome::NotRead(_) | ZooKeeperOutcome::Unconfirmed(_) => unchecked(format!("{why}."))
@@ -52,7 +52,8 @@ pub(super) fn zookeeper_problem(host: &Host) -> Option<Problem> {
                 .next("Unless this is a new cluster, check zookeeper.connect with its chroot."),
         },
         ZooKeeperOutcome::Confirmed(cluster) => {
-            let id = host.node_id().filter(|_| host.presence.is_down())?;
+            let id = host.node_id()?;
+if !host.presence.is_down() { return None; }
             cluster.image.broker(id)?;
             still_registered(host, id)
         }

@@ -80,7 +80,7 @@ impl ControllerSampler {
             node: self.node,
             leader_view,
             voters: addresses.into_iter().map(known).collect(),
-            stored_leader: state.filter(|it| it.leader_id >= 0).map(|it| (it.leader_id, it.leader_epoch)),
+            stored_leader: state.filter(|state| state.leader_id >= 0).map(|state| (state.leader_id, state.leader_epoch)),
             log: dir.as_ref().zip(metadata.image).map(|(dir, image)| log_sample(dir, image)),
         }
     }
@@ -92,7 +92,7 @@ impl ControllerSampler {
             let view = self.clients.ask(addresses).leader_view;
             let (epoch, is_settled) = match &view {
                 Ok(quorum) => {
-                    (LastEpoch::Led(quorum.epoch), quorum.voters.iter().all(|it| it.last_caught_up.is_some()))
+                    (LastEpoch::Led(quorum.epoch), quorum.voters.iter().all(|voter| voter.last_caught_up.is_some()))
                 }
                 Err(why) => (LastEpoch::Leaderless, *why != NoLeaderView::NoLeader),
             };
@@ -113,7 +113,7 @@ impl ControllerSampler {
     fn unreachable_voters(&self, recorded: &[Voter]) -> Vec<i32> {
         let mut ids = Vec::new();
         for (id, voter) in reach_voters(&self.candidate.broker, recorded) {
-            let is_evidence = Address::parse(&voter.address).is_ok_and(|it| self.launch.reaches_alike(&it));
+            let is_evidence = Address::parse(&voter.address).is_ok_and(|address| self.launch.reaches_alike(&address));
             if voter.refused.is_some() && is_evidence {
                 ids.push(id);
             }

@@ -58,7 +58,8 @@ impl Recording {
         let mut number = 0;
         let mut header = None;
         let mut facts = Vec::new();
-        let (mut is_torn, mut unknown) = (false, 0);
+        let mut is_torn = false;
+        let mut unknown = 0;
         loop {
             line.clear();
             number += 1;

@@ -35,9 +35,9 @@ impl PartitionRecords {
     /// demo, a relative path starts at its folder.
     pub(crate) fn export(&self, from: Offset, file: &Path, log_dirs: &[PathBuf]) -> Result<String, OpError> {
         let failed = |error: io::Error| OpError::failed(format!("cannot write {}: {error}", file.display()));
-        let file = confined_to().map_or_else(|| std::path::absolute(file), |it| Ok(it.join(file))).map_err(failed)?;
+        let file = confined_to().map_or_else(|| std::path::absolute(file), |folder| Ok(folder.join(file))).map_err(failed)?;
         let folder = file.parent().unwrap_or(&file).canonicalize().map_err(failed)?;
-        if log_dirs.iter().flat_map(|it| it.canonicalize()).any(|it| folder.starts_with(it)) {
+        if log_dirs.iter().flat_map(|dir| dir.canonicalize()).any(|dir| folder.starts_with(dir)) {
             return Err(OpError::refused("an export cannot be written into a log dir"));
         }
         if file.symlink_metadata().is_ok() {
@@ -54,7 +54,8 @@ impl PartitionRecords {
         };
         sink.lines.start(&self.source.partition).map_err(failed)?;
         let counts = self.source.export(&RealStorage, &self.limiter, &filter, &mut sink);
-        let (counts, skipped) = (counts.map_err(failed)?, sink.skipped);
+        let counts = counts.map_err(failed)?;
+        let skipped = sink.skipped;
         sink.lines.flush().map_err(failed)?;
         partial.file.sync_all().map_err(failed)?;
         partial.keep_as(&file).map_err(failed)?;
@@ -64,7 +65,7 @@ impl PartitionRecords {
             (counts.below_log_start, "deleted record", "deleted records"),
             (skipped, "damaged or uncommitted range", "damaged or uncommitted ranges"),
         ];
-        let left_out = left_out.into_iter().filter(|it| it.0 > 0);
+        let left_out = left_out.into_iter().filter(|(count, ..)| *count > 0);
         let left_out: Vec<_> = left_out.map(|(count, one, many)| plural(count, one, many)).collect();
         let done = format!("Exported {records} to {}.", file.display());
         Ok(if left_out.is_empty() { done } else { format!("{done} Left out: {}.", left_out.join(", ")) })

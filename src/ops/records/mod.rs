@@ -70,13 +70,13 @@ impl PartitionRecords {
             Anchor::Offset(offset) => *offset,
             Anchor::Time(time) => {
                 let from = self.source.offset_before(&RealStorage, *time);
-                self.find(from, stop, &|it| it.timestamp >= *time)?
+                self.find(from, stop, &|record| record.timestamp >= *time)?
             }
             Anchor::Text(from, text) => {
                 let finder = Finder::new(text);
-                self.find(*from, stop, &|it| {
-                    let headers = it.headers().flat_map(|(name, value)| [Some(name), value]);
-                    let mut all = [it.key, it.value].into_iter().chain(headers).flatten();
+                self.find(*from, stop, &|record| {
+                    let headers = record.headers().flat_map(|(name, value)| [Some(name), value]);
+                    let mut all = [record.key, record.value].into_iter().chain(headers).flatten();
                     all.any(|bytes| finder.find(bytes).is_some())
                 })?
             }
@@ -108,7 +108,8 @@ impl PartitionRecords {
 
     /// Returns the offset of the first matching record from `from` on.
     fn find(&self, from: Offset, stop: &AtomicBool, matches: &dyn Fn(&Fields<'_>) -> bool) -> Option<Offset> {
-        let (mut found, topic) = (None, &self.source.partition.topic);
+        let mut found = None;
+        let topic = &self.source.partition.topic;
         self.browse((self.source.segment_of(from), from), stop, &mut |_, part| {
             // A batch that cannot be decoded has no match.
             let _ = each_record(topic, &part, &mut |record| {
@@ -128,7 +129,7 @@ fn each_record(topic: &str, part: &ExportPart<'_>, visit: &mut dyn FnMut(&Fields
     match *part {
         ExportPart::Batch { header, bytes, .. } => {
             let payload = bytes.get(HEADER_LEN..).unwrap_or_default();
-            let plain = plain_records(header, payload, limit).map_err(|it| it.to_string())?;
+            let plain = plain_records(header, payload, limit).map_err(|error| error.to_string())?;
             if let Some(error) = Records::new(header, &plain).find_map(Result::err) {
                 return Err(error.to_string());
             }
@@ -145,7 +146,7 @@ fn each_record(topic: &str, part: &ExportPart<'_>, visit: &mut dyn FnMut(&Fields
             }
         }
         ExportPart::Legacy { bytes, .. } => {
-            let set = MessageSet::decode(bytes, limit).map_err(|it| it.to_string())?;
+            let set = MessageSet::decode(bytes, limit).map_err(|error| error.to_string())?;
             for message in set.messages() {
                 visit(&Fields {
                     offset: message.offset,

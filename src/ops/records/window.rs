@@ -53,7 +53,7 @@ impl<'a> Collector<'a> {
             ExportPart::Lost { ref skipped, .. } => self.add_damage(segment, skipped),
             ExportPart::Batch { header, position, bytes } => {
                 let marker = header.attributes.is_control().then(|| decode_end_txn_marker(bytes));
-                let marker = marker.and_then(|it| match it.ok()??.control_type {
+                let marker = marker.and_then(|decoded| match decoded.ok()??.control_type {
                     ControlType::Commit => Some(Outcome::Committed),
                     ControlType::Abort => Some(Outcome::Aborted),
                     _ => None,
@@ -78,7 +78,8 @@ impl<'a> Collector<'a> {
         if offsets.1 >= self.anchor {
             self.bytes += batch.size;
         }
-        let (batch, source) = (Arc::new(batch), self.source);
+        let batch = Arc::new(batch);
+        let source = self.source;
         if self.grain == Grain::Batches {
             return self.add(segment, offsets, Content::Batch(batch));
         }
@@ -105,20 +106,20 @@ impl<'a> Collector<'a> {
         let payload = |shown: Option<&[u8]>, stored: Option<&[u8]>| {
             Payload::new(shown, limit)
                 .of_topic(&self.source.partition.topic)
-                .decoded_from(stored.filter(|_| stored != shown))
+                .decoded_from(if stored == shown { None } else { stored })
         };
         RecordData {
             timestamp: record.timestamp,
-            key: payload(record.key, record.stored.and_then(|it| it.key)),
-            value: payload(record.value, record.stored.and_then(|it| it.value)),
+            key: payload(record.key, record.stored.and_then(|stored| stored.key)),
+            value: payload(record.value, record.stored.and_then(|stored| stored.value)),
             headers: record.headers().take(MAX_HEADERS).map(header).collect(),
-            header_count: record.stored.map_or(0, |it| it.header_count()),
+            header_count: record.stored.map_or(0, |stored| stored.header_count()),
         }
     }
 
     fn add_damage(&mut self, segment: Offset, skipped: &Skipped) {
         let first = skipped.first_offset.or(self.next).unwrap_or(segment);
-        let last = skipped.next_offset.map(|it| it.plus(-1));
+        let last = skipped.next_offset.map(|offset| offset.plus(-1));
         let what = match skipped.reason {
             SkipReason::Corrupt => "Corrupt data",
             SkipReason::TornTail => "Corrupt or incomplete data",
@@ -130,9 +131,10 @@ impl<'a> Collector<'a> {
             Some(_) => format!("at {}", offsets_text(first, last)),
             None => format!("from {}", offsets_text(first, Some(first))),
         };
-        let size = skipped.bytes.map(|it| format!(" ({})", text::bytes(it)));
-        let cause = skipped.cause.as_ref().map(|it| format!(": {it}"));
-        let (size, cause) = (size.unwrap_or_default(), cause.unwrap_or_default());
+        let size = skipped.bytes.map(|bytes| format!(" ({})", text::bytes(bytes)));
+        let cause = skipped.cause.as_ref().map(|cause| format!(": {cause}"));
+        let size = size.unwrap_or_default();
+        let cause = cause.unwrap_or_default();
         let content = Content::Damage(format!("{what} {place}{size}{cause}."));
         self.add(segment, (first, last.unwrap_or(Offset(i64::MAX)).max(first)), content);
     }
@@ -171,23 +173,23 @@ impl<'a> Collector<'a> {
 fn mark_outcomes(entries: &mut [Entry], source: &ExportSource) {
     let mut markers = HashMap::new();
     for entry in entries.iter_mut().rev() {
-        match entry.batch().map(|it| (it.marker, it.producer(), it.transaction())) {
+        match entry.batch().map(|batch| (batch.marker, batch.producer(), batch.transaction())) {
             // Damage can hide a marker.
             None => markers.clear(),
             Some((Some(outcome), Some(producer), _)) => _ = markers.insert(producer, outcome),
             Some((.., producer)) => {
-                entry.outcome = producer.and_then(|it| markers.get(&it)).copied();
+                entry.outcome = producer.and_then(|producer| markers.get(&producer)).copied();
             }
         }
     }
-    let producer = |it: &Entry| it.batch()?.transaction().filter(|_| it.outcome.is_none());
-    let mut open = entries.iter().filter(|it| producer(it).is_some());
+    let producer = |entry: &Entry| if entry.outcome.is_none() { entry.batch()?.transaction() } else { None };
+    let mut open = entries.iter().filter(|entry| producer(entry).is_some());
     let Some(first) = open.next() else { return };
     let offsets = first.first..open.next_back().unwrap_or(first).last.plus(1);
     let aborted = source.aborted(&RealStorage, offsets);
     for entry in entries {
-        if aborted.iter().any(|it| {
-            Some(it.producer_id.0) == producer(entry) && (it.first_offset..=it.last_offset).contains(&entry.first)
+        if aborted.iter().any(|transaction| {
+            Some(transaction.producer_id.0) == producer(entry) && (transaction.first_offset..=transaction.last_offset).contains(&entry.first)
         }) {
             entry.outcome = Some(Outcome::Aborted);
         }

@@ -50,7 +50,7 @@ pub(super) fn manifest(
     let scratch_volume = json!({ "name": SCRATCH_VOLUME, "emptyDir": {} });
     let mut mounts = [storage.mounts.as_slice(), &[scratch_mount]].concat();
     let mut volumes = [storage.volumes.as_slice(), &[scratch_volume]].concat();
-    let config = vendor.and_then(|it| it.config(pod)).map(|config| {
+    let config = vendor.and_then(|vendor| vendor.config(pod)).map(|config| {
         mounts.push(config.mount);
         volumes.push(config.volume);
         config.file
@@ -83,7 +83,7 @@ pub(super) fn manifest(
     if let Some(affinity) = pod.json.pointer("/spec/affinity/nodeAffinity") {
         set("affinity", json!({ "nodeAffinity": affinity }));
     }
-    if let Some(node) = text(pod.json, "/spec/nodeName").filter(|_| storage.is_on_node()) {
+    if storage.is_on_node() && let Some(node) = text(pod.json, "/spec/nodeName") {
         set("nodeName", node.into());
     }
     let mut metadata = Map::new();
@@ -103,9 +103,9 @@ fn broker_user(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> Option<RunAs> {
         of_container.or_else(of_pod).or_else(of_status)?.as_u64()
     };
     let of_image = vendor.map(Vendor::image_user);
-    let user = id("runAsUser", "uid").or(of_image.map(|it| it.user))?;
+    let user = id("runAsUser", "uid").or(of_image.map(|image_user| image_user.user))?;
     // A user that the image does not know gets group 0, in the rescue pod too.
-    let image_group = of_image.filter(|it| it.user == user).and_then(|it| it.group);
+    let image_group = of_image.filter(|image_user| image_user.user == user).and_then(|image_user| image_user.group);
     Some(RunAs { user, group: id("runAsGroup", "gid").or(image_group) })
 }
 
@@ -131,9 +131,9 @@ fn environment(storage: &Storage, version: Option<KafkaVersion>, config: Option<
     });
     let path = format!("{SCRATCH}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
     let variables = [
-        ("KRESCUE_CONFIG", config.map(|it| it.display().to_string())),
+        ("KRESCUE_CONFIG", config.map(|path| path.display().to_string())),
         ("KRESCUE_LOG_DIRS", log_dirs),
-        ("KRESCUE_KAFKA_VERSION", version.map(|it| it.to_string())),
+        ("KRESCUE_KAFKA_VERSION", version.map(|version| version.to_string())),
         ("KRESCUE_STATE_DIR", Some(storage.state_dir().display().to_string())),
         ("PATH", Some(path)),
     ];

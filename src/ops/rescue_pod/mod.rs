@@ -79,7 +79,7 @@ impl RescuePod {
             let text = "The Kafka version is unknown. Pass --kafka-version, here or in the rescue pod.";
             warnings.push(text.to_owned());
         }
-        if vendor.is_some_and(|it| it == Vendor::Strimzi && it.config(&pod).is_none()) {
+        if vendor.is_some_and(|vendor| vendor == Vendor::Strimzi && vendor.config(&pod).is_none()) {
             let text = "The pod mounts no config map with server.config. A repair of the metadata log needs that file with --config.";
             warnings.push(text.to_owned());
         }

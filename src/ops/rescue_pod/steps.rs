@@ -59,7 +59,7 @@ pub(super) fn hold_down(pod: &BrokerPod<'_>, vendor: Option<Vendor>) -> HoldDown
         Some(("StatefulSet", name)) => hold.remove(pod, "statefulset", name),
         Some(("ReplicaSet", name)) => {
             let deployment = deployment(name);
-            let (kind, name) = deployment.as_deref().map_or(("replicaset", name), |it| ("deployment", it));
+            let (kind, name) = deployment.as_deref().map_or(("replicaset", name), |name| ("deployment", name));
             hold.before = vec![run(&["scale", kind, name, "--replicas=0"])];
             hold.after = vec![run(&["scale", kind, name, "--replicas=1"])];
         }

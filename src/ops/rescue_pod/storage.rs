@@ -47,14 +47,19 @@ impl Storage {
         };
         let outlives_pod = |dir: &PathBuf| mount_of(dir).and_then(volume_of).is_some_and(is_persistent);
 
-        let (shown, shown_metadata) = (LOG_DIRS.in_pod(pod), METADATA_DIR.in_pod(pod));
+        let shown = LOG_DIRS.in_pod(pod);
+        let shown_metadata = METADATA_DIR.in_pod(pod);
         // Strimzi's log dirs cannot be configured. Another vendor's may be, in a file that is not part of the pod.
         let is_strimzi = vendor == Some(Vendor::Strimzi);
         let configured = given.map(<[_]>::to_vec).or_else(|| dirs_of(&shown));
         let is_certain = configured.is_some() || is_strimzi;
         let has_default = shown == Shown::Unset || is_strimzi;
         let dirs =
-            configured.or_else(|| Some(vendor.filter(|_| has_default)?.default_log_dirs(pod))).unwrap_or_default();
+            match (configured, vendor) {
+(Some(dirs), _) => dirs,
+(None, Some(vendor)) if has_default => vendor.default_log_dirs(pod),
+(None, _) => Vec::new(),
+};
         let log_dirs = match dirs.iter().find(|dir| !outlives_pod(dir)) {
             Some(dir) if is_certain => {
                 return Err(refusal(format!("the log dir {} is not on a persistent volume", dir.display())));
@@ -75,7 +80,8 @@ impl Storage {
             let mut mounted = data_dirs.iter().zip(&data_mounts);
             mounted.try_for_each(|(dir, mount)| check_image_volume(pod, dir, mount))?;
         }
-        let (mut volumes, mut mounts) = (Vec::new(), Vec::new());
+        let mut volumes = Vec::new();
+        let mut mounts = Vec::new();
         for mount in all_mounts {
             let is_needed = |volume: &&Value| is_claim(volume) || data_mounts.contains(&mount);
             if let Some(volume) = volume_of(mount).filter(is_needed) {
@@ -89,9 +95,10 @@ impl Storage {
             return Err(refusal(format!("the broker in {} mounts no persistent volume claim", pod.name)));
         }
         // Kafka does not start with an unknown directory in a log dir, and a mount may itself be one.
-        let writable = mounts.iter().filter(|mount| mount.get("readOnly") != Some(&Value::Bool(true)));
+        let other_mounts = if log_dirs.is_some() { mounts.as_slice() } else { &[] };
+let writable = other_mounts.iter().filter(|mount| mount.get("readOnly") != Some(&Value::Bool(true)));
         let lasting_state_dir = (data_mounts.iter().copied())
-            .chain(writable.filter(|_| log_dirs.is_some()))
+            .chain(writable)
             .map(|mount| mount_path(mount).join("krescue"))
             .find(|state| !data_dirs.iter().any(|dir| state.starts_with(dir)));
         Ok(Self {
@@ -99,7 +106,7 @@ impl Storage {
             mounts,
             log_dirs,
             lasting_state_dir,
-            doubt: doubt(pod, &shown, &shown_metadata).filter(|_| given.is_none() && !is_strimzi),
+            doubt: if given.is_none() && !is_strimzi { doubt(pod, &shown, &shown_metadata) } else { None },
         })
     }
 
@@ -154,7 +161,7 @@ fn check_image_volume(pod: &BrokerPod<'_>, dir: &Path, mount: &Value) -> Result<
     if !dir.starts_with(IMAGE_VOLUME) || mount_path(mount).starts_with(IMAGE_VOLUME) {
         return Ok(());
     }
-    let namespace = pod.namespace.map(|it| format!(" -n {}", shell::quote(it)));
+    let namespace = pod.namespace.map(|namespace| format!(" -n {}", shell::quote(namespace)));
     Err(OpError::refused(format!(
         "{} may be on the image's own volume {IMAGE_VOLUME}, and not on the volume at {}",
         dir.display(),
@@ -197,8 +204,8 @@ fn mounts_config(pod: &BrokerPod<'_>) -> bool {
     items(pod.container, "/volumeMounts").iter().any(|mount| {
         let path = mount_path(mount);
         let volume = pod.volume_of(mount);
-        (path.ends_with("server.properties") || CONFIG_DIRS.iter().any(|it| path == Path::new(it)))
-            && volume.is_none_or(|it| it.get("emptyDir").is_none())
+        (path.ends_with("server.properties") || CONFIG_DIRS.iter().any(|dir| path == Path::new(dir)))
+            && volume.is_none_or(|volume| volume.get("emptyDir").is_none())
     })
 }
 

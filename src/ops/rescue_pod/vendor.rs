@@ -62,7 +62,7 @@ impl Vendor {
         let data_mounts = items(pod.container, "/volumeMounts").iter().filter_map(|mount| {
             let number = text(mount, "/name")?.strip_prefix("data")?.trim_start_matches('-');
             let is_data = number.bytes().all(|byte| byte.is_ascii_digit());
-            text(mount, "/mountPath").map(Path::new).filter(|_| is_data)
+            if is_data { text(mount, "/mountPath").map(Path::new) } else { None }
         });
         let below = |name: &str| -> Vec<PathBuf> { data_mounts.map(|mount| mount.join(name)).collect() };
         match self {
@@ -85,14 +85,15 @@ impl Vendor {
 
     /// Returns the configuration, if the vendor mounts it complete. The others assemble it when the container starts.
     pub(super) fn config(self, pod: &BrokerPod<'_>) -> Option<MountedConfig> {
-        let mut mounts = items(pod.container, "/volumeMounts").iter().filter(|_| self == Self::Strimzi);
+        if self != Self::Strimzi { return None; }
+let mut mounts = items(pod.container, "/volumeMounts").iter();
         let dir = mounts.find_map(|mount| {
             let path = Path::new(text(mount, "/mountPath")?);
             path.ends_with(STRIMZI_CONFIG_DIR).then_some((mount.get("name")?, path))
         });
         let (name, path) = dir?;
         let mut volumes = items(pod.json, "/spec/volumes").iter();
-        let volume = volumes.find(|it| it.get("name") == Some(name) && it.get("configMap").is_some())?;
+        let volume = volumes.find(|volume| volume.get("name") == Some(name) && volume.get("configMap").is_some())?;
         Some(MountedConfig {
             volume: volume.clone(),
             mount: json!({ "name": name, "mountPath": path, "readOnly": true }),
@@ -113,7 +114,7 @@ impl Vendor {
         };
         // A tag may go on with a build or an architecture, as in 3.9.0-debian-12-r1 or 7.9.1.arm64.
         let numbers: Vec<&str> = version.split(['.', '-']).take(3).collect();
-        if numbers.len() < 3 || numbers.iter().any(|it| it.parse::<u16>().is_err()) {
+        if numbers.len() < 3 || numbers.iter().any(|number| number.parse::<u16>().is_err()) {
             return None;
         }
         let suffix = if self == Self::Confluent { "-ccs" } else { "" };

@@ -53,7 +53,8 @@ pub(crate) fn add_cleaner_facts(host: &Host, retention: &mut HostRetention) {
         let change = topic.cleaner_change(host);
         let shared: Vec<&RetainedLog> = topic.logs.iter().map(|log| &**log).collect();
         let missing = |delay| most_missing_for_copy(&shared, delay, topic.free, retention.now);
-        let (as_set, without_delay) = (missing(DeleteDelay::AsSet), missing(DeleteDelay::Zero));
+        let as_set = missing(DeleteDelay::AsSet);
+        let without_delay = missing(DeleteDelay::Zero);
         for log in topic.logs {
             log.limits.evidence.missing_for_copy = as_set;
             log.limits.evidence.missing_without_delay = without_delay;
@@ -74,7 +75,8 @@ pub(crate) fn sample_kept_shares<'a>(
     let mut cleaned: Vec<_> = logs.iter_mut().filter(is_cleaned).collect();
     cleaned.order_by_cached_key(|log| Reverse(log.facts.bytes()));
     for log in cleaned.into_iter().take(MAX_SAMPLED) {
-        let (dir, segments) = (dir_of(&log.facts), segment_sizes(&log.facts));
+        let dir = dir_of(&log.facts);
+        let segments = segment_sizes(&log.facts);
         log.limits.evidence.kept =
             log.facts.cleaner_offset.and_then(|first_dirty| read_kept_share(host.disk(), &dir, &segments, first_dirty));
     }
@@ -87,7 +89,7 @@ pub(crate) fn sample_kept_shares<'a>(
     topics.order_by_cached_key(|topic| (!needs_keys(topic), Reverse(topic.bytes())));
     for topic in topics.into_iter().take(MAX_KEY_SAMPLES) {
         let largest = topic.logs.iter().map(|log| &log.facts).max_by_key(|facts| facts.bytes());
-        let sample = largest.and_then(|it| sample_keys(host, &dir_of(it), &segment_sizes(it), it.cleaner_offset));
+        let sample = largest.and_then(|log| sample_keys(host, &dir_of(log), &segment_sizes(log), log.cleaner_offset));
         let Some(sample) = sample else { continue };
         for log in topic.logs {
             log.limits.evidence.kept = sample.correct(log.limits.evidence.kept);

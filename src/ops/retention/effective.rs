@@ -177,7 +177,7 @@ impl EffectiveConfig {
         let mut reported = self.reported.clone();
         if self.from_other_brokers {
             for settings in reported.values_mut() {
-                settings.retain(|_, it| !self.may_be_edited(it.source));
+                settings.retain(|_, setting| !self.may_be_edited(setting.source));
             }
         }
         SettingsTable::new(&self.levels(""), overrides, reported).without_levels(|source| self.may_be_edited(source))

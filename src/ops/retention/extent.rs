@@ -49,13 +49,13 @@ impl<'a> Extent<'a> {
         if let Self::NextPass(Some(plan)) = self {
             let logs = plan
                 .partitions()
-                .filter(|it| matches!(it.verdict, Verdict::Nothing | Verdict::Recover | Verdict::Ask(_)));
-            scanned.extend(logs.map(|it| match (&it.verdict, it.segments.split_last()) {
+                .filter(|log| matches!(log.verdict, Verdict::Nothing | Verdict::Recover | Verdict::Ask(_)));
+            scanned.extend(logs.map(|log| match (&log.verdict, log.segments.split_last()) {
                 // A decision can keep the records after the damage.
                 (Verdict::Ask(_), Some((active, closed))) if active.valid_bytes < Some(active.bytes) => {
-                    (&*it.dir_name, closed)
+                    (&*log.dir_name, closed)
                 }
-                _ => (&*it.dir_name, it.segments.as_slice()),
+                _ => (&*log.dir_name, log.segments.as_slice()),
             }));
         }
         let rules = BrokerRules { remote_storage: true, ..config.broker_rules() };
@@ -64,7 +64,7 @@ impl<'a> Extent<'a> {
             let topic = partition.topic.as_str();
             let what_if = match self {
                 Self::Everything | Self::Since(_) => return None,
-                Self::Cleanup(names, limits, _) if names.is_empty() || names.iter().any(|it| it.starts_with(topic)) => {
+                Self::Cleanup(names, limits, _) if names.is_empty() || names.iter().any(|name| name.starts_with(topic)) => {
                     limits
                 }
                 _ => WhatIf::default(),
@@ -75,13 +75,13 @@ impl<'a> Extent<'a> {
                 .or_insert_with(|| RetentionLimits::of(topic, &config.of(topic).0, rules));
             let stricter = |limit: i64, other: Option<i64>| {
                 let limits = other.into_iter().chain([limit]);
-                limits.filter(|it| *it >= 0 && own.deletes()).min()
+                limits.filter(|limit| *limit >= 0 && own.deletes()).min()
             };
             let max_bytes = stricter(own.retention_bytes, what_if.retention_bytes);
             // The size limit waits for a compaction that is due, and that depends on every segment.
             let needs_all = own.policy.compacts() && max_bytes.is_some() && !skips_batches;
             let max_age = stricter(own.retention_ms, what_if.retention_ms);
-            let log_start = live.and_then(|it| it.log_starts.get(partition));
+            let log_start = live.and_then(|live| live.log_starts.get(partition));
             Some(Frontier {
                 expired_before: max_age.map(|ms| Timestamp(now.0.saturating_sub(ms))),
                 max_bytes: max_bytes.map(i64::unsigned_abs),

@@ -41,13 +41,15 @@ pub(super) fn report_hanging(
     let options = kafka_options(context, bootstrap.as_deref().unwrap_or("HOST:PORT"));
     for log in &mut host.logs {
         let facts = &mut log.facts;
-        let is_overdue = |it: &OpenTransaction| observed.0.saturating_sub(it.timestamp.0) > max_timeout;
+        let is_overdue = |transaction: &OpenTransaction| observed.0.saturating_sub(transaction.timestamp.0) > max_timeout;
         let open = facts.open_transaction.filter(is_overdue);
-        let is_alive = live.is_some_and(|it| it.transactions.alive.contains(&facts.topic_partition));
-        let Some(open) = open.filter(|_| facts.role == LogRole::Current && !is_alive) else {
+        let is_alive = live.is_some_and(|live| live.transactions.alive.contains(&facts.topic_partition));
+        if facts.role != LogRole::Current || is_alive { continue; }
+let Some(open) = open else {
             continue;
         };
-        let (partition, start) = (&facts.topic_partition, open.first_offset);
+        let partition = &facts.topic_partition;
+        let start = open.first_offset;
         let text = hanging_text(&open, log.limits.policy.compacts(), host.now);
         let next = format!(
             "While the partition has a leader, check it with its coordinator and plan the abort with `{}`. \
@@ -80,7 +82,7 @@ impl ReportedTransactions {
         let oldest = ask_oldest(client, id, partitions).await;
         let now = clock::now();
         let idle = oldest.iter().filter_map(|(partition, open)| {
-            let open = open.filter(|it| now.0.saturating_sub(it.timestamp.0) > IDLE_MS)?;
+            let open = open.filter(|open| now.0.saturating_sub(open.timestamp.0) > IDLE_MS)?;
             Some((partition.clone(), open.first_offset))
         });
         let idle: BTreeMap<TopicPartition, Offset> = idle.collect();
@@ -91,7 +93,7 @@ impl ReportedTransactions {
             .filter(|row| row.state == TransactionState::Active && idle.get(&row.partition) == Some(&row.start_offset));
         let mut alive: BTreeSet<_> = active.map(|row| row.partition).collect();
         for (partition, open) in ask_oldest(client, id, &names).await {
-            if open.map(|it| it.first_offset) != idle.get(&partition).copied() {
+            if open.map(|open| open.first_offset) != idle.get(&partition).copied() {
                 alive.insert(partition);
             }
         }
@@ -109,11 +111,11 @@ async fn ask_oldest(
     let answers = answers.unwrap_or_default().into_iter();
     answers
         .filter_map(|(partition, answer)| {
-            let oldest = answer.ok()?.into_iter().min_by_key(|it| it.start_offset);
-            let oldest = oldest.map(|it| OpenTransaction {
-                producer_id: it.producer_id,
-                first_offset: it.start_offset,
-                timestamp: it.last_timestamp,
+            let oldest = answer.ok()?.into_iter().min_by_key(|transaction| transaction.start_offset);
+            let oldest = oldest.map(|transaction| OpenTransaction {
+                producer_id: transaction.producer_id,
+                first_offset: transaction.start_offset,
+                timestamp: transaction.last_timestamp,
             });
             Some((partition, oldest))
         })

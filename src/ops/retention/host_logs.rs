@@ -256,8 +256,8 @@ fn add_late_writes(
         let alive = alive.and_then(|times| times.high_watermarks);
         let late = alive.and_then(|at| LateWrite::find(log, written, at));
         let topic = &log.facts.topic_partition.topic;
-        log.limits.evidence.late_write = late
-            .filter(|_| !*uses_broker_time.entry(topic.clone()).or_insert_with(|| settings.uses_broker_time(topic)));
+        let is_late = late.is_some() && !*uses_broker_time.entry(topic.clone()).or_insert_with(|| settings.uses_broker_time(topic));
+log.limits.evidence.late_write = if is_late { late } else { None };
     }
 }
 
@@ -268,7 +268,8 @@ fn retention_spec(
     selection: Option<BTreeSet<TopicPartition>>,
 ) -> RetentionSpec {
     let asked = Arc::clone(config);
-    let (compacted, known) = (Arc::clone(config), Mutex::new(BTreeMap::new()));
+    let compacted = Arc::clone(config);
+    let known = Mutex::new(BTreeMap::new());
     RetentionSpec {
         log_dirs: host.log_dirs.clone(),
         selection,

@@ -18,11 +18,11 @@ pub(crate) fn segment_size_findings<'a>(logs: &'a [RetainedLog], log_dirs: &[Pat
     }
     let mut found = Vec::new();
     for dirs in volumes.values() {
-        if let Some(space) = dirs.first().and_then(|it| VolumeSpace::of(it).ok()).filter(|it| it.total > 0) {
-            found.extend(oversized_segments(logs.iter().filter(|it| dirs.contains(&&it.facts.log_dir)), space.total));
+        if let Some(space) = dirs.first().and_then(|dir| VolumeSpace::of(dir).ok()).filter(|space| space.total > 0) {
+            found.extend(oversized_segments(logs.iter().filter(|log| dirs.contains(&&log.facts.log_dir)), space.total));
         }
     }
-    found.order_by_key(|it: &OversizedSegments<'_>| it.segment_bytes);
+    found.order_by_key(|oversized: &OversizedSegments<'_>| oversized.segment_bytes);
     let mut findings = BTreeMap::new();
     for oversized in found {
         findings.entry(oversized.topic).or_insert_with(|| finding(oversized));

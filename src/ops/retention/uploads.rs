@@ -31,8 +31,9 @@ pub(super) fn add_uploads(
         let reported = live.and_then(|live| live.uploads.get(&facts.topic_partition));
         log.limits.evidence.uploaded_until = reported.copied();
         let dir = facts.log_dir.join(&facts.dir_name);
-        let lineage = read_lineage(host.disk(), &dir).filter(|_| reported.is_none());
-        let first = facts.segments.first().map(|it| it.base_offset);
+        let lineage = read_lineage(host.disk(), &dir);
+let lineage = if reported.is_none() { lineage } else { None };
+        let first = facts.segments.first().map(|segment| segment.base_offset);
         let local_start = first.unwrap_or(Offset::ZERO).max(facts.log_start_offset);
         if let Some(lineage) = &lineage {
             let id = (lineage.topic_id, facts.topic_partition.partition);
@@ -78,7 +79,7 @@ pub(super) fn add_uploads(
 pub(crate) async fn ask_uploads(client: &Client, host: &Host, logs: &mut ReportedLogs) {
     let tiered = logs.settings.iter().filter(|(_, settings)| {
         let enable = settings.get(ConfigKey::REMOTE_STORAGE_ENABLE.topic);
-        enable.is_some_and(|it| it.value.eq_ignore_ascii_case("true"))
+        enable.is_some_and(|setting| setting.value.eq_ignore_ascii_case("true"))
     });
     let topics: Vec<String> = tiered.map(|(topic, _)| topic.clone()).collect();
     if topics.is_empty() {
@@ -106,7 +107,7 @@ fn local_replicas(metadata: &ClusterMetadata, host: &Host) -> BTreeMap<i32, BTre
     for (partition, known) in &metadata.partitions {
         let mut dirs = host.log_dirs.iter();
         let local = dirs.find_map(|dir| read_lineage(host.disk(), &dir.join(partition.to_string())));
-        let local = local.filter(|it| metadata.topic_ids.get(&partition.topic) == Some(&it.topic_id));
+        let local = local.filter(|lineage| metadata.topic_ids.get(&partition.topic) == Some(&lineage.topic_id));
         if let Some((leader, local)) = known.leader.zip(local) {
             let replicas = by_leader.entry(leader).or_default();
             replicas.insert(partition.clone(), local);

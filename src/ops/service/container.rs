@@ -26,7 +26,8 @@ pub(super) type Call = fn(&[String]) -> Result<String, OpError>;
 ///
 /// With `-z`, grep takes the list of processes as one line. It fails if that names Kafka, and also if there is no list.
 pub(super) fn stop_line(engine: ContainerEngine, name: &str) -> String {
-    let (program, name) = (engine.program(), shell::quote(name));
+    let program = engine.program();
+    let name = shell::quote(name);
     format!(
         "{program} top {name} | grep -qvz kafka.Kafka && {program} stop -t 0 {name} || {program} stop -t {STOP_SECONDS} {name}"
     )

@@ -49,7 +49,7 @@ pub(crate) fn check(context: &Context, host: &Host, action: ServiceAction) -> Re
     if action == ServiceAction::Stop {
         return Ok(());
     }
-    if let Some(job) = host.last_job(context).filter(|it| it.state == JobState::Running) {
+    if let Some(job) = host.last_job(context).filter(|job| job.state == JobState::Running) {
         return Err(OpError::refused(format!("job {} is changing the log dirs", job.id)).hint("Wait for its end."));
     }
     match presence_of(&host.candidate, &host.guarded) {

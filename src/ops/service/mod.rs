@@ -70,5 +70,5 @@ pub(crate) fn hold_line(host: &Host) -> Option<String> {
 /// Checks whether this is the packaged recovery, after which systemd starts the broker by itself.
 pub(crate) fn is_unattended() -> bool {
     let groups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    groups.lines().any(|it| std::path::Path::new(it).ends_with("krescue-recover.service"))
+    groups.lines().any(|line| std::path::Path::new(line).ends_with("krescue-recover.service"))
 }

@@ -10,12 +10,12 @@ use crate::terms::shell;
 /// Returns why `action` must not run: it would cost the broker a log dir. A deleted one is named first.
 pub(super) fn obstacle(host: &Host, action: ServiceAction) -> Option<Problem> {
     let removal = host.launch.removal(&host.candidate)?;
-    let dirs = removal.dirs.iter().filter(|it| match action {
-        ServiceAction::Stop => it.is_deleted,
+    let dirs = removal.dirs.iter().filter(|dir| match action {
+        ServiceAction::Stop => dir.is_deleted,
         // A start of the same container removes nothing.
         ServiceAction::Start => removal.unit.is_some(),
     });
-    Some(dir_problem(&removal, dirs.min_by_key(|it| !it.is_deleted)?))
+    Some(dir_problem(&removal, dirs.min_by_key(|dir| !dir.is_deleted)?))
 }
 
 /// Returns everything that a stop removes, and the other containers that it stops.
@@ -24,7 +24,7 @@ pub(crate) fn problems(host: &Host) -> Vec<Problem> {
         return Vec::new();
     };
     let name = shell::quote(&removal.container);
-    let mut problems: Vec<Problem> = removal.dirs.iter().map(|it| dir_problem(&removal, it)).collect();
+    let mut problems: Vec<Problem> = removal.dirs.iter().map(|dir| dir_problem(&removal, dir)).collect();
     if problems.is_empty() && removal.is_automatic && removal.unit.is_none() {
         let text = format!(
             "A stop removes the container {name}, because it was started with --rm. Its log dirs stay, but krescue cannot \
@@ -48,14 +48,16 @@ fn problem(severity: Severity, text: String) -> Problem {
 }
 
 fn dir_problem(removal: &Removal, dir: &RemovedDir) -> Problem {
-    let (name, inside) = (shell::quote(&removal.container), dir.inside.display());
+    let name = shell::quote(&removal.container);
+    let inside = dir.inside.display();
     let program = removal.engine.program();
     let remover = match &removal.unit {
         Some(unit) if !removal.is_automatic => format!("{unit} removes the container {name}"),
         _ => format!("{} removes the container {name}, which was started with --rm", removal.engine.name()),
     };
     let copy = || {
-        let (from, to) = (shell::quote_path(&dir.on_host), shell::quote_path(&dir.inside));
+        let from = shell::quote_path(&dir.on_host);
+        let to = shell::quote_path(&dir.inside);
         let pause = if removal.is_running { format!("{program} pause {name}; ") } else { String::new() };
         format!(
             "Copy it to a lasting directory, and mount the copy in a new container with -v DIR:{to}. This copies it: \

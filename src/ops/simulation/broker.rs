@@ -45,15 +45,15 @@ pub(super) struct Broker {
 impl Broker {
     pub(super) fn start(cluster: &Cluster, script: Script) -> Outcome<Self> {
         let host = &cluster.host;
-        let mut dirs = host.log_dirs.iter().map(|it| it.join(format!("{METADATA_TOPIC}-0")));
-        let found = dirs.find(|it| it.is_dir()).zip(host.topics().image.as_ref());
+        let mut dirs = host.log_dirs.iter().map(|dir| dir.join(format!("{METADATA_TOPIC}-0")));
+        let found = dirs.find(|dir| dir.is_dir()).zip(host.topics().image.as_ref());
         let (dir, image) = found.ok_or("the metadata log is missing")?;
         let recovery = recover(cluster, HandOver::None, Vec::new())?;
         let locks = host.log_dirs.iter().map(|dir| LogDirLock::acquire(&RealStorage, dir)).collect::<Result<_, _>>()?;
         for dir in &host.log_dirs {
             tidy(dir, Timestamp(image.timestamp.0.min(clock::now().0) - script.file_age_ms))?;
         }
-        let busy = cluster.copies.iter().filter(|it| Some(it.0.topic.as_str()) == script.busy_topic);
+        let busy = cluster.copies.iter().filter(|copy| Some(copy.0.topic.as_str()) == script.busy_topic);
         Ok(Self {
             locks,
             startup: Some(Startup::new(&recovery.plan, &host.launch, script.recovery_time)),
@@ -92,7 +92,7 @@ impl Broker {
         written?;
         self.write_metadata(cluster)?;
         recover(cluster, HandOver::Clean, self.locks)?;
-        let epoch = cluster.image.broker(cluster.id).map_or(-1, |it| it.broker_epoch);
+        let epoch = cluster.image.broker(cluster.id).map_or(-1, |broker| broker.broker_epoch);
         for dir in &cluster.host.log_dirs {
             replace(&dir.join(CLEAN_SHUTDOWN_MARKER), &clean_shutdown::encode(epoch), clock::now())?;
         }
@@ -100,15 +100,16 @@ impl Broker {
     }
 
     fn produce(&mut self, cluster: &mut Cluster) -> Outcome {
-        let record_bytes: u64 = self.producers.iter().map(|it| it.1.record_bytes()).sum();
+        let record_bytes: u64 = self.producers.iter().map(|producer| producer.1.record_bytes()).sum();
         let bytes = f64::from(u32::try_from(record_bytes)? * RECORDS_PER_TICK);
-        let quota = cluster.image.quotas().filter_map(|it| it.1.get("producer_byte_rate").copied()).reduce(f64::min);
+        let quota = cluster.image.quotas().filter_map(|quota| quota.1.get("producer_byte_rate").copied()).reduce(f64::min);
         self.allowance += quota.map_or(bytes, |rate| bytes.min(rate * super::TICK.as_secs_f64()));
         if self.producers.is_empty() || self.allowance < bytes {
             return Ok(());
         }
         self.allowance -= bytes;
-        let (config, now) = (cluster.config(), clock::now());
+        let config = cluster.config();
+        let now = clock::now();
         for (partition, producer) in &self.producers {
             if let Some((copy, known)) = cluster.copies.get_mut(partition).zip(cluster.image.partition(partition)) {
                 copy.roll_if_over(u64::try_from(config.of(&partition.topic).0.segment_bytes.value)?, now)?;
@@ -128,7 +129,7 @@ impl Broker {
             // A record is dated by the batch before it, which a real controller has written a moment ago.
             let no_op = NewRecord { value: Some(&NO_OP_RECORD), ..NewRecord::default() };
             self.metadata.append(std::iter::once(no_op), cluster.image.epoch, clock::now())?;
-            let records = cluster.unwritten.iter().map(|it| NewRecord { value: Some(it), ..NewRecord::default() });
+            let records = cluster.unwritten.iter().map(|record| NewRecord { value: Some(record), ..NewRecord::default() });
             self.metadata.append(records, cluster.image.epoch, clock::now())?;
             cluster.unwritten.clear();
             cluster.image.next_offset = self.metadata.end;
@@ -158,9 +159,9 @@ fn recover(cluster: &Cluster, hand_over: HandOver, locks: Vec<LogDirLock>) -> Ou
 /// Opens the logs at the end of a startup, and registers the broker.
 fn open(cluster: &mut Cluster) -> Outcome {
     let markers = cluster.host.log_dirs.iter().map(|dir| dir.join(CLEAN_SHUTDOWN_MARKER));
-    markers.filter(|it| it.exists()).try_for_each(|it| files::remove_file(&it))?;
+    markers.filter(|marker| marker.exists()).try_for_each(|marker| files::remove_file(&marker))?;
     cluster.local = cluster.read_local()?;
-    let emptiest = cluster.host.log_dirs.iter().max_by_key(|dir| VolumeSpace::of(dir).map_or(0, |it| it.free));
+    let emptiest = cluster.host.log_dirs.iter().max_by_key(|dir| VolumeSpace::of(dir).map_or(0, |space| space.free));
     let emptiest = emptiest.ok_or("no log dir is usable")?;
     for (partition, leader) in &cluster.copies {
         let found = cluster.local.remove(partition);
@@ -172,12 +173,12 @@ fn open(cluster: &mut Cluster) -> Outcome {
         cluster.local.insert(partition.clone(), replica);
     }
     if cluster.image.broker(cluster.id).is_none() {
-        let own = cluster.addresses().into_iter().find(|it| it.1 == cluster.id).ok_or("the broker has no listener")?;
+        let own = cluster.addresses().into_iter().find(|listener| listener.1 == cluster.id).ok_or("the broker has no listener")?;
         let address = Address::parse(&own.0)?;
         cluster.commit(encode::registration(cluster.id, cluster.image.next_offset.0, &address.host, address.port));
     }
     cluster.set_fenced(cluster.id, false);
-    let led: Vec<_> = cluster.local.keys().filter(|it| !cluster.copies.contains_key(it)).cloned().collect();
+    let led: Vec<_> = cluster.local.keys().filter(|partition| !cluster.copies.contains_key(partition)).cloned().collect();
     for partition in &led {
         cluster.join(partition);
     }
@@ -189,7 +190,9 @@ fn open(cluster: &mut Cluster) -> Outcome {
 fn tidy(dir: &Path, written: Timestamp) -> Outcome {
     let now = clock::now();
     for entry in fs::read_dir(dir)?.flatten() {
-        let (path, name, metadata) = (entry.path(), entry.file_name(), entry.metadata()?);
+        let path = entry.path();
+        let name = entry.file_name();
+        let metadata = entry.metadata()?;
         let name = name.to_string_lossy();
         match DirName::parse(&name) {
             DirName::Delete(_) if metadata.is_dir() => files::remove_dir_all(&path)?,
@@ -206,10 +209,11 @@ fn tidy(dir: &Path, written: Timestamp) -> Outcome {
 
 /// Fetches from the leaders, and joins the ISR of each partition that has caught up.
 fn follow(cluster: &mut Cluster) -> Outcome {
-    let (mut fetches, mut caught_up) = (0..FETCHES_PER_TICK, Vec::new());
+    let mut fetches = 0..FETCHES_PER_TICK;
+    let mut caught_up = Vec::new();
     for (partition, replica) in &mut cluster.local {
         let Some(leader) = cluster.copies.get(partition) else { continue };
-        let is_in_sync = cluster.image.partition(partition).is_some_and(|it| it.isr.contains(&cluster.id));
+        let is_in_sync = cluster.image.partition(partition).is_some_and(|state| state.isr.contains(&cluster.id));
         if !is_in_sync && fetches.next().is_none() {
             continue;
         }
@@ -231,20 +235,20 @@ fn follow(cluster: &mut Cluster) -> Outcome {
 fn write_checkpoints(cluster: &Cluster) -> Outcome {
     for dir in &cluster.host.log_dirs {
         let write = |name: &str, offset: fn(&Replica) -> Offset| {
-            let here = cluster.local.iter().filter(|it| it.1.dir.starts_with(dir));
+            let here = cluster.local.iter().filter(|local| local.1.dir.starts_with(dir));
             let entries = here.map(|(partition, replica)| (partition.clone(), offset(replica))).collect();
             replace(&dir.join(name), &OffsetCheckpoint::new(entries).encode(), clock::now())
         };
-        write(HIGH_WATERMARK_CHECKPOINT, |it| it.end)?;
-        write(LOG_START_CHECKPOINT, |it| it.start)?;
-        write(RECOVERY_POINT_CHECKPOINT, |it| it.segment_of(it.end))?;
+        write(HIGH_WATERMARK_CHECKPOINT, |replica| replica.end)?;
+        write(LOG_START_CHECKPOINT, |replica| replica.start)?;
+        write(RECOVERY_POINT_CHECKPOINT, |replica| replica.segment_of(replica.end))?;
     }
     Ok(())
 }
 
 /// Replaces a small file through a temporary one with Kafka's name for it.
 pub(super) fn replace(path: &Path, bytes: &[u8], at: Timestamp) -> Outcome {
-    if !fs::read(path).is_ok_and(|it| it == bytes) {
+    if !fs::read(path).is_ok_and(|current| current == bytes) {
         let new = path.with_extension("tmp");
         files::write(&new, bytes)?;
         files::rename(&new, path)?;

@@ -53,9 +53,10 @@ fn read_facts(log_dirs: Vec<PathBuf>) -> Outcome<Vec<LogFacts>> {
 
 pub(super) fn read_replicas(log_dirs: Vec<PathBuf>) -> Outcome<Replicas> {
     let logs = read_facts(log_dirs)?.into_iter();
-    let replicas = logs.filter(|it| it.topic_partition.topic != METADATA_TOPIC).map(|it| {
-        let (dir, start) = (it.log_dir.join(&it.dir_name), it.log_start_offset);
-        (it.topic_partition, Replica { dir, start, end: it.log_end_offset.unwrap_or(start) })
+    let replicas = logs.filter(|log| log.topic_partition.topic != METADATA_TOPIC).map(|log| {
+        let dir = log.log_dir.join(&log.dir_name);
+        let start = log.log_start_offset;
+        (log.topic_partition, Replica { dir, start, end: log.log_end_offset.unwrap_or(start) })
     });
     Ok(replicas.collect())
 }
@@ -83,21 +84,22 @@ impl Cluster {
 
     /// Returns the broker id for each address.
     pub(super) fn addresses(&self) -> BTreeMap<String, i32> {
-        let own = BrokerListener::all_of(&self.host.candidate.broker).into_iter().flat_map(|it| it.addresses);
+        let own = BrokerListener::all_of(&self.host.candidate.broker).into_iter().flat_map(|listener| listener.addresses);
         let registered = self
             .image
             .brokers()
-            .flat_map(|(id, broker)| broker.endpoints.iter().map(move |it| (format!("{}:{}", it.host, it.port), id)));
-        own.map(|it| (it, self.id)).chain(registered).collect()
+            .flat_map(|(id, broker)| broker.endpoints.iter().map(move |endpoint| (format!("{}:{}", endpoint.host, endpoint.port), id)));
+        own.map(|address| (address, self.id)).chain(registered).collect()
     }
 
     pub(super) fn is_up(&self, broker: i32) -> bool {
-        self.image.broker(broker).is_some_and(|it| !it.fenced)
+        self.image.broker(broker).is_some_and(|broker| !broker.fenced)
     }
 
     pub(super) fn replica(&self, broker: i32, partition: &TopicPartition) -> Option<&Replica> {
-        self.image.partition(partition).filter(|it| it.replicas.contains(&broker))?;
-        self.copies.get(partition).filter(|_| broker != self.id).or_else(|| self.local.get(partition))
+        self.image.partition(partition).filter(|state| state.replicas.contains(&broker))?;
+        if broker != self.id && let Some(copy) = self.copies.get(partition) { return Some(copy); }
+self.local.get(partition)
     }
 
     pub(super) fn config(&self) -> EffectiveConfig {
@@ -114,7 +116,7 @@ impl Cluster {
     }
 
     pub(super) fn set_fenced(&mut self, broker: i32, is_fenced: bool) {
-        if let Some(known) = self.image.broker(broker).filter(|it| it.fenced != is_fenced) {
+        if let Some(known) = self.image.broker(broker).filter(|known| known.fenced != is_fenced) {
             self.commit(encode::fencing(broker, known.broker_epoch, is_fenced));
         }
     }
@@ -141,10 +143,11 @@ impl Cluster {
 
     /// Puts this host's replica in the ISR, and notes its log dir. It leads only a partition that no other broker leads.
     pub(super) fn join(&mut self, partition: &TopicPartition) {
-        let (id, leads) = (self.id, !self.copies.contains_key(partition));
+        let id = self.id;
+        let leads = !self.copies.contains_key(partition);
         let meta =
-            self.local.get(partition).and_then(|it| std::fs::read(it.dir.with_file_name("meta.properties")).ok());
-        let directory = meta.and_then(|it| MetaProperties::parse(&it).ok()?.directory_id);
+            self.local.get(partition).and_then(|replica| std::fs::read(replica.dir.with_file_name("meta.properties")).ok());
+        let directory = meta.and_then(|bytes| MetaProperties::parse(&bytes).ok()?.directory_id);
         self.change(partition, |record| {
             record.isr.clone_from(&record.replicas);
             record.elr.clear();
@@ -152,7 +155,7 @@ impl Cluster {
             if leads {
                 record.leader = id;
             }
-            let own = record.replicas.iter().zip(&mut record.directories).find(|it| *it.0 == id);
+            let own = record.replicas.iter().zip(&mut record.directories).find(|(replica, _)| **replica == id);
             if let Some(((_, known), directory)) = own.zip(directory) {
                 *known = directory;
             }
@@ -161,11 +164,12 @@ impl Cluster {
 
     /// Takes this host's broker out of the cluster.
     pub(super) fn fence(&mut self) {
-        let (id, has_elr) = (self.id, self.image.feature("eligible.leader.replicas.version").is_some());
+        let id = self.id;
+        let has_elr = self.image.feature("eligible.leader.replicas.version").is_some();
         for partition in std::mem::take(&mut self.local).keys() {
             self.change(partition, |record| {
                 let leads = record.leader == id;
-                record.isr.retain(|it| *it != id && !leads);
+                record.isr.retain(|member| *member != id && !leads);
                 if leads {
                     record.leader = -1;
                     let candidates = if has_elr { &mut record.elr } else { &mut record.isr };
@@ -189,7 +193,7 @@ impl Cluster {
         self.schedule_retention();
         let config = self.config();
         let places = [(&mut self.copies, vec![self.copies_dir.clone()]), (&mut self.local, self.host.log_dirs.clone())];
-        for (replicas, dirs) in places.into_iter().filter(|it| !it.0.is_empty()) {
+        for (replicas, dirs) in places.into_iter().filter(|place| !place.0.is_empty()) {
             for mut facts in read_facts(dirs)? {
                 let Some(replica) = replicas.get_mut(&facts.topic_partition) else { continue };
                 (facts.log_start_offset, facts.high_watermark) = (replica.start, HighWatermark::Told(replica.end));

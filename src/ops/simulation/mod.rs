@@ -140,7 +140,7 @@ pub(crate) fn watch_startup(watcher: impl Fn(BootReport) + Send + 'static) {
 
 fn report(report: Option<BootReport>) {
     let watcher = lock(&WATCHER);
-    *lock(&PROGRESS) = report.clone().filter(|it| it.end.is_none());
+    *lock(&PROGRESS) = report.clone().filter(|report| report.end.is_none());
     if let Some((watcher, report)) = watcher.as_ref().zip(report) {
         watcher(report);
     }
@@ -148,7 +148,7 @@ fn report(report: Option<BootReport>) {
 
 fn reply(broker: i32, request: &dyn Any) -> Reply {
     let mut simulation = lock(&SIMULATION);
-    match simulation.as_mut().and_then(|it| it.cluster.as_mut()) {
+    match simulation.as_mut().and_then(|simulation| simulation.cluster.as_mut()) {
         Some(cluster) if cluster.is_up(broker) => {
             Reply::Up(answer::read(cluster, broker, request).or_else(|| answer::change(cluster, request)))
         }
@@ -164,7 +164,7 @@ impl Simulation {
     fn host(&mut self) -> Outcome<Host> {
         self.context.now = clock::now();
         let host = Host::find(&self.context, HostAccess::ALL_FILES)?;
-        let is_inside = |dir: &Path| dir.canonicalize().is_ok_and(|it| it.starts_with(self.folder));
+        let is_inside = |dir: &Path| dir.canonicalize().is_ok_and(|real| real.starts_with(self.folder));
         match host.log_dirs.iter().find(|dir| !is_inside(dir)) {
             Some(dir) => Err(format!("{} is outside the demo's folder", dir.display()).into()),
             None => Ok(host),
@@ -173,7 +173,7 @@ impl Simulation {
 
     /// A broker without peers has only its disk, so its cluster is formed again for each start.
     fn form_cluster(&mut self, host: &Host) -> Outcome {
-        if self.cluster.as_ref().is_none_or(|it| it.copies.is_empty()) {
+        if self.cluster.as_ref().is_none_or(|cluster| cluster.copies.is_empty()) {
             let mut cluster = Cluster::of(host, self.folder)?;
             cluster.fence();
             if self.cluster.is_none() && recorded::installed().is_some() {
@@ -187,7 +187,7 @@ impl Simulation {
 
     fn start(&mut self) -> Outcome {
         let host = self.host()?;
-        if let Some(problem) = check_rules(&host).problems.iter().find(|it| it.finding.severity == Severity::Fatal) {
+        if let Some(problem) = check_rules(&host).problems.iter().find(|problem| problem.finding.severity == Severity::Fatal) {
             return Err(problem.finding.text.clone().into());
         }
         self.form_cluster(&host)?;
@@ -237,11 +237,11 @@ impl Simulation {
     fn tick(&mut self) {
         self.restart_if_due();
         let Some(cluster) = &mut self.cluster else { return };
-        let worked = self.broker.as_mut().map_or(Ok(None), |it| it.work(cluster)).map(report);
+        let worked = self.broker.as_mut().map_or(Ok(None), |broker| broker.work(cluster)).map(report);
         // Like Kafka, the broker does not survive a failed write.
         if let Err(error) = worked.and_then(|()| cluster.check_retention()) {
             tracing::error!(target: "krescue", "The simulated broker has crashed: {error}");
-            report(self.broker.take().and_then(|it| it.interrupted(BootEnd::Died { cause: error.to_string() })));
+            report(self.broker.take().and_then(|broker| broker.interrupted(BootEnd::Died { cause: error.to_string() })));
             cluster.fence();
         }
         if let Err(error) = shared::publish(self.folder, cluster, self.broker.is_some()) {

@@ -17,7 +17,8 @@ pub(super) fn take_over(cluster: &mut Cluster, is_flooded: bool) -> Outcome {
 }
 
 async fn copy_recording(cluster: &mut Cluster, client: &Client, is_flooded: bool) -> Outcome {
-    let (metadata, local) = (client.metadata(None).await?, cluster.read_local()?);
+    let metadata = client.metadata(None).await?;
+    let local = cluster.read_local()?;
     let mut eligible = client.elr_lists(None).await?;
     for broker in &metadata.brokers {
         cluster.set_fenced(broker.id, false);
@@ -31,12 +32,12 @@ async fn copy_recording(cluster: &mut Cluster, client: &Client, is_flooded: bool
             record.last_known_elr = last_known_elr.into();
         });
         let Some((leader, source)) = known.leader.zip(local.get(partition)) else { continue };
-        let own_epoch = source.epochs().last().map_or(epoch, |it| it.epoch);
+        let own_epoch = source.epochs().last().map_or(epoch, |last| last.epoch);
         let ends = client.offsets(leader, OffsetSpec::LogEnd, std::slice::from_ref(partition)).await?;
         let mut end = ends.into_values().flatten().flatten().next().ok_or("a log end was not recorded")?;
         let question = EpochRequest { partition: partition.clone(), epoch: own_epoch };
         let shared = client.epoch_ends(leader, &[question]).await.unwrap_or_default();
-        let mut shared = shared.into_values().find_map(|it| it.ok()?.end).unwrap_or(end);
+        let mut shared = shared.into_values().find_map(|answer| answer.ok()?.end).unwrap_or(end);
         // The flood came after the recording. This broker stayed in sync until its volume was full.
         if is_flooded {
             shared = source.end;
@@ -65,10 +66,11 @@ impl Producer {
     /// Takes the newest record of `replica`. Repeating it leaves the state of a compacted topic as it is.
     pub(super) fn after(replica: &Replica) -> Self {
         let newest = replica.segments().into_iter().rev().find_map(|base| {
-            let (bytes, mut last) = (replica.read(base), None);
-            let batch = batches(&bytes).filter(|it| !it.header().attributes.is_control()).last()?;
-            for_each_record(&batch, |it| {
-                last = Some(Self { key: it.key.map(Vec::from), value: it.value.map(Vec::from) });
+            let bytes = replica.read(base);
+            let mut last = None;
+            let batch = batches(&bytes).filter(|batch| !batch.header().attributes.is_control()).last()?;
+            for_each_record(&batch, |record| {
+                last = Some(Self { key: record.key.map(Vec::from), value: record.value.map(Vec::from) });
             });
             last
         });
@@ -76,7 +78,7 @@ impl Producer {
     }
 
     pub(super) fn record_bytes(&self) -> u64 {
-        self.key.iter().chain(&self.value).map(|it| it.len() as u64).sum()
+        self.key.iter().chain(&self.value).map(|bytes| bytes.len() as u64).sum()
     }
 
     /// Writes one batch, after which the log ends at `end`.

@@ -85,7 +85,7 @@ impl Replica {
 
     /// Returns the base offsets, oldest first.
     pub(super) fn segments(&self) -> Vec<Offset> {
-        let mut bases: Vec<_> = self.files().filter(|it| it.1 == FileKind::Log).map(|it| it.0).collect();
+        let mut bases: Vec<_> = self.files().filter(|file| file.1 == FileKind::Log).map(|file| file.0).collect();
         bases.sort_unstable();
         bases
     }
@@ -100,7 +100,7 @@ impl Replica {
     }
 
     fn segment_bytes(&self, base: Offset) -> u64 {
-        self.path(base, FileKind::Log).metadata().map_or(0, |it| it.len())
+        self.path(base, FileKind::Log).metadata().map_or(0, |metadata| metadata.len())
     }
 
     pub(super) fn bytes(&self) -> u64 {
@@ -111,7 +111,7 @@ impl Replica {
     pub(super) fn find<T>(&self, offset: Offset, mut find: impl FnMut(&Batch<'_>) -> Option<T>) -> Option<T> {
         let first = self.segment_of(offset);
         self.segments().into_iter().filter(|base| *base >= first).find_map(|base| {
-            batches(&self.read(base)).filter(|it| it.header().next_offset() > offset).find_map(|it| find(&it))
+            batches(&self.read(base)).filter(|batch| batch.header().next_offset() > offset).find_map(|batch| find(&batch))
         })
     }
 
@@ -121,8 +121,8 @@ impl Replica {
 
     /// Stores those of `epochs` that cover the offsets of this replica.
     pub(super) fn write_epochs(&self, mut epochs: Vec<EpochEntry>) -> io::Result<()> {
-        epochs.retain(|it| it.start_offset <= self.end);
-        epochs.drain(..epochs.iter().rposition(|it| it.start_offset <= self.start).unwrap_or(0));
+        epochs.retain(|entry| entry.start_offset <= self.end);
+        epochs.drain(..epochs.iter().rposition(|entry| entry.start_offset <= self.start).unwrap_or(0));
         if let Some(first) = epochs.first_mut() {
             first.start_offset = first.start_offset.max(self.start);
         }
@@ -134,8 +134,8 @@ impl Replica {
 
     pub(super) fn begin_epoch(&self, epoch: LeaderEpoch) -> io::Result<()> {
         let mut epochs = self.epochs();
-        if epochs.last().is_none_or(|it| it.epoch < epoch) {
-            epochs.retain(|it| it.start_offset < self.end);
+        if epochs.last().is_none_or(|last| last.epoch < epoch) {
+            epochs.retain(|entry| entry.start_offset < self.end);
             epochs.push(EpochEntry { epoch, start_offset: self.end });
         }
         self.write_epochs(epochs)
@@ -144,7 +144,7 @@ impl Replica {
     /// Begins a segment at the log end, unless one begins there.
     pub(super) fn roll(&self, at: Timestamp) -> io::Result<()> {
         let paths = [FileKind::Index, FileKind::TimeIndex, FileKind::Log].map(|kind| self.path(self.end, kind));
-        paths.iter().filter(|it| !it.exists()).try_for_each(|it| date(&files::create(it, files::SHARED)?, at))
+        paths.iter().filter(|path| !path.exists()).try_for_each(|path| date(&files::create(path, files::SHARED)?, at))
     }
 
     pub(super) fn roll_if_over(&self, bytes: u64, at: Timestamp) -> io::Result<()> {
@@ -158,7 +158,8 @@ impl Replica {
         epoch: LeaderEpoch,
         at: Timestamp,
     ) -> io::Result<()> {
-        let (mut payload, mut count) = (Vec::new(), 0);
+        let mut payload = Vec::new();
+        let mut count = 0;
         for record in records {
             NewRecord { offset_delta: count, ..record }.encode_into(&mut payload);
             count += 1;
@@ -187,12 +188,14 @@ impl Replica {
     /// Writes the indexes of the active segment, with an entry for each batch.
     pub(super) fn index(&self) -> io::Result<()> {
         let base = self.segment_of(self.end);
-        let (mut offsets, mut times, mut position) = (Vec::new(), Vec::<TimeEntry>::new(), 0);
+        let mut offsets = Vec::new();
+        let mut times = Vec::<TimeEntry>::new();
+        let mut position = 0;
         for batch in batches(&self.read(base)) {
             let header = batch.header();
             let relative_offset = i32::try_from(header.last_offset().0 - base.0).map_err(io::Error::other)?;
             offsets.extend((position > 0).then_some(OffsetEntry { relative_offset, position }));
-            if times.last().is_none_or(|it| it.timestamp < header.max_timestamp) {
+            if times.last().is_none_or(|last| last.timestamp < header.max_timestamp) {
                 times.push(TimeEntry { timestamp: header.max_timestamp, relative_offset });
             }
             position += i32::try_from(header.size()).map_err(io::Error::other)?;
@@ -202,7 +205,7 @@ impl Replica {
     }
 
     fn remove(&self, is_removed: impl Fn(Offset) -> bool) -> io::Result<()> {
-        let removed: Vec<_> = self.files().filter(|it| is_removed(it.0)).collect();
+        let removed: Vec<_> = self.files().filter(|file| is_removed(file.0)).collect();
         removed.into_iter().try_for_each(|(base, kind)| files::remove_file(&self.path(base, kind)))
     }
 
@@ -227,8 +230,8 @@ impl Replica {
         let mut bases = source.segments().into_iter().filter(|base| *base <= limit).peekable();
         while let Some(base) = bases.next() {
             let bytes = source.read(base);
-            let valid = batches(&bytes).map(|it| *it.header()).take_while(|it| it.next_offset() <= limit);
-            let (end, len) = valid.fold((base, 0), |(_, len), it| (it.next_offset(), len + it.size()));
+            let valid = batches(&bytes).map(|batch| *batch.header()).take_while(|header| header.next_offset() <= limit);
+            let (end, len) = valid.fold((base, 0), |(_, len), header| (header.next_offset(), len + header.size()));
             self.end = end;
             if len == bytes.len() as u64 && bases.peek().is_some() {
                 self.copy_files(source, base, &FileKind::ALL)?;
@@ -240,7 +243,7 @@ impl Replica {
             file.set_len(len)?;
             file.set_modified(written)?;
             if let Ok(aborts) = fs::read(source.path(base, FileKind::TxnIndex)) {
-                let aborts: Vec<_> = txn_index::decode(&aborts).filter(|it| it.last_offset < end).collect();
+                let aborts: Vec<_> = txn_index::decode(&aborts).filter(|abort| abort.last_offset < end).collect();
                 files::write(&self.path(base, FileKind::TxnIndex), txn_index::encode(&aborts))?;
             }
             break;
@@ -255,7 +258,7 @@ impl Replica {
             if leader.segment_of(base) == base && leader.read(base).starts_with(&self.read(base)) {
                 break;
             }
-            self.remove(|it| it >= base)?;
+            self.remove(|segment| segment >= base)?;
             (self.start, self.end) = (self.start.min(leader.end), base.min(leader.end));
         }
         Ok(())
@@ -264,9 +267,9 @@ impl Replica {
     /// Fetches the rest of one segment from `leader`.
     pub(super) fn fetch(&mut self, leader: &Self, now: Timestamp) -> io::Result<()> {
         let base = leader.segment_of(self.end.max(leader.start));
-        self.remove(|it| it > base)?;
+        self.remove(|segment| segment > base)?;
         self.copy_files(leader, base, &FileKind::ALL)?;
-        self.end = leader.segments().into_iter().find(|it| *it > base).unwrap_or(leader.end);
+        self.end = leader.segments().into_iter().find(|segment| *segment > base).unwrap_or(leader.end);
         self.write_epochs(leader.epochs())?;
         self.delete_before(leader.start, now)
     }
@@ -276,7 +279,7 @@ impl Replica {
         if files::rename(&self.dir, &dir).is_err() {
             files::create_dir(&dir, 0o777)?;
             let mut entries = fs::read_dir(&self.dir)?.flatten();
-            let copied = entries.try_for_each(|it| copy(&it.path(), &dir.join(it.file_name())));
+            let copied = entries.try_for_each(|file| copy(&file.path(), &dir.join(file.file_name())));
             files::remove_dir_all(if copied.is_ok() { &self.dir } else { &dir })?;
             copied?;
         }

@@ -63,14 +63,14 @@ pub(crate) fn attach(context: &Context, folder: &Path) {
 
 /// Checks whether another process runs a simulated broker on the log dirs of this one.
 pub(crate) fn is_running_elsewhere() -> bool {
-    ATTACHED.get().and_then(|it| read(&it.1)).is_some_and(|it| it.is_running)
+    ATTACHED.get().and_then(|attached| read(&attached.1)).is_some_and(|state| state.is_running)
 }
 
 fn reply(broker: i32, request: &dyn Any) -> Reply {
     let mut loaded = lock(&LOADED);
-    let state = ATTACHED.get().and_then(|it| read(&it.1));
-    if state.as_ref() != loaded.as_ref().map(|it| &it.0) {
-        *loaded = state.and_then(|it| Some((it.clone(), load(it)?)));
+    let state = ATTACHED.get().and_then(|attached| read(&attached.1));
+    if state.as_ref() != loaded.as_ref().map(|loaded| &loaded.0) {
+        *loaded = state.and_then(|state| Some((state.clone(), load(state)?)));
     }
     match loaded.as_ref() {
         Some((_, cluster)) if cluster.is_up(broker) => Reply::Up(answer::read(cluster, broker, request)),

@@ -24,7 +24,7 @@ pub(super) struct Startup {
 impl Startup {
     pub(super) fn new(recovery: &RecoveryPlan, launch: &Launch, recovery_time: Duration) -> Self {
         let dirs = loaded_dirs(recovery, launch);
-        let time = if dirs.iter().all(|it| it.is_clean) { CLEAN_TIME } else { recovery_time };
+        let time = if dirs.iter().all(|dir| dir.is_clean) { CLEAN_TIME } else { recovery_time };
         Self {
             dirs,
             losses: losses(recovery),
@@ -38,12 +38,15 @@ impl Startup {
     pub(super) fn report(&self) -> BootReport {
         let ms = millis(self.began.elapsed()).min(self.total_ms);
         let is_up = ms == self.total_ms;
-        let (mut dirs, mut works, mut finished) = (Vec::new(), Vec::new(), Vec::new());
+        let mut dirs = Vec::new();
+        let mut works = Vec::new();
+        let mut finished = Vec::new();
         let mut segments_done = 0;
         for (index, dir) in self.dirs.iter().enumerate() {
             // A log that needs no recovery takes its turn too.
             let cost = |log: &LogBytes| log.bytes().max(1);
-            let (mut budget, mut logs_done) = (dir.logs.iter().map(cost).sum::<u64>() * ms / self.total_ms, 0);
+            let mut budget = dir.logs.iter().map(cost).sum::<u64>() * ms / self.total_ms;
+            let mut logs_done = 0;
             for log in &dir.logs {
                 let Some(rest) = budget.checked_sub(cost(log)) else {
                     works.extend((log.bytes() > 0).then(|| work(index, log, budget)));
@@ -71,7 +74,7 @@ impl Startup {
             works,
             finished,
             segments_done,
-            progress: self.progress(self.dirs.iter().flat_map(|it| &it.logs), ms),
+            progress: self.progress(self.dirs.iter().flat_map(|dir| &dir.logs), ms),
             bytes_by: None,
             began: Some(self.began_at),
             history: None,
@@ -86,7 +89,8 @@ impl Startup {
     }
 
     fn progress<'a>(&self, logs: impl Iterator<Item = &'a LogBytes>, ms: u64) -> Option<BootProgress> {
-        let (bytes_total, left) = (logs.map(LogBytes::bytes).sum::<u64>(), (self.total_ms - ms).cast_signed());
+        let bytes_total = logs.map(LogBytes::bytes).sum::<u64>();
+        let left = (self.total_ms - ms).cast_signed();
         (bytes_total > 0).then_some(BootProgress {
             bytes_done: bytes_total * ms / self.total_ms,
             bytes_total,
@@ -102,9 +106,9 @@ fn losses(recovery: &RecoveryPlan) -> Vec<BootProblem> {
     let logs = recovery.log_dirs.iter().flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
     let losses = logs.filter_map(|(dir, log)| {
         let (last, _) = log.final_segment()?;
-        let deleted = log.segments.iter().filter(|it| it.base_offset > last);
+        let deleted = log.segments.iter().filter(|segment| segment.base_offset > last);
         let segments: Vec<_> =
-            deleted.map(|it| RemovedSegment { base_offset: it.base_offset, bytes: it.bytes }).collect();
+            deleted.map(|segment| RemovedSegment { base_offset: segment.base_offset, bytes: segment.bytes }).collect();
         segments.first()?;
         let event =
             BootEvent::SegmentsDeleted { log: log.dir_name.clone(), dir: dir.path.display().to_string(), segments };
@@ -114,7 +118,7 @@ fn losses(recovery: &RecoveryPlan) -> Vec<BootProblem> {
 }
 
 fn work(dir: usize, log: &LogBytes, bytes_done: u64) -> WorkReport {
-    let bases = log.segments.iter().map(|it| it.base_offset);
+    let bases = log.segments.iter().map(|segment| segment.base_offset);
     let begun = (0..).zip(bases).take_while(|(_, base)| log.before(*base) <= bytes_done);
     let (segments_done, base_offset) = begun.last().unwrap_or((0, Offset::ZERO));
     WorkReport {

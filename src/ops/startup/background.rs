@@ -39,7 +39,7 @@ pub(crate) fn broker_process(pid: Option<u32>) -> Option<ProcessIdentity> {
 pub(crate) fn launched_at(host: &Host, process: ProcessIdentity) -> Option<Timestamp> {
     let proc = Path::new(PROC);
     let is_up = is_listening(proc, process.pid, &serving_ports(&host.candidate.broker));
-    process.began_ms(proc).filter(|_| !is_up).map(Timestamp)
+    if is_up { None } else { process.began_ms(proc).map(Timestamp) }
 }
 
 /// A watch of one broker process.
@@ -91,7 +91,7 @@ impl BackgroundWatch<'_> {
             let has_ended = report.end.is_some();
             report.first_pass = first_pass.poll();
             if report.phase > BootPhase::Loading {
-                report.catch_up = catch_up.as_mut().and_then(|it| it.poll(incarnation));
+                report.catch_up = catch_up.as_mut().and_then(|catch_up| catch_up.poll(incarnation));
             }
             if last.as_ref().is_none_or(|last| has_changed(last, &report)) {
                 (self.emit)(&report);
@@ -141,7 +141,8 @@ impl BackgroundWatch<'_> {
     fn is_catching_up(&self, watch: Option<&mut CatchUpWatch>, incarnation: Option<&str>) -> bool {
         let began = self.process.began_ms(Path::new(PROC));
         let is_young = began.is_some_and(|began| now().0 - began < MAX_CATCH_UP_AGE_MS);
-        let seen = watch.filter(|_| is_young).and_then(|watch| watch.poll(incarnation));
+        if !is_young { return false; }
+let seen = watch.and_then(|watch| watch.poll(incarnation));
         // A node that is only a controller never registers as a broker.
         seen.is_some_and(|seen| seen.partitions > 0 && seen.is_behind())
     }
@@ -160,7 +161,7 @@ impl BackgroundWatch<'_> {
                 return;
             };
             let incarnation = watch.boot().and_then(|boot| boot.incarnation.as_deref());
-            report.catch_up = catch_up.as_mut().and_then(|it| it.poll(incarnation));
+            report.catch_up = catch_up.as_mut().and_then(|catch_up| catch_up.poll(incarnation));
             report.first_pass.clone_from(&last.first_pass);
             if has_changed(&last, &report) {
                 (self.emit)(&report);

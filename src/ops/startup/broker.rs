@@ -37,7 +37,7 @@ impl Broker {
 
     /// Opens the server log. Returns `None` while there is no process, or while it may still open a log.
     pub(super) fn try_open_log(&self) -> Option<Result<LogSource, NoLog>> {
-        let process = self.process.filter(|it| it.is_running(Path::new(PROC)))?;
+        let process = self.process.filter(|process| process.is_running(Path::new(PROC)))?;
         // Kafka opens its log before it locks the log dirs.
         let has_locks = matches!(&self.host.presence, Presence::Running { locked, .. } if !locked.is_empty());
         match open_server_log(process) {
@@ -48,7 +48,7 @@ impl Broker {
 
     /// Runs the preflight rules, if the broker is stopped.
     pub(super) fn check_if_stopped(&self) -> Option<HostReport> {
-        let host = Some(&self.host).filter(|it| it.presence.is_down())?;
+        let host = Some(&self.host).filter(|host| host.presence.is_down())?;
         Some(check_rules(&host.refreshed()))
     }
 
@@ -65,7 +65,7 @@ impl Broker {
             let meta = std::fs::metadata(path).ok()?;
             Some((meta.dev(), meta.ino()))
         };
-        let own = self.process.and_then(|it| log_file_of(Path::new(PROC), it.pid).ok()?);
+        let own = self.process.and_then(|process| log_file_of(Path::new(PROC), process.pid).ok()?);
         own.is_some_and(|own| identity(&own).is_some() && identity(&own) == identity(path))
     }
 }

@@ -21,7 +21,7 @@ pub(super) fn is_superseded(exit_at: Timestamp, logged_at: Timestamp) -> bool {
 /// Adds to `stop` what only the engine knows. `problems` are those of the preflight rules.
 pub(super) fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems: &[Problem]) {
     let is_explained =
-        stop.problem.is_some() || stop.is_cause_gone || problems.iter().any(|it| Impact::of(it) == Impact::Fatal);
+        stop.problem.is_some() || stop.is_cause_gone || problems.iter().any(|problem| Impact::of(problem) == Impact::Fatal);
     let (text, next) = if run.is_out_of_memory {
         out_of_memory(run)
     } else if run.is_start_pending && run.is_repeated() && !is_explained {
@@ -49,7 +49,8 @@ pub(super) fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems
 
 /// Returns the description of a kill for lack of memory, and the remedy.
 pub(crate) fn out_of_memory(run: &ContainerRun) -> (String, String) {
-    let (program, name) = (run.engine.program(), shell::quote(&run.container));
+    let program = run.engine.program();
+    let name = shell::quote(&run.container);
     let at = date_time(run.exit.at, &TimeZone::system());
     let victim = if run.exit.was_killed() { "the container" } else { "a process of the container" };
     let event = format!("The kernel killed {victim} {name} for lack of memory at {at} (OOMKilled).");
@@ -70,7 +71,8 @@ pub(crate) fn out_of_memory(run: &ContainerRun) -> (String, String) {
 
 /// Returns the description of a series of restarts, and how to find their cause.
 pub(crate) fn unexplained_restarts(run: &ContainerRun) -> (String, String) {
-    let (engine, name) = (run.engine, shell::quote(&run.container));
+    let engine = run.engine;
+    let name = shell::quote(&run.container);
     let status = run.exit.status.map_or_default(|status| format!(" with status {status}"));
     let text = format!(
         "{} has restarted the container {name} {} times. It last exited{status} at {}.",

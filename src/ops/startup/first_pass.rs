@@ -24,7 +24,8 @@ impl FirstPassWatch {
     /// Starts the forecast for `candidate`. It reads file names, sizes, indexes and the metadata log.
     pub(crate) fn start(context: &Context, candidate: &Candidate) -> Self {
         let (sender, found) = channel();
-        let (context, candidate) = (context.clone(), candidate.clone());
+        let context = context.clone();
+        let candidate = candidate.clone();
         std::thread::spawn(move || {
             let forecast = forecast_first_pass(&context, candidate);
             if let Ok(pass) = &forecast {

@@ -35,7 +35,7 @@ pub(crate) fn last_stop(host: &Host, facts: &StartupFacts, problems: &[Problem])
     let mut container = host.launch.container_run();
     let mut stop = match last_run(host, container.as_ref()) {
         Ok(Some((mut run, source))) => {
-            container.take_if(|it| is_superseded(it.exit.at, run.at));
+            container.take_if(|container| is_superseded(container.exit.at, run.at));
             logged_at = Path::new(&source).is_file().then_some(run.written_at);
             let written_at = written_by_kafka(context, facts, &run);
             if let Some(at) = written_at.and_then(|_| unlogged_shutdown(facts, &run)) {
@@ -73,11 +73,12 @@ pub(crate) fn may_have_log(host: &Host) -> bool {
 /// Returns when Kafka closed every log dir, if the log of that run shows no end. The files outrank a missing line.
 fn unlogged_shutdown(facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     let closed_at = |dir: &LogDirFacts| {
-        modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER)).filter(|_| dir.was_closed_by_kafka(facts.version))
+        let at = modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER))?;
+dir.was_closed_by_kafka(facts.version).then_some(at)
     };
     let at = facts.dirs.iter().filter(|dir| dir.has_logs).map(closed_at).min()??;
     // A startup that is killed early leaves the markers of the run before it.
-    let earliest = run.began_at.map_or(run.written_at.0 - LATER_RUN_MS, |it| it.0);
+    let earliest = run.began_at.map_or(run.written_at.0 - LATER_RUN_MS, |began| began.0);
     (run.end == RunEnd::Silent && at.0 >= earliest).then_some(at)
 }
 
@@ -114,7 +115,7 @@ pub(super) fn last_run(
     container: Option<&ContainerRun>,
 ) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let logged = last_logged_run(host)?;
-    let of_engine = container.map(|it| (it.exit, it.output.clone().unwrap_or_default()));
+    let of_engine = container.map(|container| (container.exit, container.output.clone().unwrap_or_default()));
     if let Some((exit, output)) = of_engine.or_else(|| host.launch.pod_exit())
         && logged.as_ref().is_none_or(|(run, _)| !is_superseded(exit.at, run.at))
         && let Some(failed) = FailedStart::of_container(exit, &output)
@@ -137,7 +138,7 @@ pub(super) fn last_run(
             last_line < failed.started_at
         })
     });
-    Ok(failed.map(|it| (it.run, journal_of(unit))).or(logged))
+    Ok(failed.map(|failed| (failed.run, journal_of(unit))).or(logged))
 }
 
 /// Returns when Kafka last wrote its high watermarks, which it does every 5 seconds. A job of krescue writes them too.
@@ -145,13 +146,13 @@ fn written_by_kafka(context: &Context, facts: &StartupFacts, run: &LastRun) -> O
     let state_dir = context.settings.state_dir.as_ref();
     let job_at = state_dir.and_then(|dir| modified_at(&jobs_dir(&dir.value)));
     let newest = checkpoint_times(facts).max();
-    newest.filter(|_| job_at.is_none_or(|at| at < run.written_at))
+    if job_at.is_none_or(|at| at < run.written_at) { newest } else { None }
 }
 
 /// Returns the last write of high watermarks that is older than every job since `run`, and so is Kafka's.
 fn written_before_jobs(context: &Context, facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     let jobs = list_jobs(&context.settings.state_dir.as_ref()?.value).ok()?;
-    let starts = jobs.iter().map(|it| it.spec.started_at);
+    let starts = jobs.iter().map(|job| job.spec.started_at);
     let first = starts.filter(|at| *at >= run.written_at).min()?;
     checkpoint_times(facts).filter(|at| *at < first).max()
 }
@@ -170,7 +171,7 @@ fn cause_now(
 ) -> CauseNow {
     let is_end_unlogged = matches!(run.end, RunEnd::Silent | RunEnd::Clean) && run.failed_startups == 0;
     let later = written_at.filter(|at| at.0 - run.written_at.0 > LATER_RUN_MS);
-    if let Some(at) = later.filter(|_| !is_end_unlogged) {
+    if !is_end_unlogged && let Some(at) = later {
         return CauseNow::Outdated(at);
     }
     let cause = match &run.end {
@@ -180,7 +181,7 @@ fn cause_now(
         RunEnd::Silent if run.failed_startups > 0 => None,
         _ => return CauseNow::NoFailure,
     };
-    if problems.iter().any(|it| Impact::of(it) == Impact::Fatal) {
+    if problems.iter().any(|problem| Impact::of(problem) == Impact::Fatal) {
         return CauseNow::Blocked;
     }
     if let Some(cause) = cause {
@@ -196,14 +197,14 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
     let launch = &host.launch;
     let is_changed = |path: &Path| changed_at(path) > Some(since);
     let in_log_dir = |path: &&Path| facts.dirs.iter().any(|dir| path.starts_with(&dir.path));
-    let paths: Vec<PathBuf> = paths_in(cause).map(|it| launch.on_host(it)).collect();
-    let config = facts.config.file.as_ref().map(|it| launch.on_host(it));
+    let paths: Vec<PathBuf> = paths_in(cause).map(|path| launch.on_host(path)).collect();
+    let config = facts.config.file.as_ref().map(|file| launch.on_host(file));
     let named = || paths.iter().map(PathBuf::as_path).filter(in_log_dir);
     let kind = if CauseKind::has_full_volume(cause) { CauseKind::Volume } else { CauseKind::of(cause) };
     let is_gone = match kind {
         CauseKind::Heap => {
             let heap = facts.host.heap.as_ref();
-            return heap.map_or(CauseNow::Unknown, |it| CauseNow::Heap(it.value, it.source.clone()));
+            return heap.map_or(CauseNow::Unknown, |heap| CauseNow::Heap(heap.value, heap.source.clone()));
         }
         CauseKind::Config => {
             let mut files = config.iter().chain(&paths).map(PathBuf::as_path);
@@ -215,21 +216,21 @@ fn error_now(cause: &str, since: Timestamp, host: &Host, facts: &StartupFacts, p
             let is_named = cause.split([':', ' ', '.']).any(|word| Some(word) == number);
             let is_moved = config.as_deref().is_some_and(is_changed);
             // With JMX or an agent on a listener's port, the broker itself takes the port first.
-            let is_own = number.is_some_and(|it| launch.has_in_environment(it));
+            let is_own = number.is_some_and(|number| launch.has_in_environment(number));
             port.refused.is_none() && !is_own && (is_named || is_moved)
         }),
         CauseKind::Lock => true,
         kind if kind == CauseKind::Volume || kind == CauseKind::Other && is_about_failed_dir(cause) => {
-            let is_short = |it: &Problem| {
-                it.finding.severity > Severity::Routine
-                    && matches!(it.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
+            let is_short = |problem: &Problem| {
+                problem.finding.severity > Severity::Routine
+                    && matches!(problem.finding.code, FindingCode::NoSpace | FindingCode::NoInodes)
             };
             let volumes = SpaceNeed::of(facts);
-            let is_full = volumes.iter().any(|it| is_still_full(host, it, since));
+            let is_full = volumes.iter().any(|volume| is_still_full(host, volume, since));
             // Some errors of a full volume name neither the volume nor the lack of space. A cleanup since then shows both.
             let is_unnamed = paths.is_empty() && has_room_for_logs(host);
             let is_ours = kind == CauseKind::Volume && (named().next().is_some() || is_unnamed)
-                || volumes.iter().any(|it| has_cleanup_since(host, it, since));
+                || volumes.iter().any(|volume| has_cleanup_since(host, volume, since));
             is_ours && !is_full && !problems.iter().any(is_short)
         }
         // The rules miss some causes, such as an ACL, so their silence counts only after a change.

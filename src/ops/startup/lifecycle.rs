@@ -62,7 +62,7 @@ impl ShutdownWatch {
     fn find_shutdown_thread(&mut self) -> bool {
         let tasks = Path::new(PROC).join(self.process.pid.to_string()).join("task");
         let entries = fs::read_dir(&tasks).into_iter().flatten().flatten();
-        let now: HashSet<OsString> = entries.map(|it| it.file_name()).collect();
+        let now: HashSet<OsString> = entries.map(|task| task.file_name()).collect();
         let (before, named) = std::mem::take(&mut self.threads);
         let name = |id: &OsString| fs::read_to_string(tasks.join(id).join("comm")).unwrap_or_default();
         let found = now.difference(&named).any(|id| name(id).starts_with(SHUTDOWN_THREAD));
@@ -80,8 +80,8 @@ impl ShutdownWatch {
         let mut text = Vec::new();
         file.take(MAX_READ).read_to_end(&mut text).ok()?;
         self.position = (meta.ino(), from + text.len() as u64);
-        self.reader.feed(&text, |it| match it.event {
-            BootEvent::Signal(_) => self.signal = Some(it.time),
+        self.reader.feed(&text, |logged| match logged.event {
+            BootEvent::Signal(_) => self.signal = Some(logged.time),
             BootEvent::ProcessStarted => self.signal = None,
             _ => {}
         });
@@ -104,13 +104,14 @@ pub(crate) fn locking_krescue(presence: &Presence) -> Option<u32> {
     let own = program(&Path::new(PROC).join("self"));
     fs::read_dir(PROC).ok()?.flatten().find_map(|entry| {
         let pid: u32 = entry.file_name().to_str()?.parse().ok()?;
-        let name = program(&entry.path()).filter(|_| pid != std::process::id())?;
+        if pid == std::process::id() { return None; }
+let name = program(&entry.path())?;
         if name != "krescue" && Some(name) != own {
             return None;
         }
         let mut open = fs::read_dir(entry.path().join("fd")).ok()?.flatten();
         // A reader of the lock has the file open too, but only for a moment.
-        let has_lock = open.any(|fd| fs::read_link(fd.path()).is_ok_and(|it| locks.contains(&it)));
+        let has_lock = open.any(|fd| fs::read_link(fd.path()).is_ok_and(|target| locks.contains(&target)));
         has_lock.then_some(pid)
     })
 }

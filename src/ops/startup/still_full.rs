@@ -36,9 +36,9 @@ fn unmet_threshold(volume: &SpaceNeed) -> Option<u64> {
 /// A cleanup may not reach the threshold. Only another startup can show whether it has freed enough.
 pub(super) fn has_cleanup_since(host: &Host, volume: &SpaceNeed, since: Timestamp) -> bool {
     let context = host.context();
-    let jobs = host.jobs(context).take_while(|it| it.spec.started_at >= since && it.spec.undoes.is_none());
+    let jobs = host.jobs(context).take_while(|job| job.spec.started_at >= since && job.spec.undoes.is_none());
     let plans =
         jobs.filter_map(|job| PlanStore::new(&context.settings.state_dir.as_ref()?.value).find(&job.spec.plan).ok());
-    let mut cleaned = plans.filter(|it| it.plan.act == PlanKind::CleanUp).flat_map(|it| it.plan.log_dirs);
-    cleaned.any(|it| volume.dirs.contains(&it.path) && !it.partitions.is_empty())
+    let mut cleaned = plans.filter(|stored| stored.plan.act == PlanKind::CleanUp).flat_map(|stored| stored.plan.log_dirs);
+    cleaned.any(|dir| volume.dirs.contains(&dir.path) && !dir.partitions.is_empty())
 }

@@ -14,7 +14,8 @@ use crate::terms::Offset;
 
 /// Returns a filter that reads the metadata log only when Kafka has logged a stray.
 pub(super) fn filter(host: &Host) -> Option<StrayFilter> {
-    let (broker, metadata) = (host.node_id()?, metadata_dir(host)?);
+    let broker = host.node_id()?;
+    let metadata = metadata_dir(host)?;
     let log_dirs = host.log_dirs.clone();
     Some(StrayFilter::new(Box::new(move |mut strays: Vec<String>| {
         let records = read_valid_records(&RealStorage, &metadata).ok();
@@ -22,9 +23,9 @@ pub(super) fn filter(host: &Host) -> Option<StrayFilter> {
             return BTreeSet::new();
         };
         let obsolete = obsolete_strays(&RealStorage, &known, &log_dirs, broker);
-        strays.retain(|it| {
-            it.rsplit('/').next().is_some_and(|name| obsolete.contains(name))
-                || is_harmless(it, &log_dirs, &known, broker) == Some(true)
+        strays.retain(|stray| {
+            stray.rsplit('/').next().is_some_and(|name| obsolete.contains(name))
+                || is_harmless(stray, &log_dirs, &known, broker) == Some(true)
         });
         strays.into_iter().collect()
     })))
@@ -37,15 +38,15 @@ fn is_harmless(logged: &str, log_dirs: &[PathBuf], known: &ReadableRecords, brok
     let DirName::Stray(partition) = DirName::parse(name) else {
         return None;
     };
-    let mut dirs = log_dirs.iter().map(|it| it.join(name));
-    let dir = dirs.find(|it| RealStorage.stat(it).is_ok())?;
+    let mut dirs = log_dirs.iter().map(|log_dir| log_dir.join(name));
+    let dir = dirs.find(|dir| RealStorage.stat(dir).is_ok())?;
     let Some(id) = topic_id(&RealStorage, &dir) else {
         let first = segment_file_name(Offset::ZERO, FileKind::Log);
         let files = RealStorage.list(&dir).ok()?;
-        let mut segments = files.iter().filter(|it| Path::new(&it.name).extension().is_some_and(|it| it == "log"));
-        return Some(segments.all(|it| it.name == first && it.stat.len == 0));
+        let mut segments = files.iter().filter(|file| Path::new(&file.name).extension().is_some_and(|extension| extension == "log"));
+        return Some(segments.all(|segment| segment.name == first && segment.stat.len == 0));
     };
     let is_served = known.image.topic_name(id) == Some(partition.topic.as_str())
-        && known.image.partition(&partition).is_some_and(|it| it.leader.is_some() && !it.replicas.contains(&broker));
+        && known.image.partition(&partition).is_some_and(|state| state.leader.is_some() && !state.replicas.contains(&broker));
     Some(is_served || known.deleted_topics.contains(&id))
 }

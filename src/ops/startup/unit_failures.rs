@@ -31,17 +31,19 @@ impl UnitFailures {
             return None;
         }
         // A unit's command is unclear if it comes from a missing environment file. A script is named by its path.
-        let unclear = host.launch.unclear_service.as_ref().filter(|it| !it.contains(['/', ' ']));
+        let unclear = host.launch.unclear_service.as_ref().filter(|name| !name.contains(['/', ' ']));
         let state = UnitState::of(host.candidate.unit.as_ref().or(unclear)?)?;
         Some(Self { history: state.history(), state })
     }
 
     /// Returns what is in the way of the next start, in the order in which systemd meets it.
     pub(super) fn obstacles(&self) -> Vec<Problem> {
-        let (state, history, unit) = (&self.state, self.history.as_ref(), self.state.name());
+        let state = &self.state;
+        let history = self.history.as_ref();
+        let unit = self.state.name();
         let broken = state.broken_dependencies().into_iter();
         let mut problems: Vec<_> = broken.map(|(other, fault)| unit_failure::dependency(unit, &other, fault)).collect();
-        let refused_at = history.and_then(|it| it.refused_at);
+        let refused_at = history.and_then(|history| history.refused_at);
         if state.was_refused(history) && refused_at.is_none_or(|at| state.is_in_limit_interval(at)) {
             problems.push(unit_failure::start_limit(unit));
         }
@@ -62,7 +64,7 @@ impl UnitFailures {
         logged_at: Option<Timestamp>,
         stop: &mut LastStop,
     ) -> Option<Problem> {
-        let timeout = self.history.as_ref()?.timeout.filter(|it| !has_closed_logs(facts, *it))?;
+        let timeout = self.history.as_ref()?.timeout.filter(|timeout| !has_closed_logs(facts, *timeout))?;
         let limit = self.state.timeout_ms(timeout.phase);
         let remains = limit.is_some_and(|ms| ms <= timeout.waited_ms() + u64::from(SLACK_MS));
         let problem = unit_failure::timed_out(self.state.name(), timeout, &TimeZone::system());

@@ -22,9 +22,10 @@ pub(crate) fn crash_costs(context: &Context, host: &Host, facts: &StartupFacts) 
         |dir: &&LogDirFacts| dir.has_logs && host.log_dirs.contains(&dir.path) && !unreadable.contains(&dir.path);
     let of_dir = |dir: &LogDirFacts| {
         let is_unclean = host.presence.is_running() || !dir.is_clean();
-        let logs = dir.logs().filter(|_| is_unclean).map(|log| Unflushed {
+        if !is_unclean { return crash_cost(context, host, &dir.path, &[]); }
+let logs = dir.logs().map(|log| Unflushed {
             dir_name: &log.dir_name,
-            segments: log.scanned().iter().map(|it| (it.base_offset, it.bytes)).collect(),
+            segments: log.scanned().iter().map(|segment| (segment.base_offset, segment.bytes)).collect(),
         });
         crash_cost(context, host, &dir.path, &logs.collect::<Vec<_>>())
     };
@@ -34,11 +35,11 @@ pub(crate) fn crash_costs(context: &Context, host: &Host, facts: &StartupFacts) 
 /// Returns the cost for a log dir of a running broker, unless a partition could not be listed.
 #[cfg(feature = "tui")]
 pub(crate) fn sampled_crash_cost(host: &Host, dir: &crate::plan::sample::LogDirSample) -> Option<CrashCost> {
-    let logs = dir.partitions.iter().filter(|it| it.partition.is_some()).map(|log| Unflushed {
+    let logs = dir.partitions.iter().filter(|log| log.partition.is_some()).map(|log| Unflushed {
         dir_name: &log.usage.name,
-        segments: log.unflushed().map(|it| (it.base_offset, it.bytes)).collect(),
+        segments: log.unflushed().map(|segment| (segment.base_offset, segment.bytes)).collect(),
     });
-    let is_readable = dir.partitions.iter().all(|it| it.usage.error.is_none());
+    let is_readable = dir.partitions.iter().all(|log| log.usage.error.is_none());
     is_readable.then(|| crash_cost(host.context(), host, &dir.path, &logs.collect::<Vec<_>>()))
 }
 
@@ -71,19 +72,19 @@ fn estimate(host: &Host, dir: &Path, logs: &[Unflushed<'_>], saved: Option<&Save
         logs: logs.iter().map(|log| (log.dir_name.to_owned(), unscanned_bytes(dir, log, saved))).collect(),
         count: logs.len() as u64,
     };
-    let bytes = reads.logs.iter().map(|it| it.1).sum();
+    let bytes = reads.logs.iter().map(|log| log.1).sum();
     let rates = saved.map_or(ASSUMED_RATES, |_| RECOVERED_RATES);
     let time = estimate_startup_time(&[reads], recovery_threads(host), rates);
     RecoveryCost {
         bytes,
-        seconds: Duration::try_from_secs_f64(time.seconds.ceil()).map_or(u64::MAX, |it| it.as_secs()),
+        seconds: Duration::try_from_secs_f64(time.seconds.ceil()).map_or(u64::MAX, |duration| duration.as_secs()),
     }
 }
 
 fn unscanned_bytes(log_dir: &Path, log: &Unflushed<'_>, saved: Option<&SavedFolders>) -> u64 {
     let rests = log.segments.iter().map(|(base_offset, bytes)| {
         let path = || log_dir.join(log.dir_name).join(segment_file_name(*base_offset, FileKind::Log));
-        bytes.saturating_sub(saved.map_or(0, |it| it.covered_bytes(&path())))
+        bytes.saturating_sub(saved.map_or(0, |saved| saved.covered_bytes(&path())))
     });
     rests.sum()
 }
@@ -93,5 +94,5 @@ fn recovery_threads(host: &Host) -> usize {
     const MAX_THREADS: usize = 256;
     let default = if host.version.version >= KafkaVersion::new(4, 0, 0) { 2 } else { 1 };
     let configured = host.candidate.broker.recovery_threads.as_ref();
-    configured.and_then(|it| usize::try_from(it.value).ok()).unwrap_or(default).min(MAX_THREADS)
+    configured.and_then(|threads| usize::try_from(threads.value).ok()).unwrap_or(default).min(MAX_THREADS)
 }

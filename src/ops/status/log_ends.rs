@@ -47,8 +47,8 @@ pub(super) fn vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
     let replayed = inspection.map(|log| &log.replayed);
     let empty = is_log_lost(facts).then(MetadataImage::default);
     // Kafka loads less of a damaged log than krescue can read.
-    let image = replayed.and_then(|it| it.image.as_ref()).or(facts.image.as_deref()).or(empty.as_ref())?;
-    let is_understood = replayed.is_none_or(|it| !it.has_unknown_records());
+    let image = replayed.and_then(|replayed| replayed.image.as_ref()).or(facts.image.as_deref()).or(empty.as_ref())?;
+    let is_understood = replayed.is_none_or(|replayed| !replayed.has_unknown_records());
     let topics = image.topics().map(|(_, topic)| (topic.topic_id, topic.partitions.numbered().len()));
     let mut states = facts.dirs.iter().filter_map(|dir| match &dir.quorum_state {
         SmallFile::Bytes(bytes) => QuorumState::parse(bytes).ok(),
@@ -79,7 +79,7 @@ pub(super) fn vote(host: &Host, facts: &StartupFacts) -> Option<HostVote> {
         log_end_offset: image.next_offset,
         is_controller: has_role(&host.candidate.broker, "controller"),
         topics: is_understood.then(|| topics.collect()),
-        deleted_topics: replayed.iter().flat_map(|it| it.deleted_topics.keys().copied()).collect(),
+        deleted_topics: replayed.iter().flat_map(|replayed| replayed.deleted_topics.keys().copied()).collect(),
     })
 }
 

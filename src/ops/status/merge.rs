@@ -48,7 +48,7 @@ impl ColdStart {
         let quorum = cluster.quorum.as_ref();
         differing(cluster).next().is_some()
             || cluster.metadata_gap.is_some()
-            || quorum.is_some_and(|it| it.can_form == Some(false))
+            || quorum.is_some_and(|quorum| quorum.can_form == Some(false))
     }
 }
 

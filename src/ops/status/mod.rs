@@ -77,12 +77,12 @@ pub(crate) fn inspect(
     let mut checked = check(host, Depth::Structure, observer)?;
     let report = &checked.report;
     let listing = checked.plan.as_deref().ok_or_else(|| OpError::failed("the log dirs were not listed"))?;
-    checked.by_rules.retain(|it| !report.is_own_lock(it));
-    let is_shown = |it: &&Problem| it.finding.severity > Severity::Routine && !report.is_own_lock(it);
+    checked.by_rules.retain(|problem| !report.is_own_lock(problem));
+    let is_shown = |problem: &&Problem| problem.finding.severity > Severity::Routine && !report.is_own_lock(problem);
     let shown = report.problems.iter().filter(is_shown).cloned();
     let problems: Vec<_> = shown.chain(version_check(host)).collect();
     let is_sick =
-        report.diagnoses.iter().any(|it| it.harm < Harm::Note) || report.health.iter().any(|it| it.needs_attention);
+        report.diagnoses.iter().any(|diagnosis| diagnosis.harm < Harm::Note) || report.health.iter().any(|health| health.needs_attention);
     let exit = if is_sick { Exit::Findings } else { exit_of(&problems) };
     let of_start = (!host.presence.is_running()).then_some(report);
     let unreadable = host.unreadable_dirs(&facts);
@@ -90,7 +90,7 @@ pub(crate) fn inspect(
     let is_controller = is_dedicated_controller(&host.candidate.broker);
     let (state, progress) = match (&checked.probe, host.presence.pid()) {
         (StartupProbe::Starting(report), _) => (starting_text(report), Some(status_boot(report))),
-        (_, Some(pid)) if report.diagnoses.iter().any(|it| it.code == FROZEN) => {
+        (_, Some(pid)) if report.diagnoses.iter().any(|diagnosis| diagnosis.code == FROZEN) => {
             (format!("The {} is frozen (pid {pid}).", node_noun(&host.candidate.broker)), None)
         }
         (_, Some(pid)) if is_controller => (format!("The controller is running (pid {pid})."), None),
@@ -109,7 +109,7 @@ pub(crate) fn inspect(
     let running = jobs.iter().filter(|job| job.state == JobState::Running);
     let status = Status {
         situation: alarm(host, &checked).unwrap_or_else(|| state.clone()),
-        verdict: of_start.map(|it| it.assessment.verdict),
+        verdict: of_start.map(|report| report.assessment.verdict),
         label: report.label(),
         verdict_text: of_start.map(start_headline),
         damaged: report.problems.iter().filter_map(KnownDamage::of).collect(),
@@ -117,14 +117,14 @@ pub(crate) fn inspect(
         segments: total(partitions().map(|log| log.segments.len() as u64).sum()),
         bytes: total(partitions().map(segment_bytes).sum()),
         scan_bytes: total(partitions().map(|log| log.scan_bytes).sum()),
-        unreadable: unreadable.iter().map(|it| it.display().to_string()).collect(),
+        unreadable: unreadable.iter().map(|path| path.display().to_string()).collect(),
         findings: (host_problems(host, listing).len() + partitions().flat_map(|log| &log.findings).count()) as u64,
         preflight: PreflightCounts::of(&checked.by_rules),
         crash_cost_bytes: total(crash_cost(&facts, host.presence.is_running())),
         unchecked_bytes: unchecked_bytes(host).try_into().ok(),
         undecided_asks: checked.decisions.as_ref().and_then(OpenDecisions::count),
         booting: checked.probe.is_starting(),
-        container_state: report.pending_start().map(|it| it.phase),
+        container_state: report.pending_start().map(|start| start.phase),
         boot: progress,
         not_seen: not_checked(host, report, &facts, ends.is_some()),
         metadata: metadata(host),
@@ -156,9 +156,9 @@ fn starting_text(report: &BootReport) -> String {
 /// Returns what matters more than the broker's state: an open decision, or a reason why startup fails.
 fn alarm(host: &Host, checked: &Checked) -> Option<String> {
     let mut open = LossAccount::default();
-    open.merge(checked.decisions.iter().flat_map(|it| it.loss.clone()));
+    open.merge(checked.decisions.iter().flat_map(|decision| decision.loss.clone()));
     let reason = account::outlook(&open, None).into_iter().next();
-    let danger = reason.map(|it| format!("{}: {it}", checked.report.assessment.verdict.label()));
+    let danger = reason.map(|reason| format!("{}: {reason}", checked.report.assessment.verdict.label()));
     match (&host.presence, danger) {
         (Presence::Running { .. }, _) | (Presence::Unknown { .. }, None) => None,
         (_, Some(danger)) => Some(format!("{danger}. Choose a repair with {}.", CommandLine::recover())),
@@ -214,19 +214,20 @@ fn metadata(host: &Host) -> Option<StatusMetadata> {
         next_offset: as_of.map(|(offset, _)| offset.0),
         timestamp: as_of.and_then(|(_, at)| (at != Timestamp::NONE).then(|| at.rfc3339())),
         features: as_of.and(node).map(|node| node.features.clone()),
-        leader_id: quorum.map(|it| it.leader_id).filter(|id| *id >= 0),
-        leader_epoch: quorum.map(|it| it.leader_epoch.0),
+        leader_id: quorum.map(|quorum| quorum.leader_id).filter(|id| *id >= 0),
+        leader_epoch: quorum.map(|quorum| quorum.leader_epoch.0),
         voters: voters.map(|(ids, _)| ids.clone()),
         voters_source: voters.map(|(_, source)| source.label()),
-        bootstrap_file: bootstrap.map(|it| it.file.clone()),
-        bootstrap_features: bootstrap.and_then(|it| it.features.clone().ok()),
+        bootstrap_file: bootstrap.map(|bootstrap| bootstrap.file.clone()),
+        bootstrap_features: bootstrap.and_then(|bootstrap| bootstrap.features.clone().ok()),
         text: metadata_lines(host),
     })
 }
 
 /// Describes the changes to running clusters that were made from this host and have not been restored.
 fn active_changes(state_dir: &Path, report: &HostReport) -> Vec<String> {
-    let (store, now) = (LiveStore::new(state_dir), clock::now());
+    let store = LiveStore::new(state_dir);
+    let now = clock::now();
     store
         .temporary_changes()
         .iter()

@@ -90,7 +90,8 @@ impl<'a> Verification<'a> {
         in_log_dirs.retain(|partition| metadata.is_none() || !is_metadata_log(partition));
         host.check_selection(&in_log_dirs, listing)?;
         let store = open_store(context, host, resume)?;
-        let (mut logs, mut pending) = (Vec::new(), HashMap::new());
+        let mut logs = Vec::new();
+        let mut pending = HashMap::new();
         for (dir, log) in selected_logs(listing, selected) {
             let stamp = verify_stamp(&log.stamps);
             let saved = store.as_ref().and_then(|store| store.known(&dir, &log.dir_name, &stamp));
@@ -102,8 +103,8 @@ impl<'a> Verification<'a> {
         }
         let reused = logs.len() as u64;
         logs.extend(metadata);
-        let unserved = listing.partitions().filter(|it| {
-            selected.is_empty() && matches!(DirName::parse(&it.dir_name), DirName::Delete(_) | DirName::Stray(_))
+        let unserved = listing.partitions().filter(|log| {
+            selected.is_empty() && matches!(DirName::parse(&log.dir_name), DirName::Delete(_) | DirName::Stray(_))
         });
         let result = VerifyResult {
             unserved: unserved.count() as u64,
@@ -150,7 +151,7 @@ impl<'a> Verification<'a> {
             spec.verify = true;
             spec.state_dir = overflow_dir(self.context);
             let names = self.pending.values();
-            spec.selection = Some(names.filter_map(|it| it.topic_partition.clone()).collect());
+            spec.selection = Some(names.filter_map(|log| log.topic_partition.clone()).collect());
             if let Some(skipped) = &self.skipped {
                 spec.verify_only(skipped);
             }
@@ -239,7 +240,8 @@ impl VerifyResult {
             return "There is nothing to verify.".to_owned();
         }
         let bytes = self.logs.iter().map(|log| log.bytes).sum();
-        let (problems, read) = (self.with_problems(), self.logs.len() as u64);
+        let problems = self.with_problems();
+        let read = self.logs.len() as u64;
         let dirs = plural(self.unread_dirs.len() as u64, "log dir", "log dirs");
         match (self.unread_dirs.len(), problems) {
             (0, _) => summary(problems, read, bytes),
@@ -266,7 +268,7 @@ impl VerifyResult {
 
     /// Returns the findings of all log dirs and partitions.
     pub(crate) fn problems(&self) -> Vec<Problem> {
-        let dirs = self.unread_dirs.iter().map(|(dir, it)| Problem::of_finding(it, Some(dir)));
+        let dirs = self.unread_dirs.iter().map(|(dir, finding)| Problem::of_finding(finding, Some(dir)));
         let logs = self.findings();
         let logs = logs.map(|(log, finding)| Problem::of_finding(finding, Some(&log.log_dir)).partition(&log.dir_name));
         dirs.chain(logs).collect()
@@ -274,7 +276,7 @@ impl VerifyResult {
 
     /// Returns the indexes that can be rebuilt.
     pub(crate) fn wrong_indexes(&self) -> BTreeSet<WrongIndex> {
-        let wrong = self.findings().filter(|(_, it)| is_wrong_index(it));
+        let wrong = self.findings().filter(|(_, finding)| is_wrong_index(finding));
         let indexes = wrong.filter_map(|(log, finding)| {
             Some(WrongIndex {
                 log_dir: log.log_dir.clone(),
@@ -287,7 +289,7 @@ impl VerifyResult {
 
     /// Counts the problems that rebuilding the indexes does not repair.
     pub(crate) fn unrepairable(&self) -> usize {
-        self.findings().filter(|(_, it)| is_damage(it)).count()
+        self.findings().filter(|(_, finding)| is_damage(finding)).count()
     }
 
     /// Returns the partitions that have such a problem.
@@ -329,9 +331,9 @@ fn unread_dirs(host: &Host, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
         let (dir, error) = broken_dir(error);
         (dir.unwrap_or_default(), Finding::of_error(FindingCode::LogDir, Severity::Fatal, &error))
     });
-    let empty = listing.log_dirs.iter().filter(|it| it.partitions.is_empty());
+    let empty = listing.log_dirs.iter().filter(|dir| dir.partitions.is_empty());
     let failed = empty.filter_map(|dir| {
-        let is_failure = |it: &&Finding| (it.code, it.severity) == (FindingCode::LogDir, Severity::Fatal);
+        let is_failure = |finding: &&Finding| (finding.code, finding.severity) == (FindingCode::LogDir, Severity::Fatal);
         Some((dir.path.clone(), dir.findings.iter().find(is_failure)?.clone()))
     });
     broken.chain(failed).collect()

@@ -37,7 +37,8 @@ fn open<const LEN: usize>(
 
 /// Returns the last of `count` entries that `holds`, which all before it must too.
 fn last_where(count: u64, holds: impl Fn(u64) -> bool) -> Option<u64> {
-    let (mut low, mut high) = (0, count);
+    let mut low = 0;
+    let mut high = count;
     while low < high {
         let middle = u64::midpoint(low, high);
         (low, high) = if holds(middle) { (middle + 1, high) } else { (low, middle) };
@@ -48,7 +49,7 @@ fn last_where(count: u64, holds: impl Fn(u64) -> bool) -> Option<u64> {
 /// Reads the first and the last entry of a time index.
 fn record_times(dir: &Path, base_offset: i64) -> Option<RecordTimes> {
     let (count, read) = open::<{ time_index::ENTRY_LEN }>(dir, base_offset, FileKind::TimeIndex)?;
-    let time = |number| time_index::decode(&read(number)?).next().map(|it| it.timestamp).filter(|it| it.0 > 0);
+    let time = |number| time_index::decode(&read(number)?).next().map(|entry| entry.timestamp).filter(|timestamp| timestamp.0 > 0);
     Some(RecordTimes { oldest: time(0)?, newest: time(count.checked_sub(1)?) })
 }
 
@@ -76,7 +77,7 @@ pub(super) fn date_the_rest(load: &mut VolumeLoad) {
 type Ends = (PathBuf, [Option<i64>; 2]);
 
 fn ends_of(replica: &mut ReplicaLoad) -> Ends {
-    let mut closed = replica.segments.iter().map(|it| it.base_offset);
+    let mut closed = replica.segments.iter().map(|segment| segment.base_offset);
     (replica.path.clone(), [closed.next(), closed.nth_back(1)])
 }
 
@@ -89,7 +90,7 @@ fn with_read_ahead(replicas: &[Ends], date: impl FnOnce(&dyn Fn(&ReplicaLoad, i6
         let (group, times) = groups.get(at / MAX_WAITING)?;
         let read =
             || map_while_waiting(group, |(dir, ends)| ends.map(|end| end.map(|base| (base, record_times(dir, base)))));
-        times.get_or_init(read).get(at % MAX_WAITING)?.iter().flatten().find(|it| it.0 == base_offset).map(|it| it.1)
+        times.get_or_init(read).get(at % MAX_WAITING)?.iter().flatten().find(|dated| dated.0 == base_offset).map(|dated| dated.1)
     };
     date(&|replica, base| {
         let mut times = read_ahead(&replica.path, base).unwrap_or_else(|| record_times(&replica.path, base))?;
@@ -132,12 +133,12 @@ fn indexed_sizes(replica: &ReplicaLoad, segment: SegmentTimes) -> Option<Vec<(Ti
     let time = |number| time_index::decode(&read_time(number)?).next();
     let offset = |number| offset_index::decode(&read_offset(number)?).next();
     let last = last_where(times, |number| time(number).is_some())?;
-    time(last).filter(|it| it.timestamp.0.abs_diff(segment.written_at.0) <= MAX_LAG_MS)?;
-    let distances = std::iter::successors(Some(1_u64), |it| Some(it + it.div_ceil(2)));
+    time(last).filter(|entry| entry.timestamp.0.abs_diff(segment.written_at.0) <= MAX_LAG_MS)?;
+    let distances = std::iter::successors(Some(1_u64), |distance| Some(distance + distance.div_ceil(2)));
     let sizes = distances.map_while(|distance| {
         let entry = time(last.checked_sub(distance)?)?;
         let found =
-            last_where(offsets, |number| offset(number).is_some_and(|it| it.relative_offset <= entry.relative_offset))?;
+            last_where(offsets, |number| offset(number).is_some_and(|indexed| indexed.relative_offset <= entry.relative_offset))?;
         offsets = found + 1;
         // The batch of that time ends where the next entry begins, to within one interval of the index.
         Some((entry.timestamp, u64::try_from(offset(found + 1)?.position).ok()?))

@@ -57,7 +57,7 @@ impl ListedVolume {
         let presence = &host.presence;
         let of = |dirs: Vec<PathBuf>| {
             let load = VolumeLoad {
-                is_served: !presence.is_down() && dirs.iter().any(|it| !presence.is_offline(it)),
+                is_served: !presence.is_down() && dirs.iter().any(|dir| !presence.is_offline(dir)),
                 quota,
                 replicas: Some(Vec::new()),
                 ..VolumeLoad::new(dirs.clone(), space_of(dirs.first()?)?, now)
@@ -73,26 +73,27 @@ impl ListedVolume {
 
     fn add_dir(&mut self, disk: &dyn Storage, dir: &Path) -> Result<(), DiskError> {
         let device = disk.stat(dir)?.device;
-        let is_here = |it: &Listed| {
-            it.stat.kind == EntryKind::Dir && (it.stat.device == device || pool_of(&dir.join(&it.name)) == pool_of(dir))
+        let is_here = |listed: &Listed| {
+            listed.stat.kind == EntryKind::Dir && (listed.stat.device == device || pool_of(&dir.join(&listed.name)) == pool_of(dir))
         };
         let entries = disk.list(dir)?;
-        let checkpoint = entries.iter().find(|it| !self.load.is_served && it.name == HIGH_WATERMARK_CHECKPOINT);
-        let checkpoint = checkpoint.map(|it| modified(&it.stat));
+        let checkpoint = entries.iter().find(|file| !self.load.is_served && file.name == HIGH_WATERMARK_CHECKPOINT);
+        let checkpoint = checkpoint.map(|file| modified(&file.stat));
         for entry in entries.into_iter().filter(is_here) {
-            let (name, path) = (DirName::parse(&entry.name), dir.join(&entry.name));
+            let name = DirName::parse(&entry.name);
+            let path = dir.join(&entry.name);
             let kind = UsageKind::of_dir(&name);
             let (cause, partition) = match name {
                 DirName::Invalid => continue,
-                DirName::Normal(it) => (Cause::Topic(it.topic.clone()), Some(it)),
-                DirName::Future(it) => (Cause::Move, Some(it)),
+                DirName::Normal(partition) => (Cause::Topic(partition.topic.clone()), Some(partition)),
+                DirName::Future(partition) => (Cause::Move, Some(partition)),
                 _ => (Cause::StaleFiles, None),
             };
             let files = match disk.list(&path) {
                 Err(error) if error.is_not_found() => continue,
                 listed => listed?,
             };
-            let partition = partition.filter(|_| kind != UsageKind::Metadata);
+            let partition = if kind == UsageKind::Metadata { None } else { partition };
             let mut place = ReplicaDir { kind, stat: entry.stat, active: None, partition };
             let mut replica = ReplicaLoad::new(path, cause);
             place.count(&mut replica, &files, self.load.now);
@@ -114,7 +115,7 @@ impl ListedVolume {
     /// Reads the sizes and the free space again. A dir is listed only if its entries have changed.
     pub(super) fn refresh(&mut self, now: Timestamp) {
         for (dir, replica) in self.dirs.iter_mut().zip(self.load.replicas_mut()) {
-            if dir.refresh(replica, now).is_err_and(|it| it.is_not_found()) && !replica.path.exists() {
+            if dir.refresh(replica, now).is_err_and(|error| error.is_not_found()) && !replica.path.exists() {
                 dir.count(replica, &[], now);
             }
         }
@@ -128,9 +129,11 @@ impl ReplicaDir {
     fn count(&mut self, replica: &mut ReplicaLoad, files: &[Listed], now: Timestamp) {
         (replica.bytes, replica.stale_bytes, replica.returning) = (0, 0, 0);
         let is_recent = |stat: &FileStat| now.0.saturating_sub(stat.changed_ns / 1_000_000) < FORGOTTEN_MS;
-        let (mut logs, mut starts) = (Vec::new(), Vec::new());
+        let mut logs = Vec::new();
+        let mut starts = Vec::new();
         for file in files {
-            let (name, stat) = (PartitionFile::parse(&file.name), &file.stat);
+            let name = PartitionFile::parse(&file.name);
+            let stat = &file.stat;
             let kind = self.kind.of_file(&name);
             match kind {
                 UsageKind::Foreign => {}
@@ -153,13 +156,13 @@ impl ReplicaDir {
                 _ => {}
             }
         }
-        logs.order_by_key(|it| it.0);
+        logs.order_by_key(|log| log.0);
         self.active = logs.last().map(|(_, file)| (file.name.clone(), file.stat));
         logs.retain(|_| self.partition.is_some());
         replica.segments = logs.iter().map(|(base_offset, file)| segment(*base_offset, &file.stat)).collect();
         replica.begun = replica.segments.first().and_then(|first| {
-            let own = starts.iter().filter(|it| it.0.is_none_or(|offset| offset == first.base_offset));
-            own.map(|it| it.1).filter(|at| *at < first.written_at).max()
+            let own = starts.iter().filter(|start| start.0.is_none_or(|offset| offset == first.base_offset));
+            own.map(|start| start.1).filter(|at| *at < first.written_at).max()
         });
     }
 
@@ -185,12 +188,12 @@ impl ReplicaDir {
 /// Restores the time of the last write, if a recovery has trimmed the log since the broker's last `checkpoint`.
 fn date_before_repairs(replica: &mut ReplicaLoad, checkpoint: Timestamp) {
     // The stop is only known to within one checkpoint, so it gives no rate for files that were written faster.
-    let oldest = replica.begun.or(replica.segments.first().map(|it| it.written_at));
-    let has_rate = oldest.is_some_and(|it| it.0.saturating_add_unsigned(MIN_WRITING_MS) <= checkpoint.0);
+    let oldest = replica.begun.or(replica.segments.first().map(|segment| segment.written_at));
+    let has_rate = oldest.is_some_and(|oldest| oldest.0.saturating_add_unsigned(MIN_WRITING_MS) <= checkpoint.0);
     let stop = Timestamp(checkpoint.0.saturating_add(if has_rate { CHECKPOINT_MS } else { 0 }));
-    let mut newest = replica.segments.iter_mut().rev().filter(|it| it.bytes > 0);
+    let mut newest = replica.segments.iter_mut().rev().filter(|segment| segment.bytes > 0);
     if let Some(last) = newest.next()
-        && newest.next().is_none_or(|it| it.written_at <= stop)
+        && newest.next().is_none_or(|previous| previous.written_at <= stop)
     {
         last.written_at = last.written_at.min(stop);
     }

@@ -41,7 +41,7 @@ pub(crate) fn pressures_after_startup(context: &Context, host: &Host) -> Vec<Pre
 
 /// Returns the state of the volume of a log dir.
 pub(crate) fn pressure_on(context: &Context, host: &Host, dir: &Path) -> Option<Pressure> {
-    pressures(context, host).into_iter().find(|it| it.holds(dir))
+    pressures(context, host).into_iter().find(|pressure| pressure.holds(dir))
 }
 
 /// Works like [`pressures`]. The first call for a host decides what is examined.
@@ -62,26 +62,26 @@ pub(crate) fn read_pressures_and_past(context: &Context, host: &Host, examine: E
 }
 
 fn worst_first(volumes: &[ListedVolume]) -> Vec<Pressure> {
-    let mut all: Vec<Pressure> = volumes.iter().map(|it| Pressure::of(&it.load)).collect();
+    let mut all: Vec<Pressure> = volumes.iter().map(|volume| Pressure::of(&volume.load)).collect();
     all.order_by_key(Pressure::rank);
     all
 }
 
 fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: bool) -> Vec<ListedVolume> {
     let changes = active_changes(context, host);
-    let mut volumes =
-        ListedVolume::all(host, context.now, quota(context, &changes).filter(|_| !host.presence.is_down()));
+    let active_quota = if host.presence.is_down() { None } else { quota(context, &changes) };
+let mut volumes = ListedVolume::all(host, context.now, active_quota);
     let started = process_start(host);
     for volume in &mut volumes {
-        volume.load.started = started.filter(|_| volume.load.is_served);
+        volume.load.started = if volume.load.is_served { started } else { None };
         volume.load.limited = limited_topics(&changes, context.now);
         volume.load.cordoned = super::usage::cordoned(host, host.topics().image.as_deref(), &volume.load.dirs);
     }
     add_moves(&mut volumes);
-    let is_short = |it: &VolumeLoad| it.quota.is_some() || it.space.used_percent() >= NEARLY_FULL;
+    let is_short = |load: &VolumeLoad| load.quota.is_some() || load.space.used_percent() >= NEARLY_FULL;
     let needs_samples = |load: &VolumeLoad| is_short(load) || has_history(load) || may_fill_by_other_files(load);
-    let is_wanted = examine != Examine::IfTight || volumes.iter().any(|it| needs_samples(&it.load));
-    if is_wanted || host.topics().image.is_some() || volumes.iter_mut().any(|it| !it.load.busiest().is_empty()) {
+    let is_wanted = examine != Examine::IfTight || volumes.iter().any(|volume| needs_samples(&volume.load));
+    if is_wanted || host.topics().image.is_some() || volumes.iter_mut().any(|volume| !volume.load.busiest().is_empty()) {
         let topics = host.current_topics();
         add_limits(&mut volumes, host, topics);
         if let Some((image, broker)) = topics.image.as_ref().zip(host.node_id()) {
@@ -90,12 +90,12 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: b
             }
         }
         // The alarm of a running broker needs a few batch headers, even in a check that scans no segment.
-        for volume in volumes.iter_mut().filter(|it| it.load.is_served || !host.skips_batches()) {
+        for volume in volumes.iter_mut().filter(|volume| volume.load.is_served || !host.skips_batches()) {
             add_cleaner_progress(volume, host.disk());
         }
         // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.
         let may_wait = starting_process(host).is_err();
-        if is_live(context) && (is_wanted || volumes.iter().any(|it| it.load.is_served && may_fill(&it.load))) {
+        if is_live(context) && (is_wanted || volumes.iter().any(|volume| volume.load.is_served && may_fill(&volume.load))) {
             let may_watch = may_wait || has_started || examine == Examine::UntilDecided;
             watch(&mut volumes, if may_watch { examine } else { Examine::Once });
         }
@@ -103,11 +103,11 @@ fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: b
         for volume in &mut volumes {
             if may_wait && !volume.load.is_served {
                 add_outage(volume, host);
-            } else if let Some(image) = topics.image.as_ref().filter(|_| may_wait) {
+            } else if may_wait && let Some(image) = &topics.image {
                 add_catch_ups(volume, context, host, image);
             }
             let has_peers = topics.image.as_ref().is_some_and(|image| image.brokers().nth(1).is_some());
-            if let Some(started) = started.filter(|_| has_peers) {
+            if has_peers && let Some(started) = started {
                 date_fetched_ends(&mut volume.load, started);
             }
             date_by_records(&mut volume.load);
@@ -160,7 +160,7 @@ fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeMap<String, 
     let mut topics: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
     for change in changes.iter().filter(|change| now.0.saturating_sub(change.since) < NEW_LIMIT_MS) {
         if let LiveAction::TopicConfigs { topic, changes: keys } = &change.plan.act
-            && keys.iter().any(|it| it.key.starts_with("retention."))
+            && keys.iter().any(|change| change.key.starts_with("retention."))
         {
             topics.entry(topic.clone()).or_default().insert(Timestamp(change.since));
         }
@@ -171,13 +171,14 @@ fn limited_topics(changes: &[ActiveChange], now: Timestamp) -> BTreeMap<String, 
 /// Returns the temporary quota for all producers among the `changes`.
 fn quota(context: &Context, changes: &[ActiveChange]) -> Option<Quota> {
     let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
-    let quotas = changes.iter().filter_map(|it| match it.plan.act {
-        LiveAction::ProducerQuota { client_id: None, bytes_per_s, .. } if !store.is_lasting(&it.hash) => {
-            Some((it.since, bytes_per_s))
+    let quotas = changes.iter().filter_map(|change| match change.plan.act {
+        LiveAction::ProducerQuota { client_id: None, bytes_per_s, .. } if !store.is_lasting(&change.hash) => {
+            Some((change.since, bytes_per_s))
         }
         _ => None,
     });
-    let ((first_set, _), (since, rate)) = (quotas.clone().min()?, quotas.max()?);
+    let (first_set, _) = quotas.clone().min()?;
+    let (since, rate) = quotas.max()?;
     Some(Quota { bytes_per_s: rate?, since: Timestamp(since), first_set: Timestamp(first_set) })
 }
 
@@ -188,10 +189,10 @@ fn is_live(context: &Context) -> bool {
 /// A move ends when the copy is as large as its source.
 fn add_moves(volumes: &mut [ListedVolume]) {
     let all = volumes.iter_mut().flat_map(ListedVolume::replicas);
-    let (copies, sources): (Vec<_>, Vec<_>) = all.partition(|it| it.1.cause == Cause::Move);
+    let (copies, sources): (Vec<_>, Vec<_>) = all.partition(|(_, replica)| replica.cause == Cause::Move);
     let sources: BTreeMap<_, _> = sources.into_iter().collect();
     for (partition, copy) in copies {
-        let whole = sources.get(partition).map_or(0, |it| it.log_bytes());
+        let whole = sources.get(partition).map_or(0, |source| source.log_bytes());
         copy.incoming = whole.saturating_sub(copy.log_bytes());
     }
 }
@@ -206,10 +207,10 @@ fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings)
         let is_in_metadata = topics.image.as_ref().is_some_and(|image| image.topic(topic).is_some());
         let has_overrides = topics.named.contains_key(topic) || is_in_metadata && topics.damage.is_none();
         let sources = [settings.retention_ms.source, settings.retention_bytes.source, settings.cleanup_policy.source];
-        let is_set = config.has_server_properties() || sources.iter().any(|it| *it != ConfigSource::Default);
-        let is_current = !sources.iter().any(|it| config.may_be_edited(*it));
+        let is_set = config.has_server_properties() || sources.iter().any(|source| *source != ConfigSource::Default);
+        let is_current = !sources.iter().any(|source| config.may_be_edited(*source));
         let limits = RetentionLimits::of(topic, &settings, broker);
-        let limit = |value: i64| u64::try_from(value).ok().filter(|_| limits.deletes());
+        let limit = |value: i64| if limits.deletes() { u64::try_from(value).ok() } else { None };
         let delay_ms = broker.check_interval_ms.saturating_add(settings.file_delete_delay_ms.value);
         (has_overrides && is_set && is_current && error.is_none()).then(|| SizeLimits {
             ms: limit(limits.retention_ms),
@@ -230,12 +231,12 @@ fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings)
         // The cleaner's log is read only for a volume whose writes matter.
         let space = volume.load.space;
         let is_at_risk = space.used_percent() >= NEARLY_FULL || !volume.load.busiest().is_empty();
-        for (partition, replica) in volume.replicas().filter(|it| it.1.cause != Cause::Move) {
+        for (partition, replica) in volume.replicas().filter(|(_, replica)| replica.cause != Cause::Move) {
             let topic = partition.topic.as_str();
             replica.limits = *by_topic.entry(topic).or_insert_with(|| limits_of(topic));
-            let is_given_up = || cleaner.died.is_some() || cleaner.given_up.iter().any(|it| it.partition == *partition);
+            let is_given_up = || cleaner.died.is_some() || cleaner.given_up.iter().any(|given_up| given_up.partition == *partition);
             if is_at_risk
-                && replica.limits.is_some_and(|it| it.is_compacted)
+                && replica.limits.is_some_and(|limits| limits.is_compacted)
                 && (!broker.cleaner_enabled || is_given_up())
             {
                 replica.cause = Cause::DeadCleaner(topic.to_owned());

@@ -49,7 +49,7 @@ impl Walk {
     fn add(&mut self, dirs: &[PathBuf], event: SurveyEvent) {
         let (SurveyEvent::Begun { dir, .. } | SurveyEvent::Failed { dir, .. } | SurveyEvent::Log { dir, .. }) = &event;
         let dir = dirs.get(*dir);
-        let Some(facts) = self.facts.iter_mut().find(|it| Some(&it.dir) == dir) else {
+        let Some(facts) = self.facts.iter_mut().find(|facts| Some(&facts.dir) == dir) else {
             return;
         };
         match event {

@@ -70,7 +70,7 @@ pub(super) fn watch(volumes: &mut [ListedVolume], examine: Examine) {
     let mut first = Vec::new();
     for round in 0.. {
         let mut is_done = true;
-        let served = volumes.iter_mut().filter(|it| it.load.is_served && it.load.replicas.is_some());
+        let served = volumes.iter_mut().filter(|volume| volume.load.is_served && volume.load.replicas.is_some());
         for (index, volume) in served.enumerate() {
             let is_current = sample(volume);
             if round == 0 {
@@ -79,10 +79,10 @@ pub(super) fn watch(volumes: &mut [ListedVolume], examine: Examine) {
             is_done &= match examine {
                 Examine::IfTight if is_current => {
                     let is_flooded =
-                        first.get(index).is_some_and(|it| it.has_other_growth(&volume.load, URGENT_SECONDS));
+                        first.get(index).is_some_and(|sample| sample.has_other_growth(&volume.load, URGENT_SECONDS));
                     !(is_flooded && is_undecided(&Pressure::of(&volume.load)))
                 }
-                Examine::IfTight => round == 1 && first.get(index).is_some_and(|it| it.confirms(&volume.load)),
+                Examine::IfTight => round == 1 && first.get(index).is_some_and(|sample| sample.confirms(&volume.load)),
                 Examine::Once => true,
                 Examine::UntilDecided => is_current && !is_undecided(&Pressure::of(&volume.load)),
             };
@@ -166,26 +166,26 @@ fn written_folders(log_dirs: &[PathBuf]) -> Vec<PathBuf> {
     let Some(Ok(volume)) = log_dirs.first().map(|dir| Volume::of(dir)) else {
         return Vec::new();
     };
-    let real: Vec<PathBuf> = log_dirs.iter().filter_map(|it| it.canonicalize().ok()).collect();
+    let real: Vec<PathBuf> = log_dirs.iter().filter_map(|dir| dir.canonicalize().ok()).collect();
     let since = clock::now().0 - WRITING_MS;
     let written =
-        other_files(&volume.mount_point, &real, &mut |_| true).into_iter().filter(|it| it.modified.0 >= since);
-    written.map(|it| it.dir).take(MAX_FOLDERS).collect()
+        other_files(&volume.mount_point, &real, &mut |_| true).into_iter().filter(|file| file.modified.0 >= since);
+    written.map(|file| file.dir).take(MAX_FOLDERS).collect()
 }
 
 /// Measures the files of a folder together, so that a rotation is no growth. Returns `None` if none is being written.
 fn folder_sample(dir: PathBuf, now: Timestamp) -> Option<FolderSample> {
     let entries = std::fs::read_dir(&dir).ok()?.flatten().take(MAX_FOLDER_ENTRIES);
-    let files = entries.filter_map(|it| Some((it.path(), it.metadata().ok().filter(std::fs::Metadata::is_file)?)));
+    let files = entries.filter_map(|entry| Some((entry.path(), entry.metadata().ok().filter(std::fs::Metadata::is_file)?)));
     let files: Vec<_> = files.collect();
-    let size = |it: &std::fs::Metadata| it.len().min(it.blocks().saturating_mul(512));
-    let written = files.iter().filter(|it| it.1.mtime().saturating_mul(1000) >= now.0 - WRITING_MS);
-    let (file, metadata) = written.max_by_key(|it| size(&it.1))?;
+    let size = |metadata: &std::fs::Metadata| metadata.len().min(metadata.blocks().saturating_mul(512));
+    let written = files.iter().filter(|file| file.1.mtime().saturating_mul(1000) >= now.0 - WRITING_MS);
+    let (file, metadata) = written.max_by_key(|file| size(&file.1))?;
     let created =
         metadata.created().ok().and_then(|at| i64::try_from(at.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok());
     Some(FolderSample {
         dir,
-        bytes: files.iter().map(|it| size(&it.1)).sum(),
+        bytes: files.iter().map(|file| size(&file.1)).sum(),
         file: file.clone(),
         file_bytes: size(metadata),
         created: created.map(Timestamp),

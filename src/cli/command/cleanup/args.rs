@@ -120,7 +120,7 @@ fn parse_goal(text: &str) -> Result<VolumeGoal, String> {
 }
 
 fn parse_kind(text: &str) -> Result<Also, String> {
-    let found = Also::ALL.into_iter().find(|it| it.name() == text);
+    let found = Also::ALL.into_iter().find(|kind| kind.name() == text);
     found.ok_or_else(|| "expected backups, compaction, moves or replicas".to_owned())
 }
 

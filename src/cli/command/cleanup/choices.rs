@@ -55,9 +55,11 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
         ("Past retention", CleanupAsk::PastRetention(Vec::new()), on),
         ("Stray partitions", CleanupAsk::Strays, on),
     ];
-    let dirs = host.log_dirs.iter().map(PathBuf::as_path);
-    let dirs = dirs.filter(|_| on.is_none()).chain(on);
-    let volumes = dirs.filter_map(|dir| Some((dir, VolumeSpace::of(dir).ok()?)));
+    let dirs = match on {
+Some(dir) => vec![dir],
+None => host.log_dirs.iter().map(PathBuf::as_path).collect(),
+};
+let volumes = dirs.into_iter().filter_map(|dir| Some((dir, VolumeSpace::of(dir).ok()?)));
     if let Some((dir, space)) = volumes.min_by_key(|(_, space)| space.free) {
         let ask = CleanupAsk::Free((space.total / 10).next_multiple_of(1 << 20));
         choices.push(("Up to a tenth of the volume, without loss", ask, Some(dir)));
@@ -99,7 +101,7 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
 fn list_live_ways(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<bool, OpError> {
     let host = Host::find(context, HostAccess::FILES)?;
     let volumes = pressures(context, &host);
-    let fullest = volumes.first().and_then(|it| it.dirs.first()).map(PathBuf::as_path);
+    let fullest = volumes.first().and_then(|volume| volume.dirs.first()).map(PathBuf::as_path);
     let Some(dir) = on.or(fullest).filter(|dir| is_served(&host, dir)) else {
         return Ok(false);
     };

@@ -17,7 +17,8 @@ use crate::terms::Timestamp;
 /// to free space come first.
 pub(crate) fn write_json(report: &mut JsonReport<'_>, offer: &FreeOffer, list: Option<&List<'_>>) -> io::Result<()> {
     if let Some(list) = list {
-        let (mut total, name_of) = (0_u64, list.names());
+        let mut total = 0_u64;
+        let name_of = list.names();
         for row in list.rows() {
             match row {
                 Row::Line(at, line) => {
@@ -169,7 +170,8 @@ fn freeable_line<'a>(name: &str, (at, line): (usize, &'a FreeLine), total: u64) 
         DeletionCost::PastRetention => ("past_retention", None),
         DeletionCost::Records => ("oldest_records", None),
     };
-    let (row, is_segments) = (Row::Line(at, line), line.log_start.is_some());
+    let row = Row::Line(at, line);
+    let is_segments = line.log_start.is_some();
     FreeableLine {
         rank: at as u64 + 1,
         order: row.order(),

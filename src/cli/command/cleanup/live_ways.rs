@@ -50,10 +50,10 @@ struct FitTopicFields<'a> {
 
 impl<'a> FitFields<'a> {
     fn of(fit: &'a Fit) -> Self {
-        let topics = fit.topics.iter().map(|it| FitTopicFields {
-            topic: &it.name,
-            kept_seconds: it.before,
-            new_seconds: it.after,
+        let topics = fit.topics.iter().map(|topic| FitTopicFields {
+            topic: &topic.name,
+            kept_seconds: topic.before,
+            new_seconds: topic.after,
         });
         Self { level_percent: fit.percent, needed_size: fit.needed_size, topics: topics.collect() }
     }
@@ -77,7 +77,7 @@ fn kind(way: &Remedy) -> &'static str {
 
 pub(crate) fn write_json(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
     let mut report = JsonReport::new(out);
-    for (at, way) in list.ways.iter().enumerate().filter(|it| has_command(it.1)) {
+    for (at, way) in list.ways.iter().enumerate().filter(|(_, way)| has_command(way)) {
         report.line_of(
             "live_way",
             &LiveWayLine {
@@ -114,7 +114,8 @@ fn write_fit(out: &mut dyn Write, fit: &Fit) -> io::Result<()> {
 
 /// Writes the rows, each with its command. Returns how many are hidden.
 pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<usize> {
-    let (size, dir) = (bytes(list.target), list.dir.display());
+    let size = bytes(list.target);
+    let dir = list.dir.display();
     let title = if list.ways.is_empty() {
         format!("krescue found no way to free {dir} while the broker is running.")
     } else {
@@ -126,13 +127,14 @@ pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &RemedyLi
     output::paragraph(out, 0, output::heading(title))?;
     let limit = if output::verbose() { usize::MAX } else { MAX_ROWS };
     let groups = list.ways.chunk_by(|a, b| kind(a) == kind(b));
-    let shown: Vec<&Remedy> = groups.flat_map(|it| it.iter().take(limit)).collect();
+    let shown: Vec<&Remedy> = groups.flat_map(|group| group.iter().take(limit)).collect();
     for way in &shown {
-        let earlier = shown.iter().take_while(|it| !std::ptr::eq(**it, *way));
-        let rank = earlier.filter(|it| kind(it) == kind(way)).count();
+        let earlier = shown.iter().take_while(|other| !std::ptr::eq(**other, *way));
+        let rank = earlier.filter(|other| kind(other) == kind(way)).count();
         Fold::Detail(rank).write(out, |out| {
             let (risk, class) = live::risk(way);
-            let (what, risk) = (sentence(&live::what(way)), risk_style(class).paint(capitalized(risk)));
+            let what = sentence(&live::what(way));
+            let risk = risk_style(class).paint(capitalized(risk));
             writeln!(out)?;
             output::paragraph(out, 2, what)?;
             if let Some(fit) = way.fit() {
@@ -141,7 +143,9 @@ pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &RemedyLi
             if !has_command(way) {
                 return Ok(());
             }
-            let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
+            let size = live::frees(way);
+            let when = live::when(way);
+            let brokers = live::brokers(way);
             let effect = if way.deletes_only_later() {
                 "No record here is that old yet".to_owned()
             } else {
@@ -157,7 +161,7 @@ pub(crate) fn write_rows(out: &mut dyn Write, context: &Context, list: &RemedyLi
 
 pub(crate) fn write_text(out: &mut dyn Write, context: &Context, list: &RemedyList) -> io::Result<()> {
     let hidden = write_rows(out, context, list)?;
-    if list.ways.iter().map(|it| it.freed).max().is_some_and(|most| most < list.target) {
+    if list.ways.iter().map(|way| way.freed).max().is_some_and(|most| most < list.target) {
         writeln!(out, "\n{}", output::warning(format!("No single way frees {}.", bytes(list.target))))?;
     }
     if output::verbose() {

@@ -42,7 +42,7 @@ pub(in crate::cli) fn cleanup(context: &Context, args: &CleanupArgs, out: &mut d
             && let Some(hash) = lists::parse_name(name)
         {
             let list = lists::load(context, hash)?;
-            choices.rows.extend(list.iter().map(|it| RowName::Move(it.to_string())));
+            choices.rows.extend(list.iter().map(|partition| RowName::Move(partition.to_string())));
         } else {
             choices.rows.push(row);
         }
@@ -71,7 +71,7 @@ fn report(run: &mut PlanRun<'_>, host: &Host, cleanup: &CleanupInspection, made:
     if run.live_step.is_none() && !depends_on_given_time(run.context, made) {
         let better =
             Advisor::new(run.context, host, None, &mut Unobserved).with_less_loss((&request, &choices), cleanup);
-        run.better_step = better.map(|it| it.shown);
+        run.better_step = better.map(|proposal| proposal.shown);
     }
     if depends_on_given_time(run.context, made) {
         let text = "This is a preview for the time of --now. Remove --now to apply a cleanup.";
@@ -118,8 +118,8 @@ fn write_offer(
     } else if is_listed && cleanup.selection.deletes_records() {
         // The rows that lose records can push the dump's row out of the list.
         let ways = cleanup.selection.ways.iter();
-        let dumps = ways.filter(|it| it.is_heap_dump() && !it.is_marked);
-        let largest = dumps.max_by_key(|it| it.freed);
+        let dumps = ways.filter(|way| way.is_heap_dump() && !way.is_marked);
+        let largest = dumps.max_by_key(|dump| dump.freed);
         offer.costless.extend(largest.and_then(file_finding));
     }
     let list = List {
@@ -133,7 +133,7 @@ fn write_offer(
     let findings = findings.filter(|(_, finding)| !host.topics().findings.contains(finding));
     if !run.json {
         let findings = findings.map(|(_, finding)| finding);
-        let findings: Vec<_> = findings.chain(too_full.iter().map(|(_, it)| it)).collect();
+        let findings: Vec<_> = findings.chain(too_full.iter().map(|(_, finding)| finding)).collect();
         let text = CleanupText {
             least_risk: if ends_deleted_topic(run.context, host, &run.request) { Class::B } else { Class::A },
             ask: &request.ask,
@@ -185,18 +185,19 @@ fn report_afterwards(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) ->
     let Request::Cleanup { request, choices, .. } = &run.request else {
         return Ok(());
     };
-    let on = dirs_of_volume(host, request.on.as_deref().filter(|_| choices.volumes.is_empty()))?;
+    let volume = if choices.volumes.is_empty() { request.on.as_deref() } else { None };
+let on = dirs_of_volume(host, volume)?;
     let is_for_amount = matches!(request.ask, CleanupAsk::Free(_));
-    for finding in plan.partitions().flat_map(|it| &it.findings).filter(|it| it.code == FindingCode::Volume) {
+    for finding in plan.partitions().flat_map(|log| &log.findings).filter(|finding| finding.code == FindingCode::Volume) {
         run.note(&output::lines(["", finding.text.as_str(), finding.next.as_str()]))?;
     }
     let needs = space_needs(host, &host.startup());
     let program = CommandLine::dashboard().with(&planning_options(run.context)).to_string();
-    for need in needs.iter().filter(|it| it.dirs.iter().any(|dir| on.contains(dir))) {
-        if let Some(it) =
+    for need in needs.iter().filter(|need| need.dirs.iter().any(|dir| on.contains(dir))) {
+        if let Some(finding) =
             still_missing("Do not start the broker yet:", (need, need.missing_after(0)), &program, is_for_amount)
         {
-            run.note(&format!("{} {}", it.text, it.next))?;
+            run.note(&format!("{} {}", finding.text, finding.next))?;
         }
     }
     Ok(())

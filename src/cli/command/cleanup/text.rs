@@ -37,10 +37,11 @@ pub(crate) struct CleanupText<'a> {
 impl CleanupText<'_> {
     /// Writes the answer, what is deleted and kept, the alternatives, and the warnings.
     pub(crate) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
-        let (made, offer) = (self.made, self.offer);
+        let made = self.made;
+        let offer = self.offer;
         let summary = CleanupSummary::of(&made.chosen, &made.leftovers, &made.logs);
         let has_warnings = !self.findings.is_empty() || !offer.notes.is_empty();
-        if made.chosen.choices.is_empty() && !self.list.ways.iter().any(|it| it.is_marked) {
+        if made.chosen.choices.is_empty() && !self.list.ways.iter().any(|way| way.is_marked) {
             let is_about_segments = !matches!(self.ask, CleanupAsk::Leftovers | CleanupAsk::Strays);
             let has_exceptions = (is_about_segments && has_warnings) || !offer.kept.is_empty();
             let answer = self.why_empty.unwrap_or_else(|| empty_headline(self.ask, has_exceptions));
@@ -118,14 +119,16 @@ fn write_groups(out: &mut dyn Write, title: &str, groups: &[DeletionGroup<'_>], 
 
 /// Writes everything that frees space, least loss first. `--verbose` adds the hidden rows and the details of each one.
 fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
-    let (rows, name_of) = (list.rows(), list.names());
+    let rows = list.rows();
+    let name_of = list.names();
     if rows.is_empty() {
         return Ok(());
     }
     let title = "Ways to free space, least loss first";
     writeln!(out)?;
     output::paragraph(out, 0, output::heading(title))?;
-    let (left, right) = (Align::Left, Align::Right);
+    let left = Align::Left;
+    let right = Align::Right;
     let columns = [("", left), ("FREES", right), ("RISK", left), ("WHAT", left), ("ROW", left)];
     let mut table = Table::new(&columns);
     for group in rows.chunk_by(|a, b| a.group() == b.group()) {
@@ -139,7 +142,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
                 bytes(row.freed()),
                 risk_style(class).paint(risk).to_string(),
                 row.what(),
-                list.remark(*row).map_or(name.clone(), |it| format!("{name} ({it})")),
+                list.remark(*row).map_or(name.clone(), |remark| format!("{name} ({remark})")),
             ]);
             table.fold(Fold::Item(match (row.is_marked(), class) {
                 (true, Class::C) => index / 4,

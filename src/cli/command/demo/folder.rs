@@ -38,7 +38,7 @@ pub(super) fn create(scenario: Scenario) -> Result<(TempDir, Option<fs::File>), 
 fn lock(folder: &Path) -> Option<fs::File> {
     // The dot keeps a named pipe from being opened.
     let open = fs::File::open(folder.join(".")).ok();
-    open.filter(|it| it.try_lock().is_ok())
+    open.filter(|file| file.try_lock().is_ok())
 }
 
 /// Returns the state dir of the demo in `folder`.
@@ -87,24 +87,24 @@ mod tests {
     #[test]
     fn a_locked_folder_stays_although_its_process_is_not_visible() {
         let parent = tempfile::tempdir().unwrap();
-        let folders = ["used", "left"].map(|it| parent.path().join(format!("{PREFIX}0-{it}")));
+        let folders = ["used", "left"].map(|name| parent.path().join(format!("{PREFIX}0-{name}")));
         for folder in &folders {
             files::create_dir(folder, 0o700).unwrap();
         }
         let _lock = lock(&folders[0]).unwrap();
         remove_abandoned(parent.path());
-        assert_eq!(folders.map(|it| it.exists()), [true, false]);
+        assert_eq!(folders.map(|folder| folder.exists()), [true, false]);
     }
 
     #[test]
     fn a_folder_that_only_has_the_name_of_a_demo_stays() {
         let parent = tempfile::tempdir().unwrap();
-        let files = ["notes.txt", crate::demo::MARKER].map(|it| parent.path().join(format!("{PREFIX}0-{it}/{it}")));
+        let files = ["notes.txt", crate::demo::MARKER].map(|name| parent.path().join(format!("{PREFIX}0-{name}/{name}")));
         for file in &files {
             files::create_dir(file.parent().unwrap(), 0o700).unwrap();
             files::write(file, "").unwrap();
         }
         remove_abandoned(parent.path());
-        assert_eq!(files.map(|it| it.exists()), [true, false]);
+        assert_eq!(files.map(|file| file.exists()), [true, false]);
     }
 }

@@ -17,7 +17,8 @@ const DEFAULT_SIZE: u64 = 8 << 30;
 /// Writes `size` bytes of partitions into `folder`. Ctrl-C cancels it.
 pub(super) fn write(folder: &Path, size: Option<u64>) -> Result<DemoTree, OpError> {
     let cancel = Arc::new(AtomicBool::new(false));
-    let (path, cancelled) = (folder.to_owned(), Arc::clone(&cancel));
+    let path = folder.to_owned();
+    let cancelled = Arc::clone(&cancel);
     let writer = std::thread::spawn(move || {
         let spec = LargeSpec { size: size.unwrap_or(DEFAULT_SIZE), cancel: &cancelled };
         let tree = write_with_progress(&path, spec)?;

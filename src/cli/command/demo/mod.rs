@@ -96,7 +96,8 @@ fn replay(scenario: Scenario, global: &GlobalArgs, folder: &Path) -> Result<Exit
 
 fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written, OpError> {
     Marker::default().write(folder).map_err(failed)?;
-    let (mut volume, mut mirror) = (None, MirrorSources::default());
+    let mut volume = None;
+    let mut mirror = MirrorSources::default();
     let tree = match scenario {
         Scenario::Boot => write_undamaged(folder).map_err(failed)?,
         Scenario::Crashed | Scenario::Cluster => write_only_copy(folder).map_err(failed)?,

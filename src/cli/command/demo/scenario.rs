@@ -74,8 +74,8 @@ pub(super) fn recording(scenario: Scenario) -> Result<(Recording, Start), OpErro
 
 /// Starts a recording at the last sample before the broker reads its first byte. The JVM takes half a minute to get there.
 fn skip_to_recovery(mut recording: Recording) -> Recording {
-    let samples = recording.facts.iter().filter_map(|it| match &it.fact {
-        Fact::Boot(report) => Some((it.at, report)),
+    let samples = recording.facts.iter().filter_map(|recorded| match &recorded.fact {
+        Fact::Boot(report) => Some((recorded.at, report)),
         _ => None,
     });
     let idle = samples.take_while(|(_, report)| {
@@ -83,7 +83,7 @@ fn skip_to_recovery(mut recording: Recording) -> Recording {
         progress.all(|progress| progress.bytes_done == 0)
     });
     if let Some((start, _)) = idle.last() {
-        (recording.facts).retain(|it| it.at >= start || !matches!(it.fact, Fact::Boot(_)));
+        (recording.facts).retain(|recorded| recorded.at >= start || !matches!(recorded.fact, Fact::Boot(_)));
         for recorded in &mut recording.facts {
             recorded.at = recorded.at.max(start);
         }

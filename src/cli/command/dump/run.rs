@@ -141,7 +141,7 @@ pub fn dump(path: &Path, depth: DumpDepth, json: bool, out: &mut dyn Write) -> R
         Content::Segment { base_offset } => {
             let kind = DirName::parse(&dir_name)
                 .partition()
-                .and_then(|it| Coordinator::of(&it.topic))
+                .and_then(|partition| Coordinator::of(&partition.topic))
                 .map_or(RecordKind::Data, RecordKind::Coordinator);
             dump_batches(&source, base_offset, kind, depth, &mut report)
         }

@@ -45,7 +45,7 @@ pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<E
     // The other commands' writer hides a closed pipe, and would make `export | head` read everything.
     let out = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let total = DirProgress {
-        bytes_total: selection.sources.iter().map(|it| it.bytes_to_read(&filter)).sum(),
+        bytes_total: selection.sources.iter().map(|source| source.bytes_to_read(&filter)).sum(),
         logs_total: selection.sources.len() as u64,
         ..DirProgress::default()
     };

@@ -106,7 +106,8 @@ impl Report {
         total.below_log_start += counts.below_log_start;
         *total.above_high_watermark.get_or_insert(0) += counts.above_high_watermark.unwrap_or(0);
         if self.is_json {
-            let (partition, dir) = (&source.partition, &*source.dir.to_string_lossy());
+            let partition = &source.partition;
+            let dir = &*source.dir.to_string_lossy();
             write_json(&Line::Exported { partition, dir, counts });
         }
     }

@@ -94,7 +94,7 @@ pub(crate) enum MetadataCommand {
     /// Show the topics, partitions, configs and voters in the log
     Show,
     /// Repair the log in the way that fits this node's role
-    #[command(mut_arg("backup", |it| it.hide(true)))]
+    #[command(mut_arg("backup", |arg| arg.hide(true)))]
     Repair {
         /// Fetch the log from the leader even if this node's copy is undamaged
         #[arg(long, conflicts_with_all = ["from", "yes"])]
@@ -106,7 +106,7 @@ pub(crate) enum MetadataCommand {
     /// Write a new log from the partition dirs and a backup
     Rebuild(MetadataPlanArgs),
     /// Make this node the only voter, after a majority of the voters is lost
-    #[command(mut_arg("backup", |it| it.hide(true)))]
+    #[command(mut_arg("backup", |arg| arg.hide(true)))]
     Quorum(MetadataPlanArgs),
     /// Print this stopped node's facts as JSON, for --facts on another host
     Export,

@@ -25,7 +25,7 @@ pub(super) fn save(
     let saved = save_backup(context, dir, keep)?;
     let exit = if saved.warnings.is_empty() { Exit::Ok } else { Exit::Findings };
     if json {
-        let deleted: Vec<String> = saved.deleted.iter().map(|it| it.display().to_string()).collect();
+        let deleted: Vec<String> = saved.deleted.iter().map(|path| path.display().to_string()).collect();
         let run = json!({
             "written": saved.is_written,
             "deleted": deleted,
@@ -71,7 +71,8 @@ pub(super) fn verify(path: &Path, json: bool, out: &mut dyn Write) -> Result<Exi
 
 /// Prints the line of a backup with the fields of `run`, and the summary.
 fn write_lines(out: &mut dyn Write, (backup, path): (&Backup, &Path), run: Value, exit: Exit) -> io::Result<()> {
-    let (origin, records) = (&backup.origin, &backup.records);
+    let origin = &backup.origin;
+    let records = &backup.records;
     let [acls, scram_credentials, delegation_tokens, quotas] = access_counts(records);
     let mut line = json!({
         "kind": "metadata_backup",
@@ -99,7 +100,8 @@ fn write_lines(out: &mut dyn Write, (backup, path): (&Backup, &Path), run: Value
 }
 
 fn write_contents(out: &mut dyn Write, backup: &Backup) -> io::Result<()> {
-    let (origin, records) = (&backup.origin, &backup.records);
+    let origin = &backup.origin;
+    let records = &backup.records;
     let node = format!("node {} on {}", origin.node_id, origin.host);
     let source = match origin.source {
         BackupSource::Quorum => format!("The quorum's leader, asked by {node}"),

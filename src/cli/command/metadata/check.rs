@@ -71,10 +71,10 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
 fn log_line(node: &LocalNode, advice: Advice, backup: Option<&Path>, is_interrupted: bool) -> serde_json::Value {
     let log = node.inspection();
     let segments = log.iter().flat_map(|log| &log.segments);
-    let segments = segments.map(|it| json!({"file": it.name, "base_offset": it.base_offset, "bytes": it.bytes}));
+    let segments = segments.map(|segment| json!({"file": segment.name, "base_offset": segment.base_offset, "bytes": segment.bytes}));
     let snapshots = log.iter().flat_map(|log| &log.snapshots);
     let snapshots =
-        snapshots.map(|it| json!({"file": it.name, "end_offset": it.end_offset, "epoch": it.epoch, "bytes": it.bytes}));
+        snapshots.map(|snapshot| json!({"file": snapshot.name, "end_offset": snapshot.end_offset, "epoch": snapshot.epoch, "bytes": snapshot.bytes}));
     let end = node.diagnosis.has_records.then_some(node.records.end);
     json!({
         "kind": "metadata_log",

@@ -76,7 +76,8 @@ pub(super) fn access_counts(records: &ReadableRecords) -> [u64; 4] {
 }
 
 fn write_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) -> io::Result<()> {
-    let (records, image) = (&node.records, &node.records.image);
+    let records = &node.records;
+    let image = &node.records.image;
     let [acls, scram_credentials, delegation_tokens, quotas] = access_counts(records);
     let configs = broker_configs(node).into_iter().map(|(id, configs)| json!({"broker": id, "configs": configs}));
     let line = json!({
@@ -159,7 +160,7 @@ fn write_topics(out: &mut dyn Write, image: &MetadataImage) -> io::Result<()> {
         ("Brokers", Align::Left),
     ]);
     for (name, topic) in image.topics() {
-        let brokers: BTreeSet<i32> = topic.partitions.values().flat_map(|it| it.replicas.iter().copied()).collect();
+        let brokers: BTreeSet<i32> = topic.partitions.values().flat_map(|partition| partition.replicas.iter().copied()).collect();
         table.row(vec![
             name.to_owned(),
             topic.topic_id.to_string(),
@@ -170,7 +171,8 @@ fn write_topics(out: &mut dyn Write, image: &MetadataImage) -> io::Result<()> {
         if !configs.is_empty() {
             table.under(format!("  {}", configs_text(&configs)));
         }
-        for (number, partition) in topic.partitions.numbered().iter().filter(|_| output::verbose()) {
+        if !output::verbose() { continue; }
+for (number, partition) in topic.partitions.numbered() {
             let leader = partition.leader.map_or_else(|| "no leader".to_owned(), |id| format!("leader {id}"));
             table.under(format!(
                 "  Partition {number}: {leader} in epoch {}; replicas {}; ISR {}",

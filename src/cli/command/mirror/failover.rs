@@ -19,7 +19,8 @@ use crate::present::text::{offset, plural, sentence};
 use crate::terms::shell;
 
 pub(super) fn failover(mut report: MirrorReport<'_>, args: &FailoverArgs) -> Result<Exit, OpError> {
-    let (context, known) = (report.context, report.known);
+    let context = report.context;
+    let known = report.known;
     let failover = Failover::inspect(context, report.sources, known, &args.flow, &args.group)?;
     if args.answers.stored().is_some() || args.restore {
         return Ok(set_offsets(&mut report, &failover, args)?.unwrap_or(Exit::Ok));
@@ -72,7 +73,8 @@ fn json_lines(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> Result<
 }
 
 fn headline(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Result<()> {
-    let (flow, status) = (failover.flow, &failover.status);
+    let flow = failover.flow;
+    let status = &failover.status;
     let style = match Loss::of_flow(status) {
         Loss::Exactly(0) => Style::Good,
         Loss::Unknown => Style::Warning,
@@ -95,10 +97,12 @@ fn headline(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Resul
 
 /// Prints when the flow last did something, and the partitions that have uncopied records.
 fn uncopied(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Result<()> {
-    let (flow, status, now) = (failover.flow, &failover.status, report.context.now);
+    let flow = failover.flow;
+    let status = &failover.status;
+    let now = report.context.now;
     let lags = status.partitions.iter();
-    let records = lags.clone().filter(|it| !flow.policy.is_heartbeats(&it.topic));
-    let newest = records.filter_map(|it| it.newest_copied).max();
+    let records = lags.clone().filter(|lag| !flow.policy.is_heartbeats(&lag.topic));
+    let newest = records.filter_map(|lag| lag.newest_copied).max();
     let mut fields = vec![("Newest copied record", age_or_unknown(newest, now))];
     fields.extend(summary::last_activity(status, now));
     report.section("Replication")?;
@@ -110,7 +114,7 @@ fn uncopied(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io::Resul
         ("NEWEST ON SOURCE", Align::Right),
     ])
     .indented(2);
-    let lagging: Vec<_> = lags.filter(|it| it.behind != Some(0)).collect();
+    let lagging: Vec<_> = lags.filter(|lag| lag.behind != Some(0)).collect();
     for lag in &lagging {
         table.row(vec![
             format!("{}-{}", lag.topic, lag.partition),
@@ -140,19 +144,19 @@ fn resume_offsets(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io:
         columns.push(("BASED ON", Align::Left));
     }
     let mut table = Table::new(&columns).indented(2);
-    for it in &failover.positions {
+    for position in &failover.positions {
         let mut cells = vec![
-            it.group.clone(),
-            format!("{}-{}", it.remote_topic, it.partition),
-            it.position.map_or_else(|| output::warning("none").to_string(), offset),
-            summary::replayed(it.read_again),
-            summary::offset_or_unknown(it.upstream),
+            position.group.clone(),
+            format!("{}-{}", position.remote_topic, position.partition),
+            position.position.map_or_else(|| output::warning("none").to_string(), offset),
+            summary::replayed(position.read_again),
+            summary::offset_or_unknown(position.upstream),
         ];
         if output::verbose() {
-            cells.push(it.source.map_or_default(|source| source.to_string()));
+            cells.push(position.source.map_or_default(|source| source.to_string()));
         }
         table.row(cells);
-        for note in &it.notes {
+        for note in &position.notes {
             table.under(format!("  {}", output::warning(sentence(&note.to_string()))));
         }
     }
@@ -160,7 +164,7 @@ fn resume_offsets(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> io:
     table.write(report.out)?;
     let legend = "REPLAYED is how many records the group reads a second time.";
     output::paragraph(report.out, 2, output::dim(legend))?;
-    if failover.positions.iter().any(|it| it.read_again.is_none()) {
+    if failover.positions.iter().any(|position| position.read_again.is_none()) {
         output::paragraph(report.out, 2, output::dim(summary::REPLAYED_UNKNOWN))?;
     }
     Ok(())

@@ -21,7 +21,7 @@ pub(super) fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Resul
     let flows = known.flows.iter();
     let all: Vec<_> = flows.map(|flow| (flow, flow_status(&known.facts, flow))).collect();
     let rates = known.measure_rates();
-    let rate = |flow: &Flow| rates.iter().find(|it| it.0.name == flow.name).map(|it| it.1);
+    let rate = |flow: &Flow| rates.iter().find(|measured| measured.0.name == flow.name).map(|measured| measured.1);
     report.begin("mirror flows")?;
     if report.json {
         for (flow, status) in &all {
@@ -30,7 +30,7 @@ pub(super) fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Resul
     } else {
         for (flow, status) in &all {
             headline(&mut report, flow, status)?;
-            if let Some(trend) = rate(flow).map(|it| it.lint(flow, summary::rate_text(&it))) {
+            if let Some(trend) = rate(flow).map(|rate| rate.lint(flow, summary::rate_text(&rate))) {
                 output::paragraph(report.out, 2, format!("{} {}", trend.text, trend.next))?;
             }
         }
@@ -38,7 +38,7 @@ pub(super) fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Resul
             writeln!(report.out, "No MirrorMaker 2 flows were found.")?;
             output::next(report.out, "Pass the configuration with --mm2 FILE, and both clusters with --cluster.")?;
         }
-        for (flow, status) in all.iter().filter(|(it, _)| it.state == FlowState::Active) {
+        for (flow, status) in all.iter().filter(|(flow, _)| flow.state == FlowState::Active) {
             report.section(&flow.name)?;
             let fields = fields(&report, flow, status);
             report.fields(fields)?;
@@ -104,7 +104,7 @@ fn fields(report: &MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> Vec<(&
     );
     let mut fields = vec![("Copies", copied)];
     for (label, is_copied) in [("Does not copy", Some(false)), ("May not copy", None)] {
-        let topics = status.topics.iter().filter(|(_, it)| it.is_copied() == is_copied);
+        let topics = status.topics.iter().filter(|(_, topic)| topic.is_copied() == is_copied);
         let topics = name_some(topics.map(|(topic, why)| format!("{topic} ({why})")), 5);
         if !topics.is_empty() {
             fields.push((label, topics));
@@ -115,14 +115,14 @@ fn fields(report: &MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> Vec<(&
     let caveat = if state == "RUNNING" { ". May be stale: a killed worker leaves it unchanged." } else { "" };
     fields.push(("Last task state", format!("{state}{}{caveat}", max.unwrap_or_default())));
     for task in status.tasks.iter().filter(|task| task.state == "FAILED") {
-        let number = task.task.map_or_default(|it| format!(" task {it}"));
+        let number = task.task.map_or_default(|number| format!(" task {number}"));
         let cause = task.cause.as_deref().unwrap_or("no cause was reported");
         fields.push(("Failed", format!("{}{number}: {cause}", task.connector)));
     }
     fields.extend(summary::last_activity(status, report.context.now));
     if output::verbose() && !status.hops.is_empty() {
         let hops = status.hops.iter();
-        let hops = hops.map(|(alias, it)| format!("{alias} ({})", plural(u64::from(*it), "hop", "hops")));
+        let hops = hops.map(|(alias, count)| format!("{alias} ({})", plural(u64::from(*count), "hop", "hops")));
         fields.push(("Heartbeats from", hops.collect::<Vec<_>>().join(", ")));
     }
     let source = report.known.version_source(flow);

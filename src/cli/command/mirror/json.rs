@@ -118,12 +118,12 @@ impl FlowLine {
             last_sync: rfc(status.last_sync),
             last_checkpoint: rfc(status.last_checkpoint),
             heartbeat: rfc(status.heartbeat),
-            task_state: status.task_state().map(|it| it.state.to_ascii_lowercase()),
-            workers: status.workers.map(|it| it as u64),
+            task_state: status.task_state().map(|task| task.state.to_ascii_lowercase()),
+            workers: status.workers.map(|count| count as u64),
             hops: status.hops.clone(),
-            lag_trend: rate.map(|it| it.trend()),
-            written_per_s: rate.map(|it| it.written_per_min.div_ceil(60)),
-            copied_per_s: rate.map(|it| it.copied_per_min.div_ceil(60)),
+            lag_trend: rate.map(|rate| rate.trend()),
+            written_per_s: rate.map(|rate| rate.written_per_min.div_ceil(60)),
+            copied_per_s: rate.map(|rate| rate.copied_per_min.div_ceil(60)),
         }
     }
 }
@@ -228,26 +228,26 @@ pub(crate) struct TranslationLine {
 }
 
 impl TranslationLine {
-    pub(crate) fn new(flow: String, it: &Translation) -> Self {
-        let pair = match it.translated {
+    pub(crate) fn new(flow: String, translation: &Translation) -> Self {
+        let pair = match translation.translated {
             Some(Translated::At { pair, .. } | Translated::TooOld { oldest: pair }) => Some(pair),
             _ => None,
         };
         Self {
             flow,
-            group: it.group.clone(),
-            topic: it.topic.clone(),
-            partition: it.partition,
-            upstream: it.upstream.0,
-            downstream: it.downstream.map(|offset| offset.0),
-            remote_topic: it.remote_topic.clone(),
-            committed_at: it.committed_at.and_then(time),
-            why: why_code(it.why),
+            group: translation.group.clone(),
+            topic: translation.topic.clone(),
+            partition: translation.partition,
+            upstream: translation.upstream.0,
+            downstream: translation.downstream.map(|offset| offset.0),
+            remote_topic: translation.remote_topic.clone(),
+            committed_at: translation.committed_at.and_then(time),
+            why: why_code(translation.why),
             sync_upstream: pair.map(|pair| pair.upstream.0),
             sync_downstream: pair.map(|pair| pair.downstream.0),
-            checkpoint_upstream: it.checkpoint.as_ref().map(|it| it.upstream.0),
-            checkpoint_downstream: it.checkpoint.as_ref().map(|it| it.downstream.0),
-            read_again: it.read_again,
+            checkpoint_upstream: translation.checkpoint.as_ref().map(|checkpoint| checkpoint.upstream.0),
+            checkpoint_downstream: translation.checkpoint.as_ref().map(|checkpoint| checkpoint.downstream.0),
+            read_again: translation.read_again,
         }
     }
 }
@@ -287,28 +287,28 @@ pub(crate) struct PositionLine {
 }
 
 impl PositionLine {
-    pub(crate) fn new(flow: String, it: &FailoverPosition) -> Self {
+    pub(crate) fn new(flow: String, position: &FailoverPosition) -> Self {
         use crate::mirror::{PositionNote, PositionSource};
         let number = |offset: Option<Offset>| offset.map(|offset| offset.0);
         Self {
             flow,
-            group: it.group.clone(),
-            topic: it.topic.clone(),
-            remote_topic: it.remote_topic.clone(),
-            partition: it.partition,
-            upstream: number(it.upstream),
-            committed_at: it.committed_at.and_then(time),
-            target_commit: number(it.target_commit),
-            checkpoint: number(it.checkpoint),
-            position: number(it.position),
-            told_by: it.source.map(|source| match source {
+            group: position.group.clone(),
+            topic: position.topic.clone(),
+            remote_topic: position.remote_topic.clone(),
+            partition: position.partition,
+            upstream: number(position.upstream),
+            committed_at: position.committed_at.and_then(time),
+            target_commit: number(position.target_commit),
+            checkpoint: number(position.checkpoint),
+            position: number(position.position),
+            told_by: position.source.map(|source| match source {
                 PositionSource::TargetCommit => "target_commit",
                 PositionSource::Checkpoint => "checkpoint",
                 PositionSource::Translation => "translation",
                 PositionSource::AllSyncs => "all_syncs",
             }),
-            read_again: it.read_again,
-            notes: it
+            read_again: position.read_again,
+            notes: position
                 .notes
                 .iter()
                 .map(|note| match note {

@@ -28,13 +28,13 @@ pub(super) fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     }
     findings.extend(read_problems(&known.facts));
     let mut skipped: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for it in &found.silent {
-        skipped.entry(&it.missing).or_default().push(it.code);
+    for check in &found.silent {
+        skipped.entry(&check.missing).or_default().push(check.code);
     }
-    let checks: BTreeSet<&str> = found.silent.iter().map(|it| it.code).collect();
+    let checks: BTreeSet<&str> = found.silent.iter().map(|check| check.code).collect();
     headline(&mut report, &findings, checks.len() as u64)?;
     let total = findings.len();
-    findings.retain(|it| output::verbose() || it.severity != FindingLevel::Routine);
+    findings.retain(|finding| output::verbose() || finding.severity != FindingLevel::Routine);
     let hidden = (total - findings.len()) as u64;
     report.findings(findings)?;
     if !skipped.is_empty() {
@@ -53,8 +53,9 @@ pub(super) fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
 }
 
 fn headline(report: &mut MirrorReport<'_>, findings: &[MirrorFinding], skipped: u64) -> io::Result<()> {
-    let count = |level| findings.iter().filter(|it| it.severity == level).count() as u64;
-    let (errors, warnings) = (count(FindingLevel::Error), count(FindingLevel::Warning));
+    let count = |level| findings.iter().filter(|finding| finding.severity == level).count() as u64;
+    let errors = count(FindingLevel::Error);
+    let warnings = count(FindingLevel::Warning);
     let warnings_text = plural(warnings, "warning", "warnings");
     let (style, text) = match (errors, warnings, skipped) {
         (0, 0, 0) => (Style::Good, "No problems found.".to_owned()),

@@ -12,7 +12,8 @@ use crate::ops::{Exit, OpError};
 use crate::present::text::{capitalized, sentence};
 
 pub(super) fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Result<Exit, OpError> {
-    let (context, known) = (report.context, report.known);
+    let context = report.context;
+    let known = report.known;
     let flow = known.flow(&args.flow)?;
     let name = flow.name.to_string();
     let write_offsets = report.sources.command(context, &["failover", &name, "--csv", "DIR"]);
@@ -20,7 +21,8 @@ pub(super) fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Resul
     let steps = checklist(&known.facts, flow, context.now, set_offsets);
     report.begin("mirror promote")?;
     if !report.json {
-        let (source, target) = (&flow.name.source, &flow.name.target);
+        let source = &flow.name.source;
+        let target = &flow.name.target;
         let text = format!("Follow these steps in order to switch clients from {source} to {target}.");
         output::paragraph(report.out, 0, output::heading(text))?;
         writeln!(report.out, "This command only lists them and changes nothing.")?;

@@ -54,8 +54,8 @@ impl<'a> MirrorReport<'a> {
             command,
             now: self.context.now.rfc3339(),
             host: self.context.host.clone(),
-            mm2: facts.properties.as_ref().map(|it| it.file.clone()),
-            clusters: clusters.map(|(alias, it)| cluster_line(alias, it)).collect(),
+            mm2: facts.properties.as_ref().map(|properties| properties.file.clone()),
+            clusters: clusters.map(|(alias, cluster)| cluster_line(alias, cluster)).collect(),
         }))
     }
 
@@ -83,14 +83,14 @@ impl<'a> MirrorReport<'a> {
 
     /// Prints the findings as JSON lines, or as text grouped by severity and flow.
     pub(super) fn findings(&mut self, mut findings: Vec<MirrorFinding>) -> Result<(), OpError> {
-        let is_problem = |it: &&MirrorFinding| it.severity != FindingLevel::Routine;
+        let is_problem = |finding: &&MirrorFinding| finding.severity != FindingLevel::Routine;
         self.problems += findings.iter().filter(is_problem).count() as u64;
         if self.json {
             let mut lines = findings.into_iter().map(MirrorLine::Finding);
             return lines.try_for_each(|line| self.line(&line));
         }
-        findings.order_by_key(|it| it.severity);
-        for ((level, flow), section) in group_by(findings, |it| (it.severity, it.flow.clone())) {
+        findings.order_by_key(|finding| finding.severity);
+        for ((level, flow), section) in group_by(findings, |finding| (finding.severity, finding.flow.clone())) {
             let (title, style) = match level {
                 FindingLevel::Error => ("Errors", Style::Danger),
                 FindingLevel::Warning => ("Warnings", Style::Warning),
@@ -99,7 +99,7 @@ impl<'a> MirrorReport<'a> {
             let flow = flow.map_or_default(|flow| format!(" for {flow}"));
             let title = format!("{title}{flow} ({})", section.len());
             writeln!(self.out, "\n{}", style.paint(title))?;
-            for ((code, next), similar) in group_by(section, |it| (it.code, it.next.clone())) {
+            for ((code, next), similar) in group_by(section, |finding| (finding.code, finding.next.clone())) {
                 self.similar_findings(code, similar)?;
                 if let Some(next) = next {
                     output::hanging(self.out, "    Next: ", capitalized(&next))?;
@@ -112,12 +112,12 @@ impl<'a> MirrorReport<'a> {
     /// Prints findings that have the same code and next step. Those with the same text share a line.
     fn similar_findings(&mut self, code: &str, similar: Vec<MirrorFinding>) -> io::Result<()> {
         let mut hidden = 0;
-        for (index, (text, same)) in group_by(similar, |it| it.text.clone()).iter().enumerate() {
+        for (index, (text, same)) in group_by(similar, |finding| finding.text.clone()).iter().enumerate() {
             if index >= MAX_LISTED && !output::verbose() {
                 hidden += same.len() as u64;
                 continue;
             }
-            let places = name_some(same.iter().filter_map(|it| it.place.as_ref()), MAX_LISTED);
+            let places = name_some(same.iter().filter_map(|finding| finding.place.as_ref()), MAX_LISTED);
             let text = if places.is_empty() {
                 finding_sentence(text)
             } else {
@@ -141,14 +141,15 @@ impl<'a> MirrorReport<'a> {
 
     /// Prints where the facts come from, with `--verbose` or if some of them are old.
     pub(super) fn print_sources(&mut self) -> io::Result<()> {
-        let (facts, now) = (&self.known.facts, self.context.now);
-        let mut sources = facts.clusters.values().flat_map(|it| &it.sources);
-        let is_stale = sources.any(|it| now.0.saturating_sub(it.read_at.0) > STALE_MS);
+        let facts = &self.known.facts;
+        let now = self.context.now;
+        let mut sources = facts.clusters.values().flat_map(|cluster| &cluster.sources);
+        let is_stale = sources.any(|source| now.0.saturating_sub(source.read_at.0) > STALE_MS);
         if self.json || !(is_stale || output::verbose()) {
             return Ok(());
         }
         let mut fields = vec![];
-        fields.extend(facts.properties.iter().map(|it| ("configuration", it.file.clone())));
+        fields.extend(facts.properties.iter().map(|properties| ("configuration", properties.file.clone())));
         for (alias, cluster) in &facts.clusters {
             for source in &cluster.sources {
                 let broker = source.node_id.map(|id| format!(" (broker {id})"));

@@ -18,22 +18,22 @@ pub(super) fn translate(mut report: MirrorReport<'_>, args: &TranslateArgs) -> R
     report.begin("mirror translate")?;
     let mut findings = vec![];
     let mut first_flow = None;
-    for it in result.flows {
+    for translated in result.flows {
         if report.json {
-            for translation in &it.translations {
-                let line = TranslationLine::new(it.flow.name.to_string(), translation);
+            for translation in &translated.translations {
+                let line = TranslationLine::new(translated.flow.name.to_string(), translation);
                 report.line(&MirrorLine::Translation(line))?;
             }
-            report.findings(it.findings)?;
+            report.findings(translated.findings)?;
             continue;
         }
-        findings.extend(it.findings);
-        if !it.translations.is_empty() {
+        findings.extend(translated.findings);
+        if !translated.translations.is_empty() {
             if first_flow.is_some() {
                 writeln!(report.out)?;
             }
-            first_flow.get_or_insert(it.flow);
-            table(&mut report, it.flow, &it.translations)?;
+            first_flow.get_or_insert(translated.flow);
+            table(&mut report, translated.flow, &translated.translations)?;
         }
     }
     if !report.json && first_flow.is_none() {
@@ -51,7 +51,7 @@ pub(super) fn translate(mut report: MirrorReport<'_>, args: &TranslateArgs) -> R
 }
 
 fn table(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Translation]) -> io::Result<()> {
-    let translated = all.iter().filter(|it| it.downstream.is_some()).count();
+    let translated = all.iter().filter(|translation| translation.downstream.is_some()).count();
     let headline = format!(
         "Translated {} of {} from {} to {}.",
         count(translated as u64),
@@ -69,17 +69,17 @@ fn table(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Translation]) -> io:
         ("REPLAYED", Align::Right),
     ])
     .indented(2);
-    for it in all {
+    for translation in all {
         table.row(vec![
-            it.group.clone(),
-            format!("{}-{}", it.topic, it.partition),
-            offset(it.upstream),
-            it.remote_topic.as_deref().unwrap_or(UNKNOWN).to_owned(),
-            it.downstream.map_or_else(|| "none".to_owned(), offset),
-            summary::replayed(it.read_again),
+            translation.group.clone(),
+            format!("{}-{}", translation.topic, translation.partition),
+            offset(translation.upstream),
+            translation.remote_topic.as_deref().unwrap_or(UNKNOWN).to_owned(),
+            translation.downstream.map_or_else(|| "none".to_owned(), offset),
+            summary::replayed(translation.read_again),
         ]);
-        if output::verbose() || it.downstream.is_none() || it.why == TranslationReason::TakenOver {
-            table.under(format!("  {}", summary::translation_reason(it)));
+        if output::verbose() || translation.downstream.is_none() || translation.why == TranslationReason::TakenOver {
+            table.under(format!("  {}", summary::translation_reason(translation)));
         }
     }
     table.write(report.out)?;
@@ -89,7 +89,7 @@ fn table(report: &mut MirrorReport<'_>, flow: &Flow, all: &[Translation]) -> io:
     );
     let legend = [
         Some("REPLAYED is how many records the group reads a second time."),
-        all.iter().any(|it| it.read_again.is_none()).then_some(summary::REPLAYED_UNKNOWN),
+        all.iter().any(|translation| translation.read_again.is_none()).then_some(summary::REPLAYED_UNKNOWN),
         (translated > 0).then_some(
             "Clients that ask MirrorMaker 2 (RemoteClusterUtils) get the translated offsets once it writes its next checkpoint.",
         ),

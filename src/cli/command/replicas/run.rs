@@ -106,7 +106,8 @@ fn write_json(
     (exit, next): (Exit, &NextStep),
     out: &mut dyn Write,
 ) -> Result<(), OpError> {
-    let (sample, now) = (&report.sample, clock::now());
+    let sample = &report.sample;
+    let now = clock::now();
     let mut json = JsonReport::new(out);
     json.line_of(
         "run",
@@ -121,7 +122,7 @@ fn write_json(
             cluster_id: sample.metadata.cluster_id.clone(),
             bootstrap: live.bootstrap(),
             found_by: live.found_by.clone(),
-            brokers: sample.metadata.brokers.iter().map(|it| it.id).collect(),
+            brokers: sample.metadata.brokers.iter().map(|broker| broker.id).collect(),
             requests: sample.requests,
             took_ms: sample.took_ms,
         },

@@ -79,7 +79,7 @@ pub(super) fn write_stored(mut facts: ClusterFacts, args: &ReplicasArgs, out: &m
 fn is_selected(row: &ReplicaRow, args: &ReplicasArgs) -> bool {
     let partition = &row.partition;
     let is_named = |name: &String| {
-        name.trim_end_matches(':') == partition.topic || parse_partition(name).is_ok_and(|it| it == *partition)
+        name.trim_end_matches(':') == partition.topic || parse_partition(name).is_ok_and(|named| named == *partition)
     };
     (args.topic.is_empty() || args.topic.iter().any(is_named)) && args.broker.is_none_or(|id| id == row.broker)
 }

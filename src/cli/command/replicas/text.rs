@@ -104,7 +104,7 @@ fn write_table(rows: &[&ReplicaRow], limit: usize, out: &mut dyn Write) -> io::R
         let is_known = |row: &&ReplicaRow| !matches!(cell(row).as_str(), UNKNOWN | "-");
         shown.iter().any(is_known)
     });
-    let headings: Vec<_> = columns.iter().map(|it| (it.0, it.1)).collect();
+    let headings: Vec<_> = columns.iter().map(|column| (column.0, column.1)).collect();
     let mut table = Table::new(&headings);
     for row in shown {
         table.row(columns.iter().map(|(_, _, cell)| cell(row)).collect());
@@ -121,7 +121,8 @@ fn write_causes(report: &ReplicaReport, rows: &[&ReplicaRow], limit: usize, out:
         notes.map(move |note| (*row, note))
     });
     let groups = output::group_by(notes, |(row, note)| (row.broker, note.clone()));
-    let (mut remedies, mut last_heading) = (Vec::new(), String::new());
+    let mut remedies = Vec::new();
+    let mut last_heading = String::new();
     for ((broker, note), members) in groups.iter().take(limit) {
         let names = output::name_some(members.iter().map(|(row, _)| &row.partition), MAX_NAMES);
         let heading = format!("On broker {broker}: {names}");

@@ -37,7 +37,7 @@ pub(super) fn run(
     if is_json {
         let limits: Vec<_> = waiting
             .iter()
-            .map(|it| json!({"topic": it.topic, "set": it.set.iter().cloned().collect::<std::collections::BTreeMap<_, _>>()}))
+            .map(|limit| json!({"topic": limit.topic, "set": limit.set.iter().cloned().collect::<std::collections::BTreeMap<_, _>>()}))
             .collect();
         write_json_line(out, &json!({"kind": "pending_limits", "limits": limits, "exit": Exit::Ok.code()}))?;
         return Ok(Exit::Ok);

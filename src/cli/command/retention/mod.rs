@@ -113,7 +113,9 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
             return Ok(exit);
         }
     }
-    let (start, mut exit, mut to_settle) = (Instant::now(), Exit::Ok, Vec::new());
+    let start = Instant::now();
+    let mut exit = Exit::Ok;
+    let mut to_settle = Vec::new();
     for topic in &topics {
         if topics.len() > 1 && !args.json {
             writeln!(out, "\n{}", output::heading(format!("Topic {topic}")))?;
@@ -124,7 +126,7 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
         let saved = saved_topic_changes(context, topic);
         let mut temporary = saved.clone();
         if let Some(dir) = &context.settings.state_dir {
-            temporary.retain(|it| !LiveStore::new(&dir.value).is_lasting(&it.hash));
+            temporary.retain(|change| !LiveStore::new(&dir.value).is_lasting(&change.hash));
         }
         if !args.json {
             write_changes(&temporary, out)?;
@@ -135,7 +137,7 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
         let measured = args.wait_freed.map_or(&temporary, |_| &saved);
         if let Some(watch) = live.run(FreedWatch::of_newest(&live.client, measured))? {
             // All topics share one timeout.
-            let timeout = args.wait_freed.map(|it| Duration::from_secs(it.saturating_sub(start.elapsed().as_secs())));
+            let timeout = args.wait_freed.map(|seconds| Duration::from_secs(seconds.saturating_sub(start.elapsed().as_secs())));
             FreedReport { context, live: &live, watch: &watch, json: args.json }.write(timeout, out)?;
         } else if !args.json && !measured.is_empty() {
             writeln!(out, "No segments will be deleted because of this.")?;
@@ -146,9 +148,9 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
         return Ok(exit);
     }
     if !args.json {
-        topics.retain(|topic| to_settle.iter().any(|it| it.plan.topic() == Some(topic.as_str())));
-        let named = CommandLine::retention().each(&topics, |line, it| line.topic(shell::name_argument(it)));
-        let (label, planning) = if to_settle.iter().all(|it| it.plan.limits_size()) {
+        topics.retain(|topic| to_settle.iter().any(|change| change.plan.topic() == Some(topic.as_str())));
+        let named = CommandLine::retention().each(&topics, |line, topic| line.topic(shell::name_argument(topic)));
+        let (label, planning) = if to_settle.iter().all(|change| change.plan.limits_size()) {
             (KEEP_LIMIT, named.keep())
         } else {
             ("To restore the previous config:", named.restore())
@@ -166,8 +168,8 @@ fn change_request(args: &RetentionArgs, topics: &[String]) -> Result<Option<Chan
     if !has_values && !args.restore && args.answers.stored().is_none() {
         return Ok(None);
     }
-    let mut named = args.set.iter().filter_map(|it| it.0.split_once(':'));
-    if let Some((other, _)) = named.find(|it| topics.iter().all(|topic| topic != it.0)) {
+    let mut named = args.set.iter().filter_map(|setting| setting.0.split_once(':'));
+    if let Some((other, _)) = named.find(|&(name, _)| topics.iter().all(|topic| topic != name)) {
         return Err(OpError::usage(format!("--set has a value for topic {other}, which is not among the topics"))
             .hint("Name every topic before the options."));
     }
@@ -187,7 +189,7 @@ fn change_request(args: &RetentionArgs, topics: &[String]) -> Result<Option<Chan
 
 /// Returns the settings for `topic`. Its own value of a key replaces the one for all topics.
 fn settings_of(topic: &str, all: &[(String, String)]) -> Vec<(String, String)> {
-    let has_own = |key: &str| all.iter().any(|it| it.0.split_once(':') == Some((topic, key)));
+    let has_own = |key: &str| all.iter().any(|setting| setting.0.split_once(':') == Some((topic, key)));
     let settings = all.iter().filter_map(|(key, value)| match key.split_once(':') {
         Some((of, key)) => (of == topic).then(|| (key.to_owned(), value.clone())),
         None => (!has_own(key)).then(|| (key.clone(), value.clone())),

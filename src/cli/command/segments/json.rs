@@ -275,7 +275,8 @@ pub(crate) fn segment_lines<'a>(
     judged: &'a LogRetention,
 ) -> impl Iterator<Item = JudgedLine<'a>> {
     let facts = &log.facts;
-    let (now, is_served) = (host.now, host.is_served);
+    let now = host.now;
+    let is_served = host.is_served;
     let segments = facts.segments.iter().zip(&judged.segments).enumerate();
     let segments = segments.map(move |(index, (segment, of))| JudgedLine {
         dir: path(&facts.log_dir),

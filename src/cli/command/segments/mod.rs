@@ -6,7 +6,7 @@ mod compaction;
 mod json;
 mod text;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::PathBuf;
 
@@ -67,7 +67,7 @@ pub(in crate::cli) fn segments(context: &Context, args: &SegmentsArgs, out: &mut
         }
         for (log, judged) in read.host.logs.iter().zip(&judged) {
             // A preview of other limits has no unexpected verdicts.
-            let explanation = Explanation::of(context, &read, log, judged).filter(|_| args.what_if.is_none());
+            let explanation = if args.what_if.is_none() { Explanation::of(context, &read, log, judged) } else { None };
             let compaction = CompactionReport::of(context, &read, log, judged, &keys);
             report.line_of("retention", &log_line(log, judged, &read.sources, explanation, compaction))?;
             for line in segment_lines(&read.host, log, judged) {
@@ -141,7 +141,7 @@ fn write_next(
     host: &HostRetention,
     judged: &[LogRetention],
 ) -> io::Result<()> {
-    let has_expired = judged.iter().any(|it| it.totals.delete.segments > 0);
+    let has_expired = judged.iter().any(|judged| judged.totals.delete.segments > 0);
     let deletes_new_records = args.what_if.is_none()
         && host.logs.iter().zip(judged).any(|(log, judged)| {
             let surprise = Surprise::of(log, judged, host.now);
@@ -152,14 +152,14 @@ fn write_next(
     let (text, command) = if has_expired && !host.is_served && !deletes_new_records {
         // `a-1` would select a topic of that name.
         let partitions = args.partition.iter();
-        let each = || partitions.map(|it| format!("{}:{}", it.topic, it.partition)).collect();
+        let each = || partitions.map(|partition| format!("{}:{}", partition.topic, partition.partition)).collect();
         let names = topic_arguments(&args.partition).unwrap_or_else(each);
         let line = CommandLine::cleanup().past_retention().each(names, Builder::<Cleanup>::name);
         (
             "To free this space without starting the broker, preview a cleanup:",
             line.each(what_if, Builder::<Cleanup>::what_if).build(),
         )
-    } else if let Some(log) = largest.filter(|_| shows_totals(args)) {
+    } else if shows_totals(args) && let Some(log) = largest {
         let line = CommandLine::segments().partition(&log.facts.topic_partition);
         (
             "Show a partition segment by segment, such as the largest:",
@@ -183,8 +183,8 @@ fn findings(args: &SegmentsArgs, host: &Host, read: &HostLogs) -> Vec<(Option<Pa
     });
     // The size depends on the number of a topic's partitions, so all of them must have been read.
     let has_whole_topics = args.partition.is_empty() || topic_arguments(&args.partition).is_some();
-    let sizes = segment_size_findings(&read.host.logs, &host.log_dirs).into_values().filter(|_| has_whole_topics);
-    let all = broken.chain(read.findings.iter().cloned()).chain(of_logs).chain(sizes.map(|it| (None, it)));
+    let sizes = if has_whole_topics { segment_size_findings(&read.host.logs, &host.log_dirs) } else { BTreeMap::new() };
+    let all = broken.chain(read.findings.iter().cloned()).chain(of_logs).chain(sizes.into_values().map(|finding| (None, finding)));
     let denials = host.user_denials();
     all.map(|(dir, finding)| (dir, denials.judged(finding))).collect()
 }

@@ -80,7 +80,7 @@ pub(crate) fn write_partition(
     )?;
     write_settings(out, read, log)?;
     let has_backlog = judged.dirty.is_some_and(|dirty| dirty.dirty_bytes > 0) || log.gave_up.is_some();
-    if let Some(backlog) = retention::backlog(log, judged).filter(|_| has_backlog) {
+    if has_backlog && let Some(backlog) = retention::backlog(log, judged) {
         output::paragraph(out, 2, backlog)?;
     }
     writeln!(out)?;
@@ -100,7 +100,7 @@ fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io
         add("Tiered storage", "on; the limits above are the local ones".to_owned());
         let until = log.limits.evidence.uploaded_until.map(text::offset);
         let unknown = || "unknown; ask the leader with --bootstrap HOST:PORT".to_owned();
-        add("Uploaded", until.map_or_else(unknown, |it| format!("all records before offset {it}")));
+        add("Uploaded", until.map_or_else(unknown, |offset| format!("all records before offset {offset}")));
     }
     if let Some(budget) = retention::budget(log) {
         add("Topic size limit", budget);
@@ -110,10 +110,10 @@ fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io
     add("High watermark", high_watermark);
     add("Log end offset", retention::optional_offset(facts.log_end_offset));
     let settings = read.settings.of(&facts.topic_partition.topic);
-    let changed = settings.iter().filter(|it| it.in_force.source != ConfigSource::Default);
-    for setting in changed.filter(|_| output::verbose()) {
+    if output::verbose() {
+for setting in settings.iter().filter(|setting| setting.in_force.source != ConfigSource::Default) {
         let origin = retention::setting_origin(setting);
-        add(&setting.name, format!("{} from {origin}", setting.in_force.value));
+        add(&setting.name, format!("{} from {origin}", setting.in_force.value)); }
     }
     table.write(out)
 }
@@ -145,13 +145,13 @@ fn write_segments(
             style.paint(retention::segment(log, judged, index, host.now)).to_string(),
         ]);
     }
-    for file in facts.leftovers.iter().filter(|_| output::verbose()) {
+    if output::verbose() { for file in &facts.leftovers {
         table.row(vec![
             retention::optional_offset(file.base_offset),
             text::bytes(file.bytes),
             String::new(),
             retention::leftover(log, file, host.now, host.is_served),
-        ]);
+]); }
     }
     table.write(out)?;
     let tally = Tally::of(log, judged);
@@ -168,7 +168,7 @@ fn write_segments(
     };
     let counts: Vec<String> = Fate::ALL.into_iter().filter_map(count).collect();
     output::paragraph(out, 2, format!("Segments: {}.", counts.join(", ")))?;
-    if facts.segments.iter().any(|it| retention::largest(it).ends_with('*')) {
+    if facts.segments.iter().any(|segment| retention::largest(segment).ends_with('*')) {
         output::paragraph(out, 2, "* No record has a timestamp, so Kafka uses the time of the file.")?;
     }
     for (suffix, files) in output::group_by(&facts.leftovers, |file| retention::suffix(file.kind)) {
@@ -236,7 +236,7 @@ pub(crate) fn write_host_explanations(
     if hidden.is_empty() {
         return Ok(());
     }
-    let names = hidden.iter().map(|it| it.1.facts.topic_partition.topic.as_str());
+    let names = hidden.iter().map(|(_, log, ..)| log.facts.topic_partition.topic.as_str());
     let count = text::plural(hidden.len() as u64, "more explanation", "more explanations");
     writeln!(out)?;
     let hint = format!("Use --verbose to see {count}, for {}.", text::topic_list(names));

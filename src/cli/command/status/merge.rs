@@ -51,7 +51,8 @@ fn write_json(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
         if let ColdStart::Compared(cluster, steps) = compared {
             let partitions = cluster.partitions.iter().map(ColdStartLine::NewestLog);
             let quorum = cluster.quorum.iter().map(ColdStartLine::QuorumOutlook);
-            let order = cluster.order.iter().filter(|_| steps.metadata.is_none()).map(ColdStartLine::BootPlace);
+            let places = if steps.metadata.is_none() { cluster.order.as_slice() } else { &[] };
+let order = places.iter().map(ColdStartLine::BootPlace);
             for line in partitions.chain(quorum).chain([ColdStartLine::ColdStart(steps)]).chain(order) {
                 write_json_line(out, &line)?;
             }
@@ -141,7 +142,7 @@ fn write_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn Write)
         writeln!(out)?;
         output::next(out, cold_start::refill_first())?;
     }
-    for (host, refills) in output::group_by(&steps.refills, |it| it.host.clone()) {
+    for (host, refills) in output::group_by(&steps.refills, |refill| refill.host.clone()) {
         writeln!(out, "  On {}:", printable(&host))?;
         for refill in refills {
             writeln!(out, "    {}", output::command(cold_start::refill_command(refill)))?;
@@ -152,7 +153,7 @@ fn write_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn Write)
     for (index, place) in cluster.order.iter().enumerate() {
         let broker = printable(&cold_start::broker_text(place));
         writeln!(out, "{:>3}. {broker}", index + 1)?;
-        if let Some(risk) = cold_start::risk_text(place).filter(|_| steps.method == StartMethod::Order) {
+        if steps.method == StartMethod::Order && let Some(risk) = cold_start::risk_text(place) {
             output::paragraph(out, 5, output::warning(printable(&risk)))?;
         }
     }

@@ -40,8 +40,8 @@ pub(super) fn write_status(out: &mut dyn Write, host: &Host, report: &StatusRepo
     write_work(out, status)?;
     write_provenance(out, run)?;
     // The sample of a controller has newer facts about its metadata.
-    let metadata = status.metadata.iter().filter(|_| status.controller.is_none()).flat_map(|it| &it.text);
-    for line in metadata.chain(&status.not_seen) {
+    let metadata = if status.controller.is_none() { status.metadata.as_ref() } else { None };
+for line in metadata.into_iter().flat_map(|metadata| &metadata.text).chain(&status.not_seen) {
         output::detail(out, printable(line))?;
     }
     Ok(())

@@ -98,7 +98,7 @@ impl ProjectionFields {
             outlook: outlook_name(forecast.outlook),
             full_in_seconds: forecast.outlook.full_in(),
             level_bytes,
-            level_percent: level_bytes.map(|it| forecast.percent(it)),
+            level_percent: level_bytes.map(|bytes| forecast.percent(bytes)),
             level_in_seconds,
             horizon_seconds: forecast.view_s,
             horizon_bytes: forecast.final_usage(),
@@ -108,10 +108,10 @@ impl ProjectionFields {
 
 impl VolumeLine {
     pub(crate) fn of(row: &VolumeRow, pressure: Option<&Pressure>, full_at: u64, is_stopped: bool) -> Self {
-        let served = pressure.filter(|it| it.is_served);
-        let tight = pressure.filter(|it| it.is_tight());
-        let share = tight.and_then(|it| it.fastest().or_else(|| it.largest()));
-        let (filled_by, topic) = share.map(|it| cause_fields(&it.cause)).unzip();
+        let served = pressure.filter(|pressure| pressure.is_served);
+        let tight = pressure.filter(|pressure| pressure.is_tight());
+        let share = tight.and_then(|pressure| pressure.fastest().or_else(|| pressure.largest()));
+        let (filled_by, topic) = share.map(|share| cause_fields(&share.cause)).unzip();
         let facts = &row.facts;
         let space = facts.space;
         let kafka = row.kinds.kafka();
@@ -152,9 +152,9 @@ impl VolumeLine {
             dirs: facts.usage.logs.len() as u64,
             segments: facts.usage.logs.iter().map(|log| log.segments).sum(),
             imbalance_percent: row.imbalance,
-            rate_now: pressure.filter(|_| !is_stopped).map(|_| served.map_or(0, Pressure::bytes_per_s)),
-            full_in_s: served.and_then(|it| it.forecast.proved.lasts(it.space.free_below(full_at))),
-            projection: served.map(|it| ProjectionFields::of(&it.forecast)),
+            rate_now: (pressure.is_some() && !is_stopped).then(|| served.map_or(0, Pressure::bytes_per_s)),
+            full_in_s: served.and_then(|pressure| pressure.forecast.proved.lasts(pressure.space.free_below(full_at))),
+            projection: served.map(|pressure| ProjectionFields::of(&pressure.forecast)),
             rate_10m: rates[0],
             rate_24h: rates[1],
             rate_10m_source: sources[0],
@@ -166,8 +166,8 @@ impl VolumeLine {
             filled_by,
             filled_by_topic: topic.flatten(),
             filled_by_path: share
-                .and_then(|it| if let Cause::File(path) = &it.cause { Some(path.display().to_string()) } else { None }),
-            excess_limits: pressure.and_then(|it| it.excess_limits),
+                .and_then(|share| if let Cause::File(path) = &share.cause { Some(path.display().to_string()) } else { None }),
+            excess_limits: pressure.and_then(|pressure| pressure.excess_limits),
         }
     }
 }

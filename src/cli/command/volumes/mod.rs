@@ -60,13 +60,13 @@ pub(in crate::cli) fn volumes(context: &Context, args: &VolumesArgs, out: &mut d
         let mut json = JsonReport::new(out);
         json.run(&run)?;
         for (row, found) in &findings {
-            let pressure = pressures.iter().find(|it| it.holds(&row.facts.dir));
+            let pressure = pressures.iter().find(|pressure| pressure.holds(&row.facts.dir));
             json.line_of("volume", &VolumeLine::of(row, pressure, report.full_at, is_stopped))?;
             for finding in found {
                 json.finding(Some(&row.facts.dir), None, finding)?;
             }
         }
-        json.end(&Summary { exit, advice: next.map_or_default(|it| Advice::of(&it, None)), ..Summary::empty() })?;
+        json.end(&Summary { exit, advice: next.map_or_default(|step| Advice::of(&step, None)), ..Summary::empty() })?;
         return Ok(exit);
     }
     TextReport::new(out).run(&run)?;

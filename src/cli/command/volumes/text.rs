@@ -29,7 +29,7 @@ pub(crate) fn write_volumes(
         Some(Severity::Loss | Severity::Fatal) => Style::Danger,
     };
     let headline = match filling {
-        Some(filling) if troubled.is_empty() || rows.iter().any(|it| it.is_exhausted()) => filling,
+        Some(filling) if troubled.is_empty() || rows.iter().any(|row| row.is_exhausted()) => filling,
         Some(filling) => format!("{} {filling}", volumes::headline(&rows, &troubled)),
         None => volumes::headline(&rows, &troubled),
     };
@@ -38,7 +38,7 @@ pub(crate) fn write_volumes(
     write_overview(out, &rows)?;
     let mut hidden = 0;
     for (row, findings) in dirs {
-        write_contents(out, row, pressures.iter().find(|it| it.holds(&row.facts.dir)), is_stopped)?;
+        write_contents(out, row, pressures.iter().find(|pressure| pressure.holds(&row.facts.dir)), is_stopped)?;
         for finding in findings {
             if finding.severity > Severity::Routine || is_nearly_full(row) || output::verbose() {
                 let mut finding = finding.clone();

@@ -43,14 +43,14 @@ impl StartupJson {
             }
             Update::Progress(report) => {
                 let history = self.history.as_ref();
-                let forecast = history.map(|it| forecast_report(report, it, self.reads));
+                let forecast = history.map(|history| forecast_report(report, history, self.reads));
                 let mut line = boot_line(report, history, forecast.unwrap_or_default());
                 line.advice = self.step.clone().or(line.advice);
                 JsonReport::new(out).line_of("progress", &line)
             }
             Update::LastStop(stop) => JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
                 code: "last_stop",
-                severity: stop.problem.as_ref().map_or(Severity::Routine, |it| it.finding.severity),
+                severity: stop.problem.as_ref().map_or(Severity::Routine, |problem| problem.finding.severity),
                 dir: None,
                 partition: None,
                 base_offset: None,

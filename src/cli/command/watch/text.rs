@@ -36,9 +36,9 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
         output::paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
         output::next(out, printable(&found.step_text()))?;
     }
-    match (outcome.remedy, outcome.general_advice().filter(|_| outcome.diagnoses.is_empty())) {
+    match (outcome.remedy, outcome.general_advice()) {
         (Some(remedy), _) => output::next(out, sentence(remedy)),
-        (None, Some((text, command))) => output::next_command(out, text, command),
-        (None, None) => Ok(()),
+        (None, Some((text, command))) if outcome.diagnoses.is_empty() => output::next_command(out, text, command),
+(None, _) => Ok(()),
     }
 }

@@ -41,7 +41,7 @@ pub(crate) fn check_config(host: &Host, facts: &StartupFacts, problems: &mut Vec
     protect_nested_log_dirs(host, problems);
     problems.extend(kraft_files_in_zookeeper_mode(host, facts));
     if let Some(edit) = other_log_dirs_in_use(host) {
-        let absent = problems.iter_mut().filter(|it| it.finding.code == FindingCode::LogDir);
+        let absent = problems.iter_mut().filter(|problem| problem.finding.code == FindingCode::LogDir);
         for problem in absent {
             problem.finding.next =
                 format!("If log.dirs has a typo, revert the edit. Otherwise: {}", problem.finding.next);
@@ -61,7 +61,7 @@ pub(crate) fn check_config(host: &Host, facts: &StartupFacts, problems: &mut Vec
 pub(crate) fn other_log_dirs_in_use(host: &Host) -> Option<Problem> {
     let used = dropped_log_dirs(&host.candidate, &host.presence);
     used.first()?;
-    let used = used.iter().map(|it| it.display().to_string()).collect::<Vec<_>>().join(",");
+    let used = used.iter().map(|dir| dir.display().to_string()).collect::<Vec<_>>().join(",");
     let path = host.candidate.broker.path.as_ref()?.display();
     let text = format!("The running broker uses {used}, which log.dirs no longer names.");
     let next = format!(
@@ -158,7 +158,8 @@ fn problem_of(host: &Host, path: &Path, issue: ConfigIssue) -> Problem {
         ConfigOrigin::Line(line) => (issue.text, Some(line)),
         ConfigOrigin::Nowhere => (issue.text, None),
         ConfigOrigin::Override => {
-            let (text, key) = (issue.text, visible(&issue.key));
+            let text = issue.text;
+            let key = visible(&issue.key);
             (format!("{text} The value is from --override {key} on the broker's command line."), None)
         }
     };
@@ -202,13 +203,14 @@ fn replace_problems_of_mounts(host: &Host, problems: &mut Vec<Problem>) {
             && host.launch.is_in_container()
             && host.candidate.has_configured_log_dirs()
         {
-            let (broker, view) = (&host.candidate.broker, host.launch.view());
+            let broker = &host.candidate.broker;
+            let view = host.launch.view();
             let dirs = broker
                 .log_dirs
                 .value
                 .iter()
                 .flat_map(|dir| if *dir == mount { inside.as_slice() } else { std::slice::from_ref(dir) });
-            let file = broker.path.as_ref().map(|it| view.path(it));
+            let file = broker.path.as_ref().map(|path| view.path(path));
             if broker.log_dirs.value.contains(&mount) {
                 finding.next = view.config_change((file.as_deref(), None), dirs.map(PathBuf::as_path), None);
             }

@@ -22,7 +22,7 @@ use crate::ops::simulation::cluster::Cluster;
 const TOPIC: i8 = 2;
 
 pub(super) fn read(cluster: &Cluster, request: &dyn Any) -> Option<Box<dyn Any>> {
-    on(request, |it| describe(cluster, it)).or_else(|| on(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
+    on(request, |request| describe(cluster, request)).or_else(|| on(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
 }
 
 fn code(source: ConfigSource) -> i8 {
@@ -42,9 +42,9 @@ fn entry(name: &str, value: Option<&str>, source: ConfigSource) -> DescribeConfi
 
 fn topic_entry(setting: &EffectiveSetting) -> DescribeConfigsResourceResult {
     // The values are in the unit of the topic's key, so they all carry its name.
-    let synonyms = std::iter::once(&setting.in_force).chain(&setting.behind).map(|it| {
+    let synonyms = std::iter::once(&setting.in_force).chain(&setting.behind).map(|level| {
         let synonym = DescribeConfigsSynonym::default().with_name(text(&setting.name));
-        synonym.with_value(Some(text(&it.value))).with_source(code(it.source))
+        synonym.with_value(Some(text(&level.value))).with_source(code(level.source))
     });
     entry(&setting.name, Some(&setting.in_force.value), setting.in_force.source).with_synonyms(synonyms.collect())
 }
@@ -58,7 +58,7 @@ fn broker_entries(cluster: &Cluster, id: i32) -> Vec<DescribeConfigsResourceResu
             (cluster.host.candidate.broker.properties.get(*name).map(String::as_str), ConfigSource::Static),
         ];
         let (value, source) =
-            levels.into_iter().find(|it| it.0.is_some()).unwrap_or((key.default, ConfigSource::Default));
+            levels.into_iter().find(|level| level.0.is_some()).unwrap_or((key.default, ConfigSource::Default));
         entry(name, value, source)
     });
     entries.collect()
@@ -77,7 +77,7 @@ fn describe(cluster: &Cluster, request: &DescribeConfigsRequest) -> DescribeConf
             (_, Ok(id)) => broker_entries(cluster, id),
             (_, Err(_)) => cluster.image.broker_configs(None).map(of_all).collect(),
         };
-        entries.retain(|it| wanted.configuration_keys.as_ref().is_none_or(|keys| keys.contains(&it.name)));
+        entries.retain(|entry| wanted.configuration_keys.as_ref().is_none_or(|keys| keys.contains(&entry.name)));
         result.with_configs(entries)
     });
     DescribeConfigsResponse::default().with_results(results.collect())
@@ -87,14 +87,16 @@ pub(super) fn alter(
     cluster: &mut Cluster,
     request: &IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
-    let (image, unwritten) = (cluster.image.clone(), cluster.unwritten.len());
+    let image = cluster.image.clone();
+    let unwritten = cluster.unwritten.len();
     let mut refusals = Vec::new();
     for resource in &request.resources {
-        let (kind, name) = (resource.resource_type, resource.resource_name.as_str());
+        let kind = resource.resource_type;
+        let name = resource.resource_name.as_str();
         let known = cluster.config().table().of(name);
         for config in &resource.configs {
             cluster.commit(encode::config(kind.cast_unsigned(), name, &config.name, config.value.as_deref()));
-            let is_known = known.iter().any(|it| it.name == config.name.as_str());
+            let is_known = known.iter().any(|setting| setting.name == config.name.as_str());
             if kind == TOPIC && (!is_known || cluster.config().of(name).1.is_some()) {
                 let why = format!("The simulated broker does not accept this value of {}", config.name.as_str());
                 let refusal =
@@ -127,7 +129,7 @@ pub(super) fn alter_quotas(cluster: &mut Cluster, request: &AlterClientQuotasReq
     for entry in &request.entries {
         for op in &entry.ops {
             let parts = entry.entity.iter();
-            let entity = parts.map(|it| (it.entity_type.to_string(), it.entity_name.as_deref().map(str::to_owned)));
+            let entity = parts.map(|part| (part.entity_type.to_string(), part.entity_name.as_deref().map(str::to_owned)));
             let value = (!op.remove).then_some(op.value);
             cluster.commit(encode::quota(&ClientQuotaRecord {
                 entity: entity.collect(),

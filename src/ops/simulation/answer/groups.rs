@@ -22,12 +22,12 @@ pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<
     let coordinator = FindCoordinatorResponse::default().with_node_id(BrokerId(controller(cluster)));
     on(request, |_: &FindCoordinatorRequest| coordinator)
         .or_else(|| on(request, |_: &ListGroupsRequest| list(cluster, broker)))
-        .or_else(|| on(request, |it| fetch(cluster, it)))
+        .or_else(|| on(request, |request| fetch(cluster, request)))
 }
 
 fn commits(cluster: &Cluster) -> BTreeMap<(String, TopicPartition), Offset> {
     let mut found = BTreeMap::new();
-    for (_, replica) in cluster.local.iter().chain(&cluster.copies).filter(|it| it.0.topic == "__consumer_offsets") {
+    for (_, replica) in cluster.local.iter().chain(&cluster.copies).filter(|(partition, _)| partition.topic == "__consumer_offsets") {
         replica.find(replica.start, |batch| {
             for_each_record(batch, |record| {
                 if let Some(Ok(GroupRecordKey::Commit { group, topic, partition })) =
@@ -48,7 +48,7 @@ fn list(cluster: &Cluster, broker: i32) -> ListGroupsResponse {
     if broker != controller(cluster) {
         return ListGroupsResponse::default();
     }
-    let names: BTreeSet<_> = commits(cluster).into_keys().map(|it| it.0).collect();
+    let names: BTreeSet<_> = commits(cluster).into_keys().map(|key| key.0).collect();
     let groups = names.iter().map(|name| {
         let group = ListedGroup::default().with_group_id(GroupId(text(name)));
         group.with_protocol_type(text("consumer")).with_group_state(text("Empty"))
@@ -62,7 +62,7 @@ fn fetch(cluster: &Cluster, request: &OffsetFetchRequest) -> OffsetFetchResponse
         let is_wanted = |of: &TopicPartition| {
             let mut topics = wanted.topics.iter().flatten();
             wanted.topics.is_none()
-                || topics.any(|it| it.name.as_str() == of.topic && it.partition_indexes.contains(&of.partition))
+                || topics.any(|topic| topic.name.as_str() == of.topic && topic.partition_indexes.contains(&of.partition))
         };
         let own = commits.iter().filter(|((group, of), _)| group == wanted.group_id.as_str() && is_wanted(of));
         let topics = own.map(|((_, of), offset)| {
@@ -77,9 +77,9 @@ fn fetch(cluster: &Cluster, request: &OffsetFetchRequest) -> OffsetFetchResponse
 
 pub(super) fn commit(cluster: &mut Cluster, request: &OffsetCommitRequest) -> OffsetCommitResponse {
     for topic in &request.topics {
-        for it in &topic.partitions {
-            let partition = TopicPartition::new(topic.name.as_str(), it.partition_index);
-            cluster.commits.insert((request.group_id.to_string(), partition), Offset(it.committed_offset));
+        for commit in &topic.partitions {
+            let partition = TopicPartition::new(topic.name.as_str(), commit.partition_index);
+            cluster.commits.insert((request.group_id.to_string(), partition), Offset(commit.committed_offset));
         }
     }
     OffsetCommitResponse::default()

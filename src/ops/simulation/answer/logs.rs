@@ -38,9 +38,9 @@ const LATEST: i64 = -1;
 const NEWEST: i64 = -3;
 
 pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
-    on(request, |it| offsets(cluster, broker, it))
-        .or_else(|| on(request, |it| epoch_ends(cluster, broker, it)))
-        .or_else(|| on(request, |it| fetch(cluster, broker, it)))
+    on(request, |request| offsets(cluster, broker, request))
+        .or_else(|| on(request, |request| epoch_ends(cluster, broker, request)))
+        .or_else(|| on(request, |request| fetch(cluster, broker, request)))
         .or_else(|| on(request, |_: &DescribeLogDirsRequest| log_dirs(cluster, broker)))
         .or_else(|| on(request, no_producers))
 }
@@ -51,12 +51,12 @@ fn key(topic: &str, partition: i32) -> TopicPartition {
 
 fn offsets(cluster: &Cluster, broker: i32, request: &ListOffsetsRequest) -> ListOffsetsResponse {
     let topics = request.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|it| {
-            let answer = ListOffsetsPartitionResponse::default().with_partition_index(it.partition_index);
-            let Some(replica) = cluster.replica(broker, &key(&topic.name, it.partition_index)) else {
+        let partitions = topic.partitions.iter().map(|asked| {
+            let answer = ListOffsetsPartitionResponse::default().with_partition_index(asked.partition_index);
+            let Some(replica) = cluster.replica(broker, &key(&topic.name, asked.partition_index)) else {
                 return answer.with_error_code(UNKNOWN);
             };
-            let (timestamp, offset) = offset_at(replica, it.timestamp).unwrap_or((-1, Offset(-1)));
+            let (timestamp, offset) = offset_at(replica, asked.timestamp).unwrap_or((-1, Offset(-1)));
             answer.with_timestamp(timestamp).with_offset(offset.0)
         });
         ListOffsetsTopicResponse::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
@@ -68,14 +68,14 @@ fn offset_at(replica: &Replica, timestamp: i64) -> Option<(i64, Offset)> {
     match timestamp {
         LATEST => Some((-1, replica.end)),
         NEWEST => {
-            replica.find(replica.end.plus(-1), |it| Some((it.header().max_timestamp.0, it.header().last_offset())))
+            replica.find(replica.end.plus(-1), |batch| Some((batch.header().max_timestamp.0, batch.header().last_offset())))
         }
         0.. => replica.find(replica.start, |batch| {
             let mut first = None;
             if batch.header().max_timestamp.0 >= timestamp {
-                for_each_record(batch, |it| {
-                    if it.timestamp.0 >= timestamp && it.offset >= replica.start {
-                        first.get_or_insert((it.timestamp.0, it.offset));
+                for_each_record(batch, |record| {
+                    if record.timestamp.0 >= timestamp && record.offset >= replica.start {
+                        first.get_or_insert((record.timestamp.0, record.offset));
                     }
                 });
             }
@@ -88,16 +88,16 @@ fn offset_at(replica: &Replica, timestamp: i64) -> Option<(i64, Offset)> {
 /// Returns the newest epoch up to `wanted`, and where it ends.
 fn epoch_end(replica: &Replica, wanted: i32) -> (i32, i64) {
     let epochs = replica.epochs();
-    let epoch = epochs.iter().map(|it| it.epoch.0).rfind(|it| *it <= wanted).unwrap_or(wanted);
-    (epoch, epochs.iter().find(|it| it.epoch.0 > wanted).map_or(replica.end, |it| it.start_offset).0)
+    let epoch = epochs.iter().map(|entry| entry.epoch.0).rfind(|epoch| *epoch <= wanted).unwrap_or(wanted);
+    (epoch, epochs.iter().find(|entry| entry.epoch.0 > wanted).map_or(replica.end, |next| next.start_offset).0)
 }
 
 fn epoch_ends(cluster: &Cluster, broker: i32, request: &OffsetForLeaderEpochRequest) -> OffsetForLeaderEpochResponse {
     let topics = request.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|it| {
-            let mut answer = EpochEndOffset::default().with_partition(it.partition);
-            match cluster.replica(broker, &key(&topic.topic, it.partition)) {
-                Some(replica) => (answer.leader_epoch, answer.end_offset) = epoch_end(replica, it.leader_epoch),
+        let partitions = topic.partitions.iter().map(|asked| {
+            let mut answer = EpochEndOffset::default().with_partition(asked.partition);
+            match cluster.replica(broker, &key(&topic.topic, asked.partition)) {
+                Some(replica) => (answer.leader_epoch, answer.end_offset) = epoch_end(replica, asked.leader_epoch),
                 None => answer.error_code = UNKNOWN,
             }
             answer
@@ -109,11 +109,11 @@ fn epoch_ends(cluster: &Cluster, broker: i32, request: &OffsetForLeaderEpochRequ
 
 fn fetch(cluster: &Cluster, broker: i32, request: &FetchRequest) -> FetchResponse {
     let topics = request.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|it| {
-            let found = cluster.replica(broker, &key(&topic.topic, it.partition)).map(|replica| records(replica, it));
+        let partitions = topic.partitions.iter().map(|asked| {
+            let found = cluster.replica(broker, &key(&topic.topic, asked.partition)).map(|replica| records(replica, asked));
             found
                 .unwrap_or_else(|| PartitionData::default().with_error_code(UNKNOWN))
-                .with_partition_index(it.partition)
+                .with_partition_index(asked.partition)
         });
         FetchableTopicResponse::default().with_topic(topic.topic.clone()).with_partitions(partitions.collect())
     });
@@ -128,7 +128,8 @@ fn records(replica: &Replica, wanted: &FetchPartition) -> PartitionData {
         (answer.diverging_epoch.epoch, answer.diverging_epoch.end_offset) =
             epoch_end(replica, wanted.last_fetched_epoch);
     } else if (replica.start..=replica.end).contains(&from) {
-        let (mut bytes, limit) = (Vec::new(), usize::try_from(wanted.partition_max_bytes).unwrap_or(0));
+        let mut bytes = Vec::new();
+        let limit = usize::try_from(wanted.partition_max_bytes).unwrap_or(0);
         replica.find(from, |batch| {
             bytes.extend_from_slice(batch.bytes());
             (bytes.len() >= limit).then_some(())
@@ -142,10 +143,10 @@ fn records(replica: &Replica, wanted: &FetchPartition) -> PartitionData {
 
 fn log_dirs(cluster: &Cluster, broker: i32) -> DescribeLogDirsResponse {
     let describe = |dir: &Path| {
-        let led = cluster.local.keys().filter(|it| !cluster.copies.contains_key(it));
+        let led = cluster.local.keys().filter(|partition| !cluster.copies.contains_key(partition));
         let topics = cluster.copies.keys().chain(led).filter_map(|partition| {
             let replica =
-                cluster.replica(broker, partition).filter(|it| broker != cluster.id || it.dir.starts_with(dir))?;
+                cluster.replica(broker, partition).filter(|replica| broker != cluster.id || replica.dir.starts_with(dir))?;
             let size = DescribeLogDirsPartition::default()
                 .with_partition_index(partition.partition)
                 .with_partition_size(replica.bytes().cast_signed());
@@ -156,7 +157,7 @@ fn log_dirs(cluster: &Cluster, broker: i32) -> DescribeLogDirsResponse {
             )
         });
         let (total, free) = if broker == cluster.id {
-            VolumeSpace::of(dir).map_or((0, 0), |it| (it.total, it.free))
+            VolumeSpace::of(dir).map_or((0, 0), |space| (space.total, space.free))
         } else {
             (PEER_CAPACITY, PEER_CAPACITY.saturating_sub(cluster.copies.values().map(Replica::bytes).sum()))
         };
@@ -176,7 +177,7 @@ fn log_dirs(cluster: &Cluster, broker: i32) -> DescribeLogDirsResponse {
 fn no_producers(request: &DescribeProducersRequest) -> DescribeProducersResponse {
     let topics = request.topics.iter().map(|topic| {
         let partitions =
-            topic.partition_indexes.iter().map(|it| PartitionResponse::default().with_partition_index(*it));
+            topic.partition_indexes.iter().map(|index| PartitionResponse::default().with_partition_index(*index));
         TopicResponse::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
     });
     DescribeProducersResponse::default().with_topics(topics.collect())
@@ -211,9 +212,9 @@ pub(super) fn move_replicas(
 ) -> AlterReplicaLogDirsResponse {
     let mut results = Vec::new();
     for dir in &request.dirs {
-        for partition in dir.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| key(&topic.name, *it))) {
+        for partition in dir.topics.iter().flat_map(|topic| topic.partitions.iter().map(|index| key(&topic.name, *index))) {
             let error = move_replica(cluster, &partition, Path::new(dir.path.as_str())).err();
-            results.push(AlterReplicaLogDirPartitionResult::default().with_error_code(error.map_or(0, |it| it.code())));
+            results.push(AlterReplicaLogDirPartitionResult::default().with_error_code(error.map_or(0, |error| error.code())));
         }
     }
     let topic = AlterReplicaLogDirTopicResult::default().with_partitions(results);
@@ -221,10 +222,10 @@ pub(super) fn move_replicas(
 }
 
 fn move_replica(cluster: &mut Cluster, partition: &TopicPartition, to: &Path) -> Result<(), ResponseError> {
-    let to = cluster.host.log_dirs.iter().find(|it| *it == to).ok_or(ResponseError::LogDirNotFound)?;
+    let to = cluster.host.log_dirs.iter().find(|dir| *dir == to).ok_or(ResponseError::LogDirNotFound)?;
     let replica = cluster.local.get_mut(partition).ok_or(ResponseError::ReplicaNotAvailable)?;
     replica.move_to(to.join(partition.to_string())).map_err(|_| ResponseError::KafkaStorageError)?;
-    if cluster.image.partition(partition).is_some_and(|it| it.isr.contains(&cluster.id)) {
+    if cluster.image.partition(partition).is_some_and(|state| state.isr.contains(&cluster.id)) {
         cluster.join(partition);
     }
     Ok(())

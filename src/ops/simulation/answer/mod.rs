@@ -32,7 +32,7 @@ const UNKNOWN: i16 = KafkaError::UNKNOWN_TOPIC_OR_PARTITION.0;
 pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<Box<dyn Any>> {
     let no_authorizer = DescribeAclsResponse::default().with_error_code(KafkaError::SECURITY_DISABLED.0);
     on(request, |_: &ApiVersionsRequest| versions(cluster))
-        .or_else(|| on(request, |it| metadata(cluster, it)))
+        .or_else(|| on(request, |request| metadata(cluster, request)))
         .or_else(|| on(request, |_: &DescribeTopicPartitionsRequest| eligible_replicas(cluster)))
         .or_else(|| on(request, |_: &DescribeQuorumRequest| quorum(cluster)))
         .or_else(|| on(request, |_: &DescribeAclsRequest| no_authorizer))
@@ -46,11 +46,11 @@ pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<
 
 /// Applies a request that changes the cluster, and returns its response.
 pub(super) fn change(cluster: &mut Cluster, request: &dyn Any) -> Option<Box<dyn Any>> {
-    on(request, |it| configs::alter(cluster, it))
-        .or_else(|| on(request, |it| configs::alter_quotas(cluster, it)))
-        .or_else(|| on(request, |it| logs::delete_records(cluster, it)))
-        .or_else(|| on(request, |it| logs::move_replicas(cluster, it)))
-        .or_else(|| on(request, |it| groups::commit(cluster, it)))
+    on(request, |request| configs::alter(cluster, request))
+        .or_else(|| on(request, |request| configs::alter_quotas(cluster, request)))
+        .or_else(|| on(request, |request| logs::delete_records(cluster, request)))
+        .or_else(|| on(request, |request| logs::move_replicas(cluster, request)))
+        .or_else(|| on(request, |request| groups::commit(cluster, request)))
 }
 
 /// Calls `handler` if `request` is of the type that it takes.
@@ -73,7 +73,7 @@ fn ids(brokers: &[i32]) -> Vec<BrokerId> {
 
 /// The first running broker is the controller, and the coordinator of all groups.
 fn controller(cluster: &Cluster) -> i32 {
-    cluster.image.brokers().find(|it| !it.1.fenced).map_or(-1, |it| it.0)
+    cluster.image.brokers().find(|broker| !broker.1.fenced).map_or(-1, |broker| broker.0)
 }
 
 fn versions(cluster: &Cluster) -> ApiVersionsResponse {
@@ -84,14 +84,14 @@ fn versions(cluster: &Cluster) -> ApiVersionsResponse {
 }
 
 fn metadata(cluster: &Cluster, request: &MetadataRequest) -> MetadataResponse {
-    let brokers = cluster.image.brokers().filter(|it| !it.1.fenced).filter_map(|(id, broker)| {
+    let brokers = cluster.image.brokers().filter(|broker| !broker.1.fenced).filter_map(|(id, broker)| {
         let at = broker.endpoints.first()?;
         let broker = MetadataResponseBroker::default().with_node_id(BrokerId(id));
         Some(broker.with_host(text(&at.host)).with_port(at.port.into()))
     });
     let topics = match &request.topics {
-        Some(wanted) => wanted.iter().filter_map(|it| Some(topic(cluster, it.name.as_ref()?))).collect(),
-        None => cluster.image.topics().map(|it| topic(cluster, it.0)).collect(),
+        Some(wanted) => wanted.iter().filter_map(|asked| Some(topic(cluster, asked.name.as_ref()?))).collect(),
+        None => cluster.image.topics().map(|named| topic(cluster, named.0)).collect(),
     };
     MetadataResponse::default()
         .with_cluster_id(cluster.host.identity.cluster_id.as_deref().map(text))
@@ -103,15 +103,15 @@ fn metadata(cluster: &Cluster, request: &MetadataRequest) -> MetadataResponse {
 fn topic(cluster: &Cluster, name: &str) -> MetadataResponseTopic {
     let answer = MetadataResponseTopic::default().with_name(Some(TopicName(text(name))));
     let Some(topic) = cluster.image.topic(name) else { return answer.with_error_code(UNKNOWN) };
-    let partitions = topic.partitions.numbered().iter().map(|(number, it)| {
+    let partitions = topic.partitions.numbered().iter().map(|(number, partition)| {
         MetadataResponsePartition::default()
             .with_partition_index(*number)
-            .with_error_code(if it.leader.is_some() { 0 } else { KafkaError::LEADER_NOT_AVAILABLE.0 })
-            .with_leader_id(BrokerId(it.leader.unwrap_or(-1)))
-            .with_leader_epoch(it.leader_epoch.0)
-            .with_replica_nodes(ids(&it.replicas))
-            .with_isr_nodes(ids(&it.isr))
-            .with_offline_replicas(ids(&it.replicas).into_iter().filter(|id| !cluster.is_up(id.0)).collect())
+            .with_error_code(if partition.leader.is_some() { 0 } else { KafkaError::LEADER_NOT_AVAILABLE.0 })
+            .with_leader_id(BrokerId(partition.leader.unwrap_or(-1)))
+            .with_leader_epoch(partition.leader_epoch.0)
+            .with_replica_nodes(ids(&partition.replicas))
+            .with_isr_nodes(ids(&partition.isr))
+            .with_offline_replicas(ids(&partition.replicas).into_iter().filter(|id| !cluster.is_up(id.0)).collect())
     });
     let id = format!("{:032x}", u128::from_be_bytes(topic.topic_id.0));
     answer.with_topic_id(id.parse().unwrap_or_default()).with_partitions(partitions.collect())
@@ -119,11 +119,11 @@ fn topic(cluster: &Cluster, name: &str) -> MetadataResponseTopic {
 
 fn eligible_replicas(cluster: &Cluster) -> DescribeTopicPartitionsResponse {
     let topics = cluster.image.topics().map(|(name, topic)| {
-        let partitions = topic.partitions.numbered().iter().map(|(number, it)| {
+        let partitions = topic.partitions.numbered().iter().map(|(number, partition)| {
             DescribeTopicPartitionsResponsePartition::default()
                 .with_partition_index(*number)
-                .with_eligible_leader_replicas(Some(ids(&it.elr)))
-                .with_last_known_elr(Some(ids(&it.last_known_elr)))
+                .with_eligible_leader_replicas(Some(ids(&partition.elr)))
+                .with_last_known_elr(Some(ids(&partition.last_known_elr)))
         });
         let topic = DescribeTopicPartitionsResponseTopic::default().with_name(Some(TopicName(text(name))));
         topic.with_partitions(partitions.collect())

@@ -110,7 +110,7 @@ pub(crate) fn follow_startup(
         // A log file may be old or come from another host. Then it is the only source.
         Some(path) => {
             let broker = Broker::find(context).ok();
-            candidate = broker.as_ref().map(|it| it.host.candidate.clone());
+            candidate = broker.as_ref().map(|broker| broker.host.candidate.clone());
             let log = LogSource::named(path)
                 .map_err(|error| cannot_read(&format!("the server log {}", path.display()), &error))?;
             (broker.filter(|broker| broker.logs_to(path)), Ok(log))
@@ -133,9 +133,12 @@ pub(crate) fn follow_startup(
     let was_up = request.log.is_some()
         && origin == Origin::Own
         && process.is_some()
-        && host.is_some_and(|it| matches!(starting_process(it), Err(StartupProbe::NotStarting)));
+        && host.is_some_and(|host| matches!(starting_process(host), Err(StartupProbe::NotStarting)));
     // The named log of a broker that was up already is explained, so no port is awaited.
-    let ports = host.filter(|_| !was_up).map_or_else(Vec::new, |it| client_ports(&it.candidate.broker));
+    let ports = match host {
+Some(host) if !was_up => client_ports(&host.candidate.broker),
+_ => Vec::new(),
+};
     let watch = start_watch(WatchSetup {
         process,
         log,

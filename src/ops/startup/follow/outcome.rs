@@ -20,7 +20,7 @@ pub(super) fn is_startup(boot: &Boot) -> bool {
         || boot.logs().1 > 0
         || boot.loaded_in_ms.is_some()
         || boot.end == Some(BootEnd::Up)
-        || boot.fatal_error().is_some_and(|it| it.contains("startup"))
+        || boot.fatal_error().is_some_and(|error| error.contains("startup"))
 }
 
 /// Checks whether the lines of `boot` end in an error that a running broker can log too.
@@ -34,12 +34,12 @@ fn is_fragment(boot: &Boot) -> bool {
 impl Follower<'_, '_> {
     /// Checks whether the log begins after the startup, and no startup is awaited.
     pub(super) fn is_log_of_running_broker(&mut self) -> bool {
-        let has_ended = self.watch.boot().is_some_and(|it| it.end.is_some()) || !self.watch.may_grow();
+        let has_ended = self.watch.boot().is_some_and(|boot| boot.end.is_some()) || !self.watch.may_grow();
         let is_file = self.watch.is_by_file_alone();
         let boot = self.watch.boot();
         // The process outranks a log whose startup has no last line.
         if self.was_up {
-            return boot.is_none_or(|it| it.end != Some(BootEnd::Up));
+            return boot.is_none_or(|boot| boot.end != Some(BootEnd::Up));
         }
         if boot.is_some_and(is_startup) || self.is_log_of_process() {
             return false;
@@ -55,7 +55,7 @@ impl Follower<'_, '_> {
             report.troubles.retain(BootProblem::is_loss);
             self.publish(&report)?;
         }
-        if let Some(end) = self.watch.boot().and_then(|it| it.end.clone()) {
+        if let Some(end) = self.watch.boot().and_then(|boot| boot.end.clone()) {
             self.with_late_exception(end)?;
         }
         // No startup has succeeded, whatever the log shows.
@@ -65,12 +65,11 @@ impl Follower<'_, '_> {
 
     /// Diagnoses the broker if it runs on this host, and else its log.
     fn diagnoses(&mut self) -> Vec<Diagnosis> {
-        let local = self.candidate.clone().filter(|_| self.watch.is_ours() && self.watch.is_running());
-        let local = local.and_then(|it| Host::open_in_any_state(self.context, it, HostAccess::FILES).ok());
-        match local {
-            Some(host) => diagnose(self.context, &host).diagnoses,
-            None => self.watch.symptoms().map_or_default(|it| diagnose_log(self.context, it)),
-        }
+        if let Some(candidate) = self.candidate.clone() && self.watch.is_ours() && self.watch.is_running()
+&& let Ok(host) = Host::open_in_any_state(self.context, candidate, HostAccess::FILES) {
+return diagnose(self.context, &host).diagnoses;
+}
+self.watch.symptoms().map_or_default(|symptoms| diagnose_log(self.context, symptoms))
     }
 
     pub(super) fn finish(
@@ -91,10 +90,10 @@ impl Follower<'_, '_> {
                 .hint("Pass the log from the start of the broker's process. It may be in a rotated file."));
         }
         let losses = boot.map_or(0, |boot| boot.losses().count() as u64);
-        let outages = boot.map_or(0, |boot| boot.losses().filter(|it| is_outage(it)).count() as u64);
-        let after = match boot.filter(|_| end == BootEnd::Up) {
-            Some(boot) => self.after_start(boot, after),
-            None => after,
+        let outages = boot.map_or(0, |boot| boot.losses().filter(|loss| is_outage(loss)).count() as u64);
+        let after = match boot {
+Some(boot) if end == BootEnd::Up => self.after_start(boot, after),
+_ => after,
         };
         let exit = match (&end, &after) {
             (BootEnd::Up, AfterStart::Died { .. } | AfterStart::Exited) => Exit::Failed,
@@ -121,7 +120,7 @@ impl Follower<'_, '_> {
                 AfterStart::Nothing | AfterStart::SyncUnknown | AfterStart::LogEnded | AfterStart::Serving
             );
         let outcome = Outcome {
-            logged_at: boot.and_then(Boot::ended_at).filter(|_| !has_no_end && self.watch.no_log().is_none()),
+            logged_at: if has_no_end || self.watch.no_log().is_some() { None } else { boot.and_then(Boot::ended_at) },
             end,
             after,
             evidence: self.evidence(),
@@ -156,7 +155,7 @@ impl Follower<'_, '_> {
     fn evidence(&self) -> Evidence {
         if self.watch.no_log().is_some() {
             Evidence::NoLog
-        } else if !self.is_log_of_process() && self.watch.boot().is_some_and(|it| it.last == Some(LineTime::UNKNOWN)) {
+        } else if !self.is_log_of_process() && self.watch.boot().is_some_and(|boot| boot.last == Some(LineTime::UNKNOWN)) {
             Evidence::Excerpt
         } else if !self.is_log_of_process() && self.watch.boot().is_some_and(is_fragment) {
             Evidence::Fragment

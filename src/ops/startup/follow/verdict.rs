@@ -36,18 +36,18 @@ pub(super) struct VerdictWatch {
 impl VerdictWatch {
     /// Begins to check the broker's process, unless it is the one that is checked already.
     pub(super) fn attach(&mut self, context: &Context, host: &Host) {
-        let pid = starting_process(host).ok().map(|it| it.pid);
+        let pid = starting_process(host).ok().map(|process| process.pid);
         if std::mem::replace(&mut self.pid, pid) != pid {
             self.checker = pid.map(|_| {
                 let (sender, checks) = mpsc::channel();
                 (
-                    StartupChecker::start(context, host, None, move |it| {
-                        drop(sender.send(it));
+                    StartupChecker::start(context, host, None, move |check| {
+                        drop(sender.send(check));
                     }),
                     checks,
                 )
             });
-            self.check = self.checker.as_ref().and_then(|(_, it)| it.recv_timeout(FIRST_CHECK_TIMEOUT).ok());
+            self.check = self.checker.as_ref().and_then(|(_, receiver)| receiver.recv_timeout(FIRST_CHECK_TIMEOUT).ok());
         }
     }
 
@@ -59,17 +59,18 @@ impl VerdictWatch {
         is_ours: bool,
         listener: Listener<'_>,
     ) -> Result<(), OpError> {
-        let newest = self.checker.as_ref().and_then(|(_, it)| it.try_iter().last());
+        let newest = self.checker.as_ref().and_then(|(_, receiver)| receiver.try_iter().last());
         self.check = newest.or(self.check.take());
-        if let Some(history) = report.and_then(|it| it.history.as_ref()) {
+        if let Some(history) = report.and_then(|report| report.history.as_ref()) {
             self.history.clone_from(history);
         }
-        self.checker.take_if(|_| report.is_some_and(|it| it.end.is_some()));
-        let check = self.check.as_ref().filter(|_| is_ours);
-        listener(Update::OfflineReads(check.and_then(|it| it.offline_read_bytes)))?;
+        if report.is_some_and(|report| report.end.is_some()) { self.checker = None; }
+        let check = if is_ours { self.check.as_ref() } else { None };
+        listener(Update::OfflineReads(check.and_then(|check| check.offline_read_bytes)))?;
         let (phase, startup) = match report {
             Some(report) if report.end.is_none() => {
-                let (now, watched_since) = (report.at, *self.watched_since.get_or_insert(report.at));
+                let now = report.at;
+                let watched_since = *self.watched_since.get_or_insert(report.at);
                 (
                     ProcessPhase::Running,
                     Some(Startup { report, history: &self.history, problems: &[], watched_since, now }),
