@@ -258,7 +258,7 @@ impl ReplicasSummaryLine {
         let forecasts = report.rows.iter().filter_map(|row| report.forecast(row));
         Self {
             totals: report.totals(),
-            will_cut_records: forecasts.map(|truncation| truncation.forecast.records).reduce(u64::saturating_add),
+            will_cut_records: forecasts.map(|replica| replica.forecast.records).reduce(u64::saturating_add),
             hidden_topics: hidden.topics.clone(),
             hidden_partitions: (!hidden.may_be_more).then_some(hidden.partitions),
             exit: exit.code(),
