@@ -102,7 +102,7 @@ impl Candidate {
     /// Checks whether one of the log dirs has a `meta.properties`, or cannot be inspected.
     pub(crate) fn was_used(&self) -> bool {
         let dirs = &self.broker.log_dirs.value;
-        let metadata_dir = self.broker.metadata_log_dir.iter().map(|it| &it.value);
+        let metadata_dir = self.broker.metadata_log_dir.iter().map(|dir| &dir.value);
         (dirs.iter().chain(metadata_dir)).any(|dir| dir.join("meta.properties").try_exists().unwrap_or(true))
     }
 }

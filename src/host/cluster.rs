@@ -67,9 +67,9 @@ impl LocalBroker<'_> {
     /// Returns the addresses of the other brokers, and where they are from.
     fn way_in(&self, context: &Context, id: i32) -> (Vec<Address>, &'static str) {
         let of =
-            |image: Option<&MetadataImage>| image.map_or_else(Vec::new, |it| peers(context, self.candidate, it, id));
+            |image: Option<&MetadataImage>| image.map_or_else(Vec::new, |image| peers(context, self.candidate, image, id));
         let login = Login::of(context, Some(self.candidate), Peers::Brokers).ok();
-        let listed = login.and_then(|it| Address::parse_list(it.bootstrap_servers()?).ok());
+        let listed = login.and_then(|login| Address::parse_list(login.bootstrap_servers()?).ok());
         match (listed, of(self.image)) {
             (Some(listed), known) => ([listed, known].concat(), "bootstrap.servers and the metadata"),
             (None, known) if known.is_empty() => (of((self.from_controllers)().as_ref()), "the controllers"),
@@ -177,7 +177,7 @@ impl ClusterEvidence {
 
     /// Checks whether another broker has reported the log end offset of its replica.
     pub(crate) fn has_answered(&self, partition: &TopicPartition, broker: i32) -> bool {
-        (self.ends.get(partition)).is_some_and(|it| it.contains_key(&broker))
+        (self.ends.get(partition)).is_some_and(|ends| ends.contains_key(&broker))
     }
 
     /// Checks whether another member of the current ISR of `partition` has answered.
@@ -192,7 +192,7 @@ impl ClusterEvidence {
             let stored = image.partition(partition);
             if let Some(leader) = known.leader.filter(|id| self.has_answered(partition, *id))
                 && !known.isr.contains(&broker)
-                && stored.is_some_and(|it| it.isr.iter().all(|id| *id == broker))
+                && stored.is_some_and(|stored| stored.isr.iter().all(|id| *id == broker))
             {
                 Arc::make_mut(image).set_leader(partition, leader, &known.isr);
             }
@@ -244,7 +244,8 @@ async fn first_to_answer(clients: Vec<Client>) -> Result<Client, ClientError> {
 
 /// Queries all other brokers at once for their log end offsets of the partitions that this host's broker has.
 async fn query_log_ends(client: &Arc<Client>, metadata: ClusterMetadata, by: &LocalBroker<'_>) -> ClusterEvidence {
-    let (at, node_id) = (clock::now(), by.node_id);
+    let at = clock::now();
+    let node_id = by.node_id;
     let mut by_broker: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
     for (partition, known) in &metadata.partitions {
         if node_id.is_none_or(|id| !known.replicas.contains(&id)) {

@@ -36,7 +36,10 @@ pub(crate) async fn compare_with_leaders(
     ends: &BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
     by: &LocalBroker<'_>,
 ) -> Comparisons {
-    let Some(broker) = by.node_id.filter(|_| by.is_down) else {
+    if !by.is_down {
+return Comparisons::new();
+}
+let Some(broker) = by.node_id else {
         return Comparisons::new();
     };
     let history_of = read_histories(by.disk, by.log_dirs);
@@ -75,32 +78,33 @@ async fn ask(
     let partitions: Vec<_> = led.keys().cloned().collect();
     let starts = client.offsets(leader, OffsetSpec::LocalLogStart, &partitions);
     let starts = starts.await.ok()?;
-    let all = led.into_iter().filter_map(|(partition, it)| {
+    let all = led.into_iter().filter_map(|(partition, led_partition)| {
         let facts = LeaderFacts {
             leader,
-            isr: &it.isr,
-            topic_id: it.topic_id,
-            log: LeaderLog { log_start: starts.get(&partition)?.ok()??, log_end: it.leader_end },
+            isr: &led_partition.isr,
+            topic_id: led_partition.topic_id,
+            log: LeaderLog { log_start: starts.get(&partition)?.ok()??, log_end: led_partition.leader_end },
         };
-        Some((partition, LeaderComparison::new(broker, it.local, facts)))
+        Some((partition, LeaderComparison::new(broker, led_partition.local, facts)))
     });
     let mut all: Comparisons = all.collect();
     loop {
         let questions = all
             .iter()
-            .filter_map(|(partition, it)| Some(EpochRequest { epoch: it.question()?, partition: partition.clone() }));
+            .filter_map(|(partition, comparison)| Some(EpochRequest { epoch: comparison.question()?, partition: partition.clone() }));
         let questions: Vec<_> = questions.collect();
         if questions.is_empty() {
             return Some(all);
         }
         let answers = client.epoch_ends(leader, &questions).await;
         let answers = answers.unwrap_or_default();
-        all.retain(|partition, it| {
+        all.retain(|partition, comparison| {
             let Some(Ok(answer)) = answers.get(partition) else {
-                return it.question().is_none();
+                return comparison.question().is_none();
             };
-            let (epoch, end) = (answer.epoch, answer.end);
-            it.answer(LeaderAnswer { epoch, end });
+            let epoch = answer.epoch;
+            let end = answer.end;
+            comparison.answer(LeaderAnswer { epoch, end });
             true
         });
     }

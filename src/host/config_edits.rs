@@ -46,19 +46,20 @@ pub(crate) struct ConfigEdit {
 
 /// Returns the log dirs that the running broker uses although its configuration no longer names them.
 pub(crate) fn dropped_log_dirs(candidate: &Candidate, presence: &Presence) -> Vec<PathBuf> {
-    let (proc, broker) = (Path::new("/proc"), &candidate.broker);
+    let proc = Path::new("/proc");
+    let broker = &candidate.broker;
     let Some(pid) = presence.pid().filter(|pid| candidate.has_configured_log_dirs() && is_broker(proc, *pid)) else {
         return Vec::new();
     };
-    let configured = || broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|it| &it.value));
-    let identity = |dir: &Path| dir.metadata().ok().map(|it| (it.dev(), it.ino()));
+    let configured = || broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|dir| &dir.value));
+    let identity = |dir: &Path| dir.metadata().ok().map(|stat| (stat.dev(), stat.ino()));
     let mut used = log_dirs_in_use(proc, pid);
     used.retain(|dir| {
         // In a container, the log dir has another path.
         let theirs = proc.join(format!("{pid}/root")).join(dir.strip_prefix("/").unwrap_or(dir));
-        configured().all(|it| it != dir)
+        configured().all(|configured_dir| configured_dir != dir)
             && theirs.join(META_PROPERTIES).exists()
-            && configured().all(|it| identity(it) != identity(&theirs))
+            && configured().all(|configured_dir| identity(configured_dir) != identity(&theirs))
     });
     used
 }
@@ -73,17 +74,17 @@ pub(super) fn find(context: &Context, host: &Host) -> Option<ConfigEdits> {
     // A link on the way may have been pointed at an older file. The links in /proc have no meaningful time.
     let links = path
         .ancestors()
-        .filter(|it| !it.starts_with("/proc"))
-        .filter_map(|it| it.symlink_metadata().ok())
+        .filter(|ancestor| !ancestor.starts_with("/proc"))
+        .filter_map(|ancestor| ancestor.symlink_metadata().ok())
         .filter(std::fs::Metadata::is_symlink);
     // The mtime proves nothing: a rename keeps it, and so do many tools that deploy files.
-    let is_changed = links.chain([stat]).any(|it| is_later(it.ctime()));
+    let is_changed = links.chain([stat]).any(|stat| is_later(stat.ctime()));
     is_changed.then(|| compare(context, host, path).unwrap_or(ConfigEdits::Unknown))
 }
 
 fn compare(context: &Context, host: &Host, path: &Path) -> Option<ConfigEdits> {
     let file = Properties::parse(read_text(path).ok()?.as_bytes()).ok()?;
-    let file = file.entries.into_iter().map(|it| (it.key, it.value.trim().to_owned()));
+    let file = file.entries.into_iter().map(|property| (property.key, property.value.trim().to_owned()));
     let mut in_effect: BTreeMap<_, _> = file.chain(host.launch.overrides.iter().cloned()).collect();
     let live = live_client(context, Ok(host.candidate.clone())).ok()?;
     let id = host.identity.node_id.or(live.node_id)?;
@@ -93,7 +94,7 @@ fn compare(context: &Context, host: &Host, path: &Path) -> Option<ConfigEdits> {
     let mut edits = Vec::new();
     for (&key, definition) in Release::nearest(host.version.version).keys() {
         // A dynamic config hides the static value.
-        let is_static = |it: &&ConfigEntry| matches!(it.origin, ConfigOrigin::File | ConfigOrigin::Default);
+        let is_static = |entry: &&ConfigEntry| matches!(entry.origin, ConfigOrigin::File | ConfigOrigin::Default);
         let Some(entry) = reported.get(key).filter(is_static) else {
             continue;
         };
@@ -102,12 +103,13 @@ fn compare(context: &Context, host: &Host, path: &Path) -> Option<ConfigEdits> {
             continue;
         }
         let running = entry.value.clone();
-        match running.clone().filter(|_| entry.origin == ConfigOrigin::File) {
-            Some(value) => in_effect.insert(key.to_owned(), value),
-            None => in_effect.remove(key),
-        };
+        if entry.origin == ConfigOrigin::File && let Some(value) = &running {
+in_effect.insert(key.to_owned(), value.clone());
+} else {
+in_effect.remove(key);
+}
         // Only a config provider knows what such a value stands for.
-        if !in_file.as_ref().is_some_and(|it| it.contains("${")) {
+        if !in_file.as_ref().is_some_and(|text| text.contains("${")) {
             edits.push(ConfigEdit { key, kind: definition.kind, in_file, running });
         }
     }
@@ -119,13 +121,14 @@ pub(crate) async fn broker_settings(client: &Client, id: i32) -> Option<BTreeMap
     client.metadata(Some(&[])).await.ok()?;
     let resources = [ConfigResource::Broker(id)];
     let mut answers = client.configs(Recipient::Broker(id), &resources, &[]).await.ok()?;
-    answers.pop_first()?.1.ok().filter(|_| client.unconfirmed().is_none())
+    let settings = answers.pop_first()?.1.ok()?;
+client.unconfirmed().is_none().then_some(settings)
 }
 
 fn differs(key: &str, definition: &Key, in_file: Option<&str>, entry: &ConfigEntry) -> bool {
     let canonical = |text: &str| -> BTreeSet<String> {
-        let items = text.split(',').map(str::trim).filter(|it| !it.is_empty());
-        items.map(|it| it.parse::<f64>().map_or_else(|_| it.to_lowercase(), |number| number.to_string())).collect()
+        let items = text.split(',').map(str::trim).filter(|part| !part.is_empty());
+        items.map(|part| part.parse::<f64>().map_or_else(|_| part.to_lowercase(), |number| number.to_string())).collect()
     };
     let is_other = |value: Option<&str>| {
         canonical(value.unwrap_or_default()) != canonical(entry.value.as_deref().unwrap_or_default())

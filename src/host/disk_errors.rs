@@ -42,8 +42,8 @@ fn errors_of<'a>(name: &str, errors: &'a BTreeMap<String, DeviceErrors>) -> Opti
     // A partition's errors are reported under its disk.
     let disk = name.trim_end_matches(|c: char| c.is_ascii_digit());
     let names = [name, disk, disk.trim_end_matches('p')];
-    names.into_iter().find_map(|it| errors.get(it)).or_else(|| {
+    names.into_iter().find_map(|name| errors.get(name)).or_else(|| {
         let parts = Path::new("/sys/class/block").join(name).join("slaves").read_dir().ok()?;
-        parts.flatten().find_map(|it| errors_of(it.file_name().to_str()?, errors))
+        parts.flatten().find_map(|part| errors_of(part.file_name().to_str()?, errors))
     })
 }

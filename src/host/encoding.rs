@@ -19,7 +19,8 @@ const MARK_IN_LATIN_1: &str = "\u{ef}\u{bb}\u{bf}";
 pub(crate) fn hidden_settings(path: &Path) -> Option<Finding> {
     let mut start = read_input(path, limits::PROPERTIES_FILE.len()).ok()?;
     start.truncate(START_LEN);
-    let (name, quoted) = (path.display(), shell::quote(path));
+    let name = path.display();
+    let quoted = shell::quote(path);
     let (text, next) = if start.starts_with(b"\xff\xfe") || start.starts_with(b"\xfe\xff") {
         (
             format!("The file {name} is encoded as UTF-16, so Kafka and krescue ignore all its settings"),

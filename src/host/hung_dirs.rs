@@ -9,7 +9,7 @@ use crate::settings::{CheckedLogDirs, SettingsError, Sourced, check_log_dirs};
 pub(crate) fn check_answering(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs, SettingsError> {
     let hung = watch_log_dirs(&log_dirs.value);
     let mut answering = log_dirs.clone();
-    answering.value.retain(|dir| hung.iter().all(|it| it.path != *dir));
+    answering.value.retain(|dir| hung.iter().all(|hung_dir| hung_dir.path != *dir));
     let mut checked = if answering.value.is_empty() && !hung.is_empty() {
         CheckedLogDirs { usable: Vec::new(), broken: Vec::new() }
     } else {

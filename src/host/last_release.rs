@@ -31,9 +31,9 @@ impl LastRelease {
     /// `level` is the highest `metadata.version` with which the broker has registered.
     pub(super) fn find(candidate: &Candidate, launch: &Launch, level: Option<i16>) -> Option<Self> {
         let registered = level.and_then(release_with_highest_level);
-        let fits = |it: &KafkaVersion| match registered {
-            Some(series) => (it.major, it.minor) == (series.major, series.minor),
-            None => it.major < 4 || !uses_zookeeper(candidate),
+        let fits = |version: &KafkaVersion| match registered {
+            Some(series) => (version.major, version.minor) == (series.major, series.minor),
+            None => version.major < 4 || !uses_zookeeper(candidate),
         };
         let exact = |version, evidence: &str| Self { version, evidence: evidence.to_owned(), is_exact: true };
         let of_log = || Some(exact(logged(candidate, launch).filter(fits)?, "the server log names that version"));
@@ -42,14 +42,17 @@ impl LastRelease {
             let jar = launch
                 .last_jar
                 .as_ref()
-                .filter(|it| (launch.is_in_container() || registered.is_some()) && fits(&it.version))?;
+                .filter(|jar| (launch.is_in_container() || registered.is_some()) && fits(&jar.version))?;
             Some(exact(jar.version, &format!("the broker last ran with {}", jar.jar)))
         };
         let of_images = || {
             let root = Path::new("/");
-            candidate.broker.log_dirs.value.first().filter(|it| it.starts_with(docker_dir(root)))?;
+            candidate.broker.log_dirs.value.first().filter(|dir| dir.starts_with(docker_dir(root)))?;
             let mut versions = image_versions(root).into_iter().filter(fits);
-            let only = versions.next().filter(|_| versions.next().is_none())?;
+            let only = versions.next()?;
+if versions.next().is_some() {
+return None;
+}
             Some(exact(only, "no other image of Docker fits the log dirs"))
         };
         let of_metadata = || {
@@ -66,14 +69,16 @@ impl LastRelease {
 /// Brokers that share an installation also share its log, so the run must name one of the log dirs.
 fn logged(candidate: &Candidate, launch: &Launch) -> Option<KafkaVersion> {
     let run = LastRun::read(launch.server_log()?).ok()??;
-    let mut ours = candidate.broker.log_dirs.value.iter().map(|dir| launch.as_seen_by_broker(dir));
-    run.version.filter(|_| ours.any(|dir| run.log_dirs.iter().any(|named| dir == Path::new(named))))
+    let version = run.version?;
+let mut ours = candidate.broker.log_dirs.value.iter().map(|dir| launch.as_seen_by_broker(dir));
+    let is_ours = ours.any(|dir| run.log_dirs.iter().any(|named| dir == Path::new(named)));
+is_ours.then_some(version)
 }
 
 impl Host {
     /// Checks whether what is known of the broker's version leaves no other result than that of `plan`.
     pub(crate) fn settles_version_of(&self, plan: &RecoveryPlan) -> bool {
-        let needs_patch = || plan.partitions().flat_map(|it| &it.findings).any(|it| PATCH_DEPENDENT.contains(&it.code));
+        let needs_patch = || plan.partitions().flat_map(|partition| &partition.findings).any(|finding| PATCH_DEPENDENT.contains(&finding.code));
         let is_enough = |last: &LastRelease| last.is_exact || !needs_patch();
         self.version.version == plan.kafka_version
             && (self.version.basis != VersionBasis::Assumed || self.last_release.as_ref().is_some_and(is_enough))

@@ -53,7 +53,7 @@ pub(crate) fn last_logged_run(host: &Host) -> Result<Option<(LastRun, String)>, 
     };
     let mut files = server_logs(host);
     files.order_by_cached_key(|file| {
-        let delay = OUTPUT_DELAY_MS * i64::from(DAEMON_OUTPUTS.iter().any(|it| file.ends_with(it)));
+        let delay = OUTPUT_DELAY_MS * i64::from(DAEMON_OUTPUTS.iter().any(|output| file.ends_with(output)));
         std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))
     });
     for file in files {

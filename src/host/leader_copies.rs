@@ -27,7 +27,7 @@ pub(crate) async fn leader_copies(
 ) -> BTreeMap<TopicPartition, LeaderCopy> {
     let mut by_leader: BTreeMap<i32, BTreeMap<TopicPartition, Offset>> = BTreeMap::new();
     for (partition, ends) in ends {
-        let leader = metadata.partitions.get(partition).and_then(|it| it.leader);
+        let leader = metadata.partitions.get(partition).and_then(|described| described.leader);
         if let Some((leader, end)) = leader.and_then(|id| ends.get_key_value(&id)) {
             let led = by_leader.entry(*leader).or_default();
             led.insert(partition.clone(), *end);
@@ -80,16 +80,16 @@ async fn ask(
 /// check. Until then, a search for the oldest record looks only in the first segment and finds nothing.
 async fn find_deleted(client: &Client, leader: i32, copies: &mut [(TopicPartition, LeaderCopy)]) -> Option<()> {
     // A search below the local start would read remote storage.
-    let has_deleted = |it: &LeaderCopy| it.log_start > Offset(0) && it.log_start == it.local_start && it.bytes > 0;
-    let mut largest: Vec<_> = copies.iter_mut().filter(|it| has_deleted(&it.1)).collect();
+    let has_deleted = |copy: &LeaderCopy| copy.log_start > Offset(0) && copy.log_start == copy.local_start && copy.bytes > 0;
+    let mut largest: Vec<_> = copies.iter_mut().filter(|candidate| has_deleted(&candidate.1)).collect();
     largest.first()?;
-    largest.order_by_key(|it| Reverse(it.1.bytes));
+    largest.order_by_key(|candidate| Reverse(candidate.1.bytes));
     largest.truncate(MAX_SEARCHES);
-    let partitions: Vec<_> = largest.iter().map(|it| it.0.clone()).collect();
+    let partitions: Vec<_> = largest.iter().map(|candidate| candidate.0.clone()).collect();
     let oldest = client.offsets(leader, OffsetSpec::Since(0), &partitions).await.ok()?;
     let sizes = log_sizes(client, leader, &partitions).await?;
     for (partition, copy) in largest {
-        let has_shrunk = sizes.get(partition).is_some_and(|it| *it < copy.bytes);
+        let has_shrunk = sizes.get(partition).is_some_and(|size| *size < copy.bytes);
         copy.counts_deleted = has_shrunk || matches!(oldest.get(partition), Some(Ok(None)));
     }
     Some(())
@@ -102,6 +102,6 @@ pub(crate) async fn log_sizes(
     partitions: &[TopicPartition],
 ) -> Option<BTreeMap<TopicPartition, u64>> {
     let dirs = client.log_dirs_with(broker, Some(partitions)).await.ok()?;
-    let logs = dirs.into_iter().flat_map(|it| it.replicas).filter(|it| !it.is_future);
-    Some(logs.map(|it| (it.partition, it.bytes)).collect())
+    let logs = dirs.into_iter().flat_map(|dir| dir.replicas).filter(|replica| !replica.is_future);
+    Some(logs.map(|replica| (replica.partition, replica.bytes)).collect())
 }

@@ -21,7 +21,7 @@ static SAVED: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
 
 /// Returns the hash in the name of a list, or `None` for any other word.
 pub(crate) fn parse_name(word: &str) -> Option<u64> {
-    let digits = word.strip_prefix('@').filter(|it| it.len() == 16)?;
+    let digits = word.strip_prefix('@').filter(|digits| digits.len() == 16)?;
     u64::from_str_radix(digits, 16).ok()
 }
 
@@ -52,10 +52,10 @@ pub(crate) fn load(context: &Context, hash: u64) -> Result<List, OpError> {
         let mut text = String::new();
         let file = files::open(&file(context, hash)?).ok()?;
         file.take(limits::PARTITION_LIST.bytes()).read_to_string(&mut text).ok()?;
-        text.lines().map(|it| parse_partition(it).ok()).collect()
+        text.lines().map(|line| parse_partition(line).ok()).collect()
     };
     // To a command, no partitions means all.
-    let list = read().filter(|it| !it.is_empty() && hash_of(it) == hash);
+    let list = read().filter(|list| !list.is_empty() && hash_of(list) == hash);
     let list = list.ok_or_else(|| {
         OpError::usage(format!("the state dir has no list of partitions named @{hash:016x}"))
             .code(ErrorCode::PartitionNotFound)
@@ -75,7 +75,7 @@ pub(crate) fn moved_by(rows: &[RowName]) -> List {
 }
 
 fn text_of(list: &List) -> String {
-    list.iter().fold(String::new(), |text, it| text + &it.to_string() + "\n")
+    list.iter().fold(String::new(), |text, partition| text + &partition.to_string() + "\n")
 }
 
 fn hash_of(list: &List) -> u64 {

@@ -27,7 +27,7 @@ impl Host {
 
     /// Takes the fixes away from the problems of a directory that is not provably a log dir.
     pub(crate) fn withhold_fixes(&self, problems: &mut [Problem]) {
-        for problem in problems.iter_mut().filter(|it| !it.fixes.is_empty()) {
+        for problem in problems.iter_mut().filter(|problem| !problem.fixes.is_empty()) {
             if let Some(dir) = problem.dir.as_deref().filter(|dir| self.is_foreign_dir(dir)) {
                 problem.finding.next = format!("{}. {CHECK_LOG_DIRS}", not_a_log_dir_text(dir));
                 problem.fixes.clear();
@@ -42,10 +42,10 @@ impl Host {
             return Ok(());
         };
         // An empty dir was read, and has no partition.
-        let is_empty = |dir: &Path| LogDirListing::read(self.disk(), dir).is_ok_and(|it| it.is_empty());
+        let is_empty = |dir: &Path| LogDirListing::read(self.disk(), dir).is_ok_and(|listing| listing.is_empty());
         let unread = plan.log_dirs.iter().filter(|dir| is_failed_dir(dir) && !is_empty(&dir.path));
         let cause = unread.flat_map(|dir| &dir.findings).next();
-        Err(cause.map_or_else(|| self.not_found(&names), |it| not_readable(&names, &it.text)))
+        Err(cause.map_or_else(|| self.not_found(&names), |finding| not_readable(&names, &finding.text)))
     }
 
     /// Checks that `is_there` holds for each partition.

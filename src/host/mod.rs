@@ -111,7 +111,7 @@ impl Host {
     /// No log dir can be used, and those of [`Self::open_in_any_state`].
     pub(crate) fn open(context: &Context, candidate: Candidate, access: HostAccess) -> Result<Self, OpError> {
         let mut host = Self::open_in_any_state(context, candidate, access)?;
-        match Arc::get_mut(&mut host.broken).filter(|it| !it.is_empty()) {
+        match Arc::get_mut(&mut host.broken).filter(|broken| !broken.is_empty()) {
             Some(broken) if host.log_dirs.is_empty() => Err(broken.swap_remove(0).into()),
             _ => Ok(host),
         }
@@ -149,7 +149,7 @@ impl Host {
         let mut version = choose_version(&context.settings, &candidate, topics.metadata_version);
         let identity = Identity::read(&checked.usable);
         let level =
-            topics.image.as_ref().zip(candidate.node_id(&identity)).and_then(|(it, id)| it.highest_level_of(id));
+            topics.image.as_ref().zip(candidate.node_id(&identity)).and_then(|(image, id)| image.highest_level_of(id));
         let last_release =
             (version.basis == VersionBasis::Assumed).then(|| LastRelease::find(&candidate, &launch, level)).flatten();
         if let Some(last) = &last_release {

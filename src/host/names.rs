@@ -31,9 +31,9 @@ pub(crate) fn select_on_host(
 ) -> Result<(), OpError> {
     let candidate = only_candidate(find_candidates(context)?)?;
     let dirs = check_answering(&candidate.broker.log_dirs)?.usable;
-    let exists = |it: &TopicPartition| dirs.iter().any(|dir| RealStorage.stat(&dir.join(it.to_string())).is_ok());
+    let exists = |partition: &TopicPartition| dirs.iter().any(|dir| RealStorage.stat(&dir.join(partition.to_string())).is_ok());
     let on_host = std::cell::LazyCell::new(|| partitions_in(&dirs));
-    let argument = |it: &TopicPartition| format!("{}:{}", it.topic, it.partition);
+    let argument = |partition: &TopicPartition| format!("{}:{}", partition.topic, partition.partition);
     let mut arguments: Vec<_> = selected.iter().map(argument).collect();
     let mut has_topic = false;
     for name in names {
@@ -43,7 +43,7 @@ pub(crate) fn select_on_host(
             continue;
         }
         let topic = name.trim_end_matches(':');
-        let of_topic = || on_host.iter().filter(|it| it.topic == topic);
+        let of_topic = || on_host.iter().filter(|partition| partition.topic == topic);
         let is_topic = || of_topic().next().is_some();
         match parse_partition(name) {
             // The command reports a partition that is missing.
@@ -60,7 +60,7 @@ pub(crate) fn select_on_host(
         }
     }
     let mut seen = BTreeSet::new();
-    selected.retain(|it| seen.insert(it.clone()));
+    selected.retain(|partition| seen.insert(partition.clone()));
     if has_topic {
         let _ = BY_TOPIC.set((selected.clone(), arguments));
     }
@@ -70,7 +70,7 @@ pub(crate) fn select_on_host(
 /// Leaves out a log dir that cannot be listed, which the command reports.
 pub(crate) fn partitions_in(log_dirs: &[PathBuf]) -> BTreeSet<TopicPartition> {
     let listings = log_dirs.iter().filter_map(|dir| RealStorage.list_sparing(dir, |_| true).ok());
-    let names = listings.flat_map(|(entries, dirs)| entries.into_iter().map(|it| it.name).chain(dirs));
+    let names = listings.flat_map(|(entries, dirs)| entries.into_iter().map(|entry| entry.name).chain(dirs));
     names
         .filter_map(|name| match DirName::parse(&name) {
             DirName::Normal(partition) => Some(partition),
@@ -82,7 +82,7 @@ pub(crate) fn partitions_in(log_dirs: &[PathBuf]) -> BTreeSet<TopicPartition> {
 /// Returns the broker's log dirs whose paths end in `name`, such as `data1` or `disk1/kafka`.
 pub(crate) fn log_dirs_named(context: &Context, name: &Path) -> Vec<PathBuf> {
     let candidate = find_candidates(context).and_then(only_candidate);
-    let dirs = candidate.into_iter().flat_map(|it| it.broker.log_dirs.value);
+    let dirs = candidate.into_iter().flat_map(|candidate| candidate.broker.log_dirs.value);
     dirs.filter(|dir| dir.ends_with(name)).collect()
 }
 
@@ -95,10 +95,10 @@ pub(crate) fn only_log_dir(context: &Context) -> Option<PathBuf> {
 /// Returns the broker's first log dir on the volume that is mounted at `path`, unless `path` is a log dir itself.
 pub(crate) fn log_dir_mounted_at(context: &Context, path: &Path) -> Option<PathBuf> {
     let real = real_path(path);
-    let volume = Volume::of(&real).ok().filter(|it| it.mount_point == real)?.identity();
+    let volume = Volume::of(&real).ok().filter(|volume| volume.mount_point == real)?.identity();
     let dirs = find_candidates(context).and_then(only_candidate).ok()?.broker.log_dirs.value;
     if dirs.iter().any(|dir| real_path(dir) == real) {
         return None;
     }
-    dirs.into_iter().find(|dir| Volume::of(dir).is_ok_and(|it| it.identity() == volume))
+    dirs.into_iter().find(|dir| Volume::of(dir).is_ok_and(|other| other.identity() == volume))
 }

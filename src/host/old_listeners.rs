@@ -14,8 +14,9 @@ pub(crate) fn derive_listeners(properties: &mut BTreeMap<String, String>, versio
         if properties.contains_key(key) || own("host.name").or(own("port")).is_none() {
             continue;
         }
-        let value = |name: &str| own(name).or(properties.get(name)).map(|it| it.trim());
-        let (host, port) = (value("host.name").unwrap_or_default(), value("port").unwrap_or("9092"));
+        let value = |name: &str| own(name).or(properties.get(name)).map(|text| text.trim());
+        let host = value("host.name").unwrap_or_default();
+        let port = value("port").unwrap_or("9092");
         let listener = format!("PLAINTEXT://{host}:{port}");
         properties.insert(key.to_owned(), listener);
     }

@@ -19,7 +19,7 @@ pub(crate) fn check_partition_paths(context: &Context, paths: &[PathBuf]) -> Res
     log_dirs.extend(candidate.broker.metadata_log_dir.map(|dir| dir.value));
     let log_dirs: Vec<PathBuf> = log_dirs.iter().map(|dir| real(dir)).collect();
     for path in paths {
-        let Some(parent) = path.parent().filter(|it| !it.as_os_str().is_empty()) else {
+        let Some(parent) = path.parent().filter(|parent| !parent.as_os_str().is_empty()) else {
             continue;
         };
         let error = |cause: &str| OpError::usage(format!("{} {cause}", path.display())).code(ErrorCode::LogDirInvalid);

@@ -20,7 +20,7 @@ impl Candidate {
         let user = nix::unistd::geteuid().as_raw();
         let mut dirs = self.broker.log_dirs.value.iter();
         dirs.any(|dir| {
-            unless_hung(dir, |it| fs::metadata(it.join(META_PROPERTIES)).ok().map(|file| file.uid()))
+            unless_hung(dir, |dir| fs::metadata(dir.join(META_PROPERTIES)).ok().map(|file| file.uid()))
                 == Some(Some(user))
         })
     }
@@ -51,8 +51,8 @@ impl Host {
     /// Returns what krescue may not read of the places that `problems` are about.
     pub(crate) fn denials(&self, problems: &[Problem]) -> Denials {
         let mut denials = self.user_denials();
-        add_denials(&mut denials, problems.iter().filter_map(|it| it.dir.as_deref().zip(it.partition.as_deref())));
-        if !denials.is_broker_user && problems.iter().any(|it| it.finding.code == FindingCode::StrayPartition) {
+        add_denials(&mut denials, problems.iter().filter_map(|problem| problem.dir.as_deref().zip(problem.partition.as_deref())));
+        if !denials.is_broker_user && problems.iter().any(|problem| problem.finding.code == FindingCode::StrayPartition) {
             let own = self.candidate.broker.metadata_log_dir.iter().map(|dir| &dir.value);
             denials.metadata_log =
                 own.chain(&self.log_dirs).find_map(|dir| listing_denied(&dir.join(METADATA_LOG_DIR)));
@@ -63,7 +63,10 @@ impl Host {
 
 /// Adds to `denials` the dirs that krescue may not list, among the `partitions` that have findings.
 pub(crate) fn add_denials<'a>(denials: &mut Denials, partitions: impl Iterator<Item = (&'a Path, &'a str)>) {
-    let paths: BTreeSet<_> = partitions.filter(|_| !denials.is_broker_user).map(|(dir, name)| dir.join(name)).collect();
+    if denials.is_broker_user {
+return;
+}
+let paths: BTreeSet<_> = partitions.map(|(dir, name)| dir.join(name)).collect();
     denials.partitions.extend(paths.into_iter().filter_map(|path| Some((path.clone(), listing_denied(&path)?))));
 }
 
@@ -78,6 +81,6 @@ fn listing_denied(dir: &Path) -> Option<String> {
     let error = crate::disk::check_container_links(dir)
         .and_then(|()| fs::read_dir(dir))
         .err()
-        .filter(|it| it.kind() == ErrorKind::PermissionDenied)?;
+        .filter(|error| error.kind() == ErrorKind::PermissionDenied)?;
     Some(format!("cannot list {}: {error}", dir.display()))
 }

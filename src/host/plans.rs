@@ -53,7 +53,7 @@ impl Host {
         spec.topic_configs = self.topics().lookup();
         let properties = &self.candidate.broker.properties;
         let tiering = properties.get("remote.log.storage.system.enable");
-        if tiering.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")) {
+        if tiering.is_some_and(|setting| setting.trim().eq_ignore_ascii_case("true")) {
             spec.tiered_topics = self.topics().tiered_lookup();
         }
         spec.replicas = self.replicas();
@@ -96,7 +96,7 @@ impl Host {
             crash_witness: None,
             usage,
             bytes_per_second: None,
-            recreated: (self.topics().image.iter()).flat_map(|it| it.recreated_topics()).collect(),
+            recreated: (self.topics().image.iter()).flat_map(|image| image.recreated_topics()).collect(),
         }
     }
 
@@ -112,8 +112,8 @@ impl Host {
         if self.usable_state_dir(context).is_none() {
             return Some(ScanStore::unwritable(&dir.value, spec.reading, spec.records_damage));
         }
-        let mut store = ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it));
-        let has_saved_scans = || self.log_dirs.iter().any(|it| !SavedFolders::find(&dir.value, it).is_empty());
+        let mut store = ScanStore::new(&dir.value, spec.reading, |log_dir| !has_disk_errors(log_dir));
+        let has_saved_scans = || self.log_dirs.iter().any(|log_dir| !SavedFolders::find(&dir.value, log_dir).is_empty());
         let had_disk_error = || *self.reads.had_disk_error.get_or_init(|| stopped_with_disk_error(self));
         if spec.reading == Reading::AsBoot && has_saved_scans() {
             let read = || logged_truncations(&server_logs(self), self.candidate.unit.as_deref());
@@ -138,7 +138,7 @@ impl Host {
         let Some(store) = lock(&self.reads.checked_with).clone() else { return ScanLedger::default().measured(plan) };
         // The search for lost leader epochs comes before the scan, and reads whole partitions.
         for dir in &startup.dirs {
-            for log in dir.logs().filter(|it| it.epochs_in_log.is_some()) {
+            for log in dir.logs().filter(|log| log.epochs_in_log.is_some()) {
                 for segment in log.scanned() {
                     let path = dir.path.join(&log.dir_name).join(segment_file_name(segment.base_offset, FileKind::Log));
                     if let Some(version) = FileVersion::of(&path) {
@@ -177,7 +177,7 @@ impl Host {
 
     /// Returns the jobs that locked one of these log dirs, the newest first.
     pub(crate) fn jobs(&self, context: &Context) -> impl Iterator<Item = JobSummary> {
-        let jobs = context.settings.state_dir.as_ref().and_then(|it| list_jobs(&it.value).ok());
+        let jobs = context.settings.state_dir.as_ref().and_then(|state_dir| list_jobs(&state_dir.value).ok());
         let is_ours = |dir: &PathBuf| self.log_dirs.contains(dir);
         jobs.into_iter().flatten().rev().filter(move |job| job.spec.also_locked.iter().any(is_ours))
     }

@@ -276,7 +276,7 @@ fn ask(address: String, is_self: Option<bool>, own: OwnController) -> Receiver<A
             Answer::ThisNode
         } else {
             let address = Address::parse(&address).map_err(io::Error::other);
-            match address.and_then(|it| network::connect_blocking(&it.host, it.port, CONNECT_TIMEOUT)) {
+            match address.and_then(|address| network::connect_blocking(&address.host, address.port, CONNECT_TIMEOUT)) {
                 Ok(_) => Answer::Accepted,
                 Err(error) => Answer::Refused(error.to_string()),
             }
@@ -297,30 +297,30 @@ struct OwnController {
 impl OwnController {
     fn of(broker: &BrokerConfig) -> Self {
         let mut listeners = listeners_of(broker);
-        listeners.retain(|it| it.is_controller);
+        listeners.retain(|listener| listener.is_controller);
         let advertised = broker.properties.get("advertised.listeners");
         let advertised = advertised.iter().flat_map(|list| list.split(',')).filter_map(|entry| {
             let (name, address) = entry.trim().split_once("://")?;
-            let is_named = |it: &Listener<'_>| it.name.eq_ignore_ascii_case(name);
+            let is_named = |listener: &Listener<'_>| listener.name.eq_ignore_ascii_case(name);
             listeners.iter().any(is_named).then(|| address.to_owned())
         });
-        Self { advertised: advertised.collect(), bound: listeners.iter().map(|it| it.address.to_owned()).collect() }
+        Self { advertised: advertised.collect(), bound: listeners.iter().map(|listener| listener.address.to_owned()).collect() }
     }
 
     /// Checks whether a connection to `address` would reach this node's controller once it runs.
     fn has(&self, address: &str) -> bool {
         let mut written = self.bound.iter().chain(&self.advertised);
-        if written.any(|it| it.eq_ignore_ascii_case(address)) {
+        if written.any(|known| known.eq_ignore_ascii_case(address)) {
             return true;
         }
         // Only an address of this host can be bound. Port 0 keeps the controller's port free.
         let is_local = |ip| network::try_bind((ip, 0)).is_ok();
-        let resolve = |text: &str| Address::parse(text).map_or_default(|it| network::resolve(&it.host, it.port));
+        let resolve = |text: &str| Address::parse(text).map_or_default(|address| network::resolve(&address.host, address.port));
         self.bound.iter().any(|bound| {
             let wildcard = parse(bound).filter(|(ip, _)| ip.is_unspecified());
-            resolve(address).iter().any(|it| match wildcard {
-                Some((_, port)) => it.port() == port && is_local(it.ip()),
-                None => resolve(bound).contains(it),
+            resolve(address).iter().any(|socket| match wildcard {
+                Some((_, port)) => socket.port() == port && is_local(socket.ip()),
+                None => resolve(bound).contains(socket),
             })
         })
     }

@@ -40,7 +40,7 @@ pub(crate) enum Presence {
 impl Presence {
     /// Checks whether a running broker does not serve `dir`. Kafka releases the lock of a log dir that it takes offline.
     pub(crate) fn is_offline(&self, dir: &Path) -> bool {
-        matches!(self, Self::Running { locked, .. } if !locked.is_empty() && locked.iter().all(|it| it != dir))
+        matches!(self, Self::Running { locked, .. } if !locked.is_empty() && locked.iter().all(|locked_dir| locked_dir != dir))
     }
 
     /// Returns the value for JSON: `down`, `running` or `unknown`.
@@ -135,8 +135,8 @@ pub(crate) fn presence_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Presen
     }
     // An entry script formats the log dirs. Its engine shows that a start is pending.
     let container = std::cell::LazyCell::new(|| Launches::container_of(candidate));
-    let is_entry_script = |pid| container.as_ref().is_some_and(|it| it.is_in_entry_script(pid));
-    if let Some(writer) = writers_in(log_dirs).into_iter().find(|it| !is_entry_script(it.pid)) {
+    let is_entry_script = |pid| container.as_ref().is_some_and(|launch| launch.is_in_entry_script(pid));
+    if let Some(writer) = writers_in(log_dirs).into_iter().find(|writer| !is_entry_script(writer.pid)) {
         let how = format!("process {} ({}) has {} open for writing", writer.pid, writer.command, writer.file.display());
         return Presence::Running { pid: Some(writer.pid), how, locked };
     }

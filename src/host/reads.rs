@@ -135,22 +135,24 @@ impl Host {
 
     /// Checks whether intact metadata shows no other broker.
     pub(crate) fn is_only_broker(&self) -> bool {
-        let image = self.topics().image.as_ref().filter(|_| self.topics().damage.is_none());
-        image.is_some_and(|image| image.brokers().all(|(id, _)| Some(id) == self.node_id()))
+        let topics = self.topics();
+topics.damage.is_none() && topics.image.as_ref().is_some_and(|image| image.brokers().all(|(id, _)| Some(id) == self.node_id()))
     }
 
     /// Returns a function that reads the commits of the consumer groups on its first call. Without `reach`, no batch may
     /// be read.
     pub(crate) fn commit_reader(&self, context: &Context, reach: Option<CommitReach>) -> GroupsLookup {
-        let reach = reach.filter(|_| !self.skips_batches());
+        let reach = if self.skips_batches() { None } else { reach };
         let image = self.topics().image.as_ref();
         let topic = image.and_then(|image| image.topic(GROUPS_TOPIC));
         let partitions = match topic {
             Some(topic) => i32::try_from(topic.partitions.numbered().len()).ok(),
             None => self.is_only_broker().then_some(0),
         };
-        let (disk, log_dirs) = (self.disk().clone(), self.log_dirs.clone());
-        let (host, now) = (context.host.clone(), context.now);
+        let disk = self.disk().clone();
+        let log_dirs = self.log_dirs.clone();
+        let host = context.host.clone();
+        let now = context.now;
         let reads = Arc::clone(&self.reads);
         Arc::new(move || {
             let Some(reach) = reach else {

@@ -74,8 +74,11 @@ impl Host {
         if self.login_offer() != LoginOffer::Nothing {
             finding.next = format!("{} {}", finding.next, general_step());
         }
-        let config = self.candidate.broker.path.as_ref().filter(|_| self.context.command_config.is_none());
-        let Some(file) = config.and_then(|it| client_properties_beside(it, None)) else {
+        if self.context.command_config.is_some() {
+return finding;
+}
+let config = self.candidate.broker.path.as_ref();
+        let Some(file) = config.and_then(|path| client_properties_beside(path, None)) else {
             return finding;
         };
         let next =
@@ -85,9 +88,11 @@ impl Host {
 
     /// Returns a lookup of the other brokers that each partition is assigned to, and of the evidence about them.
     pub(crate) fn holders(&self) -> impl Fn(&TopicPartition) -> Holders + Send + Sync + use<> {
-        let (node_id, replicas) = (self.node_id(), self.replicas());
+        let node_id = self.node_id();
+        let replicas = self.replicas();
         let cluster = self.cluster_answer().as_ref().ok().cloned().flatten();
-        let (image, is_damaged) = (self.topics().image.clone(), self.topics().damage.is_some());
+        let image = self.topics().image.clone();
+        let is_damaged = self.topics().damage.is_some();
         move |partition| {
             let evidence = replicas(partition);
             let others = || {
@@ -111,7 +116,7 @@ impl Host {
                 let is_sole_in_doubt = brokers.is_empty() && is_damaged && current.is_none();
                 if is_sole_in_doubt { None } else { Some(brokers) }
             };
-            Holders { others: others(), proof: cluster.as_ref().and_then(|it| it.proof(partition)), evidence }
+            Holders { others: others(), proof: cluster.as_ref().and_then(|cluster| cluster.proof(partition)), evidence }
         }
     }
 

@@ -48,7 +48,8 @@ pub(super) fn check_lines(file: &TopicConfigFile) -> Vec<Finding> {
         findings.extend(bad_settings(file, topic, entry));
     }
     findings.extend(file.replaced.iter().map(|replaced| {
-        let (key, by) = (replaced.key.escape_debug(), replaced.by_line);
+        let key = replaced.key.escape_debug();
+        let by = replaced.by_line;
         let place = place(file, replaced.line);
         let text = format!("{place}: {key} is not used, because line {by} sets it again");
         unused(Severity::Warning, text).next("Remove one of the two values.")
@@ -117,7 +118,8 @@ pub(crate) fn topics_on_disk(log_dirs: &[PathBuf]) -> BTreeSet<String> {
 /// Returns the findings about the topics of `file` that have no directory in `log_dirs`.
 pub(super) fn absent_topics(file: &TopicConfigFile, log_dirs: &[PathBuf]) -> Vec<Finding> {
     let on_disk = topics_on_disk(log_dirs);
-    let (mut findings, mut on_other_brokers) = (Vec::new(), Vec::new());
+    let mut findings = Vec::new();
+    let mut on_other_brokers = Vec::new();
     for (topic, entry) in &file.topics {
         if on_disk.contains(topic) {
             continue;

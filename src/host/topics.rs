@@ -98,13 +98,14 @@ impl TopicSettings {
     /// Returns a lookup of the topics that have `remote.storage.enable`, for the engine.
     pub(super) fn tiered_lookup(&self) -> TieredTopics {
         const KEY: &str = "remote.storage.enable";
-        let (named, image) = (self.named.clone(), self.image.clone());
+        let named = self.named.clone();
+        let image = self.image.clone();
         let is_complete = self.damage.is_none();
         Arc::new(move |topic| {
-            let image = image.as_ref().filter(|it| it.topic(topic).is_some());
-            let mut recorded = image.iter().flat_map(|it| it.topic_configs(topic));
+            let image = image.as_ref().filter(|image| image.topic(topic).is_some());
+            let mut recorded = image.iter().flat_map(|image| image.topic_configs(topic));
             let recorded = recorded.find(|(key, _)| *key == KEY).map(|(_, value)| value);
-            let given = named.get(topic).and_then(|it| it.get(KEY));
+            let given = named.get(topic).and_then(|configs| configs.get(KEY));
             let is_known = is_complete && image.is_some();
             match given.map(String::as_str).or(recorded) {
                 Some(value) => Some(value.trim().eq_ignore_ascii_case("true")),
@@ -118,7 +119,7 @@ impl TopicSettings {
         let mut replaced = Self { damage, is_substitute: true, source, ..self.clone() };
         // These notes are about the metadata log that is no longer used.
         if self.file.is_none() {
-            replaced.findings.retain(|it| it.code != FindingCode::TopicConfigUnknown);
+            replaced.findings.retain(|finding| finding.code != FindingCode::TopicConfigUnknown);
         }
         replaced.add_image(Arc::new(image));
         for (topic, overrides) in &self.named {
@@ -217,7 +218,7 @@ fn collect(
     topics.is_zookeeper = dir.is_none() && is_zookeeper(candidate, log_dirs);
     // The first snapshot is also the bootstrap metadata.
     let disk = Snapshot::remembering();
-    let folded = dir.as_ref().filter(|_| may_read).and_then(|dir| read_image(&disk, dir, &mut topics));
+    let folded = if may_read && let Some(dir) = &dir { read_image(&disk, dir, &mut topics) } else { None };
     topics.node = dir.as_ref().map(|dir| node_metadata(&disk, candidate, dir, log_dirs, folded.as_ref()));
     topics.voters = folded.as_ref().and_then(|folded| folded.voters.clone()).unwrap_or_default();
     let image = folded.map(|folded| folded.image).zip(dir);
@@ -327,8 +328,10 @@ impl Candidate {
 
 /// Returns the metadata log in the metadata log dir, else in any log dir.
 fn metadata_dir(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<PathBuf> {
-    let metadata_log_dir = candidate.broker.metadata_log_dir.as_ref();
-    let own = metadata_log_dir.filter(|_| candidate.has_configured_log_dirs()).map(|dir| &dir.value);
+    let own = match &candidate.broker.metadata_log_dir {
+Some(dir) if candidate.has_configured_log_dirs() => Some(&dir.value),
+_ => None,
+};
     own.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_DIR)).find(|dir| crate::disk::is_answering_dir(dir))
 }
 

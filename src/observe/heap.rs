@@ -56,7 +56,7 @@ fn of_unit(root: &Path, unit: &str) -> Option<Heap> {
     let own = last_limit(command.iter().map(String::as_str));
     let (bytes, source) = match own {
         Some(bytes) => (bytes, format!("-Xmx in ExecStart= of {unit}")),
-        None if service.unreadable.is_empty() && command.iter().any(|it| it.ends_with(SCRIPT)) => {
+        None if service.unreadable.is_empty() && command.iter().any(|word| word.ends_with(SCRIPT)) => {
             (SCRIPT_DEFAULT_HEAP, format!("the default of {SCRIPT}, as {unit} sets no KAFKA_HEAP_OPTS"))
         }
         None => return None,

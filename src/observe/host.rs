@@ -32,7 +32,7 @@ pub(crate) fn open_files_of(root: &Path, pid: u32) -> Option<u64> {
 pub(super) fn open_file_limits(root: &Path, pid: u32) -> Option<(u64, u64)> {
     let text = fs::read_to_string(root.join(format!("proc/{pid}/limits"))).ok()?;
     let line = text.lines().find_map(|line| line.strip_prefix("Max open files"))?;
-    let mut limits = line.split_whitespace().map(|it| match it {
+    let mut limits = line.split_whitespace().map(|limit| match limit {
         "unlimited" => Some(u64::MAX),
         number => number.parse().ok(),
     });
@@ -85,8 +85,10 @@ fn parse_fstab(line: &str) -> Option<(String, PathBuf)> {
         return None;
     }
     let mut fields = line.split_whitespace();
-    let (source, point) = (fields.next()?, fields.next()?);
-    let (fs_type, options) = (fields.next()?, fields.next().unwrap_or_default());
+    let source = fields.next()?;
+    let point = fields.next()?;
+    let fs_type = fields.next()?;
+    let options = fields.next().unwrap_or_default();
     let noauto = options.split(',').any(|option| option == "noauto");
     if noauto || !point.starts_with('/') || !is_volume(fs_type) {
         return None;
@@ -116,10 +118,10 @@ pub(crate) fn mount_error(root: &Path, source: &str) -> Option<String> {
     let mut last = None;
     let take = |record: &str| {
         let message = record.split_once(';').map(|(_, message)| message);
-        let is_named = |text: &str| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').any(|it| it == name);
+        let is_named = |text: &str| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').any(|word| word == name);
         if message.and_then(attached_disk).is_some_and(|disk| is_on_disk(&name, disk)) {
             last = None;
-        } else if let Some(message) = message.filter(|it| is_named(it) && is_error(it)) {
+        } else if let Some(message) = message.filter(|message| is_named(message) && is_error(message)) {
             last = Some(format!("kernel: {message}"));
         }
     };

@@ -28,7 +28,7 @@ pub fn read_kernel_io_errors(kmsg: &Path) -> (BTreeMap<String, DeviceErrors>, Op
         } else if let Some(device) = device_of(text) {
             let since = attached.entry(device.to_owned());
             let since = since.or_insert_with(|| attached_at(root, device));
-            let at = header.split(',').nth(2).and_then(|it| it.parse::<u64>().ok());
+            let at = header.split(',').nth(2).and_then(|field| field.parse::<u64>().ok());
             if at.zip(*since).is_none_or(|(at, since)| at >= since) {
                 let of_device = errors.entry(device.to_owned()).or_default();
                 of_device.count += 1;
@@ -55,7 +55,10 @@ pub(super) fn attached_disk(text: &str) -> Option<&str> {
     }
     let is_new = text.contains("] Attached SCSI ")
         || text.starts_with("virtio_blk ") && text.contains("-byte logical blocks") && !text.contains("new size");
-    Some(text.split_once('[').filter(|_| is_new)?.1.split_once(']')?.0)
+    if !is_new {
+return None;
+}
+Some(text.split_once('[')?.1.split_once(']')?.0)
 }
 
 /// Checks whether `device` is `disk` or one of its partitions: `sdb1` of `sdb`, `loop1p1` of `loop1`.
@@ -143,7 +146,7 @@ mod tests {
             std::fs::write(path, text).unwrap();
         }
         let errors = read_kernel_io_errors(&root.path().join("dev/kmsg")).0;
-        let found: Vec<_> = errors.iter().map(|(name, it)| (name.as_str(), it.count)).collect();
+        let found: Vec<_> = errors.iter().map(|(name, device)| (name.as_str(), device.count)).collect();
         assert_eq!(found, [("loop10", 1), ("nvme1n1", 1), ("sdba", 1), ("vdc", 1)]);
     }
 }

@@ -61,7 +61,7 @@ impl BrokerProcess {
     pub(crate) fn jar_dirs(&self, proc: &Path) -> Vec<PathBuf> {
         let line = fs::read(proc.join(format!("{}/cmdline", self.pid))).unwrap_or_default();
         let words: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
-        let class_path = parse_command(&words).and_then(|it| it.class_path);
+        let class_path = parse_command(&words).and_then(|command| command.class_path);
         let class_path = class_path.or_else(|| self.variables(proc).remove("CLASSPATH"));
         let cwd = self.cwd.as_deref().unwrap_or(Path::new("/"));
         dirs_of_class_path(&class_path.unwrap_or_default(), &|entry| cwd.join(entry))
@@ -169,9 +169,9 @@ fn broker(proc: &Path, dir: &Path, pid: u32, line: &[u8]) -> Option<BrokerProces
 /// Returns the log dirs whose lock file process `pid` has open, as the process sees them.
 pub(crate) fn log_dirs_in_use(proc: &Path, pid: u32) -> Vec<PathBuf> {
     let descriptors = fs::read_dir(proc.join(format!("{pid}/fd"))).into_iter().flatten();
-    let files = descriptors.filter_map(|it| fs::read_link(it.ok()?.path()).ok());
-    let locks = files.filter(|it| it.ends_with(".lock"));
-    locks.filter_map(|it| Some(it.parent()?.to_owned())).collect()
+    let files = descriptors.filter_map(|descriptor| fs::read_link(descriptor.ok()?.path()).ok());
+    let locks = files.filter(|file| file.ends_with(".lock"));
+    locks.filter_map(|lock| Some(lock.parent()?.to_owned())).collect()
 }
 
 /// Returns the path by which `path` of another mount namespace can be opened, through the process's `root`.
@@ -199,7 +199,8 @@ fn root_mount(dir: &Path) -> Option<(String, String)> {
     let table = fs::read_to_string(dir.join("mountinfo")).ok()?;
     table.lines().rev().find_map(|line| {
         let mut fields = line.split(' ').skip(2);
-        let (device, root) = (fields.next()?, fields.next()?);
+        let device = fields.next()?;
+        let root = fields.next()?;
         (fields.next()? == "/").then(|| (device.to_owned(), root.to_owned()))
     })
 }

@@ -24,18 +24,18 @@ impl OpenFiles {
 
 fn entries(pid: u32, dir: &str) -> impl Iterator<Item = PathBuf> {
     let listed = fs::read_dir(format!("/proc/{pid}/{dir}")).into_iter().flatten();
-    listed.filter_map(|it| Some(it.ok()?.path()))
+    listed.filter_map(|entry| Some(entry.ok()?.path()))
 }
 
 pub(crate) fn open_sockets(pid: u32) -> u64 {
-    let links = entries(pid, "fd").filter_map(|it| fs::read_link(it).ok());
-    links.filter(|it| it.to_string_lossy().starts_with("socket:")).count() as u64
+    let links = entries(pid, "fd").filter_map(|descriptor| fs::read_link(descriptor).ok());
+    links.filter(|link| link.to_string_lossy().starts_with("socket:")).count() as u64
 }
 
 /// Counts the threads of the log cleaner. Returns `None` unless the JVM gives Linux the first 15 bytes of their names.
 pub(crate) fn cleaner_threads(pid: u32) -> Option<u64> {
-    let names: Vec<_> = entries(pid, "task").filter_map(|it| fs::read_to_string(it.join("comm")).ok()).collect();
-    let count = |name: &str| names.iter().filter(|it| it.trim_end() == name).count() as u64;
+    let names: Vec<_> = entries(pid, "task").filter_map(|task| fs::read_to_string(task.join("comm")).ok()).collect();
+    let count = |name: &str| names.iter().filter(|thread| thread.trim_end() == name).count() as u64;
     (count("kafka-scheduler") > 0).then(|| count("kafka-log-clean"))
 }
 

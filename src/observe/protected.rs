@@ -11,11 +11,11 @@ use crate::client::network;
 pub(crate) fn is_protected(path: &Path) -> bool {
     let user = nix::unistd::geteuid().as_raw();
     // In a user namespace, the host's root has another id.
-    let root = Path::new("/").metadata().map_or(0, |it| it.uid());
+    let root = Path::new("/").metadata().map_or(0, |stat| stat.uid());
     let is_closed = |part: &Path| {
-        part.metadata().is_ok_and(|it| {
-            let is_sticky = it.is_dir() && it.mode() & 0o1000 != 0;
-            [0, root, user].contains(&it.uid()) && (is_sticky || it.mode() & 0o022 == 0)
+        part.metadata().is_ok_and(|stat| {
+            let is_sticky = stat.is_dir() && stat.mode() & 0o1000 != 0;
+            [0, root, user].contains(&stat.uid()) && (is_sticky || stat.mode() & 0o022 == 0)
         })
     };
     let real = path.canonicalize().ok();
@@ -31,5 +31,5 @@ pub(crate) fn protected_program(name: &str) -> Option<PathBuf> {
     }
     let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
     let mut files = std::env::split_paths(&path).map(|dir| dir.join(name));
-    files.find(|it| it.is_file() && is_protected(it))
+    files.find(|file| file.is_file() && is_protected(file))
 }

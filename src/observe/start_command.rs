@@ -52,28 +52,28 @@ impl StartCommand {
         cwd: Option<&Path>,
     ) -> Option<Self> {
         let absolute = |path: &str| cwd.unwrap_or(Path::new("/")).join(path);
-        let at = words.iter().position(|it| is_start(it))?;
+        let at = words.iter().position(|word| is_start(word))?;
         // A guess is good enough to look for the jars and the server log.
-        let guessed: Vec<String> = words.iter().map(|it| best_guess(it)).collect();
-        let mut variables: BTreeMap<_, _> = variables.iter().map(|(name, it)| (name.clone(), best_guess(it))).collect();
+        let guessed: Vec<String> = words.iter().map(|word| best_guess(word)).collect();
+        let mut variables: BTreeMap<_, _> = variables.iter().map(|(name, value)| (name.clone(), best_guess(value))).collect();
         let (before, rest) = guessed.split_at_checked(at)?;
-        let run_class = before.iter().find(|it| it.contains("kafka-run-class"));
-        let script = run_class.or(rest.first()).filter(|it| it.contains('/'));
-        let home = script.and_then(|it| Some(absolute(it).parent()?.parent()?.to_owned()));
+        let run_class = before.iter().find(|word| word.contains("kafka-run-class"));
+        let script = run_class.or(rest.first()).filter(|script| script.contains('/'));
+        let home = script.and_then(|script| Some(absolute(script).parent()?.parent()?.to_owned()));
         let class_path = (before.iter())
-            .position(|it| matches!(it.as_str(), "-cp" | "-classpath" | "--class-path"))
+            .position(|word| matches!(word.as_str(), "-cp" | "-classpath" | "--class-path"))
             .and_then(|at| before.get(at + 1));
         let mut jar_dirs = home.as_deref().map_or_default(jar_dirs_in);
         if let Some(class_path) = class_path.or(variables.get("CLASSPATH")) {
             jar_dirs.extend(dirs_of_class_path(class_path, &absolute));
         }
         let logs = (before.iter())
-            .find_map(|it| it.strip_prefix("-Dkafka.logs.dir="))
+            .find_map(|word| word.strip_prefix("-Dkafka.logs.dir="))
             .or(variables.get("LOG_DIR").map(String::as_str))
             .map(absolute)
             .or(home.map(|home| home.join("logs")));
         let arguments = words.get(at + 1..).unwrap_or_default();
-        let script_text = script.and_then(|it| read_text(&open_under(root, &absolute(it))).ok()).unwrap_or_default();
+        let script_text = script.and_then(|script| read_text(&open_under(root, &absolute(script))).ok()).unwrap_or_default();
         let is_edited = adds_settings(&script_text);
         for option in jaas_option(&script_text).into_iter().chain(before.iter().map(String::as_str)) {
             if option.starts_with("-D") {
@@ -84,7 +84,7 @@ impl StartCommand {
         let config = read_arguments(arguments, &mut overrides).map(absolute);
         Some(Self {
             file: file.to_owned(),
-            config: config.filter(|it| !is_edited && is_known(&it.to_string_lossy())),
+            config: config.filter(|config| !is_edited && is_known(&config.to_string_lossy())),
             overrides,
             cwd: cwd.map(Path::to_owned),
             class_path: class_path.cloned(),
@@ -99,37 +99,40 @@ impl StartCommand {
 /// override the log dirs: Kafka also accepts `-override` and `--over`.
 fn read_arguments<'a>(arguments: &'a [String], overrides: &mut Vec<(String, String)>) -> Option<&'a str> {
     // `start-stop-daemon` has its own options before `--`.
-    let (own, arguments) = arguments.split_at(arguments.iter().position(|it| it == "--").map_or(0, |at| at + 1));
+    let (own, arguments) = arguments.split_at(arguments.iter().position(|word| word == "--").map_or(0, |at| at + 1));
     let is_redirection = |word: &&str| word.trim_start_matches(['1', '2']).starts_with(['>', '<']);
-    let mut words = arguments.iter().map(String::as_str).take_while(|it| !is_redirection(it));
-    let config = words.find(|it| !it.starts_with('-'))?;
+    let mut words = arguments.iter().map(String::as_str).take_while(|word| !is_redirection(word));
+    let config = words.find(|word| !word.starts_with('-'))?;
     while let Some(word) = words.next() {
         let pair = match word.strip_prefix("--override")? {
             "" => words.next()?,
             joined => joined.strip_prefix('=')?,
         };
-        let (key, value) = pair.split_once('=').filter(|_| is_known(pair))?;
+        if !is_known(pair) {
+return None;
+}
+let (key, value) = pair.split_once('=')?;
         overrides.push((key.to_owned(), value.to_owned()));
     }
     let may_be_elsewhere = !config.starts_with('/') && !own.is_empty();
-    (!may_be_elsewhere && arguments.iter().all(|it| is_known(it))).then_some(config)
+    (!may_be_elsewhere && arguments.iter().all(|word| is_known(word))).then_some(config)
 }
 
 /// Checks whether a start script was edited to pass the broker more than its own arguments.
 fn adds_settings(script: &str) -> bool {
-    let mut lines = script.lines().map(str::trim).filter(|it| !it.starts_with('#') && !it.starts_with("echo"));
+    let mut lines = script.lines().map(str::trim).filter(|line| !line.starts_with('#') && !line.starts_with("echo"));
     lines.any(|line| {
         let mut words =
-            line.split_whitespace().skip_while(|it| !is_start(it)).skip(1).take_while(|it| !it.starts_with(['#', '>']));
-        line.contains("-override") || words.any(|it| it.trim_matches('"') != "$@")
+            line.split_whitespace().skip_while(|word| !is_start(word)).skip(1).take_while(|word| !word.starts_with(['#', '>']));
+        line.contains("-override") || words.any(|word| word.trim_matches('"') != "$@")
     })
 }
 
 /// Returns the option that names a JAAS file, if a start script was edited to pass one by its full path.
 fn jaas_option(script: &str) -> Option<&str> {
-    let lines = script.lines().filter(|it| !it.trim_start().starts_with('#'));
+    let lines = script.lines().filter(|line| !line.trim_start().starts_with('#'));
     let mut words = lines.flat_map(|line| line.split([' ', '\t', '"', '\'']));
-    words.find(|it| it.starts_with("-Djava.security.auth.login.config=/") && !it.contains(['$', '`']))
+    words.find(|word| word.starts_with("-Djava.security.auth.login.config=/") && !word.contains(['$', '`']))
 }
 
 /// Returns where an installation may keep its jars: `libs` for Apache Kafka, `share/java/kafka` for packages.
@@ -142,8 +145,8 @@ pub(crate) fn jar_dirs_in(home: &Path) -> Vec<PathBuf> {
 pub(super) fn dirs_of_class_path(class_path: &str, absolute: &dyn Fn(&str) -> PathBuf) -> Vec<PathBuf> {
     let mut dirs = Vec::new();
     for entry in class_path.split(':').map(absolute) {
-        let has_jars = entry.ends_with("*") || entry.extension().is_some_and(|it| it == "jar");
-        if let Some(dir) = entry.parent().filter(|_| has_jars)
+        let has_jars = entry.ends_with("*") || entry.extension().is_some_and(|extension| extension == "jar");
+        if has_jars && let Some(dir) = entry.parent()
             && !dirs.iter().any(|known| known == dir)
         {
             dirs.push(dir.to_owned());

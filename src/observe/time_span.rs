@@ -8,7 +8,7 @@ pub(super) fn span_ms(span: &str) -> Option<u64> {
 /// Returns a span in seconds, rounded up; `None` for no limit (`infinity`, 0) or invalid text.
 pub fn seconds_of(span: &str) -> Option<u64> {
     let seconds = parse_ms(span)? / 1e3;
-    whole(seconds.ceil()).filter(|_| seconds <= 1e12)
+    if seconds <= 1e12 { whole(seconds.ceil()) } else { None }
 }
 
 /// Returns the sum of a span's parts, with or without blanks between them.

@@ -24,7 +24,7 @@ impl UnitSetting {
 
 /// Returns the last value that a unit under `root` and its drop-ins give to `key`; an empty one resets it.
 pub(crate) fn unit_setting(root: &Path, unit: &str, key: &str) -> Option<UnitSetting> {
-    let last = assignments(root, unit).into_iter().rfind(|it| it.key == key)?;
+    let last = assignments(root, unit).into_iter().rfind(|assignment| assignment.key == key)?;
     (!last.value.is_empty()).then_some(UnitSetting { value: last.value, file: last.file, line: last.line })
 }
 

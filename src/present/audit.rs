@@ -44,7 +44,7 @@ fn who_text(who: &AuditWho) -> String {
     if let Some(terminal) = &who.terminal {
         let _ = write!(text, " on {terminal}");
     }
-    if let Some(client) = who.ssh_connection.as_ref().and_then(|it| it.split(' ').next()) {
+    if let Some(client) = who.ssh_connection.as_ref().and_then(|connection| connection.split(' ').next()) {
         let _ = write!(text, " from {client}");
     }
     text

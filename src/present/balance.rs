@@ -50,7 +50,7 @@ pub(crate) fn pace_notes(planned: &ReplicaMoves) -> Vec<String> {
         "Kafka pauses retention and compaction for a moving partition, so krescue moves at most {} at a time.",
         planned.at_once()
     );
-    let size: u64 = planned.moves.iter().map(|it| it.bytes).sum();
+    let size: u64 = planned.moves.iter().map(|planned_move| planned_move.bytes).sum();
     let throttle = planned.throttle.map_or_else(
         || {
             "This plan sets no throttle. To limit the disk load, add --throttle 50MiB/s, or press t in the dashboard."

@@ -26,8 +26,8 @@ pub(crate) fn command_of(plan: &RecoveryPlan) -> CommandLine {
     if let Some(undone) = &plan.undoes {
         return CommandLine::undo().plan(short_hash(undone)).build();
     }
-    if let Some(it) = plan.evacuation() {
-        return evacuation_command(&it.source.path, it.targets()).build();
+    if let Some(evacuation) = plan.evacuation() {
+        return evacuation_command(&evacuation.source.path, evacuation.targets()).build();
     }
     if plan.is_balance() {
         return CommandLine::balance().build();

@@ -79,7 +79,7 @@ impl PlanSummary {
                 }
                 Verdict::Salvage(salvage) => {
                     sum.lost_bytes += salvage.lost_bytes();
-                    sum.lost_records = sum.lost_records.map(|it| it.saturating_add(salvage.lost_records()));
+                    sum.lost_records = sum.lost_records.map(|lost| lost.saturating_add(salvage.lost_records()));
                 }
                 Verdict::Refused { .. } => sum.refused += 1,
                 Verdict::Unreadable { .. } => sum.unreadable += 1,
@@ -187,15 +187,15 @@ pub(crate) struct Confirmation {
 impl Confirmation {
     pub(super) fn of(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Self {
         let deleted = loss.of_cause(Cause::Plan);
-        let deleted = deleted.filter(|it| it.state != RecordState::Expired);
-        let mut names: Vec<_> = deleted.clone().map(|it| it.partition.as_str()).collect();
+        let deleted = deleted.filter(|entry| entry.state != RecordState::Expired);
+        let mut names: Vec<_> = deleted.clone().map(|entry| entry.partition.as_str()).collect();
         names.dedup();
         let text = match plan.class() {
             _ if plan.accepts_losses() => None,
             Some(Class::C) if !names.is_empty() => {
                 let amount = match Count::total(deleted.clone()).number() {
                     Some(count) => records(count),
-                    None => text::bytes(deleted.clone().map(|it| it.bytes).sum()),
+                    None => text::bytes(deleted.clone().map(|entry| entry.bytes).sum()),
                 };
                 Some(format!("{} {amount}", object(&names)))
             }
@@ -211,7 +211,7 @@ impl Confirmation {
         let loses_nothing = loss
             .entries
             .iter()
-            .all(|it| it.other_copies == Copies::Proved || !matches!(it.cause, Cause::Plan | Cause::AlreadyLost));
+            .all(|entry| entry.other_copies == Copies::Proved || !matches!(entry.cause, Cause::Plan | Cause::AlreadyLost));
         let count = Count::total(deleted).number();
         match (plan.act, plan.class(), names.as_slice(), count) {
             _ if plan.undoes.is_some() => long,
@@ -241,7 +241,7 @@ impl Confirmation {
     }
 
     pub(super) fn of_live(plan: &LivePlan, loss: &LossAccount, host: &str) -> Self {
-        let size: u64 = loss.entries.iter().map(|it| it.bytes).sum();
+        let size: u64 = loss.entries.iter().map(|entry| entry.bytes).sum();
         // The loss of a config change is estimated from bytes; that of a deletion is an exact offset range.
         let amount = match (&plan.act, Count::total(&loss.entries).number()) {
             (LiveAction::DeleteRecords { .. }, Some(count)) => Some(records(count)),
@@ -267,13 +267,13 @@ impl Confirmation {
     /// Checks whether `typed` confirms the plan. Numbers may be typed with commas, as the plan shows them.
     pub(crate) fn accepts(&self, typed: &str) -> bool {
         let mut phrases = std::iter::once(&self.shown).chain(&self.released);
-        phrases.any(|it| it.accepts(typed) || it.accepts(&typed.replace(',', "")))
+        phrases.any(|phrase| phrase.accepts(typed) || phrase.accepts(&typed.replace(',', "")))
     }
 
     /// Checks whether `typed` begins the phrase of an earlier release.
     pub(crate) fn begins_with(&self, typed: &str) -> bool {
         let mut phrases = self.released.iter();
-        phrases.any(|it| matches!(it, Phrase::Exactly(text) if text.starts_with(typed)))
+        phrases.any(|phrase| matches!(phrase, Phrase::Exactly(text) if text.starts_with(typed)))
     }
 }
 

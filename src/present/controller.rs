@@ -216,9 +216,9 @@ impl ControllerStatus {
     pub(crate) fn of(sample: &ControllerSample) -> Self {
         let quorum = sample.leader_view.as_ref().ok();
         Self {
-            leader_id: quorum.map(|it| it.leader),
-            leader_epoch: quorum.map(|it| it.epoch),
-            high_watermark: quorum.map(|it| it.high_watermark.0),
+            leader_id: quorum.map(|quorum| quorum.leader),
+            leader_epoch: quorum.map(|quorum| quorum.epoch),
+            high_watermark: quorum.map(|quorum| quorum.high_watermark.0),
             may_fail: quorum.and_then(Quorum::may_fail),
             members: sample.members(),
             metadata_log: sample.log.as_ref().map(|log| MetadataLogStatus {
@@ -227,7 +227,7 @@ impl ControllerStatus {
                 last_record_at: log.last_record_at.map(Timestamp::rfc3339),
                 segments: log.segments,
                 snapshots: log.snapshots,
-                snapshot_offset: log.snapshot_offset.map(|it| it.0),
+                snapshot_offset: log.snapshot_offset.map(|offset| offset.0),
                 fenced_brokers: log.fenced_brokers.clone(),
                 offline_partitions: log.refusals.leaderless,
             }),

@@ -45,14 +45,14 @@ pub(crate) struct CrashCost {
 
 impl CrashCost {
     pub(crate) fn unscanned_bytes(&self) -> u64 {
-        self.saved.map_or(self.kafka_alone, |it| it.rest).bytes
+        self.saved.map_or(self.kafka_alone, |scan| scan.rest).bytes
     }
 }
 
 /// Says how to shorten the recovery, unless `prescan` is running.
 pub(crate) fn remedies(costs: &[CrashCost], now: Timestamp) -> Option<String> {
-    let mut scans = costs.iter().filter_map(|it| it.saved);
+    let mut scans = costs.iter().filter_map(|cost| cost.saved);
     scans
-        .all(|it| it.age_seconds(now) > STALE_SECONDS)
+        .all(|scan| scan.age_seconds(now) > STALE_SECONDS)
         .then(|| format!("To recover sooner, run {} or lower segment.bytes.", CommandLine::prescan()))
 }

@@ -36,7 +36,8 @@ pub(crate) struct RemovedSegments {
 
 impl RemovedSegments {
     pub(crate) fn diagnosis(&self) -> Diagnosis {
-        let (count, size) = (plural(self.count, "segment", "segments"), bytes(self.bytes));
+        let count = plural(self.count, "segment", "segments");
+        let size = bytes(self.bytes);
         let what = format!("removed {count} ({size}) of {}", names(&self.partitions));
         let (but, first, step) = match &self.copies {
             Copies::None => ("Only the broker's open files keep them here.", "", "Save them"),

@@ -83,7 +83,7 @@ struct Entry<'a> {
 /// Returns one section for each impact that occurs, worst first.
 pub(crate) fn sections(problems: &[Problem], occasion: Occasion, layout: Layout) -> Vec<Section> {
     let of_impact = |impact| {
-        let matching = problems.iter().filter(|it| Impact::of(it) == impact);
+        let matching = problems.iter().filter(|problem| Impact::of(problem) == impact);
         let matching: Vec<&Problem> = matching.collect();
         (!matching.is_empty()).then(|| section(&matching, impact, occasion, layout))
     };
@@ -98,11 +98,11 @@ fn section(problems: &[&Problem], impact: Impact, occasion: Occasion, layout: La
     let total = entries.iter().map(Entry::findings).sum();
     let is_hidden = layout == Layout::Brief && impact == Impact::Note;
     let hidden = is_hidden.then(|| plural(total, "harmless note is", "harmless notes are"));
-    let shown = entries.iter().filter(|_| !is_hidden);
+    let rows = if is_hidden { Vec::new() } else { entries.iter().map(|entry| entry.row(layout)).collect() };
     Section {
         impact,
         title: format!("{} ({})", occasion.title(impact), count(total)),
-        rows: shown.map(|entry| entry.row(layout)).collect(),
+        rows,
         hidden: hidden.map(|what| format!("{what} hidden. Show all with --verbose.")),
     }
 }
@@ -242,7 +242,8 @@ fn path_of(problem: &Problem) -> PathBuf {
 
 /// Returns a problem's path and text in one line.
 pub(crate) fn problem_text(problem: &Problem) -> String {
-    let (path, text) = (path_of(problem), &problem.finding.text);
+    let path = path_of(problem);
+    let text = &problem.finding.text;
     match (path.as_os_str().is_empty(), problem.line) {
         (true, _) => text.clone(),
         (false, None) => format!("{}: {text}", path.display()),
@@ -255,7 +256,8 @@ fn location(problem: &Problem) -> Option<String> {
     if file_of(problem).is_none() && problem.partition.is_none() {
         return None;
     }
-    let (path, finding) = (path_of(problem), &problem.finding);
+    let path = path_of(problem);
+    let finding = &problem.finding;
     let within = match (problem.line, finding.position) {
         (Some(line), _) => format!(" line {line}"),
         (None, Some(position)) => format!(", byte {}", position.0),

@@ -105,7 +105,10 @@ impl GroupRow {
 
     /// Returns the number of offsets that the group has yet to read.
     pub(crate) fn lag(&self) -> Option<u64> {
-        let (start, end) = self.log.filter(|_| self.cut.is_none())?;
+        if self.cut.is_some() {
+return None;
+}
+let (start, end) = self.log?;
         u64::try_from(end.0.saturating_sub(self.commit.offset.max(start).0)).ok()
     }
 
@@ -148,12 +151,12 @@ pub(crate) struct GroupReport {
 impl GroupReport {
     /// Checks whether a commit is beyond a cut, or may be.
     pub(crate) fn has_findings(&self) -> bool {
-        !self.unknown.is_empty() || self.rows.iter().any(|it| it.state() <= CommitState::Unknown)
+        !self.unknown.is_empty() || self.rows.iter().any(|row| row.state() <= CommitState::Unknown)
     }
 
     /// Fails for a named group that is known to have no commit.
     pub(crate) fn check_named(&self, named: &[String]) -> Result<(), String> {
-        let is_missing = |name: &&String| self.rows.iter().all(|it| it.group != **name);
+        let is_missing = |name: &&String| self.rows.iter().all(|row| row.group != **name);
         match named.iter().find(is_missing) {
             Some(name) if self.unknown.is_empty() && self.share_groups.is_empty() => {
                 Err(format!("group {name} has no commits. List the groups with {}", CommandLine::groups()))
@@ -175,13 +178,13 @@ impl GroupReport {
 
     pub(crate) fn headline(&self) -> String {
         let count = |is_wanted: fn(&&GroupRow) -> bool| {
-            let groups = self.rows.iter().filter(is_wanted).map(|it| &it.group);
+            let groups = self.rows.iter().filter(is_wanted).map(|row| &row.group);
             groups.collect::<BTreeSet<_>>().len() as u64
         };
         let groups = count(|_| true);
         let all = plural(groups, "group", "groups");
         let place = if self.is_from_disk { " The broker is stopped, so this comes from its disk." } else { "" };
-        match count(|it| it.cut.is_some()) {
+        match count(|row| row.cut.is_some()) {
             0 if self.has_findings() => format!(
                 "UNKNOWN: not everything could be checked, so a group may have committed an offset that was truncated.{place}"
             ),

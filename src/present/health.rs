@@ -17,7 +17,8 @@ use crate::plan::preflight::out_of_reach_text;
 
 /// Returns the verdict and its reason, with the times of this host's zone.
 pub(crate) fn health_headline(health: &Health) -> String {
-    let (label, reason) = (health.label.text(), health_sentences(health, &TimeZone::system()).join(" "));
+    let label = health.label.text();
+    let reason = health_sentences(health, &TimeZone::system()).join(" ");
     if health.label == Label::WritesFail {
         // Scripts look for DEGRADED at the start of this line.
         return format!("{}: {label}. {reason}", Label::Degraded.text());
@@ -30,7 +31,7 @@ pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> 
     let losses = (health.startup_losses > 0).then(|| losses_text(health.startup_losses));
     // The sentence about the writes names the partitions that refuse them.
     let also = health.also.as_ref().filter(|also| !matches!(also, HealthCause::Unavailable(_)));
-    let also = also.map(|it| format!("Also: {}", statement(it, zone)));
+    let also = also.map(|cause| format!("Also: {}", statement(cause, zone)));
     let mut sentences = Vec::from_iter(losses);
     sentences.push(statement(&health.cause, zone));
     sentences.extend(writes_text(health));
@@ -43,7 +44,7 @@ pub(crate) fn health_sentences(health: &Health, zone: &TimeZone) -> Vec<String> 
         cause => details(cause),
     });
     sentences.extend(also);
-    sentences.retain(|it| !it.is_empty());
+    sentences.retain(|sentence| !sentence.is_empty());
     sentences
 }
 
@@ -101,7 +102,8 @@ pub(crate) fn statement(cause: &HealthCause, zone: &TimeZone) -> String {
             return format!("The broker will be killed at {} by {by}.", clock(*at, zone));
         }
         HealthCause::SlowRecovery { kafka_seconds, offline_seconds, .. } => {
-            let (kafka, offline) = (duration(*kafka_seconds), duration(*offline_seconds));
+            let kafka = duration(*kafka_seconds);
+            let offline = duration(*offline_seconds);
             return format!("Kafka's recovery needs {kafka} more, and krescue's about {offline}.");
         }
         HealthCause::DoomedLoop { history, .. } | HealthCause::CrashLoop { history } => return sentence(history),
@@ -182,7 +184,7 @@ fn details(cause: &HealthCause) -> Vec<String> {
             [effect.to_owned()].into_iter().chain(pressure.as_ref().map(cause_text)).collect()
         }
         HealthCause::Filling { worst, urgent } => {
-            [cause_text(&worst.1)].into_iter().chain(urgent.as_ref().map(|it| filling_state(&it.0, &it.1))).collect()
+            [cause_text(&worst.1)].into_iter().chain(urgent.as_ref().map(|volume| filling_state(&volume.0, &volume.1))).collect()
         }
         HealthCause::EmergencySetting { first, .. } => vec![sentence(&first.description)],
         HealthCause::CannotWrite(problem) => vec![finding_sentence(problem.finding.statement())],

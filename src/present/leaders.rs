@@ -42,7 +42,7 @@ pub(crate) fn names(partitions: &[String]) -> String {
 /// Describes the oldest records that the other replicas delete once this broker leads.
 pub(crate) fn spreading_statements(loss: &LossAccount) -> [String; 2] {
     let entries = loss.of_cause(Cause::OtherBrokers);
-    let partitions: Vec<_> = entries.clone().map(|it| it.partition.as_str()).collect();
+    let partitions: Vec<_> = entries.clone().map(|entry| entry.partition.as_str()).collect();
     [
         format!("the oldest segments of {} are missing", names_text(&partitions)),
         format!("once this broker leads, all replicas lose {}", super::account::count_text(Count::total(entries))),
@@ -57,10 +57,10 @@ fn names_of<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> String 
 fn object(plan: &ClusterPlan) -> String {
     match &plan.action {
         ClusterAction::Elect { elections, orders } if elections.is_empty() => {
-            names_of(orders.iter().map(|it| &it.partition))
+            names_of(orders.iter().map(|order| &order.partition))
         }
-        ClusterAction::Elect { elections, .. } => names_of(elections.iter().map(|it| &it.partition)),
-        ClusterAction::CancelReassignments { reassignments } => names_of(reassignments.iter().map(|it| &it.partition)),
+        ClusterAction::Elect { elections, .. } => names_of(elections.iter().map(|election| &election.partition)),
+        ClusterAction::CancelReassignments { reassignments } => names_of(reassignments.iter().map(|reassignment| &reassignment.partition)),
         ClusterAction::ResetGroups { changes } => plural(changes.len() as u64, "commit", "commits"),
         ClusterAction::Keep { plans, .. } => plural(plans.len() as u64, "change", "changes"),
     }
@@ -133,43 +133,46 @@ pub(super) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
     let row = |label, text: String| line(label, Tone::Plain, text);
     match &plan.action {
         ClusterAction::Elect { elections, orders } => {
-            let elected = elections.iter().map(|it| row("Elects", election_text(it)));
-            let orders = orders.iter().map(|it| {
-                let (temporary, original) = (ids(&it.temporary), ids(&it.original));
-                let text = format!("{}: {temporary} for the election, then {original} again.", it.partition);
+            let elected = elections.iter().map(|election| row("Elects", election_text(election)));
+            let orders = orders.iter().map(|order| {
+                let temporary = ids(&order.temporary);
+                let original = ids(&order.original);
+                let text = format!("{}: {temporary} for the election, then {original} again.", order.partition);
                 row("Order", text)
             });
             elected.chain(orders).collect()
         }
         ClusterAction::ResetGroups { changes } => {
-            let changes = changes.iter().map(|it| {
-                let before = it.before.as_ref().map(|it| offset(it.offset));
-                let (before, after) = (before.unwrap_or_default(), offset(it.to.offset));
-                let text = format!("group {} in {}: {before} → {after}", it.group, it.partition);
+            let changes = changes.iter().map(|change| {
+                let before = change.before.as_ref().map(|commit| offset(commit.offset));
+                let before = before.unwrap_or_default();
+                let after = offset(change.to.offset);
+                let text = format!("group {} in {}: {before} → {after}", change.group, change.partition);
                 row("Offset", text)
             });
             changes.collect()
         }
-        ClusterAction::Keep { settings, .. } => settings.iter().map(|it| row("Keeps", sentence(it))).collect(),
+        ClusterAction::Keep { settings, .. } => settings.iter().map(|setting| row("Keeps", sentence(setting))).collect(),
         ClusterAction::CancelReassignments { reassignments } => (reassignments.iter())
-            .map(|it| row("Cancels", format!("{}: {}.", it.partition, reassignment_text(it))))
+            .map(|reassignment| row("Cancels", format!("{}: {}.", reassignment.partition, reassignment_text(reassignment))))
             .collect(),
     }
 }
 
 fn election_text(election: &Election) -> String {
-    let log = |it: &RankedReplica| {
-        let epoch = it.leader_epoch.map(|epoch| format!(", epoch {epoch}"));
-        let (end, epoch) = (offset(it.log_end_offset), epoch.unwrap_or_default());
-        format!("{} (log end {end}{epoch})", it.broker)
+    let log = |replica: &RankedReplica| {
+        let epoch = replica.leader_epoch.map(|epoch| format!(", epoch {epoch}"));
+        let end = offset(replica.log_end_offset);
+        let epoch = epoch.unwrap_or_default();
+        format!("{} (log end {end}{epoch})", replica.broker)
     };
     let is_unknown = election.leader_log().is_none();
     let unknown = is_unknown.then(|| format!("{}: broker {} (log unknown).", election.partition, election.leader));
-    let replicas = election.ranking.iter().map(|it| match it.truncates_to {
-        _ if it.broker == election.leader => format!("{}: broker {}.", election.partition, log(it)),
-        Some(cut) => format!("Broker {} truncates to {}.", log(it), offset(cut)),
-        None if is_unknown => format!("Broker {} may truncate.", log(it)),
-        None => format!("Broker {} truncates nothing.", log(it)),
+    let replicas = election.ranking.iter().map(|replica| match replica.truncates_to {
+        _ if replica.broker == election.leader => format!("{}: broker {}.", election.partition, log(replica)),
+        Some(cut) => format!("Broker {} truncates to {}.", log(replica), offset(cut)),
+        None if is_unknown => format!("Broker {} may truncate.", log(replica)),
+        None => format!("Broker {} truncates nothing.", log(replica)),
     });
     let mut down = election.unavailable.clone();
     down.retain(|id| !election.unanswered.contains(id));
@@ -181,20 +184,20 @@ fn election_text(election: &Election) -> String {
 }
 
 /// Describes a running reassignment, as a phrase.
-pub(crate) fn reassignment_text(it: &Reassignment) -> String {
-    let parts = [("adds", &it.adding), ("removes", &it.removing)].into_iter();
+pub(crate) fn reassignment_text(reassignment: &Reassignment) -> String {
+    let parts = [("adds", &reassignment.adding), ("removes", &reassignment.removing)].into_iter();
     let parts = parts.filter(|(_, all)| !all.is_empty());
     let parts = parts.map(|(verb, all)| format!("{verb} {}", brokers(all.iter().copied())));
     let text = format!("a reassignment {}", parts.collect::<Vec<_>>().join(" and "));
-    if it.down.is_empty() {
+    if reassignment.down.is_empty() {
         return text;
     }
-    format!("{text}. It cannot end without {}", brokers(it.down.iter().copied()))
+    format!("{text}. It cannot end without {}", brokers(reassignment.down.iter().copied()))
 }
 
 /// Returns a plan with all of its old and new values in one line.
 pub(crate) fn audit_text(plan: &ClusterPlan) -> String {
-    let changes = change_lines(plan).into_iter().map(|it| it.text);
+    let changes = change_lines(plan).into_iter().map(|line| line.text);
     format!("{}: {}", action_text(plan), changes.collect::<Vec<_>>().join(" "))
 }
 
@@ -253,7 +256,7 @@ pub(crate) fn reassigning_text(other: i32, planned: i32) -> String {
 
 /// Returns the warning about running replicas that `elections` have not compared, if there are any.
 pub(crate) fn uncompared_note(elections: &[Election]) -> Option<String> {
-    let unanswered: BTreeSet<i32> = elections.iter().flat_map(|it| &it.unanswered).copied().collect();
+    let unanswered: BTreeSet<i32> = elections.iter().flat_map(|election| &election.unanswered).copied().collect();
     (!unanswered.is_empty()).then(|| {
         format!(
             "Running, but not compared: {}. Every follower at once truncates the records that the new leader lacks, \
@@ -328,14 +331,14 @@ pub(crate) fn waiting_notes(better: &BTreeMap<i32, Vec<String>>, unseen: &BTreeS
 /// Returns the notes on what the operator can do before and after `elections`, which lose `loss`.
 pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<String> {
     let affects = |topic: &str| {
-        let of_topic = elections.iter().filter(|it| it.partition.topic == topic);
-        let mut names = of_topic.map(|it| it.partition.to_string());
-        names.any(|name| loss.entries.iter().any(|it| it.partition == name))
+        let of_topic = elections.iter().filter(|election| election.partition.topic == topic);
+        let mut names = of_topic.map(|election| election.partition.to_string());
+        names.any(|name| loss.entries.iter().any(|entry| entry.partition == name))
     };
-    let of_users = elections.iter().filter(|it| !it.partition.topic.starts_with("__"));
-    let cuts = of_users.flat_map(|it| {
-        let ranking = it.ranking.iter();
-        ranking.filter_map(|replica| Some((replica.broker, &it.partition, replica.truncates_to?)))
+    let of_users = elections.iter().filter(|election| !election.partition.topic.starts_with("__"));
+    let cuts = of_users.flat_map(|election| {
+        let ranking = election.ranking.iter();
+        ranking.filter_map(|replica| Some((replica.broker, &election.partition, replica.truncates_to?)))
     });
     let exports = cuts.map(|(broker, partition, cut)| {
         format!(
@@ -343,9 +346,9 @@ pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<Stri
             export_command(&GlobalOptions::default(), &partition.to_string(), cut)
         )
     });
-    let groups = loss.entries.iter().flat_map(|it| &it.groups);
-    let beyond = groups.filter(|it| it.effect == GroupEffect::BeyondEnd);
-    let beyond: BTreeSet<_> = beyond.map(|it| it.group.clone()).collect();
+    let groups = loss.entries.iter().flat_map(|entry| &entry.groups);
+    let beyond = groups.filter(|group| group.effect == GroupEffect::BeyondEnd);
+    let beyond: BTreeSet<_> = beyond.map(|group| group.group.clone()).collect();
     let others = [
         (!beyond.is_empty()).then(|| {
             format!(
@@ -353,7 +356,7 @@ pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<Stri
                 names(&Vec::from_iter(beyond))
             )
         }),
-        loss.entries.iter().any(|it| it.open_transaction.is_some()).then(|| {
+        loss.entries.iter().any(|entry| entry.open_transaction.is_some()).then(|| {
             "Stop the producers of open transactions first. A producer's next commit or abort also decides the records \
              whose marker is lost."
                 .to_owned()

@@ -52,7 +52,7 @@ pub(crate) fn rows(node: &LocalNode) -> Vec<(&'static str, String)> {
         let segments = log.segments.first().map_or_else(
             || "None".to_owned(),
             |first| {
-                let bytes = text::bytes(log.segments.iter().map(|it| it.bytes).sum());
+                let bytes = text::bytes(log.segments.iter().map(|segment| segment.bytes).sum());
                 format!("{} ({bytes}), from offset {}", log.segments.len(), text::offset(first.base_offset))
             },
         );

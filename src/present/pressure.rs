@@ -48,7 +48,7 @@ pub(crate) fn filling_text(name: &str, pressure: &Pressure) -> String {
 
 /// Returns the first sentence of [`filling_text`].
 pub(crate) fn filling_state(name: &str, pressure: &Pressure) -> String {
-    match pressure.time_left().filter(|it| *it > 0 && pressure.is_served) {
+    match pressure.time_left().filter(|seconds| *seconds > 0 && pressure.is_served) {
         Some(left) => format!("{name} will be full in {} at the current rate.", rough_duration(left)),
         None => level_text(name, pressure),
     }
@@ -61,18 +61,18 @@ pub(crate) fn filled_text(pressure: &Pressure) -> String {
 
 /// Returns the answer of `volumes` about the worst volume, unless all have room and keep it.
 pub(crate) fn worst_text(rows: &[&VolumeRow], volumes: &[Pressure]) -> Option<String> {
-    if let Some(dir) = rows.iter().find(|it| it.is_exhausted()).map(|it| &it.facts.dir) {
+    if let Some(dir) = rows.iter().find(|row| row.is_exhausted()).map(|row| &row.facts.dir) {
         let state = format!("The volume of {} is full.", dir.display());
-        return Some(with_cause(&state, volumes.iter().find(|it| it.holds(dir))?));
+        return Some(with_cause(&state, volumes.iter().find(|volume| volume.holds(dir))?));
     }
     let is_notable =
-        |it: &&Pressure| it.is_nearly_full() || it.is_served && it.is_tight() || it.excess_limits.is_some();
-    let worst = volumes.iter().filter(is_notable).min_by_key(|it| it.rank())?;
+        |volume: &&Pressure| volume.is_nearly_full() || volume.is_served && volume.is_tight() || volume.excess_limits.is_some();
+    let worst = volumes.iter().filter(is_notable).min_by_key(|volume| volume.rank())?;
     Some(filling_text(&volume_name(worst), worst))
 }
 
 fn volume_name(pressure: &Pressure) -> String {
-    let dir = pressure.dirs.first().map(|it| it.display().to_string());
+    let dir = pressure.dirs.first().map(|dir| dir.display().to_string());
     format!("The volume of {}", dir.unwrap_or_default())
 }
 
@@ -87,24 +87,26 @@ pub(crate) fn with_cause(sentence: &str, pressure: &Pressure) -> String {
 
 /// Returns what takes most of the space and what grows, in sentences. It is empty if neither is known.
 pub(crate) fn cause_text(pressure: &Pressure) -> String {
-    let (fastest, used) = (pressure.fastest(), pressure.space.used());
-    let is_notable = |it: &&Share| fastest.is_none_or(|fast| fast.bytes > 0 && it.bytes > 2 * fast.bytes);
-    let part = |it: &Share| percent(it.bytes.min(used), used).unwrap_or(0);
-    let largest = pressure.largest().filter(is_notable).map(|it| {
-        let (subject, s) = subject(&it.cause);
-        format!("{subject} hold{s} {}% of the data.", part(it))
+    let fastest = pressure.fastest();
+    let used = pressure.space.used();
+    let is_notable = |share: &&Share| fastest.is_none_or(|fast| fast.bytes > 0 && share.bytes > 2 * fast.bytes);
+    let part = |share: &Share| percent(share.bytes.min(used), used).unwrap_or(0);
+    let largest = pressure.largest().filter(is_notable).map(|share| {
+        let (subject, s) = subject(&share.cause);
+        format!("{subject} hold{s} {}% of the data.", part(share))
     });
-    let fastest = fastest.map(|it| {
-        let ((subject, s), rate) = (subject(&it.cause), rate(it.bytes_per_s));
+    let fastest = fastest.map(|share| {
+        let (subject, s) = subject(&share.cause);
+        let rate = rate(share.bytes_per_s);
         if let count @ 2.. = pressure.growing_topics() {
             format!("No single topic is the cause: {count} topics are growing.")
-        } else if it.cause.is_copy() {
+        } else if share.cause.is_copy() {
             let end = if pressure.incoming > pressure.space.free { " and will not fit" } else { "" };
             format!("{subject} need{s} {} more{end}.", bytes(pressure.incoming))
-        } else if largest.is_some() || it.bytes == 0 {
+        } else if largest.is_some() || share.bytes == 0 {
             format!("{subject} grow{s} by {rate}.")
         } else {
-            format!("{subject} grow{s} by {rate} and hold{s} {}% of the data.", part(it))
+            format!("{subject} grow{s} by {rate} and hold{s} {}% of the data.", part(share))
         }
     });
     let copy = pressure.is_filled_by_copy().then(|| "The log cleaner's next copy will not fit.".to_owned());

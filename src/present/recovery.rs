@@ -173,7 +173,9 @@ fn is_index(file: &str) -> bool {
 
 /// Describes a change of owner and mode.
 pub(crate) fn owner(what: &str, to: &crate::plan::FileOwner) -> String {
-    let (uid, gid, mode) = (to.uid, to.gid, to.mode & 0o7777);
+    let uid = to.uid;
+    let gid = to.gid;
+    let mode = to.mode & 0o7777;
     format!("set the owner of {what} to user {uid} and group {gid}, mode {mode:o}")
 }
 

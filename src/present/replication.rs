@@ -40,9 +40,9 @@ pub(crate) fn quorum_lost(facts: &QuorumFacts) -> Diagnosis {
 
 /// `replicas` is the command that samples the cluster.
 pub(crate) fn follower_stalled(stalled: &[OutOfSyncReplica], replicas: &str) -> Option<Diagnosis> {
-    let names = short_list(stalled.iter().map(|it| &it.partition).collect::<Vec<_>>(), 3);
+    let names = short_list(stalled.iter().map(|replica| &replica.partition).collect::<Vec<_>>(), 3);
     let Some(error) = &stalled.first()?.failure else {
-        let idle = duration(stalled.iter().map(|it| it.idle_seconds).min()?);
+        let idle = duration(stalled.iter().map(|replica| replica.idle_seconds).min()?);
         let reason = format!("This broker does not catch up: it has fetched nothing of {names} for {idle}.");
         let step = format!("Search server.log for errors of the ReplicaFetcher, and check the leader: {replicas}");
         let found = Diagnosis::new(Diagnosis::FOLLOWER_STALLED, Harm::Risk, reason, step);
@@ -89,7 +89,7 @@ pub(crate) fn cannot_connect(leader: i32, fetches: &FailedFetches) -> Diagnosis 
     let or_listener = format!(", or correct advertised.listeners of broker {leader}");
     let (why, what, other) = match fetches.failure {
         ConnectFailure::HostName => {
-            let host = address.rsplit_once(':').map_or(address, |it| it.0);
+            let host = address.rsplit_once(':').map_or(address, |parts| parts.0);
             (format!("The name {host} does not resolve"), format!("make {host} resolve on this host"), or_listener)
         }
         ConnectFailure::Network => (

@@ -93,7 +93,7 @@ fn kept_text(limit: &PendingLimit) -> Option<String> {
     let time = limit.value("retention.ms").filter(|ms| *ms >= 0).map(time_limit_text);
     let size = limit
         .value("retention.bytes")
-        .and_then(|it| it.try_into().ok())
+        .and_then(|bytes| bytes.try_into().ok())
         .map(|size| format!("{} per partition", bytes(size)));
     match (time, size) {
         (Some(time), Some(size)) => Some(format!("{time} and {size}")),
@@ -210,7 +210,7 @@ fn limit_sentences(outline: &Outline) -> Vec<String> {
     };
     let mut sentences = Vec::new();
     let limited: BTreeSet<String> =
-        outline.limits().filter(|it| it.deletes_records()).map(|it| it.topic.clone()).collect();
+        outline.limits().filter(|limit| limit.deletes_records()).map(|limit| limit.topic.clone()).collect();
     let shortest = outline.costs().flat_map(|cost| &cost.kept_seconds).min_by_key(|(_, seconds)| **seconds);
     if let Some((topic, seconds)) = shortest {
         sentences.push(format!(
@@ -390,7 +390,7 @@ impl RouteFields {
             effect: step.effect.clone(),
             seconds: step.seconds,
             class: step.cost.class,
-            set: step.cost.limits.iter().map(|it| (it.topic.clone(), it.set.iter().cloned().collect())).collect(),
+            set: step.cost.limits.iter().map(|limit| (limit.topic.clone(), limit.set.iter().cloned().collect())).collect(),
         };
         let end = |(dir, heading): &(std::path::PathBuf, Heading)| {
             let (heading, percent, seconds) = match *heading {

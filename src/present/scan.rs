@@ -19,10 +19,12 @@ pub(crate) fn scan_summary(
     problems: &[Problem],
     skipped_batches: bool,
 ) -> String {
-    let (mut partitions, mut with_problems, mut total_bytes) = (0, 0, 0);
+    let mut partitions = 0;
+    let mut with_problems = 0;
+    let mut total_bytes = 0;
     for log in plan.partitions() {
         let name = log.topic_partition.as_ref();
-        let is_selected = selected.is_empty() || name.is_some_and(|it| selected.contains(it));
+        let is_selected = selected.is_empty() || name.is_some_and(|name| selected.contains(name));
         if is_selected && !DirName::parse(&log.dir_name).is_cluster_metadata() {
             partitions += 1;
             with_problems += u64::from(has_problem(log));
@@ -34,7 +36,7 @@ pub(crate) fn scan_summary(
     } else {
         summary(with_problems, partitions, total_bytes)
     };
-    let is_elsewhere = |it: &&Problem| it.partition.is_none() && Impact::of(it) <= Impact::Warning;
+    let is_elsewhere = |problem: &&Problem| problem.partition.is_none() && Impact::of(problem) <= Impact::Warning;
     match problems.iter().filter(is_elsewhere).count() as u64 {
         0 => text,
         others => format!("Found {} with the log dirs or the settings. {text}", plural(others, "problem", "problems")),

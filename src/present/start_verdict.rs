@@ -29,21 +29,22 @@ pub(crate) fn start_headline(report: &HostReport) -> String {
 /// Returns the reason for a verdict as sentences without their final periods, the main one first. What they say about
 /// records is from the loss account of a start.
 pub(crate) fn start_statements(assessment: &Assessment, loss: &LossAccount) -> Vec<String> {
-    let (problem, is_forbidden) = (assessment.problem.as_ref(), assessment.verdict == StartVerdict::DoNotStart);
+    let problem = assessment.problem.as_ref();
+    let is_forbidden = assessment.verdict == StartVerdict::DoNotStart;
     let kind = problem.map(|problem| problem.kind);
     if is_forbidden && kind == Some(ProblemKind::RemovedHead) {
         return super::leaders::spreading_statements(loss).into();
     }
-    let mut statements = account::outlook(loss, problem.and_then(|it| it.partition.as_deref()));
+    let mut statements = account::outlook(loss, problem.and_then(|problem| problem.partition.as_deref()));
     if kind == Some(ProblemKind::Outranked) {
         statements.insert(0, account::outranked_text(loss));
     }
     let is_about_records =
-        problem.is_some_and(|it| Impact::of(it) == Impact::DataLoss && it.at_boot != StartupEffect::MarksStray);
+        problem.is_some_and(|problem| Impact::of(problem) == Impact::DataLoss && problem.at_boot != StartupEffect::MarksStray);
     if is_forbidden {
         // A verdict that forbids the start has no use for what is normal after one.
         statements.truncate(usize::from(is_about_records || loss.entries.iter().any(LossEntry::is_data_loss)));
-        statements.extend(account::lost_before(loss).filter(|it| !statements.contains(it)));
+        statements.extend(account::lost_before(loss).filter(|statement| !statements.contains(statement)));
     }
     let mut first = if !is_about_records || statements.is_empty() { cause_statements(assessment) } else { Vec::new() };
     if !is_forbidden && loss.unchecked.contains(&Unchecked::LostWrites) {
@@ -74,7 +75,7 @@ pub(crate) fn cause_statements(assessment: &Assessment) -> Vec<String> {
         StartCause::Loss { places, has_valid_records } => loss_reason(places, *has_valid_records),
         StartCause::Unreadable => "the outcome is unknown, because krescue could not read some files".to_owned(),
         StartCause::Damage { more } => {
-            let damaged = problem.and_then(|it| it.finding.damage).map(|it| damage_text(&place, it, *more));
+            let damaged = problem.and_then(|problem| problem.finding.damage).map(|damage| damage_text(&place, damage, *more));
             return damaged.into_iter().chain(["startup does not repair it".to_owned()]).collect();
         }
         StartCause::FailingDisk => format!("the disk of {place} is failing"),
@@ -114,7 +115,8 @@ fn failure_reason(problem: &Problem) -> String {
 /// Returns the cause of a fatal problem as a clause, if its code and its place say all about it. Any other cause needs
 /// the statement of its finding.
 pub(crate) fn named_cause(problem: &Problem) -> Option<String> {
-    let (dir, place) = (problem.dir.as_ref()?.display(), place_of(problem)?);
+    let dir = problem.dir.as_ref()?.display();
+    let place = place_of(problem)?;
     Some(match problem.finding.code {
         FindingCode::NoSpace => format!("the volume of {dir} is full"),
         FindingCode::NoInodes => format!("the volume of {dir} has too few free inodes"),
@@ -140,7 +142,7 @@ fn place_of(problem: &Problem) -> Option<String> {
 
 /// Names the partitions, but no number: a finding counts only valid records, and the loss account counts all.
 fn loss_reason(places: &[Option<String>], has_valid_records: bool) -> String {
-    let names: Vec<_> = places.iter().map(|it| it.as_deref().unwrap_or("this broker")).collect();
+    let names: Vec<_> = places.iter().map(|place| place.as_deref().unwrap_or("this broker")).collect();
     let places = match names.as_slice() {
         [worst, others @ ..] if others.len() > 1 => {
             format!("{worst} and {} other partitions", count(others.len() as u64))

@@ -15,7 +15,8 @@ pub fn bytes(bytes: u64) -> String {
 
 /// Returns `done` and `total` in the unit of `total`: `31.2/48.0 GiB`.
 pub(crate) fn bytes_of(done: u64, total: u64) -> String {
-    let (done, total) = (bytes(done), bytes(total));
+    let done = bytes(done);
+    let total = bytes(total);
     match (done.split_once(' '), total.split_once(' ')) {
         (Some((number, unit)), Some((_, same))) if unit == same => format!("{number}/{total}"),
         _ => format!("{done}/{total}"),
@@ -56,7 +57,7 @@ pub(crate) fn percent(part: u64, whole: u64) -> Option<u64> {
 /// Returns `part` of `whole` in units of `1 / steps`, rounded down.
 pub(crate) fn scaled(part: u64, whole: u64, steps: usize) -> usize {
     let scaled = (u128::from(part.min(whole)) * steps as u128).checked_div(u128::from(whole));
-    scaled.and_then(|it| it.try_into().ok()).unwrap_or(0)
+    scaled.and_then(|count| count.try_into().ok()).unwrap_or(0)
 }
 
 /// Divides the `width` cells of a bar among `amounts`. Every amount above zero gets at least one if the width allows.
@@ -158,7 +159,7 @@ pub(crate) fn capitalized(text: &str) -> String {
     let is_name = matches!(word, "krescue" | "systemd" | "systemctl");
     let mut text = text.to_owned();
     if !is_name
-        && word.bytes().all(|it| it.is_ascii_lowercase())
+        && word.bytes().all(|byte| byte.is_ascii_lowercase())
         && let Some(first) = text.get_mut(..1)
     {
         first.make_ascii_uppercase();

@@ -88,12 +88,12 @@ pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
 
 /// Returns the forecast of a volume and its past trend, a sentence each.
 pub(crate) fn growth(row: &VolumeRow, pressure: Option<&Pressure>, is_stopped: bool) -> Vec<String> {
-    let current = pressure.filter(|it| it.is_served).map(|it| match it.bytes_per_s() {
+    let current = pressure.filter(|pressure| pressure.is_served).map(|pressure| match pressure.bytes_per_s() {
         0 => "Now: not growing.".to_owned(),
-        rate => format!("Now: {} is written to the volume. Outlook: {}.", text::rate(rate), outlook_text(&it.forecast)),
+        rate => format!("Now: {} is written to the volume. Outlook: {}.", text::rate(rate), outlook_text(&pressure.forecast)),
     });
     let stopped = is_stopped.then(|| "Now: the broker is stopped, so there is no forecast.".to_owned());
-    let now = stopped.or(current).filter(|_| !row.is_exhausted());
+    let now = if row.is_exhausted() { None } else { stopped.or(current) };
     let rates = row.growth.iter().zip(["10 min", "24 h"]);
     let rates = rates.map(|(growth, window)| match growth {
         Some(growth) => {
@@ -105,7 +105,7 @@ pub(crate) fn growth(row: &VolumeRow, pressure: Option<&Pressure>, is_stopped: b
     });
     let trend = format!("Trend: {}.", rates.collect::<Vec<_>>().join(", "));
     let mut known = row.growth.iter().flatten();
-    let is_estimate = known.any(|it| it.source == GrowthSource::Segments && it.bytes_per_s > 0);
+    let is_estimate = known.any(|growth| growth.source == GrowthSource::Segments && growth.bytes_per_s > 0);
     let caveat = "The trend is estimated from the times of the segments and does not count deletions.";
     let caveat = is_estimate.then(|| caveat.to_owned());
     let sentences = [now, Some(trend), caveat];
@@ -148,7 +148,7 @@ pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_at
     let troubled = dirs.iter().filter(|dir| dir.needs_attention(full_at)).count();
     let brokers = text::plural(unanswered as u64, "broker", "brokers");
     let missing = (unanswered > 0).then(|| format!("The log dirs of {brokers} are unknown."));
-    let nearly_full = dirs.iter().filter(|it| is_nearly_full(it)).count();
+    let nearly_full = dirs.iter().filter(|dir| is_nearly_full(dir)).count();
     let state = match troubled {
         0 if nearly_full == 1 => Some(format!("1 of {all} is nearly full.")),
         0 if nearly_full > 1 => Some(format!("{nearly_full} of {all} are nearly full.")),

@@ -198,7 +198,7 @@ pub(super) fn split_list(text: &str) -> Vec<PathBuf> {
 
 /// Trims as Java's `String.trim` does: it removes control characters but keeps Unicode spaces.
 pub(super) fn trim(text: &str) -> &str {
-    text.trim_matches(|it| it <= ' ')
+    text.trim_matches(|character| character <= ' ')
 }
 
 /// The values of one configuration.
@@ -259,7 +259,7 @@ impl Values<'_> {
             .map(|(key, value)| {
                 let is_indirect = value.contains("${") && !may_hold_secret(key);
                 let resolved = is_indirect.then(|| self.text(key)).flatten();
-                (key.to_owned(), resolved.map_or_else(|| trim(value).to_owned(), |it| it.value))
+                (key.to_owned(), resolved.map_or_else(|| trim(value).to_owned(), |setting| setting.value))
             })
             .collect()
     }

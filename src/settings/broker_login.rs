@@ -96,7 +96,7 @@ pub(crate) struct PeerListener {
 
 impl PeerListener {
     pub(crate) fn of(broker: &BrokerConfig, peers: Peers) -> Self {
-        let setting = |key: &str| broker.properties.get(key).map(String::as_str).filter(|it| !it.is_empty());
+        let setting = |key: &str| broker.properties.get(key).map(String::as_str).filter(|text| !text.is_empty());
         let (name, mechanism) = match peers {
             Peers::Brokers => (
                 setting("inter.broker.listener.name").or_else(|| setting("security.inter.broker.protocol")),
@@ -154,7 +154,7 @@ impl SecuredListener {
     pub(crate) fn all(broker: &BrokerConfig) -> Vec<Self> {
         let setting = |key: &str| broker.properties.get(key).map(String::as_str);
         let entries = setting("listeners").unwrap_or_default().split(',');
-        let own: Vec<_> = entries.filter_map(|it| Some(it.split_once("://")?.0.trim().to_ascii_uppercase())).collect();
+        let own: Vec<_> = entries.filter_map(|entry| Some(entry.split_once("://")?.0.trim().to_ascii_uppercase())).collect();
         let to_brokers = PeerListener::of(broker, Peers::Brokers);
         let to_controllers = PeerListener::of(broker, Peers::Controllers);
         let has_controllers = !broker.uses_zookeeper() && setting("controller.listener.names").is_some();
@@ -173,14 +173,14 @@ impl SecuredListener {
             if protocol.starts_with("SASL") && role != ListenerRole::OfControllers {
                 let enabled = setting(&format!("{}sasl.enabled.mechanisms", prefix_of(name)));
                 let enabled = enabled.or(setting("sasl.enabled.mechanisms")).unwrap_or("GSSAPI").split(',').map(trim);
-                mechanisms.extend(enabled.filter(|it| !it.is_empty()).map(str::to_owned));
+                mechanisms.extend(enabled.filter(|mechanism| !mechanism.is_empty()).map(str::to_owned));
             }
             if protocol.starts_with("SASL") && has_controllers && *name == to_controllers.name {
                 mechanisms.insert(to_controllers.mechanism.clone());
             }
             Self { name: name.clone(), role, has_tls: protocol.ends_with("SSL"), mechanisms }
         };
-        own.iter().chain(remote).map(listener).filter(|it| it.has_tls || !it.mechanisms.is_empty()).collect()
+        own.iter().chain(remote).map(listener).filter(|listener| listener.has_tls || !listener.mechanisms.is_empty()).collect()
     }
 
     pub(crate) fn prefix(&self) -> String {
@@ -221,7 +221,7 @@ impl LoginSources<'_> {
         if matches!(listener.protocol.as_str(), "SSL" | "SASL_SSL") {
             let factory = find("ssl.engine.factory.class", &[&of_listener, ""]);
             if let Some(class) =
-                factory.filter(|it| !matches!(trim(&it.value).rsplit('.').next(), Some("" | "DefaultSslEngineFactory")))
+                factory.filter(|class| !matches!(trim(&class.value).rsplit('.').next(), Some("" | "DefaultSslEngineFactory")))
             {
                 return Err(SettingsError::Value {
                     key: class.key.clone(),
@@ -242,13 +242,13 @@ impl LoginSources<'_> {
         for (key, prefixes) in wanted {
             if let Some(found) = find(key, &prefixes) {
                 let source = self.source_of(found);
-                let value = self.with_providers(&config, |it| it.resolve(&found.key, &found.value, &source))?;
+                let value = self.with_providers(&config, |providers| providers.resolve(&found.key, &found.value, &source))?;
                 entries.push(Property { key: key.to_owned(), value, line: found.line });
             }
         }
         // Such a listener never asks for the certificate, so the client is anonymous and needs no key.
         if listener.protocol == "SSL" && ignores_certificates(&config, listener) {
-            entries.retain(|it| !it.key.starts_with("ssl.key"));
+            entries.retain(|property| !property.key.starts_with("ssl.key"));
         }
         Ok(Properties { entries })
     }
@@ -257,14 +257,14 @@ impl LoginSources<'_> {
     pub(crate) fn listener_settings(&self, listener: &SecuredListener) -> Result<ListenerSettings, String> {
         let config = self.settings().map_err(|error| error.to_string())?;
         let of_listener = |key: &str| config.property(&format!("{}{key}", listener.prefix()));
-        let of_tls = TLS_KEYS.into_iter().chain(STORE_KEYS).filter(|_| listener.has_tls);
-        let of_tls = of_tls.filter_map(|key| Some((key.to_owned(), of_listener(key).or(config.property(key))?)));
-        let of_logins = listener.mechanisms.iter().map(|it| format!("{}.sasl.jaas.config", it.to_ascii_lowercase()));
+        let tls_keys = if listener.has_tls { TLS_KEYS.into_iter().chain(STORE_KEYS).collect() } else { Vec::new() };
+let of_tls = tls_keys.into_iter().filter_map(|key| Some((key.to_owned(), of_listener(key).or(config.property(key))?)));
+        let of_logins = listener.mechanisms.iter().map(|mechanism| format!("{}.sasl.jaas.config", mechanism.to_ascii_lowercase()));
         let of_logins = of_logins.filter_map(|key| of_listener(&key).map(|found| (key, found)));
 
         let mut settings = ListenerSettings::default();
         for (key, found) in of_tls.chain(of_logins) {
-            let look_up = |name: &str, address: &str| match self.with_providers(&config, |it| it.look_up(name, address))
+            let look_up = |name: &str, address: &str| match self.with_providers(&config, |providers| providers.look_up(name, address))
             {
                 Ok(value) => Ok(Some(value)),
                 // Kafka keeps the placeholder.
@@ -291,7 +291,7 @@ impl LoginSources<'_> {
 
     fn with_providers<T>(&self, config: &Properties, call: impl FnOnce(Providers<'_>) -> T) -> T {
         call(Providers {
-            setting: &|key| config.get(key).map(|it| trim(it).to_owned()),
+            setting: &|key| config.get(key).map(|text| trim(text).to_owned()),
             variable: &|name| self.variables.get(name).cloned(),
             cwd: Some(Path::new("")),
             read: &|path| self.provider_file(path),
@@ -320,10 +320,10 @@ fn unwritten(key: &str, value: &str) -> Property {
 
 /// Checks whether this node has `listener` itself, and lets its clients connect without asking who they are.
 fn ignores_certificates(config: &Properties, listener: &PeerListener) -> bool {
-    let mut own = config.get("listeners").unwrap_or_default().split(',').filter_map(|it| it.split_once("://"));
+    let mut own = config.get("listeners").unwrap_or_default().split(',').filter_map(|entry| entry.split_once("://"));
     let auth = config.get(&format!("{}ssl.client.auth", listener.prefix())).or_else(|| config.get("ssl.client.auth"));
     own.any(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name))
-        && auth.is_none_or(|it| trim(it).eq_ignore_ascii_case("none"))
+        && auth.is_none_or(|auth| trim(auth).eq_ignore_ascii_case("none"))
 }
 
 /// Reads an open properties file, up to the limit of such files.

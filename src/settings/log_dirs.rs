@@ -106,7 +106,7 @@ fn check_one(dir: &Path, log_dirs: &Sourced<Vec<PathBuf>>) -> Result<PathBuf, Se
 
 /// Resolves symbolic links. A path into a container is returned unchanged, because the link `/proc/PID/root` reads as `/`.
 pub(crate) fn canonical_path(path: &Path) -> io::Result<PathBuf> {
-    if path.starts_with("/proc") && path.iter().nth(3).is_some_and(|it| it == "root") {
+    if path.starts_with("/proc") && path.iter().nth(3).is_some_and(|part| part == "root") {
         return Ok(path.to_owned());
     }
     path.canonicalize()

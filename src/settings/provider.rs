@@ -75,7 +75,7 @@ impl Providers<'_> {
     /// Kafka keeps a placeholder that has no value. Here that is an error, so that it is never used as a password.
     pub(super) fn resolve(self, key: &str, value: &str, origin: &Source) -> Result<String, SettingsError> {
         let is_name =
-            |name: &str| !name.is_empty() && name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
+            |name: &str| !name.is_empty() && name.chars().all(|character| character.is_ascii_alphanumeric() || "._-".contains(character));
         replace(value, |name, address| match self.look_up(name, address) {
             Ok(found) => Ok(Some(found)),
             // A password may contain such characters by chance.
@@ -94,8 +94,10 @@ impl Providers<'_> {
         let own = |suffix: &str| (self.setting)(&format!("config.providers.{name}.{suffix}"));
         // Kafka does not trim the names.
         let declared = (self.setting)("config.providers").unwrap_or_default();
-        let class = own("class").filter(|_| declared.split(',').any(|it| it == name));
-        let class = class.ok_or(Unresolved::Undeclared)?;
+        let class = own("class").ok_or(Unresolved::Undeclared)?;
+if !declared.split(',').any(|provider| provider == name) {
+return Err(Unresolved::Undeclared);
+}
         let class = class.trim();
         if ENVIRONMENT.contains(&class) {
             return self.variable(address, own("param.allowlist.pattern"));
@@ -153,7 +155,7 @@ impl Providers<'_> {
 }
 
 fn is_allowed(path: &Path, list: &str) -> bool {
-    let mut allowed = list.split(',').map(str::trim).filter(|it| !it.is_empty());
+    let mut allowed = list.split(',').map(str::trim).filter(|dir| !dir.is_empty());
     let climbs = path.components().any(|part| part == Component::ParentDir);
     list.is_empty() || !climbs && allowed.any(|root| path.starts_with(root))
 }

@@ -172,7 +172,7 @@ impl Settings {
                 None => layers.parsed("kafka.version", version)?,
                 given => given,
             }
-            .map(|it| it.map(KafkaVersion::of_tag)),
+            .map(|setting| setting.map(KafkaVersion::of_tag)),
             topic_config: flag("--topic-config", flags.topic_config.as_ref()).or_else(|| path("topic.config")),
             state_dir: policy_state_dir
                 .or_else(|| flag("--state-dir", flags.state_dir.as_ref()))
@@ -235,7 +235,7 @@ pub(super) fn is_on(key: &str) -> bool {
         layers.add_env(&std::env::vars_os().collect());
         layers.required(key, parse_bool)
     };
-    read().is_ok_and(|it| it.value)
+    read().is_ok_and(|setting| setting.value)
 }
 
 /// Returns `true` on the Linux console, whose font lacks most of the bars and arrows, and which has 16 colors.

@@ -39,7 +39,7 @@ pub(super) fn read(context: &Context, candidate: &Candidate, listener: &PeerList
     let launch = Launches::of_candidate(context, candidate);
     let files = BrokerFiles::open(&launch, candidate, path).map_err(unusable)?;
     let properties = files.sources().client_properties(listener);
-    let mut properties = properties.map_err(|it| unusable(OpError::from(it).in_one_line()))?;
+    let mut properties = properties.map_err(|error| unusable(OpError::from(error).in_one_line()))?;
     properties.entries.extend(files.system_properties());
     let owner = SettingsOwner::Broker { listener: listener.name.clone(), open: files.open };
     Connector::read(&properties, &owner, SAMPLE_TIMEOUT).map_err(|error| unusable(error.in_one_line()))
@@ -66,7 +66,8 @@ impl BrokerFiles {
             None => files.open(&launch.config).and_then(read_settings_file),
         };
         let config = config.map_err(|error| format!("cannot read {}: {error}", launch.config.display()))?;
-        let (of_files, cwd) = (launch.clone(), jvm.cwd.clone());
+        let of_files = launch.clone();
+        let cwd = jvm.cwd.clone();
         let own_id = nix::unistd::geteuid();
         Ok(Self {
             open: Arc::new(move |path| files.open(&of_files.on_host(&cwd.join(path)))),
@@ -112,7 +113,7 @@ struct Jvm {
 impl Jvm {
     fn of(launch: &Launch, candidate: &Candidate, config: &Path) -> Result<Self, String> {
         let proc = Path::new("/proc");
-        let process = candidate.pid.and_then(|pid| find_brokers(proc).brokers.into_iter().find(|it| it.pid == pid));
+        let process = candidate.pid.and_then(|pid| find_brokers(proc).brokers.into_iter().find(|process| process.pid == pid));
         let named = process.as_ref().and_then(process_user).or_else(|| {
             let user = launch.container_user().or_else(|| launch.supervisor_user(candidate))?;
             Some(User::with_groups(user.uid, user.gids))
@@ -136,7 +137,7 @@ fn reading_user(
     config: &Path,
 ) -> Result<Arc<User>, String> {
     let owner = |path: &Path| {
-        let stat = path.metadata().ok().filter(|it| it.uid() != 0)?;
+        let stat = path.metadata().ok().filter(|stat| stat.uid() != 0)?;
         Some(User::owner(stat.uid(), stat.gid()))
     };
     match named {
@@ -151,7 +152,7 @@ fn reading_user(
             }
             let is_safe = launch.is_in_container()
                 || !nix::unistd::geteuid().is_root()
-                || std::path::absolute(config).is_ok_and(|it| is_protected(&it));
+                || std::path::absolute(config).is_ok_and(|path| is_protected(&path));
             if !is_safe {
                 return Err("the broker's user is unknown, and other users than root can change this file".to_owned());
             }

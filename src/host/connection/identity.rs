@@ -68,8 +68,10 @@ impl ExpectedCluster {
 
     /// Returns the id, if exactly one is expected.
     pub(crate) fn id(&self) -> Option<&str> {
-        let only = self.ids.first().filter(|_| self.ids.len() == 1);
-        only.map(String::as_str)
+        if self.ids.len() != 1 {
+return None;
+}
+self.ids.first().map(String::as_str)
     }
 
     /// Restricts `client` to this cluster.

@@ -35,7 +35,7 @@ pub(crate) fn listener_faults(host: &Host, config: &Path) -> Vec<FaultyListener>
         };
         consider_dynamic_settings(host, &listener, &mut faults);
         faults.retain(|new| {
-            found.iter().all(|it| (&it.fault.cause, it.fault.effect) != (&new.fault.cause, new.fault.effect))
+            found.iter().all(|known| (&known.fault.cause, known.fault.effect) != (&new.fault.cause, new.fault.effect))
         });
         found.extend(faults);
     }
@@ -82,7 +82,7 @@ fn check(host: &Host, files: &BrokerFiles, listener: &SecuredListener) -> Vec<Fa
 /// Settings from `kafka-configs.sh` replace those of the file, so a fault of the file may not matter.
 fn consider_dynamic_settings(host: &Host, listener: &SecuredListener, faults: &mut Vec<FaultyListener>) {
     // The metadata log of a running broker is read only if a fault depends on it.
-    let has_fault = faults.iter().any(|it| it.fault.effect != ListenerEffect::OutOfReach);
+    let has_fault = faults.iter().any(|known| known.fault.effect != ListenerEffect::OutOfReach);
     let topics = if has_fault { host.current_topics() } else { host.topics() };
     let prefix = listener.prefix();
     let is_of_listener = |key: &str| key.starts_with(&prefix) && (key.contains(".ssl.") || key.contains(".sasl."));
@@ -91,8 +91,8 @@ fn consider_dynamic_settings(host: &Host, listener: &SecuredListener, faults: &m
     if is_replaced == Some(false) {
         return;
     }
-    for it in faults.iter_mut() {
-        it.fault.effect = match it.fault.effect {
+    for known in faults.iter_mut() {
+        known.fault.effect = match known.fault.effect {
             ListenerEffect::Exits => ListenerEffect::Unconfirmed,
             ListenerEffect::RefusesClients if is_replaced.is_some() => ListenerEffect::OutOfReach,
             other => other,

@@ -83,8 +83,8 @@ impl<'a> Login<'a> {
     /// Returns the addresses at which the brokers with the `wanted` ids have registered a listener for this login.
     pub(crate) fn registered(&self, image: &MetadataImage, wanted: impl Fn(i32) -> bool) -> Vec<Address> {
         let endpoints = image.brokers().filter(|(id, _)| wanted(*id)).flat_map(|(_, broker)| &broker.endpoints);
-        let fits = |it: &&EndPoint| self.fits(&it.name, it.protocol().unwrap_or_default());
-        let addresses = endpoints.filter(fits).map(|it| Address { host: it.host.clone(), port: it.port });
+        let fits = |endpoint: &&EndPoint| self.fits(&endpoint.name, endpoint.protocol().unwrap_or_default());
+        let addresses = endpoints.filter(fits).map(|endpoint| Address { host: endpoint.host.clone(), port: endpoint.port });
         let mut addresses: Vec<Address> = addresses.collect();
         addresses.sort();
         addresses.dedup();
@@ -115,7 +115,7 @@ pub(crate) fn login_offer(context: &Context, node: &Candidate) -> LoginOffer {
     if !has_login || is_requested() || is_remembered() || !may_use_broker_login(context) {
         return LoginOffer::Nothing;
     }
-    if BrokerListener::all_of(&node.broker).iter().any(|it| it.protocol == "PLAINTEXT") {
+    if BrokerListener::all_of(&node.broker).iter().any(|listener| listener.protocol == "PLAINTEXT") {
         LoginOffer::Permissions
     } else {
         LoginOffer::Connection

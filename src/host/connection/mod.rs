@@ -110,7 +110,7 @@ pub(crate) fn live_client_with(
     };
     let named = context.bootstrap.as_deref().map(|list| (list, "--bootstrap"));
     let (connector, list, found_by) =
-        match (named.or(login.bootstrap_servers().map(|it| (it, "bootstrap.servers"))), &node) {
+        match (named.or(login.bootstrap_servers().map(|servers| (servers, "bootstrap.servers"))), &node) {
             (Some((list, option)), _) => {
                 let list = parse(list, option)?;
                 (connector_for_named(context, &login, &list, image)?, list, option.to_owned())
@@ -153,12 +153,12 @@ fn connector_for_named(
     let Login::Broker(node, listener) = login else {
         return login.connector(context);
     };
-    let own = BrokerListener::all_of(&node.broker).into_iter().filter(|it| login.fits(&it.name, &it.protocol));
-    let mut known: Vec<Address> = own.flat_map(|it| it.addresses).filter_map(|it| Address::parse(&it).ok()).collect();
-    if !list.iter().all(|it| known.contains(it)) {
-        known.extend(stored_image(context, node, image).iter().flat_map(|it| login.registered(it, |_| true)));
+    let own = BrokerListener::all_of(&node.broker).into_iter().filter(|listener| login.fits(&listener.name, &listener.protocol));
+    let mut known: Vec<Address> = own.flat_map(|listener| listener.addresses).filter_map(|address| Address::parse(&address).ok()).collect();
+    if !list.iter().all(|address| known.contains(address)) {
+        known.extend(stored_image(context, node, image).iter().flat_map(|stored| login.registered(stored, |_| true)));
     }
-    let Some(stranger) = list.iter().find(|it| !known.contains(it)) else {
+    let Some(stranger) = list.iter().find(|address| !known.contains(address)) else {
         return login.connector(context);
     };
     if !is_requested() {
@@ -190,14 +190,14 @@ fn listener_addresses(
         // The certificate need only have the name that the peers use. Without one in the settings, Kafka takes the host's.
         let registered = || {
             let id = host_broker(node)?.node_id;
-            login.registered(&*stored_image(context, node, image)?, |it| it == id).pop()
+            login.registered(&*stored_image(context, node, image)?, |broker_id| broker_id == id).pop()
         };
         let configured = |key: &str| {
-            let mut entries = node.broker.properties.get(key)?.split(',').filter_map(|it| it.trim().split_once("://"));
+            let mut entries = node.broker.properties.get(key)?.split(',').filter_map(|listener| listener.trim().split_once("://"));
             Some(entries.find(|(name, _)| name.eq_ignore_ascii_case(&listener.name))?.1)
         };
         let advertised = configured("advertised.listeners").or_else(|| configured("listeners"));
-        if let Some(address) = advertised.and_then(|it| Address::parse(it).ok()).or_else(registered) {
+        if let Some(address) = advertised.and_then(|address| Address::parse(address).ok()).or_else(registered) {
             return Ok(vec![address]);
         }
     }
@@ -359,13 +359,14 @@ fn local_listener<'a>(
     let matching = listeners.iter().filter(|listener| login.fits(&listener.name, &listener.protocol));
     // The other listeners of a container are often for clients outside, whose addresses need not work here.
     let between_brokers = candidate.broker.properties.get("inter.broker.listener.name").map_or(wanted, String::as_str);
-    let matching = matching.min_by_key(|it| is_in_container && !it.name.eq_ignore_ascii_case(between_brokers));
+    let matching = matching.min_by_key(|listener| is_in_container && !listener.name.eq_ignore_ascii_case(between_brokers));
     let Some(listener) = matching else {
         let error = OpError::usage(format!("the broker configured in {} has no {wanted} listener", path.display()))
             .code(ErrorCode::BrokerNotFound)
             .hint(login_step().unwrap_or_default());
         let list = listeners.iter().map(|listener| {
-            let (name, protocol) = (&listener.name, &listener.protocol);
+            let name = &listener.name;
+            let protocol = &listener.protocol;
             let options = match client_properties_beside(path, Some(protocol)) {
                 Some(file) => format!("--command-config {}", shell::quote(file)),
                 None => format!(
@@ -387,11 +388,11 @@ fn local_listener<'a>(
 pub(crate) fn client_properties_beside(config: &Path, protocol: Option<&str>) -> Option<PathBuf> {
     let patterns = ["client.properties", "*client*.properties", "*admin*.properties", "*command*.properties"];
     let dir = config.parent()?;
-    let mut files = patterns.iter().flat_map(|it| expand(dir, it, &mut Vec::new()));
+    let mut files = patterns.iter().flat_map(|pattern| expand(dir, pattern, &mut Vec::new()));
     files.find(|file| {
         let text = read_text(file).ok();
-        let settings = text.and_then(|it| Properties::parse(it.as_bytes()).ok());
-        let named = settings.as_ref().and_then(|it| it.get("security.protocol"));
+        let settings = text.and_then(|text| Properties::parse(text.as_bytes()).ok());
+        let named = settings.as_ref().and_then(|settings| settings.get("security.protocol"));
         named.map(str::trim).is_some_and(|named| match protocol {
             Some(protocol) => named.eq_ignore_ascii_case(protocol),
             None => !named.eq_ignore_ascii_case("PLAINTEXT"),

@@ -45,7 +45,7 @@ pub(crate) fn enter_container_of(candidate: &Candidate) -> bool {
 /// Returns the server log that process `pid` has open, or else the file in which its engine or supervisor keeps its output.
 pub(crate) fn log_of_process(pid: u32) -> io::Result<Option<PathBuf>> {
     let of_docker = || DockerContainer::of_process(Path::new("/"), pid)?.output();
-    let output = || Pod::of_session().map(Pod::server_log).or_else(of_docker).filter(|it| it.is_file());
+    let output = || Pod::of_session().map(Pod::server_log).or_else(of_docker).filter(|file| file.is_file());
     Ok(server_log_of(Path::new("/proc"), pid)?.or_else(output).or_else(|| console_log_of_process(pid)))
 }
 
@@ -53,10 +53,10 @@ impl Launches {
     /// Adds the containers in which no broker process is visible.
     pub(super) fn add_idle_containers(&mut self) {
         let mut docker = DockerContainer::all(&self.root, &mut self.notes);
-        docker.retain(|it| it.is_kafka() && self.found.iter().flat_map(|it| &it.docker).all(|busy| busy.id != it.id));
+        docker.retain(|container| container.is_kafka() && self.found.iter().flat_map(|launch| &launch.docker).all(|busy| busy.id != container.id));
         // An older container may have the same volume.
-        docker.order_by_cached_key(|it| Reverse((it.is_starting(), it.state.finished_at())));
-        let pod = Pod::of_session().filter(|_| self.found.is_empty());
+        docker.order_by_cached_key(|container| Reverse((container.is_starting(), container.state.finished_at())));
+        let pod = if self.found.is_empty() { Pod::of_session() } else { None };
         for launch in docker.into_iter().map(of_docker).chain(pod.and_then(of_pod)) {
             if !launch.config.as_os_str().is_empty() {
                 self.found.push(launch);
@@ -75,23 +75,27 @@ impl Launches {
         let mut launches = Self::of_processes(root);
         launches.add_idle_containers();
         let dirs = candidate.real_log_dirs();
-        let has_dirs = |it: &Launch| {
-            it.candidate(BrokerConfig::read_leniently_in).is_ok_and(|it| !it.real_log_dirs().is_disjoint(&dirs))
+        let has_dirs = |launch: &Launch| {
+            launch.candidate(BrokerConfig::read_leniently_in).is_ok_and(|other| !other.real_log_dirs().is_disjoint(&dirs))
         };
         let mounts_dirs =
-            |it: &Launch| it.container.as_ref().is_some_and(|files| dirs.iter().any(|it| files.is_mounted(it)));
-        let mut configured = launches.found.into_iter().filter(|it| it.pod.is_some() || has_dirs(it));
+            |launch: &Launch| launch.container.as_ref().is_some_and(|files| dirs.iter().any(|dir| files.is_mounted(dir)));
+        let mut configured = launches.found.into_iter().filter(|launch| launch.pod.is_some() || has_dirs(launch));
         let mut others = launches.unconfigured.into_iter().filter(mounts_dirs);
-        configured.next().or_else(|| others.next().filter(|_| others.next().is_none())).filter(Launch::is_in_container)
+        let only_other = || {
+let first = others.next()?;
+others.next().is_none().then_some(first)
+};
+configured.next().or_else(only_other).filter(Launch::is_in_container)
     }
 
     pub(in crate::host) fn container_name(&self, pid: u32) -> Option<&str> {
-        Some(self.found.iter().find(|it| it.pid == Some(pid))?.docker.as_ref()?.name())
+        Some(self.found.iter().find(|launch| launch.pid == Some(pid))?.docker.as_ref()?.name())
     }
 
     /// Returns the volumes of the containers whose configuration is unknown.
     pub(in crate::host) fn unconfigured_volumes(&self) -> Vec<PathBuf> {
-        self.unconfigured.iter().flat_map(|it| &it.container).flat_map(|it| &it.mounts).map(|it| it.1.clone()).collect()
+        self.unconfigured.iter().flat_map(|launch| &launch.container).flat_map(|files| &files.mounts).map(|mount| mount.1.clone()).collect()
     }
 }
 
@@ -99,7 +103,7 @@ fn of_docker(found: DockerContainer) -> Launch {
     let files = ContainerFiles::new(found.mounts(), found.layers().unwrap_or_default());
     let server_logs = match found.log_file() {
         Some(file) => vec![file.to_owned()],
-        None => IMAGE_LOGS.iter().map(|it| files.on_host(Path::new(it))).filter(|it| it.is_file()).collect(),
+        None => IMAGE_LOGS.iter().map(|log| files.on_host(Path::new(log))).filter(|log| log.is_file()).collect(),
     };
     let idle = IdleContainer {
         written: files.layers.first().cloned(),
@@ -119,7 +123,7 @@ fn of_docker(found: DockerContainer) -> Launch {
 
 /// krescue's container has the broker's image and variables.
 fn of_pod(pod: &'static Pod) -> Option<Launch> {
-    let variables = std::env::vars_os().filter_map(|(name, it)| name.into_string().ok().zip(it.into_string().ok()));
+    let variables = std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let launch = pod.read(|spec| {
         let idle = IdleContainer {
             files: ContainerFiles::new(pod.mounts(spec), vec!["/".into()]),
@@ -141,7 +145,7 @@ impl Launch {
         let inside = self.as_seen_by_broker(&self.config);
         let files = self.container.as_mut()?;
         let found = self.docker.insert(DockerContainer::of_process(root, self.pid?)?);
-        self.server_logs.extend(found.log_file().filter(|it| it.is_file()).map(Path::to_owned));
+        self.server_logs.extend(found.log_file().filter(|file| file.is_file()).map(Path::to_owned));
         // The engine unmounts a volume with `o=bind` at a stop, so its files are named by their own directory.
         for (point, dir) in found.volumes().filter_map(|(point, volume)| Some((point, volume.bound_dir()?))) {
             files.mounts.retain(|(other, _)| other != point);
@@ -162,7 +166,7 @@ impl Launch {
 
     /// Makes this process use the container's network and paths, and distrust the links that it can place.
     pub(super) fn enter(&self, candidate: &Candidate) {
-        let route = |it: DockerContainer| -> network::Router { Arc::new(move |host, port| it.route(host, port)) };
+        let route = |container: DockerContainer| -> network::Router { Arc::new(move |host, port| container.route(host, port)) };
         network::set_router(self.docker.clone().map(route));
         ENTERED.write().unwrap_or_else(PoisonError::into_inner).clone_from(&self.container);
         self.distrust_links(&candidate.broker);
@@ -170,13 +174,13 @@ impl Launch {
 
     /// Keeps root from following the links in the volumes that have the log dirs of `broker`.
     pub(super) fn distrust_links(&self, broker: &BrokerConfig) {
-        let places = self.container.as_ref().filter(|_| self.pod.is_none()).map_or_default(ContainerFiles::places);
+        let places = if self.pod.is_none() && let Some(files) = &self.container { files.places() } else { Vec::new() };
         let is_volume =
-            |dir: &Path| dir.ends_with("_data") && dir.ancestors().nth(2).is_some_and(|it| it.ends_with("volumes"));
-        let dirs = broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|it| &it.value));
-        for dir in dirs.flat_map(|it| it.ancestors()) {
+            |dir: &Path| dir.ends_with("_data") && dir.ancestors().nth(2).is_some_and(|ancestor| ancestor.ends_with("volumes"));
+        let dirs = broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|dir| &dir.value));
+        for dir in dirs.flat_map(|dir| dir.ancestors()) {
             // A volume outlasts its container.
-            if places.iter().any(|it| it.1 == dir) || is_volume(dir) {
+            if places.iter().any(|place| place.1 == dir) || is_volume(dir) {
                 refuse_links_below(dir);
             }
         }
@@ -184,21 +188,22 @@ impl Launch {
 
     /// Checks whether a connection of krescue to `address` ends as one of the broker would.
     pub(crate) fn reaches_alike(&self, address: &Address) -> bool {
-        let shares_network = self.pod.is_some() || self.docker.as_ref().is_some_and(|it| it.is_on("host"));
+        let shares_network = self.pod.is_some() || self.docker.as_ref().is_some_and(|container| container.is_on("host"));
         !self.is_in_container() || shares_network || network::is_routed(address)
     }
 
     /// Returns the names and the mount points of the container's volumes that its engine mounts only while they are in use.
     pub(crate) fn volumes_to_mount(&self) -> impl Iterator<Item = (&str, &Path)> {
         let volumes = self.docker.iter().flat_map(DockerContainer::volumes).map(|(_, volume)| volume);
-        volumes.filter(|it| it.needs_mount()).map(|it| (it.name.as_str(), it.mount_point.as_path()))
+        volumes.filter(|volume| volume.needs_mount()).map(|volume| (volume.name.as_str(), volume.mount_point.as_path()))
     }
 
     /// Returns the words of a command that keeps `volume` mounted, without starting the broker.
     pub(crate) fn mount_command(&self, volume: &str) -> Option<(ContainerEngine, Vec<String>)> {
         let container = self.docker.as_ref()?;
-        let (program, mount, image) =
-            (container.engine.program(), format!("{volume}:/volume"), container.names().image);
+        let program = container.engine.program();
+        let mount = format!("{volume}:/volume");
+        let image = container.names().image;
         let words = [program, "run", "-d", "--rm", "-v", &mount, "--entrypoint", "sleep", &image, "86400"];
         Some((container.engine, words.map(str::to_owned).into()))
     }
@@ -206,7 +211,7 @@ impl Launch {
     /// Returns the container's variable that sets `key`.
     pub(crate) fn variable_of(&self, key: &str) -> Option<&String> {
         let prefix = self.settings_prefix()?;
-        self.variables.keys().find(|name| key_of(name, prefix).is_some_and(|it| it == key))
+        self.variables.keys().find(|name| key_of(name, prefix).is_some_and(|named_key| named_key == key))
     }
 
     /// Returns the cluster ids with which the usual images format their log dirs.
@@ -245,16 +250,16 @@ impl Launch {
         let (given, added) = self.docker.as_ref()?.user();
         let (user, group) = given.split_once(':').map_or((given, None), |(user, group)| (user, Some(group)));
         let [users, groups] =
-            ["/etc/passwd", "/etc/group"].map(|it| read_text(&self.on_host(Path::new(it))).unwrap_or_default());
+            ["/etc/passwd", "/etc/group"].map(|file| read_text(&self.on_host(Path::new(file))).unwrap_or_default());
         let id = |table: &str, name: &str| name.parse().ok().or_else(|| field(account(table, name)?, 2)?.parse().ok());
         let own = account(&users, user);
         let primary = group.or_else(|| field(own?, 3)).unwrap_or("0");
         let is_member = |line: &&str| {
-            field(line, 3).is_some_and(|list| list.split(',').any(|it| Some(it) == own.and_then(|it| field(it, 0))))
+            field(line, 3).is_some_and(|list| list.split(',').any(|member| Some(member) == own.and_then(|user_line| field(user_line, 0))))
         };
-        let listed = groups.lines().filter(is_member).filter_map(|it| field(it, 2));
+        let listed = groups.lines().filter(is_member).filter_map(|line| field(line, 2));
         let names = [primary].into_iter().chain(listed).chain(added.iter().map(String::as_str));
-        Some((id(&users, user)?, names.filter_map(|it| id(&groups, it)).collect()))
+        Some((id(&users, user)?, names.filter_map(|name| id(&groups, name)).collect()))
     }
 }
 

@@ -160,7 +160,7 @@ impl HostConfig {
     }
 
     pub(super) fn has_restart_policy(&self) -> bool {
-        self.restart_policy.as_ref().is_some_and(|it| !matches!(it.name.as_str(), "" | "no" | "never"))
+        self.restart_policy.as_ref().is_some_and(|policy| !matches!(policy.name.as_str(), "" | "no" | "never"))
     }
 }
 
@@ -221,8 +221,8 @@ impl DockerContainer {
     }
 
     pub(super) fn names(&self) -> ContainerName {
-        let paths = ["working_dir", "config_files"].map(|it| self.label(&format!("{PROJECT_LABEL}.{it}")));
-        let project_paths = paths.into_iter().flatten().flat_map(|it| it.split(',')).map(PathBuf::from).collect();
+        let paths = ["working_dir", "config_files"].map(|suffix| self.label(&format!("{PROJECT_LABEL}.{suffix}")));
+        let project_paths = paths.into_iter().flatten().flat_map(|list| list.split(',')).map(PathBuf::from).collect();
         ContainerName { name: self.name().to_owned(), image: self.config.image.clone(), project_paths }
     }
 
@@ -243,17 +243,17 @@ impl DockerContainer {
     }
 
     pub(super) fn variables(&self) -> BTreeMap<String, String> {
-        let variables = self.config.env.iter().flatten().filter_map(|it| it.split_once('='));
+        let variables = self.config.env.iter().flatten().filter_map(|variable| variable.split_once('='));
         variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     }
 
     pub(super) fn is_kafka(&self) -> bool {
-        self.config.image.contains("kafka") || self.variables().keys().any(|it| it.starts_with("KAFKA_"))
+        self.config.image.contains("kafka") || self.variables().keys().any(|name| name.starts_with("KAFKA_"))
     }
 
     /// Returns its `--stop-timeout`.
     pub(super) fn stop_seconds(&self) -> Option<u64> {
-        self.config.stop_timeout.map(|it| u64::try_from(it).unwrap_or(u64::MAX))
+        self.config.stop_timeout.map(|timeout| u64::try_from(timeout).unwrap_or(u64::MAX))
     }
 
     /// Checks whether it was started with `--rm`.
@@ -263,13 +263,13 @@ impl DockerContainer {
 
     /// Returns each mount point with its directory on the host.
     pub(super) fn mounts(&self) -> Vec<(PathBuf, PathBuf)> {
-        let mounts = self.mounts.iter().flatten().filter(|it| it.on_host().is_absolute());
-        mounts.map(|it| (it.destination.clone(), it.on_host().to_owned())).collect()
+        let mounts = self.mounts.iter().flatten().filter(|mount| mount.on_host().is_absolute());
+        mounts.map(|mount| (mount.destination.clone(), mount.on_host().to_owned())).collect()
     }
 
     /// Returns each volume with its mount point in the container.
     pub(super) fn volumes(&self) -> impl Iterator<Item = (&Path, &EngineVolume)> {
-        self.mounts.iter().flatten().filter_map(|it| Some((it.destination.as_path(), it.volume.as_ref()?)))
+        self.mounts.iter().flatten().filter_map(|mount| Some((mount.destination.as_path(), mount.volume.as_ref()?)))
     }
 
     pub(super) fn has_volume(&self, name: &str) -> bool {
@@ -292,10 +292,10 @@ impl DockerContainer {
             (point, storage)
         });
         // Of two at the same place, the later one counts: `--tmpfs` replaces a volume of the image.
-        let memory = self.host_config.tmpfs.iter().flat_map(BTreeMap::keys).map(|it| (it.clone(), Storage::Memory));
+        let memory = self.host_config.tmpfs.iter().flat_map(BTreeMap::keys).map(|path| (path.clone(), Storage::Memory));
         let all = [("/dev/shm".into(), Storage::Memory)].into_iter().chain(mounts).chain(memory);
-        let deepest = all.filter(|it| dir.starts_with(&it.0)).max_by_key(|it| it.0.components().count());
-        deepest.map_or(Storage::Layer, |it| it.1)
+        let deepest = all.filter(|mount| dir.starts_with(&mount.0)).max_by_key(|mount| mount.0.components().count());
+        deepest.map_or(Storage::Layer, |mount| mount.1)
     }
 
     /// Returns the directories that hold its files, the writable one first.

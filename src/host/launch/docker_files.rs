@@ -102,14 +102,15 @@ pub(super) fn layers(root: &Path, driver: &str, id: &str) -> Option<Vec<PathBuf>
     }
     let mount = docker.join("image").join(driver).join("layerdb/mounts").join(id);
     let mount_id = read_text(&mount.join("mount-id")).ok()?;
-    let (store, mount_id) = (docker.join(driver), mount_id.trim());
+    let store = docker.join(driver);
+    let mount_id = mount_id.trim();
     match driver {
         "vfs" => Some(vec![store.join("dir").join(mount_id)]),
         "overlay2" => {
             let layer = store.join(mount_id);
             let lower = read_text(&layer.join("lower")).unwrap_or_default();
-            let lower = lower.trim().split(':').filter(|it| !it.is_empty());
-            let lower = lower.map(|it| store.join(it));
+            let lower = lower.trim().split(':').filter(|link| !link.is_empty());
+            let lower = lower.map(|link| store.join(link));
             Some(std::iter::once(layer.join("diff")).chain(lower).collect())
         }
         _ => None,
@@ -120,11 +121,11 @@ pub(super) fn layers(root: &Path, driver: &str, id: &str) -> Option<Vec<PathBuf>
 pub(in crate::host) fn image_versions(root: &Path) -> BTreeSet<KafkaVersion> {
     let docker = docker_dir(root);
     let snapshots =
-        containerd_homes(root, &docker).map(|it| (it, "/io.containerd.snapshotter.v1.overlayfs/snapshots/*/fs"));
+        containerd_homes(root, &docker).map(|home| (home, "/io.containerd.snapshotter.v1.overlayfs/snapshots/*/fs"));
     let stores = [(docker.clone(), "/overlay2/*/diff"), (docker, "/vfs/dir/*")].into_iter().chain(snapshots);
     let layers = stores.flat_map(|(store, pattern)| expand(&store, pattern, &mut Vec::new()));
     let jars = layers
-        .flat_map(|it| ContainerFiles::new(Vec::new(), vec![it]).jar_dirs())
-        .filter_map(|it| version_of_jar_dir(&it));
-    jars.map(|it| it.version).collect()
+        .flat_map(|layer| ContainerFiles::new(Vec::new(), vec![layer]).jar_dirs())
+        .filter_map(|dir| version_of_jar_dir(&dir));
+    jars.map(|jar| jar.version).collect()
 }

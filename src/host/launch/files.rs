@@ -30,8 +30,8 @@ impl ContainerFiles {
 
     /// Returns the directories that may hold Kafka's jars. A layer that adds a plug-in has none of Kafka's own.
     pub(super) fn jar_dirs(&self) -> Vec<PathBuf> {
-        let dirs = IMAGE_HOMES.iter().flat_map(|home| jar_dirs_in(Path::new(home))).filter_map(|it| self.resolve(&it));
-        dirs.flat_map(|it| self.copies(&it)).filter(|it| !it.is_symlink()).collect()
+        let dirs = IMAGE_HOMES.iter().flat_map(|home| jar_dirs_in(Path::new(home))).filter_map(|dir| self.resolve(&dir));
+        dirs.flat_map(|dir| self.copies(&dir)).filter(|copy| !copy.is_symlink()).collect()
     }
 
     /// Checks whether a path of this host is in one of the container's mounts.
@@ -58,16 +58,18 @@ impl ContainerFiles {
     /// Returns this host's path of a path in the container. Symbolic links are resolved inside the container.
     pub(super) fn on_host(&self, path: &Path) -> PathBuf {
         self.resolve(path)
-            .map_or_else(|| open_under(Path::new(NOWHERE), path), |it| self.place(&it).components().collect())
+            .map_or_else(|| open_under(Path::new(NOWHERE), path), |resolved| self.place(&resolved).components().collect())
     }
 
     /// Returns the container's path without links, or `None` if it has too many.
     fn resolve(&self, path: &Path) -> Option<PathBuf> {
         let parts = |path: &Path| -> Vec<OsString> {
-            let named = path.components().filter(|it| matches!(it, Component::Normal(_) | Component::ParentDir));
-            named.rev().map(|it| it.as_os_str().to_owned()).collect()
+            let named = path.components().filter(|component| matches!(component, Component::Normal(_) | Component::ParentDir));
+            named.rev().map(|component| component.as_os_str().to_owned()).collect()
         };
-        let (mut done, mut left, mut links) = (PathBuf::from("/"), parts(path), 0);
+        let mut done = PathBuf::from("/");
+        let mut left = parts(path);
+        let mut links = 0;
         while let Some(part) = left.pop() {
             if part == ".." {
                 done.pop();
@@ -75,7 +77,7 @@ impl ContainerFiles {
             }
             let next = done.join(part);
             match self.place(&next).read_link() {
-                Ok(target) if !self.mounts.iter().any(|it| it.0 == next) => {
+                Ok(target) if !self.mounts.iter().any(|mount| mount.0 == next) => {
                     links += 1;
                     if links > MAX_LINKS {
                         return None;
@@ -93,7 +95,7 @@ impl ContainerFiles {
 
     /// Returns each directory of the container with its place on this host.
     pub(super) fn places(&self) -> Vec<(PathBuf, PathBuf)> {
-        let layers = self.layers.iter().map(|it| (PathBuf::from("/"), it.clone()));
+        let layers = self.layers.iter().map(|layer| (PathBuf::from("/"), layer.clone()));
         self.mounts.iter().cloned().chain(layers).collect()
     }
 
@@ -113,8 +115,8 @@ impl ContainerFiles {
         }
         // A lower layer can have a link where a higher one has a directory.
         let has = |layer: &&PathBuf| {
-            let mut dirs = path.ancestors().skip(1).filter(|it| it.parent().is_some());
-            open_under(layer, path).symlink_metadata().is_ok() && !dirs.any(|it| open_under(layer, it).is_symlink())
+            let mut dirs = path.ancestors().skip(1).filter(|dir| dir.parent().is_some());
+            open_under(layer, path).symlink_metadata().is_ok() && !dirs.any(|dir| open_under(layer, dir).is_symlink())
         };
         self.layers.iter().filter(has).map(|layer| open_under(layer, path)).collect()
     }

@@ -64,7 +64,7 @@ const LAYOUTS: [Layout; 3] = [
 /// Returns the setting that a variable stands for.
 pub(super) fn key_of(variable: &str, prefix: &str) -> Option<String> {
     let key = variable.strip_prefix(prefix)?.to_lowercase().replace('_', ".").replace("...", "-").replace("..", "_");
-    let is_known = ["listener.name.", "config.providers"].iter().any(|it| key.starts_with(it))
+    let is_known = ["listener.name.", "config.providers"].iter().any(|known_prefix| key.starts_with(known_prefix))
         || Release::all().any(|release| release.keys().contains_key(key.as_str()));
     is_known.then_some(key)
 }
@@ -84,7 +84,7 @@ impl IdleContainer {
     /// Returns the launch. Its configuration is the empty path if that is unknown.
     pub(super) fn launch(self, found_by: String) -> Launch {
         let named = Script::of_container(&self.command, &self.variables);
-        let named = named.and_then(|it| Some((self.file(it.config.as_ref()?)?, it.overrides, it.cwd)));
+        let named = named.and_then(|command| Some((self.file(command.config.as_ref()?)?, command.overrides, command.cwd)));
         let (config, overrides, cwd) = named.unwrap_or_else(|| (self.config().unwrap_or_default(), Vec::new(), None));
         let mut launch = Launch {
             overrides,
@@ -97,25 +97,25 @@ impl IdleContainer {
     }
 
     fn file(&self, path: impl AsRef<Path>) -> Option<PathBuf> {
-        Some(self.files.on_host(path.as_ref())).filter(|it| it.is_file())
+        Some(self.files.on_host(path.as_ref())).filter(|file| file.is_file())
     }
 
     fn config(&self) -> Option<PathBuf> {
         // A file of the image is a sample.
         let is_own =
-            |it: &PathBuf| self.files.is_mounted(it) || self.written.as_ref().is_some_and(|top| it.starts_with(top));
-        let generated = GENERATED_CONFIGS.iter().filter_map(|it| self.file(it)).find(is_own);
+            |file: &PathBuf| self.files.is_mounted(file) || self.written.as_ref().is_some_and(|top| file.starts_with(top));
+        let generated = GENERATED_CONFIGS.iter().filter_map(|config| self.file(config)).find(is_own);
         let is_final = self.files.mounts.iter().any(|(_, host)| Some(host) == generated.as_ref());
-        let Some(layout) = LAYOUTS.iter().find(|it| !is_final && self.file(it.start_script).is_some()) else {
+        let Some(layout) = LAYOUTS.iter().find(|layout| !is_final && self.file(layout.start_script).is_some()) else {
             return generated;
         };
         let Some(settings) = self.settings(layout) else {
             return generated;
         };
-        let modified = |file: &Path| file.metadata().and_then(|it| it.modified()).ok();
-        let edited_at = self.mounted_config(layout).and_then(|it| modified(&it));
+        let modified = |file: &Path| file.metadata().and_then(|stat| stat.modified()).ok();
+        let edited_at = self.mounted_config(layout).and_then(|config| modified(&config));
         let has_all = |file: Properties| settings.keys().all(|key| file.get(key).is_some());
-        if generated.as_deref().filter(|it| modified(it) >= edited_at).and_then(read).is_some_and(has_all) {
+        if generated.as_deref().filter(|file| modified(file) >= edited_at).and_then(read).is_some_and(has_all) {
             return generated;
         }
         provide_input(&self.derived_path, derived(settings, layout).encode("derived from the container's variables"));
@@ -130,17 +130,20 @@ impl IdleContainer {
     fn settings(&self, layout: &Layout) -> Option<BTreeMap<String, String>> {
         let mounted = self.mounted_config(layout);
         let has_variables = mounted.is_none() || layout.replacement.is_none();
-        let base = mounted.map_or(Some(Properties::default()), |it| read(&it))?;
-        let mut settings: BTreeMap<_, _> = base.entries.into_iter().map(|it| (it.key, it.value)).collect();
+        let base = mounted.map_or(Some(Properties::default()), |file| read(&file))?;
+        let mut settings: BTreeMap<_, _> = base.entries.into_iter().map(|property| (property.key, property.value)).collect();
         for (name, value) in variables_after(&self.command, &self.variables)? {
-            match (key_of(&name, layout.prefix).filter(|_| has_variables), value) {
+            if !has_variables {
+continue;
+}
+match (key_of(&name, layout.prefix), value) {
                 (Some(key), Some(value)) => settings.insert(key, value),
                 (Some(key), None) if COMPUTED_KEYS.contains(&key.as_str()) => settings.remove(&key),
                 (Some(_), None) => return None,
                 (None, _) => None,
             };
         }
-        ["process.roles", "zookeeper.connect"].iter().any(|it| settings.contains_key(*it)).then_some(settings)
+        ["process.roles", "zookeeper.connect"].iter().any(|key| settings.contains_key(*key)).then_some(settings)
     }
 }
 
@@ -154,7 +157,7 @@ fn derived(mut settings: BTreeMap<String, String>, layout: &Layout) -> Propertie
         settings.entry("log.dirs".to_owned()).or_insert_with(|| dirs.to_owned());
     }
     if let Some(advertised) = settings.get("advertised.listeners") {
-        let bound = |it: &str| Some(format!("{}://:{}", it.split_once("://")?.0, it.rsplit_once(':')?.1));
+        let bound = |listener: &str| Some(format!("{}://:{}", listener.split_once("://")?.0, listener.rsplit_once(':')?.1));
         let listeners = advertised.split(',').filter_map(bound).collect::<Vec<_>>().join(",");
         settings.entry("listeners".to_owned()).or_insert(listeners);
     }

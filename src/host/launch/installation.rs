@@ -55,18 +55,18 @@ const BROKER_WORDS: [&str; 6] = ["server", "broker", "controller", "kafka", "nod
 /// `notes` gets a sentence for each of Kafka's directories that cannot be entered.
 pub(crate) fn expand(root: &Path, pattern: &str, notes: &mut Vec<String>) -> Vec<PathBuf> {
     let mut found = vec![root.to_owned()];
-    for part in pattern.split('/').filter(|it| !it.is_empty()) {
+    for part in pattern.split('/').filter(|part| !part.is_empty()) {
         for dir in std::mem::take(&mut found) {
             let inside = if part.contains('*') {
                 dir.read_dir().map(|entries| {
-                    let names = entries.filter_map(|it| it.ok()?.file_name().into_string().ok());
+                    let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
                     let names = names.filter(|name| !name.starts_with('.') && is_match(part, name));
                     names.map(|name| dir.join(name)).collect::<BTreeSet<_>>()
                 })
             } else {
                 dir.join(part).metadata().map(|_| [dir.join(part)].into())
             };
-            let is_kafkas = ["kafka", "cloudera"].iter().any(|it| dir.to_string_lossy().contains(it));
+            let is_kafkas = ["kafka", "cloudera"].iter().any(|name| dir.to_string_lossy().contains(name));
             match inside {
                 Ok(paths) => found.extend(paths),
                 Err(error) if error.kind() == ErrorKind::PermissionDenied && is_kafkas => {
@@ -96,19 +96,19 @@ fn is_match(pattern: &str, name: &str) -> bool {
 
 /// Returns the directories that hold Kafka's jars, including the working directory and those in it.
 fn homes(root: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
-    let mut homes: Vec<PathBuf> = HOMES.iter().flat_map(|it| expand(root, it, notes)).collect();
+    let mut homes: Vec<PathBuf> = HOMES.iter().flat_map(|pattern| expand(root, pattern, notes)).collect();
     if let Ok(cwd) = std::env::current_dir() {
         let cwd = open_under(root, &cwd);
         homes.extend(expand(&cwd, "*kafka*", &mut Vec::new()));
         homes.push(cwd);
     }
-    homes.retain(|home| jar_dirs_in(home).iter().any(|it| has_broker_jar(it)));
+    homes.retain(|home| jar_dirs_in(home).iter().any(|dir| has_broker_jar(dir)));
     homes
 }
 
 /// Checks whether `dir` has the broker's own jar. Clients and tools bring only Kafka's libraries.
 fn has_broker_jar(dir: &Path) -> bool {
-    version_of_jar_dir(dir).is_some_and(|it| it.jar.starts_with("kafka_2."))
+    version_of_jar_dir(dir).is_some_and(|found| found.jar.starts_with("kafka_2."))
 }
 
 /// Returns the files that may be a broker's configuration. With each comes its rank, if it has one: of two files with the
@@ -118,7 +118,7 @@ pub(in crate::host) fn usual_configs(root: &Path, notes: &mut Vec<String>) -> Ve
     for path in [GENERATED].iter().chain(&USUAL_CONFIGS) {
         ranked.extend(expand(root, path, notes));
     }
-    let mut dirs: Vec<PathBuf> = SYSTEM_CONFIGS.iter().flat_map(|it| expand(root, it, notes)).collect();
+    let mut dirs: Vec<PathBuf> = SYSTEM_CONFIGS.iter().flat_map(|pattern| expand(root, pattern, notes)).collect();
     for home in homes(root, notes) {
         dirs.extend(HOME_CONFIGS.map(|dir| home.join(dir)));
     }
@@ -148,9 +148,9 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
     for home in config.ancestors().skip(2).take(3) {
         let dirs = jar_dirs_in(home);
         // Three levels up is only for `HOME/etc/kafka/kraft`.
-        let is_home = HOME_CONFIGS.iter().any(|it| config.parent() == Some(&home.join(it)))
+        let is_home = HOME_CONFIGS.iter().any(|dir| config.parent() == Some(&home.join(dir)))
             || config.parent().and_then(Path::parent) == Some(home);
-        if is_home && home != root && dirs.iter().any(|it| version_of_jar_dir(it).is_some()) {
+        if is_home && home != root && dirs.iter().any(|dir| version_of_jar_dir(dir).is_some()) {
             launch.add_jars(dirs, in_dir);
             return launch.server_logs.push(home.join("logs/server.log"));
         }
@@ -165,7 +165,7 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
         "mnt/shared",
         "tmp/strimzi.properties",
     ];
-    if !system.iter().any(|it| config.starts_with(root.join(it))) {
+    if !system.iter().any(|dir| config.starts_with(root.join(dir))) {
         return;
     }
     if launch.jar.is_some() {

@@ -35,13 +35,13 @@ fn containers_of(engine: ContainerEngine, root: &Path, max_age: Duration) -> Ans
 fn ask_for_containers(engine: ContainerEngine, root: &Path) -> Answer {
     let ids = engine.ask(&["ps", "--all", "--quiet", "--no-trunc"])?;
     let mut all: Vec<DockerContainer> = engine.inspect("container", &ids.split_whitespace().collect::<Vec<_>>())?;
-    let mounts = all.iter().flat_map(|it| it.mounts.iter().flatten());
-    let names: BTreeSet<&str> = mounts.map(|it| it.name.as_str()).filter(|name| !name.is_empty()).collect();
+    let mounts = all.iter().flat_map(|container| container.mounts.iter().flatten());
+    let names: BTreeSet<&str> = mounts.map(|mount| mount.name.as_str()).filter(|name| !name.is_empty()).collect();
     let volumes: Vec<EngineVolume> = engine.inspect("volume", &Vec::from_iter(names))?;
     for container in &mut all {
         container.complete(engine, root);
         let volume_of = |mount: &DockerMount| {
-            let volume = volumes.iter().find(|it| it.name == mount.name)?.clone();
+            let volume = volumes.iter().find(|volume| volume.name == mount.name)?.clone();
             let is_anonymous = match engine {
                 ContainerEngine::Docker => volume.has_made_up_name() && !container.host_config.names(&volume.name),
                 ContainerEngine::Podman => volume.is_anonymous,
@@ -49,7 +49,7 @@ fn ask_for_containers(engine: ContainerEngine, root: &Path) -> Answer {
             Some(EngineVolume { is_anonymous, ..volume })
         };
         let mounts = container.mounts.iter().flatten();
-        container.mounts = Some(mounts.map(|it| DockerMount { volume: volume_of(it), ..it.clone() }).collect());
+        container.mounts = Some(mounts.map(|mount| DockerMount { volume: volume_of(mount), ..mount.clone() }).collect());
     }
     Some(all)
 }
@@ -63,12 +63,13 @@ fn all_within(root: &Path, max_age: Duration, notes: &mut Vec<String>) -> Vec<Do
 
 /// Checks whether the host may have containers.
 pub(super) fn has_engine(root: &Path) -> bool {
-    docker_dir(root).join("containers").is_dir() || ContainerEngine::ALL.iter().any(|it| it.can_be_asked(root))
+    docker_dir(root).join("containers").is_dir() || ContainerEngine::ALL.iter().any(|engine| engine.can_be_asked(root))
 }
 
 /// Checks whether the host has Podman, and its containers are unknown.
 pub(crate) fn is_podman_silent() -> bool {
-    let (engine, root) = (ContainerEngine::Podman, Path::new("/"));
+    let engine = ContainerEngine::Podman;
+    let root = Path::new("/");
     engine.can_be_asked(root) && containers_of(engine, root, MAX_AGE).is_none()
 }
 
@@ -101,7 +102,7 @@ impl DockerContainer {
         if namespace("self").as_ref() == Some(&theirs) {
             return None;
         }
-        let has_process = |it: &Self| it.pid().and_then(|pid| namespace(&pid.to_string())).as_ref() == Some(&theirs);
+        let has_process = |container: &Self| container.pid().and_then(|pid| namespace(&pid.to_string())).as_ref() == Some(&theirs);
         let find = |max_age| all_within(root, max_age, &mut Vec::new()).into_iter().find(has_process);
         // The container may have started since the last list.
         find(MAX_AGE).or_else(|| find(Duration::ZERO))
@@ -116,7 +117,7 @@ impl DockerContainer {
             return Some(current);
         }
         match (containers_of(self.engine, &self.root, Duration::ZERO), self.engine) {
-            (Some(all), _) => all.into_iter().find(|it| it.id == self.id),
+            (Some(all), _) => all.into_iter().find(|other| other.id == self.id),
             (None, ContainerEngine::Docker) => docker_files::container(&self.root, &self.home),
             (None, ContainerEngine::Podman) => Some(self.clone()),
         }
@@ -125,7 +126,7 @@ impl DockerContainer {
     /// Returns the other containers of its engine.
     pub(super) fn others(&self) -> Vec<Self> {
         let all = Self::all(&self.root, &mut Vec::new()).into_iter();
-        all.filter(|it| it.engine == self.engine && it.id != self.id).collect()
+        all.filter(|other| other.engine == self.engine && other.id != self.id).collect()
     }
 
     /// Adds what the engine's answer does not say.

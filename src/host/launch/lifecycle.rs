@@ -95,7 +95,7 @@ impl DockerContainer {
     /// Returns the last run as its state shows it. A new start overwrites the exit code.
     fn run_in_state(&self) -> Option<EndedRun> {
         let at = self.state.finished_at()?;
-        let started_at = self.state.started_at().filter(|it| *it <= at);
+        let started_at = self.state.started_at().filter(|started_at| *started_at <= at);
         let exit = ContainerExit { started_at, at, status: started_at.map(|_| self.state.exit_code) };
         let is_out_of_memory = self.state.oom_killed && !exit.is_clean();
         Some(EndedRun { exit, is_out_of_memory })
@@ -124,11 +124,12 @@ impl DockerContainer {
     }
 
     fn process(&self) -> Option<ContainerProcess> {
-        let (proc, pid) = (self.root.join("proc"), self.pid()?);
+        let proc = self.root.join("proc");
+        let pid = self.pid()?;
         let namespace = |pid: u32| proc.join(format!("{pid}/ns/mnt")).read_link().ok();
         let may_be_inside = |other| namespace(other).zip(namespace(pid)).is_none_or(|(theirs, ours)| theirs == ours);
         let search = find_brokers(&proc);
-        let has_kafka = search.brokers.iter().any(|it| may_be_inside(it.pid) && may_catch_sigterm(&proc, it.pid));
+        let has_kafka = search.brokers.iter().any(|broker| may_be_inside(broker.pid) && may_catch_sigterm(&proc, broker.pid));
         Some(ContainerProcess { pid, may_have_kafka: has_kafka || search.hidden > 0 })
     }
 }
@@ -143,13 +144,13 @@ fn may_catch_sigterm(proc: &Path, pid: u32) -> bool {
 impl Launch {
     /// Returns the engine and the name of the broker's container.
     pub(crate) fn engine_container(&self) -> Option<(ContainerEngine, &str)> {
-        self.docker.as_ref().map(|it| (it.engine, it.name()))
+        self.docker.as_ref().map(|container| (container.engine, container.name()))
     }
 
     /// Checks whether the container's engine can start the broker at any moment. `None` if it has no engine.
     pub(crate) fn is_start_pending(&self) -> Option<bool> {
         let by_engine = || Some(self.docker.as_ref()?.now()?.is_starting());
-        self.pod.map(|it| !it.is_held()).or_else(by_engine)
+        self.pod.map(|pod| !pod.is_held()).or_else(by_engine)
     }
 
     /// Returns the start that Docker or Podman has begun. The broker must be known to be down.
@@ -161,10 +162,10 @@ impl Launch {
 
     /// Checks whether the container may be in a crash loop, where Kafka and the entry script take turns within seconds.
     pub(crate) fn may_be_looping(&self, now: Timestamp) -> bool {
-        self.docker.as_ref().is_some_and(|it| {
-            let is_young = it.state.started_at().is_some_and(|at| now.0 - at.0 < SHORT_RUN_MS);
-            let restarts = it.restart_count > 0 || it.host_config.has_restart_policy();
-            it.is_starting() && (self.pid.is_none() || is_young && restarts)
+        self.docker.as_ref().is_some_and(|container| {
+            let is_young = container.state.started_at().is_some_and(|at| now.0 - at.0 < SHORT_RUN_MS);
+            let restarts = container.restart_count > 0 || container.host_config.has_restart_policy();
+            container.is_starting() && (self.pid.is_none() || is_young && restarts)
         })
     }
 
@@ -176,8 +177,8 @@ impl Launch {
     /// Checks whether process `pid` belongs to the container, while that runs its entry script.
     pub(in crate::host) fn is_in_entry_script(&self, pid: u32) -> bool {
         let Some(own) = &self.docker else { return false };
-        DockerContainer::of_process(&own.root, pid).is_some_and(|it| {
-            it.id == own.id && it.is_starting() && it.process().is_some_and(|process| !process.may_have_kafka)
+        DockerContainer::of_process(&own.root, pid).is_some_and(|container| {
+            container.id == own.id && container.is_starting() && container.process().is_some_and(|process| !process.may_have_kafka)
         })
     }
 

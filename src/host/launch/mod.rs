@@ -124,14 +124,14 @@ impl Launch {
                 source: std::io::Error::other("not a regular file"),
             });
         }
-        let of_krescue = |name: &str| own_variable(name).filter(|_| !self.is_in_container());
+        let of_krescue = |name: &str| if self.is_in_container() { None } else { own_variable(name) };
         let environment = Environment {
             variable: &|name| self.variables.get(name).cloned().or_else(|| of_krescue(name)),
             on_host: &|path| self.on_host(path),
         };
         let mut broker = read(&self.config, &self.overrides, cwd, &environment)?;
         if let Some(files) = self.own_files() {
-            let metadata_dir = broker.metadata_log_dir.iter_mut().map(|it| &mut it.value);
+            let metadata_dir = broker.metadata_log_dir.iter_mut().map(|dir| &mut dir.value);
             for dir in broker.log_dirs.value.iter_mut().chain(metadata_dir) {
                 *dir = files.on_host(dir);
             }
@@ -140,7 +140,7 @@ impl Launch {
         if self.is_config_derived && broker.node_id.is_none() {
             // The pod's command computes the id, and Kafka starts only if it is that of the log dirs.
             let id = Identity::read(&broker.log_dirs.value).node_id;
-            broker.node_id = id.map(|it| Sourced::new(it, Source::Detected { how: "meta.properties".to_owned() }));
+            broker.node_id = id.map(|id| Sourced::new(id, Source::Detected { how: "meta.properties".to_owned() }));
         }
         Ok(Candidate {
             pid: self.pid,
@@ -151,7 +151,7 @@ impl Launch {
     }
 
     fn log_dir_overrides(&self) -> impl Iterator<Item = &(String, String)> {
-        self.overrides.iter().filter(|it| it.0.contains("log.dir"))
+        self.overrides.iter().filter(|setting| setting.0.contains("log.dir"))
     }
 
     fn own_files(&self) -> Option<&ContainerFiles> {
@@ -165,8 +165,8 @@ impl Launch {
 
     /// Checks whether `number` is in the value of one of the broker's variables.
     pub(crate) fn has_in_environment(&self, number: &str) -> bool {
-        let mut numbers = self.variables.values().flat_map(|it| it.split(|c: char| !c.is_ascii_digit()));
-        numbers.any(|it| it == number)
+        let mut numbers = self.variables.values().flat_map(|text| text.split(|c: char| !c.is_ascii_digit()));
+        numbers.any(|candidate| candidate == number)
     }
 
     /// Returns the path by which the broker knows a directory of this host.
@@ -176,7 +176,7 @@ impl Launch {
 
     /// Returns this host's path of a path that the broker names.
     pub(crate) fn on_host(&self, path: &Path) -> PathBuf {
-        self.own_files().map_or_else(|| path.to_owned(), |it| it.on_host(path))
+        self.own_files().map_or_else(|| path.to_owned(), |files| files.on_host(path))
     }
 
     /// Returns how the broker sees this host.
@@ -202,10 +202,10 @@ impl Launch {
     pub(super) fn server_log(&self) -> Option<&Path> {
         let written = |path: &PathBuf| {
             let stat = path.metadata().ok()?;
-            stat.modified().ok().filter(|_| stat.len() > 0)
+            if stat.len() > 0 { stat.modified().ok() } else { None }
         };
         let logs = self.server_logs.iter().rev();
-        let newest = logs.filter_map(|it| Some((written(it)?, it))).max_by_key(|it| it.0);
+        let newest = logs.filter_map(|log| Some((written(log)?, log))).max_by_key(|dated_log| dated_log.0);
         newest.map(|(_, path)| path.as_path())
     }
 

@@ -24,8 +24,8 @@ impl Launch {
         let Some(container) = &self.docker else { return Vec::new() };
         let others = container.others();
         let mut volumes = volumes_of(container.engine, &container.root, &mut Vec::new());
-        volumes.retain(|it| {
-            it.has_made_up_name() && !others.iter().chain([container]).any(|user| user.has_volume(&it.name))
+        volumes.retain(|volume| {
+            volume.has_made_up_name() && !others.iter().chain([container]).any(|user| user.has_volume(&volume.name))
         });
         let mut found = Vec::new();
         for inside in log_dirs.iter().map(|dir| self.as_seen_by_broker(dir)) {

@@ -52,7 +52,7 @@ impl DockerContainer {
 
     fn publishes(&self, port: u16) -> bool {
         let mut published = self.network_settings.ports.iter().flat_map(BTreeMap::values).flatten().flatten();
-        published.any(|it| it.host_port.parse() == Ok(port))
+        published.any(|binding| binding.host_port.parse() == Ok(port))
     }
 
     fn namespace(&self) -> Option<Namespace> {
@@ -60,17 +60,18 @@ impl DockerContainer {
     }
 
     fn is_named(&self, host: &str, network: &str, endpoint: &Endpoint) -> bool {
-        let short = host.strip_suffix(network).and_then(|it| it.strip_suffix('.')).unwrap_or(host);
+        let short = host.strip_suffix(network).and_then(|rest| rest.strip_suffix('.')).unwrap_or(host);
         let mut names = endpoint.aliases.iter().flatten().map(String::as_str).chain([self.name(), self.host_name()]);
         host == endpoint.ip_address
-            || !DEFAULT_BRIDGES.contains(&network) && names.any(|it| it.eq_ignore_ascii_case(short))
+            || !DEFAULT_BRIDGES.contains(&network) && names.any(|name| name.eq_ignore_ascii_case(short))
     }
 
     /// Returns the addresses of `host` in the container's `/etc/hosts`, which has those of `--add-host` and `--link`.
     fn in_hosts_file(&self, host: &str) -> Vec<IpAddr> {
         let address = |line: &str| {
             let mut words = line.split('#').next()?.split_whitespace();
-            words.next()?.parse().ok().filter(|_| words.any(|it| it.eq_ignore_ascii_case(host)))
+            let ip = words.next()?.parse().ok()?;
+words.any(|name| name.eq_ignore_ascii_case(host)).then_some(ip)
         };
         read_text(&self.hosts_file()).unwrap_or_default().lines().filter_map(address).collect()
     }
@@ -78,21 +79,21 @@ impl DockerContainer {
     /// Returns the way to `host`, or `None` if only this host's own way is known.
     pub(super) fn route(&self, host: &str, port: u16) -> Option<io::Result<NetworkPath>> {
         let mut all = Self::all(&self.root, &mut Vec::new());
-        all.retain(|it| it.engine == self.engine);
+        all.retain(|container| container.engine == self.engine);
         // Compose gives a recreated container the same name.
-        let own = all.iter().find(|it| it.name() == self.name()).filter(|it| !it.is_on("host"))?;
+        let own = all.iter().find(|container| container.name() == self.name()).filter(|container| !container.is_on("host"))?;
         let path = |ips: Vec<IpAddr>, namespace| {
             let addresses: Vec<_> = ips.into_iter().map(|ip| SocketAddr::new(ip, port)).collect();
             (!addresses.is_empty()).then_some(Ok(NetworkPath { addresses, namespace }))
         };
-        let endpoints = all.iter().flat_map(|peer| peer.endpoints().map(move |(network, it)| (peer, network, it)));
+        let endpoints = all.iter().flat_map(|peer| peer.endpoints().map(move |(network, endpoint)| (peer, network, endpoint)));
         let mut peers = endpoints.filter(|(_, network, _)| own.is_on(network));
         let literal = if host == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { host.parse::<IpAddr>().ok() };
         if let Some(ip) = literal.filter(IpAddr::is_loopback) {
             // A broker advertises a published port as localhost, for the clients on this host.
             let is_inside =
-                is_listening(&self.root.join("proc"), own.pid()?, &[port]) && !peers.any(|it| it.0.publishes(port));
-            return path(vec![ip], own.namespace().filter(|_| is_inside)?);
+                is_listening(&self.root.join("proc"), own.pid()?, &[port]) && !peers.any(|peer| peer.0.publishes(port));
+            return if is_inside { path(vec![ip], own.namespace()?) } else { None };
         }
         // Another container may have the address that a stopped one has left in its file.
         let is_outdated = own.pid().is_none() && host == own.host_name();
@@ -100,13 +101,16 @@ impl DockerContainer {
             return Some(found);
         }
         let named = peers.filter(|(peer, network, endpoint)| peer.is_named(host, network, endpoint));
-        if let Some((peer, _, endpoint)) = named.min_by_key(|it| it.0.pid().is_none()) {
+        if let Some((peer, _, endpoint)) = named.min_by_key(|peer| peer.0.pid().is_none()) {
             return match peer.namespace() {
                 Some(theirs) => path(vec![endpoint.ip_address.parse().ok()?], own.namespace().unwrap_or(theirs)),
                 None => Some(Err(io::Error::other(format!("the container {} is not running", peer.name())))),
             };
         }
-        let namespace = own.namespace().filter(|_| literal.is_none() && self.engine == ContainerEngine::Docker)?;
+        if literal.is_some() || self.engine != ContainerEngine::Docker {
+return None;
+}
+let namespace = own.namespace()?;
         path(namespace.look_up(DOCKER_DNS, host).ok()?, namespace)
     }
 }

@@ -53,7 +53,7 @@ impl LastBroker {
             return;
         }
         let overrides = launch.overrides.iter().cloned();
-        let keeps_log_dirs = launch.removal(candidate).is_some_and(|it| it.dirs.is_empty());
+        let keeps_log_dirs = launch.removal(candidate).is_some_and(|removal| removal.dirs.is_empty());
         let last = Self {
             config: launch.config.clone(),
             pid: launch.pid,
@@ -64,7 +64,7 @@ impl LastBroker {
             jar: launch.jar.as_ref().map(|(jar, _)| jar.jar.clone()),
             server_log: open_log(launch, known),
             container: launch.container.clone(),
-            docker: launch.docker.as_ref().map(DockerContainer::names).filter(|_| keeps_log_dirs),
+            docker: if keeps_log_dirs { launch.docker.as_ref().map(DockerContainer::names) } else { None },
         };
         // A path through `/proc` ends with the process, and another process can get its id.
         let is_lasting = !last.log_dirs.iter().any(|dir| dir.starts_with("/proc"));
@@ -105,9 +105,9 @@ impl LastBroker {
 
 /// Returns the file that the running broker logs to. A broker can have 100,000 files open, so a known answer is reused.
 fn open_log(launch: &Launch, known: Option<&LastBroker>) -> Option<PathBuf> {
-    let known = known.filter(|it| it.config == launch.config);
-    let before = known.and_then(|it| it.server_log.clone());
-    if known.is_some_and(|it| it.pid == launch.pid) && before.as_ref().is_some_and(|it| it.ends_with("server.log")) {
+    let known = known.filter(|last| last.config == launch.config);
+    let before = known.and_then(|last| last.server_log.clone());
+    if known.is_some_and(|last| last.pid == launch.pid) && before.as_ref().is_some_and(|log| log.ends_with("server.log")) {
         return before;
     }
     let pid = launch.pid?;
@@ -117,5 +117,5 @@ fn open_log(launch: &Launch, known: Option<&LastBroker>) -> Option<PathBuf> {
             _ => path,
         }
     });
-    found.filter(|it| !it.starts_with("/proc")).or(before)
+    found.filter(|log| !log.starts_with("/proc")).or(before)
 }

@@ -41,13 +41,14 @@ pub(crate) struct RemovedDir {
 impl Launch {
     /// Returns `None` unless the broker is in a container of Docker or Podman.
     pub(crate) fn removal(&self, candidate: &Candidate) -> Option<Removal> {
-        let (container, unit) = (self.docker.as_ref()?, self.container_unit.as_ref());
+        let container = self.docker.as_ref()?;
+        let unit = self.container_unit.as_ref();
         let is_automatic = container.is_removed_at_exit();
         let is_replaced = is_automatic || unit.is_some_and(ContainerUnit::removes_container);
         let prunes = unit.is_some_and(ContainerUnit::prunes_containers);
         let others = std::cell::LazyCell::new(|| container.others());
         let is_neighbor =
-            |it: &DockerContainer| unit.is_some_and(|it| it.runs_project) && it.project() == container.project();
+            |other: &DockerContainer| unit.is_some_and(|unit| unit.runs_project) && other.project() == container.project();
         let removed = |on_host: &PathBuf| {
             let inside = self.as_seen_by_broker(on_host);
             let storage = container.storage_of(&inside);
@@ -57,11 +58,11 @@ impl Launch {
                 Storage::Layer => (is_replaced, true),
                 Storage::Volume { name, is_anonymous, .. } => {
                     let is_asked =
-                        is_automatic && *is_anonymous || unit.is_some_and(|it| it.removes_volume(name, *is_anonymous));
+                        is_automatic && *is_anonymous || unit.is_some_and(|unit| unit.removes_volume(name, *is_anonymous));
                     // Docker deletes no volume that another container has.
-                    let keeps = |it: &DockerContainer| it.has_volume(name) && !is_neighbor(it) && !prunes;
+                    let keeps = |other: &DockerContainer| other.has_volume(name) && !is_neighbor(other) && !prunes;
                     let is_deleted = is_replaced && is_asked && !others.iter().any(keeps);
-                    let is_left = is_replaced && *is_anonymous && !unit.is_some_and(|it| it.mounts(name));
+                    let is_left = is_replaced && *is_anonymous && !unit.is_some_and(|unit| unit.mounts(name));
                     (is_deleted || is_left, is_deleted)
                 }
             };
@@ -70,8 +71,8 @@ impl Launch {
         let broker = &candidate.broker;
         let configured =
             if candidate.has_configured_log_dirs() { &broker.log_dirs.value } else { &candidate.replaced_log_dirs };
-        let metadata_dir = broker.metadata_log_dir.iter().map(|it| &it.value).filter(|it| !configured.contains(it));
-        let project = unit.filter(|it| it.runs_project).into_iter().flat_map(|_| others.iter());
+        let metadata_dir = broker.metadata_log_dir.iter().map(|dir| &dir.value).filter(|dir| !configured.contains(dir));
+        let project = unit.filter(|unit| unit.runs_project).into_iter().flat_map(|_| others.iter());
         Some(Removal {
             engine: container.engine,
             container: container.name().to_owned(),
@@ -79,9 +80,9 @@ impl Launch {
             is_running: container.pid().is_some(),
             is_automatic,
             prunes,
-            unit: unit.map(|it| it.name.clone()),
+            unit: unit.map(|unit| unit.name.clone()),
             dirs: configured.iter().chain(metadata_dir).filter_map(removed).collect(),
-            neighbors: project.filter(|it| is_neighbor(it) && it.pid().is_some()).map(|it| it.name().into()).collect(),
+            neighbors: project.filter(|other| is_neighbor(other) && other.pid().is_some()).map(|other| other.name().into()).collect(),
         })
     }
 

@@ -30,7 +30,7 @@ impl Launch {
             }
             return files;
         }
-        let config = config.and_then(|it| std::path::absolute(it).ok());
+        let config = config.and_then(|path| std::path::absolute(path).ok());
         let dirs = self.log_dirs_of(Path::new("/"), config.as_deref());
         files.extend(self.logs_in(&dirs, config.as_deref()));
         files.extend(dirs.iter().flat_map(|dir| DAEMON_OUTPUTS.map(|name| dir.join(name))));
@@ -46,7 +46,7 @@ impl Launch {
         if is_packaged(root, &self.config) {
             files.extend(expand(root, CLOUDERA_LOG, &mut Vec::new()));
         }
-        files.retain(|it| it.is_file() && !self.server_logs.contains(it));
+        files.retain(|file| file.is_file() && !self.server_logs.contains(file));
         self.server_logs.extend(files);
     }
 
@@ -55,12 +55,12 @@ impl Launch {
         let usual = dirs.iter().flat_map(|dir| NAMES.map(|name| dir.join(name)));
         let mut files: Vec<PathBuf> = usual.collect();
         let options = self.variables.get("KAFKA_LOG4J_OPTS");
-        let options = options.into_iter().flat_map(|it| it.split_whitespace());
-        let named = options.filter_map(|it| it.split_once('='));
+        let options = options.into_iter().flat_map(|text| text.split_whitespace());
+        let named = options.filter_map(|option| option.split_once('='));
         let named = named.filter(|(key, _)| key.contains(".configuration"));
         let named = named.map(|(_, file)| PathBuf::from(file.trim_start_matches("file:")));
-        let beside = config.into_iter().flat_map(|it| LOG4J.map(|name| it.with_file_name(name)));
-        for text in named.chain(beside).filter_map(|it| read_text(&it).ok()) {
+        let beside = config.into_iter().flat_map(|path| LOG4J.map(|name| path.with_file_name(name)));
+        for text in named.chain(beside).filter_map(|file| read_text(&file).ok()) {
             let Some(file) = main_file(&text) else {
                 continue;
             };
@@ -99,7 +99,7 @@ impl Launch {
 /// Checks whether a configuration is where packages, roles and cluster managers put one.
 fn is_packaged(root: &Path, config: &Path) -> bool {
     let dirs = ["etc", "opt", "usr", "var/snap", "var/run", "run"];
-    dirs.iter().any(|it| config.starts_with(root.join(it)))
+    dirs.iter().any(|dir| config.starts_with(root.join(dir)))
 }
 
 /// Returns the file of Kafka's main appender in a configuration of log4j 1 or 2, as properties or YAML.

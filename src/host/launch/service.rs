@@ -40,7 +40,7 @@ impl BrokerService {
         };
         name.starts_with(char::is_alphanumeric)
             && !name.ends_with(':')
-            && name.chars().all(|it| it.is_alphanumeric() || "-_.:@\\".contains(it))
+            && name.chars().all(|character| character.is_alphanumeric() || "-_.:@\\".contains(character))
     }
 }
 
@@ -48,21 +48,21 @@ impl Launch {
     /// Sets the service of a broker that is or was in a container, and adds the output that only its engine has.
     pub(super) fn add_container_service(&mut self, root: &Path) {
         self.server_logs
-            .extend(self.docker.as_ref().filter(|it| it.log_file().is_none()).and_then(DockerContainer::output));
+            .extend(self.docker.as_ref().filter(|container| container.log_file().is_none()).and_then(DockerContainer::output));
         self.service = self.pod.map(BrokerService::Pod);
         let Some(names) = self.docker.as_ref().map(DockerContainer::names).or_else(|| self.last_container.clone())
         else {
             return;
         };
         // systemd ignores the stop of an inactive unit, and the start of an active one.
-        let is_running = self.docker.as_ref().is_some_and(|it| it.pid().is_some());
-        self.container_unit = ContainerUnit::of(root, &names).filter(|it| match it.is_active {
-            Some(true) => is_running || !it.outlasts_container,
+        let is_running = self.docker.as_ref().is_some_and(|container| container.pid().is_some());
+        self.container_unit = ContainerUnit::of(root, &names).filter(|unit| match unit.is_active {
+            Some(true) => is_running || !unit.outlasts_container,
             Some(false) => !is_running,
             None => true,
         });
-        let unit = self.container_unit.as_ref().map(|it| BrokerService::Systemd(it.name.clone()));
-        let container = self.docker.as_ref().map(|it| BrokerService::Container(it.engine, names.name));
+        let unit = self.container_unit.as_ref().map(|unit| BrokerService::Systemd(unit.name.clone()));
+        let container = self.docker.as_ref().map(|container| BrokerService::Container(container.engine, names.name));
         self.service = unit.or(container).filter(BrokerService::has_plain_name);
     }
 }
@@ -84,34 +84,34 @@ impl Launches {
 
     fn on_host(&self, launch: &Launch, seen_unit: Option<&str>) -> Option<BrokerService> {
         let config = real_path(&launch.config);
-        let defined = self.found.iter().filter(|it| it.pid.is_none() && it.unit.is_some());
-        let ours: Vec<&Launch> = defined.filter(|it| real_path(&it.config) == config).collect();
-        let seen = ours.iter().find(|it| it.unit.as_deref() == seen_unit);
-        let unit = seen.or_else(|| ours.first().filter(|_| ours.len() == 1));
+        let defined = self.found.iter().filter(|other| other.pid.is_none() && other.unit.is_some());
+        let ours: Vec<&Launch> = defined.filter(|other| real_path(&other.config) == config).collect();
+        let seen = ours.iter().find(|other| other.unit.as_deref() == seen_unit);
+        let unit = if ours.len() == 1 { ours.first() } else { seen };
         // A unit that a package has left disabled yields to a program that someone has set up.
-        if unit.is_none_or(|it| it.standing == Standing::Packaged)
+        if unit.is_none_or(|unit| unit.standing == Standing::Packaged)
             && let Some(program) = self.program_of(&config)
         {
             return Some(BrokerService::Supervisord(program));
         }
-        let unclear = self.unclear_units.iter().find(|it| Some(it.as_str()) == seen_unit);
+        let unclear = self.unclear_units.iter().find(|name| Some(name.as_str()) == seen_unit);
         let name = unclear.cloned().or_else(|| unit?.unit.clone());
         name.or_else(|| snap_unit(&self.root, &config)).map(BrokerService::Systemd)
     }
 
     fn program_of(&self, config: &Path) -> Option<SupervisedProgram> {
         let mut programs = programs(&self.root);
-        programs.retain(|it| it.configs.iter().any(|it| real_path(it) == config));
+        programs.retain(|program| program.configs.iter().any(|path| real_path(path) == config));
         programs.dedup();
-        programs.pop().filter(|_| programs.is_empty())
+        if programs.len() == 1 { programs.pop() } else { None }
     }
 }
 
 fn programs(root: &Path) -> Vec<SupervisedProgram> {
-    let files = SUPERVISORD_FILES.iter().flat_map(|it| expand(root, it, &mut Vec::new()));
-    let (files, open): (Vec<_>, Vec<_>) = files.partition(|it| is_protected(it));
+    let files = SUPERVISORD_FILES.iter().flat_map(|pattern| expand(root, pattern, &mut Vec::new()));
+    let (files, open): (Vec<_>, Vec<_>) = files.partition(|file| is_protected(file));
     // supervisorctl loads the code that its main configuration names.
-    if open.iter().any(|it| it.ends_with("supervisord.conf") && it.exists()) {
+    if open.iter().any(|file| file.ends_with("supervisord.conf") && file.exists()) {
         return Vec::new();
     }
     SupervisedProgram::all_in(&files)
@@ -130,7 +130,7 @@ fn console_log(program: &SupervisedProgram) -> Option<PathBuf> {
 pub(super) fn console_log_of_process(pid: u32) -> Option<PathBuf> {
     let environment = std::fs::read(format!("/proc/{pid}/environ")).ok()?;
     let environment = String::from_utf8_lossy(&environment);
-    let name = environment.split('\0').find_map(|it| it.strip_prefix("SUPERVISOR_PROCESS_NAME="))?;
+    let name = environment.split('\0').find_map(|variable| variable.strip_prefix("SUPERVISOR_PROCESS_NAME="))?;
     let mut programs = programs(Path::new("/"));
     programs.retain(|program| program.name.rsplit(':').next() == Some(name));
     programs.dedup();

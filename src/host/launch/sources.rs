@@ -109,8 +109,8 @@ impl Launches {
     }
 
     fn of_log_dirs(context: &Context, candidate: &Candidate) -> Launch {
-        let last = (context.settings.state_dir.as_ref()).and_then(|it| LastBroker::read(&it.value));
-        let last = last.filter(|it| it.log_dirs == candidate.broker.log_dirs.value);
+        let last = (context.settings.state_dir.as_ref()).and_then(|dir| LastBroker::read(&dir.value));
+        let last = last.filter(|last| last.log_dirs == candidate.broker.log_dirs.value);
         let mut launch = Self::container_of(candidate).or_else(|| Some(last?.launch())).unwrap_or_default();
         launch.add_container_service(Path::new("/"));
         launch
@@ -119,9 +119,9 @@ impl Launches {
     fn of_configured(context: &Context, candidate: &Candidate, config: &Path) -> Launch {
         let mut launches = Self::of_host(context);
         // The instances of a template unit can share one configuration.
-        launches.found.order_by_key(|it| {
-            let is_same_process = it.pid.is_some() && it.pid == candidate.pid;
-            (!is_same_process, it.unit.is_some() && it.unit != candidate.unit)
+        launches.found.order_by_key(|other| {
+            let is_same_process = other.pid.is_some() && other.pid == candidate.pid;
+            (!is_same_process, other.unit.is_some() && other.unit != candidate.unit)
         });
         let mut launch = launches.of_config(config, None);
         // The path of a container's configuration changes when it is recreated, and may change at each start.
@@ -136,11 +136,11 @@ impl Launches {
             launch = Launch { is_config_derived: !config.exists(), ..container };
         }
         if launch.standing != Standing::Intended && candidate.has_configured_log_dirs() {
-            let differs = |it: &Launch| {
-                it.standing == Standing::Alternative && it.log_dir_overrides().ne(launch.log_dir_overrides())
+            let differs = |other: &Launch| {
+                other.standing == Standing::Alternative && other.log_dir_overrides().ne(launch.log_dir_overrides())
             };
             let other = launches.with_config(config).into_iter().find(differs);
-            launch.unclear_service = launches.unclear_service.take().or(other.map(|it| it.found_by));
+            launch.unclear_service = launches.unclear_service.take().or(other.map(|other| other.found_by));
         }
         launches.add_service(&mut launch, candidate.unit.as_deref());
         LastBroker::remember(context, &launch, candidate, launches.last.as_ref());
@@ -170,7 +170,7 @@ impl Launches {
     fn with_config(&self, config: &Path) -> Vec<Launch> {
         let config = real_path(config);
         let all = self.found.iter().cloned().chain(self.last.iter().map(LastBroker::launch));
-        all.filter(|it| real_path(&it.config) == config).collect()
+        all.filter(|launch| real_path(&launch.config) == config).collect()
     }
 
     fn add_process(&mut self, proc: &Path, process: &BrokerProcess) {
@@ -204,7 +204,7 @@ impl Launches {
                 ));
             }
         };
-        let on_host = |path: PathBuf| container.as_ref().map(|it| it.on_host(&path)).unwrap_or(path);
+        let on_host = |path: PathBuf| container.as_ref().map(|files| files.on_host(&path)).unwrap_or(path);
         let place = format!("class path of process {pid}");
         let jar_dirs: Vec<PathBuf> = process.jar_dirs(proc).into_iter().map(on_host).collect();
         let mut launch = Launch {
@@ -228,14 +228,14 @@ impl Launches {
             let standing = match (unit.commands.len(), unit.unreadable.len()) {
                 (1, 0) if unit.is_untouched => Standing::Packaged,
                 (1, 0) => Standing::Intended,
-                (2.., _) if self.found.iter().all(|it| it.pid.is_none()) => Standing::Alternative,
+                (2.., _) if self.found.iter().all(|launch| launch.pid.is_none()) => Standing::Alternative,
                 _ => Standing::Possible,
             };
-            let is_running = self.found.iter().any(|it| it.unit.as_ref() == Some(&name));
+            let is_running = self.found.iter().any(|launch| launch.unit.as_ref() == Some(&name));
             if !is_running {
                 self.note_gaps(&name, &unit.commands, &unit.unreadable);
             }
-            if unit.commands.iter().all(|it| it.config.is_none()) {
+            if unit.commands.iter().all(|command| command.config.is_none()) {
                 self.unclear_units.push(name.clone());
             }
             for command in unit.commands {
@@ -257,16 +257,16 @@ impl Launches {
         for pattern in SERVICE_SCRIPTS {
             files.extend(expand(&self.root, pattern, &mut self.notes));
         }
-        let shared = SHARED_SCRIPTS.iter().flat_map(|it| expand(&self.root, it, &mut Vec::new()));
-        files.extend(shared.filter(|it| read_text(it).is_ok_and(|text| text.contains("kafka"))));
+        let shared = SHARED_SCRIPTS.iter().flat_map(|pattern| expand(&self.root, pattern, &mut Vec::new()));
+        files.extend(shared.filter(|file| read_text(file).is_ok_and(|text| text.contains("kafka"))));
         let mut seen = BTreeSet::new();
-        for file in files.into_iter().filter(|it| seen.insert(real_path(it))) {
+        for file in files.into_iter().filter(|file| seen.insert(real_path(file))) {
             let name = file.display().to_string();
             let script = Script::read(Path::new("/"), &file);
             self.note_gaps(&name, &script.found, &script.unreadable);
             let standing = match (script.found.len(), script.unreadable.len()) {
                 (1, 0) => Standing::Packaged,
-                (2.., _) if self.found.iter().all(|it| it.pid.is_none()) => Standing::Alternative,
+                (2.., _) if self.found.iter().all(|launch| launch.pid.is_none()) => Standing::Alternative,
                 _ => Standing::Possible,
             };
             for command in script.found {
@@ -289,10 +289,10 @@ impl Launches {
                 file.display()
             )
         }));
-        if commands.iter().any(|it| it.config.is_none()) {
+        if commands.iter().any(|command| command.config.is_none()) {
             self.unclear_service.get_or_insert_with(|| service.to_owned());
         }
-        let unnamed = commands.iter().find(|it| it.config.is_none() && unreadable.is_empty());
+        let unnamed = commands.iter().find(|command| command.config.is_none() && unreadable.is_empty());
         self.notes.extend(unnamed.map(|command| {
             format!(
                 "The configuration and log dirs of {service} are unknown: krescue cannot work out the command in {} \

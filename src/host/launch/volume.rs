@@ -46,12 +46,12 @@ impl EngineVolume {
     }
 
     pub(super) fn is_in_memory(&self) -> bool {
-        self.options.as_ref().is_some_and(|it| matches!(it.kind.as_str(), "tmpfs" | "ramfs"))
+        self.options.as_ref().is_some_and(|options| matches!(options.kind.as_str(), "tmpfs" | "ramfs"))
     }
 
     /// Checks whether its files are on a disk or a share that is mounted only while a container runs.
     pub(super) fn needs_mount(&self) -> bool {
-        let has_device = self.options.as_ref().is_some_and(|it| !it.device.is_empty());
+        let has_device = self.options.as_ref().is_some_and(|options| !options.device.is_empty());
         has_device && self.bound_dir().is_none() && !self.is_in_memory()
     }
 

@@ -22,7 +22,8 @@ pub(crate) fn fetch_committed(
         let quorum = client.quorum().await?;
         Ok(client.metadata_log(address, &node.cluster_id(), &quorum).await?)
     };
-    let (runtime, mut errors) = (runtime()?, Vec::new());
+    let runtime = runtime()?;
+    let mut errors = Vec::new();
     for address in parsed(own_addresses(node)).chain(parsed(other_controllers(node))) {
         match runtime.block_on(fetch(&address)) {
             Ok(files) => return Ok(Ok(files)),
@@ -33,18 +34,18 @@ pub(crate) fn fetch_committed(
 }
 
 pub(crate) fn parsed(addresses: Vec<String>) -> impl Iterator<Item = Address> {
-    addresses.into_iter().filter_map(|it| Address::parse(&it).ok())
+    addresses.into_iter().filter_map(|address| Address::parse(&address).ok())
 }
 
 /// Returns the addresses of the other controllers, from the configuration and from the voter records.
 pub(crate) fn other_controllers(node: &LocalNode) -> Vec<String> {
     let own = own_addresses(node);
-    let voters = node.list("controller.quorum.voters").filter_map(|it| it.split_once('@'));
+    let voters = node.list("controller.quorum.voters").filter_map(|voter| voter.split_once('@'));
     let voters = voters.filter(|(id, _)| id.trim().parse() != Ok(node.id())).map(|(_, address)| address);
     let servers = node.list("controller.quorum.bootstrap.servers");
-    let configured = voters.chain(servers.filter(|it| !own.iter().any(|own| own == it)));
-    let recorded = node.records.voters.iter().flatten().filter(|it| it.id != node.id());
-    let recorded = recorded.filter_map(|it| it.endpoints.first().map(address_text));
+    let configured = voters.chain(servers.filter(|server| !own.iter().any(|own| own == server)));
+    let recorded = node.records.voters.iter().flatten().filter(|voter| voter.id != node.id());
+    let recorded = recorded.filter_map(|voter| voter.endpoints.first().map(address_text));
     let mut addresses: Vec<String> = Vec::new();
     for address in configured.map(str::to_owned).chain(recorded) {
         if !addresses.contains(&address) {
@@ -58,13 +59,14 @@ pub(crate) fn other_controllers(node: &LocalNode) -> Vec<String> {
 pub(crate) fn own_addresses(node: &LocalNode) -> Vec<String> {
     let own = format!("{}@", node.id());
     let voters = node.list("controller.quorum.voters");
-    let mut addresses: Vec<String> = voters.filter_map(|it| it.strip_prefix(&own)).map(str::to_owned).collect();
+    let mut addresses: Vec<String> = voters.filter_map(|voter| voter.strip_prefix(&own)).map(str::to_owned).collect();
     addresses.extend(configured_endpoints(node).iter().map(address_text));
     addresses.dedup();
     addresses
 }
 
 fn address_text((_, host, port): &(String, String, u16)) -> String {
-    let (host, port) = (host.clone(), *port);
+    let host = host.clone();
+    let port = *port;
     Address { host, port }.to_string()
 }

@@ -18,7 +18,7 @@ pub(crate) fn committed_image(context: &Context, host: &Host) -> Option<Metadata
     let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();
     let read = |name: &str, position, count| read_from(&files, name, position, count);
     let Ok(folded) = fold_dir(&names, None, read);
-    Some(folded.filter(|it| it.given_up.is_empty())?.image)
+    Some(folded.filter(|folded| folded.given_up.is_empty())?.image)
 }
 
 /// Returns the controllers' metadata for a stopped node whose own copy is missing or damaged.
@@ -30,7 +30,7 @@ pub(crate) fn image_if_lost(context: &Context, host: &Host) -> Option<MetadataIm
 
 pub(crate) fn has_other_controllers(host: &Host) -> bool {
     let properties = &host.candidate.broker.properties;
-    let is_list = |key: &str| properties.get(key).is_some_and(|it| it.contains(','));
+    let is_list = |key: &str| properties.get(key).is_some_and(|list| list.contains(','));
     properties.get("process.roles").is_some_and(|roles| {
         !roles.contains("controller")
             || is_list("controller.quorum.voters")

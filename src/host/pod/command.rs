@@ -54,7 +54,7 @@ impl Setting {
                 "--override" => Some(word),
                 _ => word.strip_prefix("--override="),
             })
-            .chain(words().take(1).filter_map(|it| it.strip_prefix("--override=")))
+            .chain(words().take(1).filter_map(|word| word.strip_prefix("--override=")))
             .filter_map(|setting| value_of(setting, self.key))
             .collect();
         overrides.dedup();
@@ -64,7 +64,7 @@ impl Setting {
             [.., last] => return literal(last, Shown::Doubtful),
         }
 
-        let is_understood = statements.iter().all(|it| is_understood(it, self.variables));
+        let is_understood = statements.iter().all(|statement| is_understood(statement, self.variables));
         let shown = if is_understood { Shown::Value } else { Shown::Doubtful };
         let names = || self.variables.iter().chain([&self.key]);
         let mut assigned = words().filter_map(|word| names().find_map(|name| value_of(word, name)));
@@ -89,12 +89,12 @@ pub(crate) fn variables_after(
     command: &[String],
     variables: &BTreeMap<String, String>,
 ) -> Option<BTreeMap<String, Option<String>>> {
-    let mut after: BTreeMap<_, _> = variables.iter().map(|(name, it)| (name.clone(), Some(it.clone()))).collect();
+    let mut after: BTreeMap<_, _> = variables.iter().map(|(name, value)| (name.clone(), Some(value.clone()))).collect();
     for statement in statements(&command.join(" ")) {
         if !is_understood(&statement, &[]) {
             return None;
         }
-        if statement.first().is_some_and(|it| it == "unset") {
+        if statement.first().is_some_and(|word| word == "unset") {
             after.retain(|name, _| !statement.contains(name));
         }
         for (name, value) in statement.iter().filter_map(|word| word.split_once('=')) {
@@ -134,8 +134,12 @@ fn is_assignment(word: &str) -> bool {
 
 /// Splits a script into statements and words, and removes the quotes. A substitution stays a part of its word.
 fn statements(script: &str) -> Vec<Vec<String>> {
-    let (mut statements, mut words, mut word) = (Vec::new(), Vec::new(), String::new());
-    let (mut quote, mut depth, mut is_comment) = (None, 0_usize, false);
+    let mut statements = Vec::new();
+    let mut words = Vec::new();
+    let mut word = String::new();
+    let mut quote = None;
+    let mut depth = 0_usize;
+    let mut is_comment = false;
     for c in script.replace("\\\n", " ").chars() {
         match c {
             _ if is_comment && c != '\n' => {}

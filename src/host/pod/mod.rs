@@ -57,7 +57,7 @@ impl Pod {
     /// Returns `None` unless the plugin has started this process.
     pub(crate) fn of_session() -> Option<&'static Self> {
         static POD: LazyLock<Option<Pod>> = LazyLock::new(|| {
-            let variable = |name| own_variable(name).filter(|it| !it.is_empty());
+            let variable = |name| own_variable(name).filter(|text| !text.is_empty());
             let option = |(option, name): (&str, _)| Some([option.to_owned(), variable(name)?]);
             let client_config = variable("KRESCUE_POD_CONFIG_NAME").zip(variable("KRESCUE_POD_CONFIG_COPY"));
             Some(Pod {
@@ -87,8 +87,8 @@ impl Pod {
             }
         }
         let log = self.server_log();
-        let written = last_output_time(&log).and_then(|it| jiff::Timestamp::from_millisecond(it.0).ok());
-        if let Some(time) = written.and_then(|it| it.try_into().ok())
+        let written = last_output_time(&log).and_then(|time| jiff::Timestamp::from_millisecond(time.0).ok());
+        if let Some(time) = written.and_then(|time| time.try_into().ok())
             && let Err(error) = files::edit(&log).and_then(|file| file.set_modified(time))
         {
             tracing::debug!(target: "process", %error, "Cannot set the time of the log's copy.");
@@ -110,8 +110,11 @@ impl Pod {
     pub(crate) fn plugin_command(&self, last: &str) -> Vec<String> {
         let selection = self.read(|pod| {
             let has_others = items(pod.json, "/spec/containers").len() > 1;
-            let container = ["-c", &self.container].into_iter().filter(|_| has_others);
-            Some([pod.name].into_iter().chain(container).map(str::to_owned).collect())
+            let mut words = vec![pod.name.to_owned()];
+if has_others {
+words.extend(["-c", &self.container].map(str::to_owned));
+}
+Some(words)
         });
         let program = ["kubectl", "krescue"].map(str::to_owned).into();
         let selection = selection.unwrap_or_else(|| vec!["POD".to_owned()]);
@@ -171,19 +174,19 @@ impl Pod {
     }
 
     fn own_container<'a>(&self, pod: &BrokerPod<'a>) -> Option<&'a Value> {
-        items(pod.json, "/spec/ephemeralContainers").iter().find(|it| text(it, "/name") == Some(&self.own_container))
+        items(pod.json, "/spec/ephemeralContainers").iter().find(|container| text(container, "/name") == Some(&self.own_container))
     }
 
     /// Returns the volume mounts of krescue's container.
     pub(crate) fn own_mounts<'a>(&self, pod: &BrokerPod<'a>) -> &'a [Value] {
-        self.own_container(pod).map_or(&[], |it| items(it, "/volumeMounts"))
+        self.own_container(pod).map_or(&[], |container| items(container, "/volumeMounts"))
     }
 
     /// Returns each mount point of the broker with its place in krescue's container, which can mount only whole volumes.
     pub(super) fn mounts(&self, pod: &BrokerPod<'_>) -> Vec<(PathBuf, PathBuf)> {
         let here = |theirs: &Value| {
-            let same_volume = self.own_mounts(pod).iter().filter(|it| it.get("name") == theirs.get("name"));
-            let ours = same_volume.map(mount_path).min_by_key(|it| *it != mount_path(theirs))?;
+            let same_volume = self.own_mounts(pod).iter().filter(|mount| mount.get("name") == theirs.get("name"));
+            let ours = same_volume.map(mount_path).min_by_key(|path| *path != mount_path(theirs))?;
             let below = match text(theirs, "/subPathExpr") {
                 Some(template) => pod.expand(template)?,
                 None => text(theirs, "/subPath").unwrap_or_default().to_owned(),
@@ -221,11 +224,11 @@ impl Pod {
         let has_place = |root: &&Path| {
             log_dirs.iter().any(|dir| dir.starts_with(root))
                 && !log_dirs.iter().any(|dir| root.starts_with(dir))
-                && VolumeSpace::of(root).is_ok_and(|it| it.free_user >= MIN_FREE_BYTES)
+                && VolumeSpace::of(root).is_ok_and(|space| space.free_user >= MIN_FREE_BYTES)
         };
         self.read(|pod| {
             let roots = self.own_mounts(pod).iter().map(mount_path).filter(has_place);
-            roots.map(|root| root.join("krescue")).filter(|it| is_writable(it)).min_by_key(|it| !it.exists())
+            roots.map(|root| root.join("krescue")).filter(|dir| is_writable(dir)).min_by_key(|dir| !dir.exists())
         })
     }
 }

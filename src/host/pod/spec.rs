@@ -45,7 +45,7 @@ pub(crate) fn read(input: &mut dyn Read, source: &str) -> Result<Value, OpError>
         .map_err(|error| invalid(format!("cannot read {source}")).because(&error).hint(HINT))?;
     // kubectl prints its warnings before the JSON.
     let parts = crate::format::text::parts(&plain);
-    let objects: Vec<&str> = parts.iter().filter_map(|it| it.object.as_deref()).collect();
+    let objects: Vec<&str> = parts.iter().filter_map(|part| part.object.as_deref()).collect();
     let parsed = serde_json::from_str(&plain).or_else(|error| match objects.as_slice() {
         [only] if !plain.trim_start().starts_with('{') => serde_json::from_str(only).map_err(|_| error),
         _ => Err(error),
@@ -154,7 +154,7 @@ impl<'a> BrokerPod<'a> {
     /// Checks whether the pod sets a variable, even to a value that it does not show.
     pub(crate) fn sets_variable(&self, name: &str) -> bool {
         let mut variables = items(self.container, "/env").iter();
-        variables.any(|it| text(it, "/name") == Some(name))
+        variables.any(|variable| text(variable, "/name") == Some(name))
     }
 
     /// Replaces each `$(NAME)` as Kubernetes does. Returns `None` if a value is unknown, or the result is too long for a path.
@@ -202,7 +202,7 @@ impl<'a> BrokerPod<'a> {
 
     /// Returns what the kubelet reports about the broker's container.
     pub(crate) fn status(&self) -> Option<&'a Value> {
-        items(self.json, "/status/containerStatuses").iter().find(|it| it.get("name") == self.container.get("name"))
+        items(self.json, "/status/containerStatuses").iter().find(|status| status.get("name") == self.container.get("name"))
     }
 
     /// Returns the volume of a container's `mount`.
@@ -234,7 +234,7 @@ fn is_object_name(name: &str) -> bool {
 fn broker_container<'a>(pod: &'a Value, named: Option<&str>) -> Result<&'a Value, OpError> {
     let containers = items(pod, "/spec/containers");
     let name = |container: &'a Value| text(container, "/name").unwrap_or_default();
-    let by_name = |wanted: &str| containers.iter().find(|it| name(it) == wanted);
+    let by_name = |wanted: &str| containers.iter().find(|container| name(container) == wanted);
     let runs_kafka = |container: &&Value| {
         let image = text(container, "/image").unwrap_or_default();
         (image.contains("kafka") || image.contains("cp-server")) && !image.contains("exporter")

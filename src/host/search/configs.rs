@@ -34,11 +34,12 @@ struct Rank {
 /// Adds the brokers whose configuration is in a usual place, or is the one that last ran. Of the configurations that share a
 /// log dir, only those with the best evidence count. Returns the main configurations whose log dirs are unused.
 pub(super) fn add_configured(found: &mut SearchResult, launches: &Launches, read: ReadConfig) -> Vec<Candidate> {
-    let last = launches.last.as_ref().map(|it| &it.config).filter(|it| it.is_file());
+    let last = launches.last.as_ref().map(|last| &last.config).filter(|config| config.is_file());
     let usual = usual_configs(&launches.root, &mut found.notes);
     let usual = usual.into_iter().filter(|(path, _)| Some(path) != last);
-    let (mut ranked, mut unused) = (Vec::new(), Vec::new());
-    for (path, place) in last.map(|it| (it.clone(), Some(0))).into_iter().chain(usual) {
+    let mut ranked = Vec::new();
+    let mut unused = Vec::new();
+    for (path, place) in last.map(|config| (config.clone(), Some(0))).into_iter().chain(usual) {
         // Kafka's scripts are usually run from the installation.
         let home = path.ancestors().find(|dir| dir.join("bin").is_dir());
         let launch = launches.of_config(&path, home.map(Path::to_owned));
@@ -57,7 +58,7 @@ pub(super) fn add_configured(found: &mut SearchResult, launches: &Launches, read
             is_not_last_run: Some(&path) != last,
             contradicts_log_dirs: contradicts_log_dirs(broker),
             place: place.unwrap_or(usize::MAX),
-            last_logged: Reverse(launch.server_log().and_then(|it| it.metadata().ok()?.modified().ok())),
+            last_logged: Reverse(launch.server_log().and_then(|stat| stat.metadata().ok()?.modified().ok())),
             has_other_name: !path.ends_with("server.properties"),
         };
         // A broker that ran counts even if its disk is gone, unless there is another one.
@@ -91,7 +92,7 @@ pub(super) fn add_working_dir(found: &mut SearchResult, launches: &Launches, rea
     }
     // Entering a folder must not let its owner choose the files that krescue reads and the servers that it asks.
     let user = nix::unistd::geteuid();
-    let is_own = !user.is_root() && path.symlink_metadata().is_ok_and(|it| it.uid() == user.as_raw());
+    let is_own = !user.is_root() && path.symlink_metadata().is_ok_and(|stat| stat.uid() == user.as_raw());
     if !is_own && !is_protected(&path) {
         return found.note(format!(
             "Another user can change ./server.properties, so it is not used. To use it, pass --config {}",

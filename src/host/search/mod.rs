@@ -37,7 +37,7 @@ impl SearchResult {
     /// Adds a candidate, unless an earlier one has the same log dirs.
     fn add(&mut self, candidate: Candidate) {
         let dirs = candidate.real_log_dirs();
-        if !self.candidates.iter().any(|it| it.real_log_dirs() == dirs) {
+        if !self.candidates.iter().any(|known| known.real_log_dirs() == dirs) {
             self.candidates.push(candidate);
         }
     }
@@ -132,13 +132,13 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     let mut found = SearchResult { candidates: Vec::new(), notes: launches.notes.clone() };
     let mut packaged = Vec::new();
     let is_unclear = launches.unclear_service.is_some();
-    for launch in launches.found.iter().filter(|it| !is_unclear || it.standing == Standing::Intended) {
+    for launch in launches.found.iter().filter(|launch| !is_unclear || launch.standing == Standing::Intended) {
         match launches.completed(launch.clone()).candidate(read) {
-            Ok(it) if launch.standing == Standing::Intended || it.was_used() => found.add(it),
-            Ok(it) if launch.standing == Standing::Alternative && !is_temporary(&it) => {
-                found.add(it);
+            Ok(candidate) if launch.standing == Standing::Intended || candidate.was_used() => found.add(candidate),
+            Ok(candidate) if launch.standing == Standing::Alternative && !is_temporary(&candidate) => {
+                found.add(candidate);
             }
-            Ok(it) if launch.standing == Standing::Packaged => packaged.push(it),
+            Ok(candidate) if launch.standing == Standing::Packaged => packaged.push(candidate),
             Ok(_) => {}
             Err(error) => found.note(sentence(&error)),
         }
@@ -162,17 +162,17 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     let unused = configs::add_configured(&mut found, launches, read);
     if is_unclear {
         // Only the broker that was seen running is evidence of what the service starts.
-        let last = launches.last.as_ref().map(|it| &it.config);
-        let others = found.candidates.extract_if(.., |it| it.broker.path.as_ref() != last);
-        found.notes.extend(others.filter_map(|it| offer(&it)));
+        let last = launches.last.as_ref().map(|last| &last.config);
+        let others = found.candidates.extract_if(.., |candidate| candidate.broker.path.as_ref() != last);
+        found.notes.extend(others.filter_map(|other| offer(&other)));
     }
-    if found.candidates.iter().any(|it| !is_temporary(it)) {
+    if found.candidates.iter().any(|candidate| !is_temporary(candidate)) {
         return found;
     }
     // Log dirs alone, or those in `/tmp`, may be a copy or what a trial left. They are no substitute for a broker that is
     // there but cannot be inspected.
     if has_gaps || found.candidates.is_empty() && !found.notes.is_empty() {
-        found.notes.extend(found.candidates.drain(..).filter_map(|it| offer(&it)));
+        found.notes.extend(found.candidates.drain(..).filter_map(|candidate| offer(&candidate)));
     } else {
         let last = launches.last.as_ref().map(LastBroker::by_log_dirs);
         let others = match last.filter(Candidate::was_used) {
@@ -180,7 +180,7 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
             None => volumes::by_log_dirs(launches, &mut found.notes),
         };
         let known: BTreeSet<PathBuf> = found.candidates.iter().flat_map(Candidate::real_log_dirs).collect();
-        found.candidates.extend(others.into_iter().filter(|it| it.real_log_dirs().is_disjoint(&known)));
+        found.candidates.extend(others.into_iter().filter(|other| other.real_log_dirs().is_disjoint(&known)));
     }
     let is_empty = found.candidates.is_empty();
     for candidate in packaged {
@@ -194,7 +194,7 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     if found.candidates.is_empty() {
         unused.iter().filter_map(offer).take(MAX_OFFERS).for_each(|text| found.note(text));
     } else if !is_empty {
-        for candidate in unused.into_iter().filter(|it| !is_sample(it)) {
+        for candidate in unused.into_iter().filter(|candidate| !is_sample(candidate)) {
             found.add(candidate);
         }
     }

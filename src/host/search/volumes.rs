@@ -42,10 +42,10 @@ const MAX_ENTRIES: usize = 2000;
 pub(super) fn by_log_dirs(launches: &Launches, notes: &mut Vec<String>) -> Vec<Candidate> {
     let root = launches.root.as_path();
     let mut starts = launches.unconfigured_volumes();
-    starts.extend(DATA_DIRS.iter().flat_map(|it| expand(root, it, notes)));
-    starts.extend(engine_volumes(root, notes).iter().map(|it| it.dir().to_owned()));
-    let volumes = read_mounts().into_iter().filter(|it| FILE_SYSTEMS.contains(&it.fs_type.as_str()));
-    starts.extend(volumes.map(|it| it.mount_point).filter(|point| is_data_volume(root, point)));
+    starts.extend(DATA_DIRS.iter().flat_map(|pattern| expand(root, pattern, notes)));
+    starts.extend(engine_volumes(root, notes).iter().map(|volume| volume.dir().to_owned()));
+    let volumes = read_mounts().into_iter().filter(|mount| FILE_SYSTEMS.contains(&mount.fs_type.as_str()));
+    starts.extend(volumes.map(|mount| mount.mount_point).filter(|point| is_data_volume(root, point)));
     let mut seen = BTreeSet::new();
     let mut by_identity: BTreeMap<_, Vec<PathBuf>> = BTreeMap::new();
     for dir in starts.iter().flat_map(|start| log_dirs_below(start, notes)) {
@@ -69,8 +69,8 @@ pub(super) fn by_log_dirs(launches: &Launches, notes: &mut Vec<String>) -> Vec<C
 
 fn is_data_volume(root: &Path, point: &Path) -> bool {
     let is_hidden = point.iter().any(|part| part.as_encoded_bytes().starts_with(b"."));
-    let is_system = SYSTEM_MOUNTS.iter().any(|it| point == Path::new(it))
-        || ["/dev", "/proc", "/run", "/sys", "/tmp"].iter().any(|it| point.starts_with(it));
+    let is_system = SYSTEM_MOUNTS.iter().any(|mount| point == Path::new(mount))
+        || ["/dev", "/proc", "/run", "/sys", "/tmp"].iter().any(|dir| point.starts_with(dir));
     point.starts_with(root) && !is_hidden && !is_system
 }
 
@@ -89,7 +89,7 @@ fn log_dirs_below(start: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
             for entry in dir.read_dir().into_iter().flatten().flatten().take(entries_left) {
                 entries_left = entries_left.saturating_sub(1);
                 let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-                if !is_hidden && entry.file_type().is_ok_and(|it| it.is_dir()) {
+                if !is_hidden && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                     queue.push_back((entry.path(), depth + 1));
                 }
             }
@@ -102,6 +102,6 @@ fn log_dirs_below(start: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
 fn have_a_partition_twice(log_dirs: &[PathBuf]) -> bool {
     let mut names = BTreeSet::new();
     let entries = log_dirs.iter().flat_map(|dir| dir.read_dir().into_iter().flatten().flatten());
-    let mut dirs = entries.filter(|it| it.file_type().is_ok_and(|it| it.is_dir()) && it.file_name() != "lost+found");
-    dirs.any(|it| !names.insert(it.file_name()))
+    let mut dirs = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()) && entry.file_name() != "lost+found");
+    dirs.any(|dir| !names.insert(dir.file_name()))
 }

@@ -26,8 +26,7 @@ pub(super) fn configured_metadata_dir(host: &Host) -> Option<PathBuf> {
 
 /// Gathers what the check of the metadata log needs in addition to `facts`.
 pub(crate) fn metadata_log_facts(host: &Host, facts: &StartupFacts, while_running: WhileRunning) -> MetadataLogFacts {
-    let home = facts.config.metadata_dir.as_ref();
-    let home = home.filter(|_| facts.config.is_kraft());
+    let home = if facts.config.is_kraft() { facts.config.metadata_dir.as_ref() } else { None };
     let mut log = MetadataLogFacts {
         quorum: quorum_config(&host.candidate.broker),
         is_release_certain: is_release_certain(host),
@@ -46,8 +45,8 @@ fn traces(host: &Host, facts: &StartupFacts, log: &MetadataLogFacts) -> Option<T
     };
     let replayed = &inspection.replayed;
     let quorum = log.quorum.as_ref();
-    let voters = replayed.voters.as_ref().map(Vec::len).or(quorum.map(|it| it.static_voters.len()));
-    let can_refetch = voters > Some(1) || quorum.is_some_and(|it| !it.is_controller);
+    let voters = replayed.voters.as_ref().map(Vec::len).or(quorum.map(|quorum| quorum.static_voters.len()));
+    let can_refetch = voters > Some(1) || quorum.is_some_and(|quorum| !quorum.is_controller);
     // A broker that runs changes its partitions after the log was read.
     if can_refetch || !host.presence.is_down() || host.assumes_stop {
         return None;
@@ -102,7 +101,8 @@ fn is_release_certain(host: &Host) -> bool {
 }
 
 fn quorum_config(broker: &BrokerConfig) -> Option<QuorumConfig> {
-    let (is_broker, is_controller) = (has_role(broker, "broker"), has_role(broker, "controller"));
+    let is_broker = has_role(broker, "broker");
+    let is_controller = has_role(broker, "controller");
     if !is_broker && !is_controller {
         return None;
     }

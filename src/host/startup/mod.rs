@@ -36,8 +36,8 @@ impl Host {
     pub(crate) fn startup(&self) -> Arc<StartupFacts> {
         let mut known = lock(&self.answers.startup);
         known.upgrade().unwrap_or_else(|| {
-            let shared = lock(&self.reads.startup).upgrade().filter(|_| !self.skips_batches());
-            let mut dirs = shared.map_or_else(|| self.read_dirs(), |it| it.dirs.clone());
+            let shared = if self.skips_batches() { None } else { lock(&self.reads.startup).upgrade() };
+            let mut dirs = shared.map_or_else(|| self.read_dirs(), |facts| facts.dirs.clone());
             for dir in dirs.iter_mut().filter(|dir| self.assumes_stop && matches!(dir.lock, LockFacts::Held(_))) {
                 dir.lock = LockFacts::Free;
             }
@@ -62,9 +62,11 @@ impl Host {
     /// Adds the configuration, the user and the limits to `dirs`. A broker that may be running holds its own ports, so
     /// `checks_ports` is for a stopped one.
     pub(crate) fn startup_of_dirs(&self, dirs: Vec<LogDirFacts>, checks_ports: bool) -> StartupFacts {
-        let (broker, mut facts) = (&self.candidate.broker, without_ports(self, dirs));
+        let broker = &self.candidate.broker;
+        let mut facts = without_ports(self, dirs);
         if checks_ports {
-            let (answers, access) = (&self.answers, self.access);
+            let answers = &self.answers;
+            let access = self.access;
             if !self.launch.is_in_container() {
                 facts.config.ports.clone_from(answers.listeners.get_or_init(|| listeners(broker, access.listeners)));
             } else if is_dynamic_controller(broker) {
@@ -75,8 +77,8 @@ impl Host {
                 Ports::Try => self.reads.controllers.get_or_init(|| controllers(broker, Ports::Try)).clone(),
                 other => controllers(broker, other),
             };
-            let refused = facts.config.controllers.iter().filter(|it| it.refused.is_some());
-            if !refused.flat_map(|it| Address::parse(&it.address)).all(|it| self.launch.reaches_alike(&it)) {
+            let refused = facts.config.controllers.iter().filter(|controller| controller.refused.is_some());
+            if !refused.flat_map(|controller| Address::parse(&controller.address)).all(|address| self.launch.reaches_alike(&address)) {
                 facts.config.controllers.clear();
             }
         }
@@ -85,7 +87,8 @@ impl Host {
 }
 
 fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
-    let (context, broker) = (host.context(), &host.candidate.broker);
+    let context = host.context();
+    let broker = &host.candidate.broker;
     let metadata_dir = configured_metadata_dir(host).or_else(|| {
         let holds = |dir: &&LogDirFacts| {
             let mut logs = dir.partitions.iter();
@@ -116,7 +119,7 @@ fn without_ports(host: &Host, dirs: Vec<LogDirFacts>) -> StartupFacts {
         now: context.now,
         config: ConfigFacts {
             // The rules name this file in their advice.
-            file: broker.path.as_ref().map(|it| host.launch.as_seen_by_broker(it)),
+            file: broker.path.as_ref().map(|path| host.launch.as_seen_by_broker(path)),
             ..config_facts(broker, metadata_dir, host.identity.node_id, is_kraft)
         },
         user: host.broker_user().cloned(),

@@ -105,13 +105,15 @@ impl DirMeter {
             return;
         }
         let Some(log) = self.logs.get(at) else { return };
-        let (bytes, work, cost) = (log.bytes(), log.work(), cost_factor(log));
+        let bytes = log.bytes();
+        let work = log.work();
+        let cost = cost_factor(log);
         let reads = scaled(work, read_factor(log));
         self.done_logs += 1;
         self.done_bytes += bytes;
         self.done_cost += as_float(bytes) * cost;
         self.in_progress.remove(&at);
-        if let Some(ms) = done.took_ms.filter(|_| work < SMALL_PARTITION_BYTES) {
+        if work < SMALL_PARTITION_BYTES && let Some(ms) = done.took_ms {
             self.estimator.add_load_time(ms);
         }
         if let Some(lane) = done.lane.and_then(|lane| self.lane(lane)) {
@@ -129,8 +131,10 @@ impl DirMeter {
             (lane.logged, lane.current) = (lane.done_reads, 0);
         }
         for (name, work) in &boot.working {
-            let known = self.by_name.get(name).copied();
-            let Some(at) = known.filter(|_| work.dir == self.path) else {
+            if work.dir != self.path {
+continue;
+}
+let Some(&at) = self.by_name.get(name) else {
                 continue;
             };
             let Some(log) = self.logs.get(at) else {

@@ -144,7 +144,8 @@ impl Estimator {
         if left.bytes == 0 && left.logs == 0 {
             return Some(TimeEstimate { least_ms: 0, likely_ms: 0, most_ms: 0 });
         }
-        let (first, last) = (self.samples.front()?, self.samples.back()?);
+        let first = self.samples.front()?;
+        let last = self.samples.back()?;
         let all = self.speed_for(first, last, left)?;
         let likely = self.time(left, all, last.all_cost);
         // The speeds in the four quarters of the window give the bounds.
@@ -179,7 +180,8 @@ impl Estimator {
 
     /// Returns how the `threads` shared the CPUs while `left` was measured; `None` until there are two samples.
     pub(super) fn share(&self, left: TimeEstimate, threads: usize) -> Option<DirShare> {
-        let (first, last) = (self.samples.front()?, self.samples.back()?);
+        let first = self.samples.front()?;
+        let last = self.samples.back()?;
         let until = |sample: &Sample| as_float(sample.at_ms.abs_diff(first.at_ms));
         let ended = match left.likely_ms {
             0 => self.samples.iter().find(|sample| sample.bytes == last.bytes)?,
@@ -288,7 +290,9 @@ mod tests {
 
     /// Simulates one thread that reads `until` MB of large batches, at `warm` MB/s after warm-up.
     fn fed(warm: f64, until: f64) -> (Estimator, f64) {
-        let (mut pace, mut cost, mut ms) = (Estimator::default(), 0.0, 0.0);
+        let mut pace = Estimator::default();
+        let mut cost = 0.0;
+        let mut ms = 0.0;
         while cost < until * MB {
             pace.add_sample(Sample {
                 at_ms: whole_ms(ms),

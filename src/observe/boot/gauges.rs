@@ -44,7 +44,7 @@ impl Gauges {
         let others = boot.working.values().filter(|other| other.dir == work.dir);
         let left = self.latest.segments_left.iter();
         let mut left = left.filter(|left| left.dir == work.dir && left.segments > 0);
-        let only = left.next().filter(|_| left.next().is_none())?;
-        (others.count() == 1).then_some(work.segments_done + only.segments)
+        let only = left.next()?;
+(left.next().is_none() && others.count() == 1).then_some(work.segments_done + only.segments)
     }
 }

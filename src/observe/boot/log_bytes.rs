@@ -71,7 +71,8 @@ pub(crate) fn reads_per_byte(bytes: u64, records: u64, index_entries: u64) -> Op
         return None;
     }
     let bytes = as_float(bytes);
-    let (longest, shortest) = (bytes / as_float(index_entries), bytes / as_float(records));
+    let longest = bytes / as_float(index_entries);
+    let shortest = bytes / as_float(records);
     let batch = if longest > INDEX_INTERVAL * 1.5 {
         longest
     } else {

@@ -76,7 +76,7 @@ fn fit(descriptor: &Path, link: &Path) -> Option<Fit> {
     let name = link.file_name()?.to_string_lossy();
     if name == SERVER_LOG {
         // A pipe or a device keeps no lines.
-        return fs::metadata(descriptor).map_or(true, |it| it.is_file()).then_some(Fit::Named);
+        return fs::metadata(descriptor).map_or(true, |stat| stat.is_file()).then_some(Fit::Named);
     }
     // Closing a file releases this process's locks on it.
     let is_data = name.bytes().take_while(u8::is_ascii_digit).count() == 20 || name == ".lock";
@@ -89,10 +89,11 @@ fn fit(descriptor: &Path, link: &Path) -> Option<Fit> {
         return None;
     }
     let mut head = Vec::new();
-    let read = File::open(descriptor).and_then(|it| it.take(HEAD_BYTES).read_to_end(&mut head));
-    let (mut reader, mut has_start) = (LogReader::new(), false);
-    reader.feed(&head, |it| {
-        has_start |= it.event == BootEvent::ProcessStarted;
+    let read = File::open(descriptor).and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut head));
+    let mut reader = LogReader::new();
+    let mut has_start = false;
+    reader.feed(&head, |timed| {
+        has_start |= timed.event == BootEvent::ProcessStarted;
     });
     // The caller reports a file that cannot be read.
     let has_lines = reader.last_time().is_some() || read.is_err();
@@ -109,7 +110,7 @@ fn fit(descriptor: &Path, link: &Path) -> Option<Fit> {
 
 /// Returns a path by which this process reaches the file. A name is preferred, because it follows a rotation.
 fn path_here(dir: &Path, descriptor: PathBuf, link: PathBuf) -> PathBuf {
-    let identity = |path: &Path| fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
+    let identity = |path: &Path| fs::metadata(path).ok().map(|stat| (stat.dev(), stat.ino()));
     let open = identity(&descriptor);
     let inside = open_under(&dir.join("root"), &link);
     if open.is_some() && identity(&link) == open {
@@ -158,7 +159,8 @@ mod tests {
             fs::create_dir_all(&dir).unwrap();
             std::os::unix::fs::symlink(to, dir.join(fd.to_string())).unwrap();
         };
-        let (out, log) = (tmp.path().join("out.txt"), tmp.path().join("server.log"));
+        let out = tmp.path().join("out.txt");
+        let log = tmp.path().join("server.log");
         fs::write(&out, "").unwrap();
         fs::write(&log, "").unwrap();
         link(1, &out);

@@ -78,7 +78,7 @@ impl BootMeter {
         for dir in &mut self.dirs {
             dir.apply_server_log(boot);
         }
-        let reads = reads.filter(|_| boot.phase == BootPhase::Loading);
+        let reads = if boot.phase == BootPhase::Loading { reads } else { None };
         let threads = reads.and_then(|reads| Some((reads, self.threads(boot, reads.after.len())?)));
         self.by_threads = threads.is_some();
         let mut first = 0;
@@ -96,7 +96,8 @@ impl BootMeter {
             dir.place(boot, own.as_ref());
         }
         let warming = |cost: fn(&DirMeter) -> f64| self.dirs.iter().map(cost).sum::<f64>() * self.core_share;
-        let (all_cost, all_left) = (warming(DirMeter::cost_done), warming(DirMeter::cost_left));
+        let all_cost = warming(DirMeter::cost_done);
+        let all_left = warming(DirMeter::cost_left);
         for (index, dir) in self.dirs.iter_mut().enumerate() {
             let own = threads.as_ref().and_then(|(reads, counts)| {
                 let first: usize = counts.iter().take(index).sum();
@@ -127,7 +128,7 @@ impl BootMeter {
             let progress = dir.progress;
             all.bytes_done += progress.bytes_done;
             all.bytes_total += progress.bytes_total;
-            if let Some(rate) = progress.bytes_per_s.filter(|_| dir.is_busy()) {
+            if let Some(rate) = progress.bytes_per_s && dir.is_busy() {
                 all.bytes_per_s = Some(all.bytes_per_s.unwrap_or(0) + rate);
             }
             left = Some(match (left, progress.left) {
@@ -410,7 +411,8 @@ mod tests {
             startup.meter.progress().left.unwrap().likely_ms
         };
         assert_eq!(left_ms(Some(4.0)), left_ms(None));
-        let (quota, free) = (left_ms(Some(0.22)), left_ms(None));
+        let quota = left_ms(Some(0.22));
+        let free = left_ms(None);
         assert!(quota * 4 < free * 3, "{quota} {free}");
     }
 }

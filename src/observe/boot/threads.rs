@@ -48,7 +48,7 @@ impl ProcessIdentity {
     /// Checks whether a signal such as SIGSTOP has suspended process `pid`.
     pub(crate) fn is_frozen(proc: &Path, pid: u32) -> bool {
         let stat = fs::read_to_string(proc.join(pid.to_string()).join("stat"));
-        stat.is_ok_and(|it| matches!(state_and_start(&it), Some(("T", _))))
+        stat.is_ok_and(|stat| matches!(state_and_start(&stat), Some(("T", _))))
     }
 
     /// Checks whether a thread of process `pid` with this `name` is in an uninterruptible wait, as for a disk.

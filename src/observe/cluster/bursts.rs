@@ -87,7 +87,8 @@ impl BurstEstimator {
 
     /// Returns the start of the current run of progress; `None` if the last sample showed none.
     pub(super) fn continuous_since(&self) -> Option<Timestamp> {
-        let (at, burst) = (self.last?.0, self.bursts.back()?);
+        let at = self.last?.0;
+        let burst = self.bursts.back()?;
         (burst.to == at).then_some(burst.before)
     }
 
@@ -123,7 +124,7 @@ impl BurstEstimator {
         }
         // The last burst runs only as long as its remainder takes.
         let lasting = self.bursts.iter().rev().take(MEASURED_BURSTS).map(Burst::lasted_ms);
-        let lasts = lasting.max().filter(|_| are_apart).unwrap_or(0) as f64;
+        let lasts = if are_apart { lasting.max().unwrap_or(0) as f64 } else { 0.0 };
         let takes = |amount: f64| (lasts * amount / burst_size) as i64;
         let left = left as f64;
         let to_come = if in_burst && are_apart { (burst_size - last.amount as f64).max(0.0) } else { 0.0 };
@@ -271,7 +272,8 @@ mod tests {
     /// of eleven.
     #[test]
     fn a_gap_from_before_the_quota_was_raised_is_no_period() {
-        let (mut pace, mut had) = (BurstEstimator::default(), 64);
+        let mut pace = BurstEstimator::default();
+        let mut had = 64;
         pace.note(Timestamp(-2000), 0);
         pace.note(Timestamp(-1000), had);
         for second in 0..=17 {

@@ -77,7 +77,8 @@ impl ClusterChanges {
     fn compare_log_dirs(&mut self, sample: &ClusterSample, notices: &mut Vec<Notice>) {
         for (id, broker) in &sample.brokers {
             for dir in broker.log_dirs.iter().flatten() {
-                let (key, path) = ((*id, dir.path.clone()), dir.path.display());
+                let key = (*id, dir.path.clone());
+                let path = dir.path.display();
                 if dir.error.is_some() {
                     if self.offline_dirs.insert(key) {
                         notices.push(Notice::Warning(format!("Log dir {path} of broker {id} is offline.")));
@@ -93,9 +94,9 @@ impl ClusterChanges {
     /// ACLs may hide topics, so the texts speak only of the partitions that krescue sees.
     fn compare_partitions(&mut self, sample: &ClusterSample, notices: &mut Vec<Notice>) {
         let partitions =
-            || sample.metadata.partitions.values().filter(|it| concerns(self.focus, &it.replicas, it.leader));
-        let leaderless = partitions().filter(|it| it.leader.is_none()).count();
-        let under_replicated = partitions().filter(|it| it.isr.len() < it.replicas.len()).count();
+            || sample.metadata.partitions.values().filter(|partition| concerns(self.focus, &partition.replicas, partition.leader));
+        let leaderless = partitions().filter(|partition| partition.leader.is_none()).count();
+        let under_replicated = partitions().filter(|partition| partition.isr.len() < partition.replicas.len()).count();
         for (before, now, problem) in [
             (&mut self.leaderless, leaderless, "leaderless partition"),
             (&mut self.under_replicated, under_replicated, "under-replicated partition"),
@@ -111,7 +112,7 @@ impl ClusterChanges {
 
 /// A broker without a failure may not have been asked.
 fn has_answered(sample: &ClusterSample, id: i32) -> bool {
-    sample.brokers.get(&id).is_some_and(|it| it.log_dirs.is_some()) || sample.replicas.keys().any(|(_, it)| *it == id)
+    sample.brokers.get(&id).is_some_and(|broker| broker.log_dirs.is_some()) || sample.replicas.keys().any(|(_, holder)| *holder == id)
 }
 
 #[cfg(test)]
@@ -137,7 +138,8 @@ mod tests {
     #[test]
     fn a_restart_is_logged_once_in_each_direction() {
         let mut changes = ClusterChanges::default();
-        let (healthy, down) = (sample(&[1, 2], &[1, 2]), sample(&[1], &[1]));
+        let healthy = sample(&[1, 2], &[1, 2]);
+        let down = sample(&[1], &[1]);
         assert_eq!(changes.notices(&healthy), []);
         assert!(matches!(changes.notices(&down)[..], [Notice::Warning(_), Notice::Warning(_)]));
         assert_eq!(changes.notices(&down), []);

@@ -38,8 +38,8 @@ pub(crate) async fn read_configs(
     }
     // A throttle applies only to the replicas that a topic lists.
     if !configs.throttled.is_empty() {
-        let holders: BTreeSet<_> = metadata.partitions.values().flat_map(|it| &it.replicas).collect();
-        for broker in metadata.brokers.iter().filter(|it| holders.contains(&it.id)) {
+        let holders: BTreeSet<_> = metadata.partitions.values().flat_map(|partition| &partition.replicas).collect();
+        for broker in metadata.brokers.iter().filter(|broker| holders.contains(&broker.id)) {
             let resource = ConfigResource::Broker(broker.id);
             let keys = [LEADER_RATE, FOLLOWER_RATE];
             let found = client.configs(Recipient::Broker(broker.id), std::slice::from_ref(&resource), &keys).await;

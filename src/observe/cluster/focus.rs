@@ -92,20 +92,20 @@ impl BrokerFocus {
                 || row.is_in_sync() != row.log_end.is_some()
                 || row.lag_records > Some(0) && row.lag_ms.is_none_or(|ms| ms >= USUAL_LAG_MS)
         };
-        let dirs = sample.brokers.get(&self.broker).and_then(|it| it.log_dirs.as_ref());
-        let held = dirs.into_iter().flatten().flat_map(|dir| &dir.replicas).map(|it| &it.partition);
-        let new = held.filter(|it| !sample.metadata.partitions.contains_key(it));
+        let dirs = sample.brokers.get(&self.broker).and_then(|broker| broker.log_dirs.as_ref());
+        let held = dirs.into_iter().flatten().flat_map(|dir| &dir.replicas).map(|replica| &replica.partition);
+        let new = held.filter(|partition| !sample.metadata.partitions.contains_key(partition));
         self.suspects = topics_of(rows.iter().filter(may_change).map(|row| &row.partition).chain(new));
     }
 
     fn cluster_partitions(&self) -> usize {
-        self.topics.values().map(|it| it.partitions).sum()
+        self.topics.values().map(|topic| topic.partitions).sum()
     }
 
     async fn refresh(&mut self, client: &Client, now: Timestamp) -> Result<(), ClientError> {
         if let Some(topics) = self.due_topics(now) {
             let answer = client.metadata(Some(&topics.iter().cloned().collect::<Vec<_>>())).await?;
-            let ids = |it: &ClusterMetadata| it.brokers.iter().map(|broker| broker.id).collect::<BTreeSet<_>>();
+            let ids = |metadata: &ClusterMetadata| metadata.brokers.iter().map(|broker| broker.id).collect::<BTreeSet<_>>();
             // A broker that comes or goes changes leaders and ISRs in any topic.
             if ids(&answer) == ids(&self.metadata) {
                 return self.replace(client, answer, |topic| topics.contains(topic), now).await;
@@ -124,9 +124,10 @@ impl BrokerFocus {
         }
         let ours = topics_of(self.metadata.partitions.keys());
         let mut waiting: Vec<_> =
-            ours.difference(&self.suspects).filter_map(|it| self.topics.get_key_value(it)).collect();
+            ours.difference(&self.suspects).filter_map(|topic| self.topics.get_key_value(topic)).collect();
         waiting.order_by_key(|(_, topic)| topic.at);
-        let (mut due, mut partitions) = (self.suspects.clone(), 0);
+        let mut due = self.suspects.clone();
+        let mut partitions = 0;
         for (name, topic) in waiting {
             if partitions >= PARTITIONS_PER_SAMPLE {
                 break;
@@ -153,7 +154,7 @@ impl BrokerFocus {
             }
         }
         // Only a replica outside the ISR can be in the ELR.
-        let incomplete = answer.partitions.iter().filter(|(_, it)| it.isr.len() < it.replicas.len());
+        let incomplete = answer.partitions.iter().filter(|(_, partition)| partition.isr.len() < partition.replicas.len());
         let incomplete = Vec::from_iter(topics_of(incomplete.map(|(partition, _)| partition)));
         if !incomplete.is_empty() {
             add_eligible(client, &mut answer, Some(&incomplete)).await?;
@@ -161,7 +162,7 @@ impl BrokerFocus {
         let ours = topics_of(answer.partitions.keys());
         answer.topic_ids.retain(|topic, _| ours.contains(topic));
         let before = std::mem::replace(&mut self.metadata, answer);
-        self.metadata.partitions.extend(before.partitions.into_iter().filter(|(it, _)| !was_requested(&it.topic)));
+        self.metadata.partitions.extend(before.partitions.into_iter().filter(|(partition, _)| !was_requested(&partition.topic)));
         self.metadata.topic_ids.extend(before.topic_ids.into_iter().filter(|(topic, _)| !was_requested(topic)));
         self.topics.retain(|topic, _| !was_requested(topic));
         self.topics.extend(described);
@@ -170,5 +171,5 @@ impl BrokerFocus {
 }
 
 fn topics_of<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> BTreeSet<String> {
-    partitions.map(|it| it.topic.clone()).collect()
+    partitions.map(|partition| partition.topic.clone()).collect()
 }

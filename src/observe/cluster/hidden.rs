@@ -72,7 +72,7 @@ pub(crate) async fn find_hidden_topics(
         on_disk.extend(partitions);
     }
     on_disk.retain(|partition| !sample.metadata.partitions.contains_key(partition));
-    let mut names: Vec<String> = on_disk.iter().map(|it| it.topic.clone()).collect();
+    let mut names: Vec<String> = on_disk.iter().map(|partition| partition.topic.clone()).collect();
     names.dedup();
     // A topic that was deleted while its files stayed is unknown to the brokers, not denied.
     let denied = client.denied_topics(&names).await?;

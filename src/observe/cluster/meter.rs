@@ -219,7 +219,8 @@ fn push<T>(values: &mut VecDeque<(Timestamp, T)>, at: Timestamp, value: T) {
 /// Returns the change a second over the window; `None` before the second sample.
 #[expect(clippy::cast_precision_loss, reason = "a rate is shown with two digits")]
 fn rate<T: Copy>(values: &VecDeque<(Timestamp, T)>, number: impl Fn(T) -> i64) -> Option<f64> {
-    let ((begin, first), (end, last)) = (values.front()?, values.back()?);
+    let (begin, first) = values.front()?;
+    let (end, last) = values.back()?;
     let ms = end.0.saturating_sub(begin.0);
     let change = number(*last).saturating_sub(number(*first));
     (ms > 0).then(|| change as f64 * 1000.0 / ms as f64)
@@ -234,7 +235,7 @@ fn lag_bytes(replica: &ReplicaSample, leader: Option<&ReplicaSample>, lag_record
     if leader.is_some() && lag_records == Some(0) {
         return (Some(0), true);
     }
-    let leader = leader.and_then(|it| Some(LeaderLog { start: it.log_start?, end: it.log_end?.0, bytes: it.bytes? }));
+    let leader = leader.and_then(|log| Some(LeaderLog { start: log.log_start?, end: log.log_end?.0, bytes: log.bytes? }));
     let (Some(leader), Some((end, _))) = (leader, replica.log_end) else {
         return (None, false);
     };
@@ -259,7 +260,7 @@ fn in_sync_in(row: &ReplicaRow, track: &Track, appended_bytes: Option<f64>) -> I
         return if lasts { InSyncIn::Never } else { InSyncIn::Seconds(0) };
     }
     // A throttle counts bytes, but only records are exact if the two logs start at different offsets.
-    let bytes = row.lag_bytes.filter(|_| row.lag_bytes_exact);
+    let bytes = if row.lag_bytes_exact { row.lag_bytes } else { None };
     let by_bytes = bytes.zip(appended_bytes);
     if let Some(at) = row.log_end_at {
         let bursts = match by_bytes {
@@ -307,8 +308,11 @@ fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<Cause>
     } else if row.offline {
         let dirs = itself.and_then(|broker| broker.log_dirs.as_ref());
         let mut gone = dirs.into_iter().flatten().filter(|dir| dir.error.is_some());
-        let dir = gone.next().filter(|_| gone.next().is_none());
-        causes.push(Cause::DirOffline { dir: dir.map(|dir| dir.path.clone()) });
+        let dir = match (gone.next(), gone.next()) {
+(Some(only), None) => Some(only.path.clone()),
+_ => None,
+};
+causes.push(Cause::DirOffline { dir });
     } else if row.log_end.is_none()
         && let Some(error) = sample.replicas.get(&(row.partition.clone(), row.broker)).and_then(|replica| replica.error)
     {
@@ -340,8 +344,7 @@ fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<Cause>
         (ms >= LASTING_MS).then(|| u64::try_from(ms / 1000).unwrap_or(0))
     };
     let lags = row.lag_records.is_some_and(|lag| lag > 0);
-    let standing = since(track.stalled_since).filter(|_| lags && row.log_end_at >= Some(sample.at));
-    if let Some(seconds) = standing {
+    if lags && row.log_end_at >= Some(sample.at) && let Some(seconds) = since(track.stalled_since) {
         causes.push(Cause::StandsStill { seconds });
     } else if let (true, false, Some(takes), Some(appends)) =
         (lags, row.is_in_sync(), row.records_per_s, row.leader_records_per_s)
@@ -454,7 +457,7 @@ mod tests {
         let [mut sample, other] = ends.map(|end| sample_at(s, 1000 + 10 * s, end, &[1]));
         let name = TopicPartition::new("orders", 8);
         sample.metadata.partitions.extend(other.metadata.partitions.into_values().map(|known| (name.clone(), known)));
-        sample.replicas.extend(other.replicas.into_iter().map(|((_, broker), it)| ((name.clone(), broker), it)));
+        sample.replicas.extend(other.replicas.into_iter().map(|((_, broker), replica)| ((name.clone(), broker), replica)));
         meter.take(&sample).into_iter().filter(|row| row.broker == 2).collect()
     }
 
@@ -497,7 +500,8 @@ mod tests {
 
     #[test]
     fn the_time_that_a_broker_was_down_is_no_stall() {
-        let (mut meter, mut down) = (ReplicaMeter::new(), sample_at(10, 500, 100, &[1]));
+        let mut meter = ReplicaMeter::new();
+        let mut down = sample_at(10, 500, 100, &[1]);
         down.replicas.retain(|(_, broker), _| *broker == 1);
         meter.take(&sample_at(0, 100, 100, &[1, 2]));
         meter.take(&down);

@@ -51,7 +51,8 @@ pub(super) async fn measure(
     configs: &Configs,
     clock: fn() -> Timestamp,
 ) -> Result<ClusterSample, ClientError> {
-    let (begin, requests) = (Instant::now(), client.requests());
+    let begin = Instant::now();
+    let requests = client.requests();
     let at = clock();
     let (metadata, coverage) = described.await?;
     let mut sampling = Sampling {
@@ -166,7 +167,9 @@ impl Sampling<'_> {
             if list.is_empty() || self.has_failed(*broker) {
                 continue;
             }
-            let (client, broker, list) = (Arc::clone(self.client), *broker, list.clone());
+            let client = Arc::clone(self.client);
+            let broker = *broker;
+            let list = list.clone();
             asked.spawn(async move { (broker, client.offsets(broker, special, &list).await) });
         }
         let mut answers = Vec::new();
@@ -203,7 +206,7 @@ impl Sampling<'_> {
         let mut asked = JoinSet::new();
         for (broker, partitions) in held {
             let wanted = matches!(coverage, Coverage::Around(own) if own != broker).then_some(partitions);
-            if !self.has_failed(broker) && wanted.as_ref().is_none_or(|it| !it.is_empty()) {
+            if !self.has_failed(broker) && wanted.as_ref().is_none_or(|partitions| !partitions.is_empty()) {
                 let client = Arc::clone(self.client);
                 asked.spawn(async move { (broker, client.log_dirs_with(broker, wanted.as_deref()).await) });
             }

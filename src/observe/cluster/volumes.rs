@@ -43,7 +43,7 @@ impl BrokerVolume {
     pub(crate) fn worst_first<'a>(reports: impl Iterator<Item = (i32, &'a [LogDirReport])>) -> Vec<Self> {
         let mut all: Vec<Self> =
             reports.flat_map(|(broker, dirs)| dirs.iter().map(move |dir| Self::of(broker, dir))).collect();
-        all.order_by_key(|it| std::cmp::Reverse((it.state, it.used_percent)));
+        all.order_by_key(|volume| std::cmp::Reverse((volume.state, volume.used_percent)));
         all
     }
 

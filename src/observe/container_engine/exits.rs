@@ -59,7 +59,7 @@ fn runs_in(events: &str) -> Vec<EndedRun> {
 fn time(event: &Value) -> Option<Timestamp> {
     let of_podman_4 = || Some(event.get("Time")?.as_str()?.parse::<jiff::Timestamp>().ok()?.as_millisecond());
     let nanoseconds = event.get("timeNano").and_then(Value::as_i64);
-    nanoseconds.map(|it| it / 1_000_000).or_else(of_podman_4).map(Timestamp)
+    nanoseconds.map(|nanoseconds| nanoseconds / 1_000_000).or_else(of_podman_4).map(Timestamp)
 }
 
 #[cfg(test)]
@@ -79,7 +79,7 @@ mod tests {
             {"Status":"died","Time":"1970-01-01T00:00:07Z"}"#;
         let summary = |events| -> Vec<_> {
             let runs = runs_in(events).into_iter();
-            runs.map(|it| (it.exit.started_at.map(|at| at.0), it.exit.at.0, it.exit.status, it.is_out_of_memory))
+            runs.map(|run| (run.exit.started_at.map(|at| at.0), run.exit.at.0, run.exit.status, run.is_out_of_memory))
                 .collect()
         };
         assert_eq!(summary(docker), [(None, 2000, Some(137), true), (Some(3000), 95000, Some(1), false)]);

@@ -98,7 +98,7 @@ impl ContainerEngine {
         match self {
             // systemd starts a stopped dockerd for its first client, and dockerd then starts the broker.
             Self::Docker => is_dockerd_running(root),
-            Self::Podman => nix::unistd::geteuid().is_root() && PODMAN_TRACES.iter().any(|it| root.join(it).is_dir()),
+            Self::Podman => nix::unistd::geteuid().is_root() && PODMAN_TRACES.iter().any(|trace| root.join(trace).is_dir()),
         }
     }
 
@@ -115,7 +115,8 @@ impl ContainerEngine {
         let answer = self.ask(&[&[kind, "inspect", "--"], names].concat())?;
         let parsed = serde_json::from_str(&answer).inspect_err(|error| {
             // The message of the error may quote a variable of a container.
-            let (engine, line) = (self.name(), error.line());
+            let engine = self.name();
+            let line = error.line();
             tracing::warn!(target: "process", "krescue does not understand line {line} of {engine}'s {kind} inspect.");
         });
         parsed.ok()

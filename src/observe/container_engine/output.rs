@@ -42,13 +42,15 @@ impl ContainerEngine {
     /// Returns a file with the last output of a container, if the engine has that. It reaches at least until `exit`.
     pub(crate) fn output_file(self, id: &str, name: &str, exit: Option<Timestamp>) -> Option<PathBuf> {
         let mut copies = copies();
-        if let Some(copy) = copies.iter_mut().find(|it| it.id == id) {
+        if let Some(copy) = copies.iter_mut().find(|copy| copy.id == id) {
             if copy.is_old() || exit.is_some_and(|at| at.0 >= copy.asked_at.as_millisecond()) {
                 copy.extend();
             }
             return Some(copy.path());
         }
-        let (id, name, file) = (id.to_owned(), name.to_owned(), file_in_memory()?);
+        let id = id.to_owned();
+        let name = name.to_owned();
+        let file = file_in_memory()?;
         let mut copy = OutputCopy { engine: self, id, name, file, asked_at: jiff::Timestamp::MIN, last_line: None };
         copy.extend()?;
         let path = copy.path();
@@ -59,14 +61,14 @@ impl ContainerEngine {
 
 /// Adds the new lines to `log`, if that is the copy of a container's output.
 pub(crate) fn refresh_output(log: &Path) {
-    if let Some(copy) = copies().iter_mut().find(|it| it.path() == log && it.is_old()) {
+    if let Some(copy) = copies().iter_mut().find(|copy| copy.path() == log && copy.is_old()) {
         copy.extend();
     }
 }
 
 /// Returns what the operator knows `log` as. Only this process can open a copy.
 pub(crate) fn log_name(log: &Path) -> String {
-    match copies().iter().find(|it| it.path() == log) {
+    match copies().iter().find(|copy| copy.path() == log) {
         Some(copy) => format!("the output of `{} logs {}`", copy.engine.program(), shell::quote(&copy.name)),
         None => log.display().to_string(),
     }

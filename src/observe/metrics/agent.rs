@@ -165,7 +165,8 @@ fn agents_of<'a>(words: impl IntoIterator<Item = &'a str>, process: &Path) -> Ve
 pub(crate) fn agents_of_process(proc: &Path, pid: u32) -> Option<Vec<MetricsAgent>> {
     let dir = proc.join(pid.to_string());
     let network = |dir: &Path| fs::read_link(dir.join("ns/net")).ok();
-    let (ours, theirs) = (network(&proc.join("self")), network(&dir));
+    let ours = network(&proc.join("self"));
+    let theirs = network(&dir);
     if theirs.is_some() && theirs != ours {
         return None;
     }
@@ -231,7 +232,7 @@ mod tests {
         ] {
             let word = format!("-javaagent:/opt/jolokia.jar={options}");
             let agent = MetricsAgent::from_argument(&word, tmp.path());
-            assert_eq!(agent.map(|it| it.to_string()).as_deref(), url, "{options}");
+            assert_eq!(agent.map(|agent| agent.to_string()).as_deref(), url, "{options}");
         }
     }
 

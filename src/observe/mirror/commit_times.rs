@@ -28,12 +28,14 @@ pub(super) async fn read_commit_times(client: &Client, described: &ClusterMetada
         let (Some(leader), Some(log)) = (leader, facts.log(GROUPS_TOPIC, number)) else {
             continue;
         };
-        let (start, end) = (log.log_start_offset, log.log_end_offset);
+        let start = log.log_start_offset;
+        let end = log.log_end_offset;
         if end.0.saturating_sub(start.0) > MAX_OFFSETS {
             tracing::debug!(target: "mirror", %partition, "Skipped the commit times because the partition is too long.");
             continue;
         }
-        let (topic, thinning) = (InternalTopic::Groups, Thinning::default());
+        let topic = InternalTopic::Groups;
+        let thinning = Thinning::default();
         let read = read_content(client, topic, thinning, leader, &partition, start..end).await;
         if read.error.is_some() {
             continue;
@@ -69,8 +71,8 @@ fn take_times(groups: &mut BTreeMap<String, GroupFacts>, stored: &BTreeMap<Strin
                     .commits
                     .get(topic)
                     .and_then(|partitions| partitions.get(partition))
-                    .filter(|it| it.offset == commit.offset);
-                commit.timestamp = same.and_then(|it| it.timestamp);
+                    .filter(|stored_commit| stored_commit.offset == commit.offset);
+                commit.timestamp = same.and_then(|stored_commit| stored_commit.timestamp);
             }
         }
     }
@@ -91,7 +93,7 @@ mod tests {
             record_offset: Offset(0),
         };
         GroupFacts {
-            members: members.iter().map(|it| (*it).to_owned()).collect(),
+            members: members.iter().map(|member| (*member).to_owned()).collect(),
             state_timestamp: timestamp.map(Timestamp),
             commits: BTreeMap::from([("t".to_owned(), BTreeMap::from([(0, commit)]))]),
             ..GroupFacts::default()

@@ -26,14 +26,18 @@ pub(super) async fn read_contents(
     facts: &mut ClusterFacts,
 ) -> Result<(), ClientError> {
     for (partition, known) in &described.partitions {
-        let topic = InternalTopic::of(&partition.topic).filter(|_| partition.topic != GROUPS_TOPIC);
+        if partition.topic == GROUPS_TOPIC {
+continue;
+}
+let topic = InternalTopic::of(&partition.topic);
         let (Some(topic), Some(leader)) = (topic, known.leader) else {
             continue;
         };
         let Some(log) = facts.log(&partition.topic, partition.partition) else {
             continue;
         };
-        let (start, end) = (log.log_start_offset, log.log_end_offset);
+        let start = log.log_start_offset;
+        let end = log.log_end_offset;
         let from = match topic {
             InternalTopic::Heartbeats => tail_start(start, end, MAX_HEARTBEAT_OFFSETS),
             _ => start,
@@ -47,7 +51,7 @@ pub(super) async fn read_contents(
             add_finding(facts, partition.to_string(), text);
         }
         let content = reader.content;
-        if let Some(error) = content.first_error.as_ref().filter(|_| topic != InternalTopic::Heartbeats) {
+        if topic != InternalTopic::Heartbeats && let Some(error) = &content.first_error {
             let text = format!(
                 "{} of {} records could not be decoded; first error: {error}",
                 content.undecodable, content.records
@@ -77,7 +81,8 @@ pub(super) async fn read_content(
         left_out: vec![],
         error: None,
     };
-    let (from, to) = (range.start.0, range.end.0);
+    let from = range.start.0;
+    let to = range.end.0;
     reader.error = reader.read(client, leader, partition, range).await.err();
     tracing::debug!(
         target: "mirror",

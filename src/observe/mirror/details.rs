@@ -52,7 +52,7 @@ pub(crate) async fn read_details(
         for (partition, producers) in response.unwrap_or_default() {
             let producers = producers
                 .iter()
-                .map(|it| ProducerFact { producer_id: it.producer_id, last_timestamp: it.last_timestamp });
+                .map(|producer| ProducerFact { producer_id: producer.producer_id, last_timestamp: producer.last_timestamp });
             let here = live.producers.entry(partition.topic).or_default();
             here.insert(partition.partition, producers.collect());
         }

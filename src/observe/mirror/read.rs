@@ -120,7 +120,7 @@ async fn read_configs(client: &Client, facts: &mut ClusterFacts) -> Result<(), C
                     continue;
                 }
             };
-            let mut topics = facts.metadata.iter_mut().map(|it| &mut it.topics);
+            let mut topics = facts.metadata.iter_mut().map(|metadata| &mut metadata.topics);
             let Some(topic) = topics.find_map(|topics| topics.get_mut(&name)) else {
                 continue;
             };

@@ -76,8 +76,8 @@ impl Script {
         let mut found =
             Self::of_command(Path::new("/dev/null"), (Path::new("/command"), words), environment, None).found;
         // Bitnami's script is known without being read, but writes the file first.
-        let is_direct = words.iter().flat_map(|it| it.split_whitespace()).any(is_start);
-        found.pop().filter(|_| is_direct && found.is_empty())
+        let is_direct = words.iter().flat_map(|word| word.split_whitespace()).any(is_start);
+        if is_direct && found.len() == 1 { found.pop() } else { None }
     }
 
     /// Reads the script `text` alone. No path exists below its root, so it reads no file.
@@ -102,9 +102,9 @@ impl Script {
         };
         let mut all = first.script;
         let mut is_unknown = first.branches.len() > MAX_BRANCHES;
-        let may_start = |it: &StartCommand| {
+        let may_start = |command: &StartCommand| {
             let exists = |config| open_under(root, config).try_exists().unwrap_or(true);
-            it.config.as_deref().is_none_or(exists)
+            command.config.as_deref().is_none_or(exists)
         };
         for branch in 0..=first.branches.len().min(MAX_BRANCHES) {
             let reader = pass(Some(branch), first.late.clone());
@@ -114,13 +114,13 @@ impl Script {
         if is_unknown || all.found.is_empty() {
             all.found.push(StartCommand { file, ..StartCommand::default() });
         }
-        if let Some(unknown) = all.found.iter().find(|it| it.config.is_none()) {
+        if let Some(unknown) = all.found.iter().find(|command| command.config.is_none()) {
             all.found = vec![unknown.clone()];
         } else if all.found.iter().any(may_start) {
             all.found.retain(may_start);
         }
         let mut seen = BTreeSet::new();
-        all.found.retain(|it| seen.insert((it.config.clone(), it.overrides.clone())));
+        all.found.retain(|command| seen.insert((command.config.clone(), command.overrides.clone())));
         all
     }
 }
@@ -186,7 +186,7 @@ mod tests {
         std::fs::write(root.path().join("b.properties"), "").unwrap();
         std::fs::write(root.path().join("k/env"), "FROM_ENV=/e.properties\n").unwrap();
         let found = Script::read(root.path(), Path::new("/k/start.sh")).found;
-        let config = |it: StartCommand| it.config.unwrap_or_default().display().to_string();
+        let config = |command: StartCommand| command.config.unwrap_or_default().display().to_string();
         found.into_iter().map(config).collect()
     }
 

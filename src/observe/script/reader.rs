@@ -73,14 +73,14 @@ impl Reader {
     /// Checks whether `file` names one file, which the script leaves as it is now.
     fn is_stable(&self, file: &Path) -> bool {
         !file.to_string_lossy().contains([UNKNOWN, DOUBT, '*', '?', '[', '{'])
-            && !self.written.iter().any(|it| file.starts_with(it))
+            && !self.written.iter().any(|target| file.starts_with(target))
     }
 
     pub(super) fn text_of(&mut self, file: &Path) -> Option<String> {
         match read_text(&open_under(&self.root, file)) {
-            Ok(text) => return Some(text).filter(|it| !it.contains('\0')),
+            Ok(text) => return Some(text).filter(|text| !text.contains('\0')),
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                self.script.unreadable.retain(|it| it.0 != file);
+                self.script.unreadable.retain(|unreadable| unreadable.0 != file);
                 self.script.unreadable.push((file.to_owned(), error));
             }
             // The word names no file, or a directory or a large program.
@@ -95,34 +95,39 @@ impl Reader {
             self.skips += 1;
             return;
         }
-        let mut code = text.lines().filter(|it| !it.trim().starts_with('#'));
-        if code.any(|it| it.contains("kafka-server-start")) {
+        let mut code = text.lines().filter(|line| !line.trim().starts_with('#'));
+        if code.any(|line| line.contains("kafka-server-start")) {
             self.naming.get_or_insert_with(|| file.to_owned());
         }
         let text = text.replace("\\\n", " ") + "\n";
         // Each open block has its last word and, unless it is a branch, the variables from before it.
         let mut blocks: Vec<(&str, Option<_>)> = Vec::new();
-        let (mut outer, mut before) = (self.depth, "");
+        let mut outer = self.depth;
+        let mut before = "";
         let mut is_in_test = false;
         let ends_command = |token: &&str| {
             is_in_test = *token == "[[" || is_in_test && *token != "]]";
             !is_in_test && is_in("\n ; & && | || ( ) ()", token)
         };
         for command in tokens(&text).split_inclusive(ends_command) {
-            let Some((&after, mut words)) = command.split_last().filter(|_| command != ["\n"]) else {
+            if command == ["\n"] {
+continue;
+}
+let Some((&after, mut words)) = command.split_last() else {
                 continue;
             };
             if let (["function", name, rest @ ..], _) | ([name, rest @ ..], "()") = (words, after) {
                 self.functions.insert((*name).to_owned());
                 (words, before) = (rest, "()");
             }
-            let prefixes = words.iter().take_while(|it| is_in(PREFIXES, it)).count();
+            let prefixes = words.iter().take_while(|word| is_in(PREFIXES, word)).count();
             for &word in words.iter().take(prefixes + 1) {
                 self.block(&mut blocks, word, before == "()");
             }
-            let branches = blocks.iter().filter(|it| it.1.is_none()).count();
+            let branches = blocks.iter().filter(|block| block.1.is_none()).count();
             self.depth = outer + branches + usize::from(is_in("&& ||", before));
-            let (found, was_guess) = (self.script.found.len(), self.is_guess);
+            let found = self.script.found.len();
+            let was_guess = self.is_guess;
             // A pipeline or a background job may have a shell of its own.
             self.depth += usize::from(before == "|" || is_in("| &", after));
             if before == "||" || words.contains(&"else") {
@@ -156,7 +161,7 @@ impl Reader {
             "(" => blocks.push((")", Some(self.variables.clone()))),
             "do" => blocks.push(("done", Some(self.variables.clone()))),
             _ => {
-                if let Some((_, Some(outer))) = blocks.pop_if(|it| it.0 == word) {
+                if let Some((_, Some(outer))) = blocks.pop_if(|block| block.0 == word) {
                     let made = self.variables.history.iter().skip(outer.history.len());
                     self.variables.unordered.extend(made.cloned());
                     self.variables.values = outer.values;
@@ -174,9 +179,9 @@ impl Reader {
             let test = self.test.replace(['"', '{', '}', '[', ']', ' '], "").replace(":-", "");
             let is_default = is_in(&format!("-z${name} test-z${name} x${name}=x x${name}==x"), &test);
             self.branches.push(name.to_owned());
-            let left_out = self.left_out.and_then(|it| self.branches.get(it));
-            if is_default && self.variables.get(name).is_some_and(|it| !it.is_empty())
-                || left_out.is_some_and(|it| it == name)
+            let left_out = self.left_out.and_then(|branch| self.branches.get(branch));
+            if is_default && self.variables.get(name).is_some_and(|current| !current.is_empty())
+                || left_out.is_some_and(|branch| branch == name)
             {
                 return;
             }
@@ -206,10 +211,10 @@ impl Reader {
     }
 
     fn command(&mut self, file: &Path, written: &[&str]) {
-        let (prefixes, written) = written.split_at(written.iter().take_while(|it| is_in(PREFIXES, it)).count());
-        let declares = prefixes.iter().any(|it| is_in("export local readonly declare typeset", it));
-        if declares || written.iter().all(|it| assignment(it).is_some()) {
-            for word in written.iter().filter(|it| !is_in("-r -a -i -x", it)) {
+        let (prefixes, written) = written.split_at(written.iter().take_while(|word| is_in(PREFIXES, word)).count());
+        let declares = prefixes.iter().any(|prefix| is_in("export local readonly declare typeset", prefix));
+        if declares || written.iter().all(|word| assignment(word).is_some()) {
+            for word in written.iter().filter(|word| !is_in("-r -a -i -x", word)) {
                 let (name, rest) = word.split_at(word.find(|c| !is_name_char(c)).unwrap_or(word.len()));
                 match expand(rest, &mut self.variables).strip_prefix('=') {
                     Some(value) if !name.is_empty() => self.assign(name, value),
@@ -224,8 +229,8 @@ impl Reader {
         }
         let test = mem::take(&mut self.test);
         let all = self.words(written);
-        self.is_guess |= all.iter().any(|it| it.contains(DOUBT));
-        let words: Vec<&str> = all.iter().map(String::as_str).skip_while(|it| assignment(it).is_some()).collect();
+        self.is_guess |= all.iter().any(|word| word.contains(DOUBT));
+        let words: Vec<&str> = all.iter().map(String::as_str).skip_while(|word| assignment(word).is_some()).collect();
         match words.as_slice() {
             [] => self.forget(&all.join(" ")),
             ["[" | "[[" | "test", ..] => self.test = written.join(" "),
@@ -234,11 +239,11 @@ impl Reader {
             }
             ["cd" | "pushd" | "popd", ..] => self.forget("PWD"),
             ["." | "source", other] => {
-                let is_tested = written.get(1).is_some_and(|it| test.contains(it.trim_matches('"')));
+                let is_tested = written.get(1).is_some_and(|word| test.contains(word.trim_matches('"')));
                 self.source(&self.absolute(other), is_tested);
             }
             ["." | "source" | "alias", ..] => self.variables.doubt_all(),
-            ["eval", code @ ..] if code.iter().all(|it| is_known(it)) => {
+            ["eval", code @ ..] if code.iter().all(|word| is_known(word)) => {
                 self.run(file, &code.join(" "));
             }
             ["eval", ..] => {
@@ -253,12 +258,12 @@ impl Reader {
             ["for", name, ..] | ["printf", "-v", name, ..] => self.forget(name),
             [program, names @ ..] if is_in(SETTERS, program) => self.forget(&names.join(" ")),
             [program, ..] if is_in(INERT, program) => {}
-            _ if written.iter().any(|it| it.starts_with("((")) => self.forget(&written.join(" ")),
+            _ if written.iter().any(|word| word.starts_with("((")) => self.forget(&written.join(" ")),
             // `NAME+=VALUE` and `NAME[0]=VALUE`
             [word] if word.contains('=') => self.forget(word.split('=').next().unwrap_or(word)),
             [program, ..] => {
                 let is_unread = base_name(program).contains([UNKNOWN, '=']);
-                self.skips += usize::from(is_unread && !words.iter().any(|it| is_start(it)));
+                self.skips += usize::from(is_unread && !words.iter().any(|word| is_start(word)));
                 self.is_guess |= self.functions.contains(*program);
                 self.follow(file, &all);
             }
@@ -267,7 +272,7 @@ impl Reader {
 
     /// Makes every variable unknown that `text` names.
     fn forget(&mut self, text: &str) {
-        let is_name = |it: &&str| text == ARGUMENTS || it.contains(char::is_alphabetic);
+        let is_name = |word: &&str| text == ARGUMENTS || word.contains(char::is_alphabetic);
         for name in text.split(|c| !is_name_char(c) && c != '@').filter(is_name) {
             let guess = self.variables.get(name).unwrap_or_default();
             self.variables.set(name, &format!("{guess}{DOUBT}"));
@@ -278,12 +283,12 @@ impl Reader {
     fn source(&mut self, file: &Path, is_tested: bool) {
         // The function libraries of init systems start nothing.
         let libraries = ["init.d/functions", "init-functions", "init/vars.sh", "rc.status"];
-        if libraries.iter().any(|it| file.ends_with(it)) {
+        if libraries.iter().any(|library| file.ends_with(library)) {
             return;
         }
         // A service writes its files in `/run` as it starts.
         let is_stable =
-            self.is_stable(file) && !["/run", "/var/run", "/dev", "/proc"].iter().any(|it| file.starts_with(it));
+            self.is_stable(file) && !["/run", "/var/run", "/dev", "/proc"].iter().any(|dir| file.starts_with(dir));
         let is_missing = matches!(open_under(&self.root, file).try_exists(), Ok(false));
         self.depth = self.depth.saturating_sub(is_tested.into());
         match is_stable.then(|| self.text_of(file)) {
@@ -295,11 +300,13 @@ impl Reader {
 
     /// Records the command if it starts a broker. Otherwise it reads the scripts and command lines among its words.
     pub(super) fn follow(&mut self, file: &Path, words: &[String]) {
-        let words: Vec<String> = words.iter().map(|it| best_guess(it)).collect();
+        let words: Vec<String> = words.iter().map(|word| best_guess(word)).collect();
         let outer = (self.variables.clone(), self.deferred.take());
-        let (mut previous, found) = ("", self.script.found.len());
+        let mut previous = "";
+        let found = self.script.found.len();
         for (at, word) in words.iter().enumerate() {
-            let (name, rest) = (base_name(word), words.get(at + 1..).unwrap_or_default());
+            let name = base_name(word);
+            let rest = words.get(at + 1..).unwrap_or_default();
             if is_script_option(previous) && word.contains([' ', '$'])
                 || word.split_whitespace().any(is_start) && !is_start(word)
             {
@@ -313,9 +320,9 @@ impl Reader {
                 self.variables.set(name, value);
                 self.variables.exported.insert(name.into());
             } else if is_in(WRITERS, name)
-                || name == "sed" && rest.iter().any(|it| it.starts_with('-') && it.contains('i'))
+                || name == "sed" && rest.iter().any(|word| word.starts_with('-') && word.contains('i'))
             {
-                for target in rest.iter().filter(|it| !it.is_empty()) {
+                for target in rest.iter().filter(|word| !word.is_empty()) {
                     self.written.push(self.absolute(target));
                 }
                 break;
@@ -340,12 +347,12 @@ impl Reader {
 
     /// Notes the files that a command may change, if it has not started the broker.
     fn note_changes(&mut self, words: &[String]) {
-        let only_reads = |it: &String| is_start(it) || [READERS, INERT].iter().any(|list| is_in(list, base_name(it)));
+        let only_reads = |word: &String| is_start(word) || [READERS, INERT].iter().any(|list| is_in(list, base_name(word)));
         if matches!(words, [program, _, ..] if base_name(program) == "mount") {
             self.written.push("/".into());
         } else if !words.iter().any(only_reads) {
-            let names = words.iter().filter_map(|it| it.rsplit('=').next());
-            for name in names.filter(|it| it.ends_with(".properties")) {
+            let names = words.iter().filter_map(|word| word.rsplit('=').next());
+            for name in names.filter(|name| name.ends_with(".properties")) {
                 self.written.push(self.absolute(name));
             }
         }
@@ -361,13 +368,14 @@ impl Reader {
 
     fn record(&mut self, file: &Path, words: &[String], arguments: &[String]) {
         // Scripts also pass the start script's name to tools that stop a process or check for it.
-        let is_config = |it: &String| it.contains(['/', '.', UNKNOWN]) && !it.ends_with("pid");
+        let is_config = |argument: &String| argument.contains(['/', '.', UNKNOWN]) && !argument.ends_with("pid");
         let starts = (self.is_guess || arguments.iter().any(is_config))
-            && !words.iter().any(|it| is_in("--stop --status -K", it));
-        let cwd = self.variables.get("PWD").filter(|it| it != "/");
-        let (cwd, values) = (cwd.as_deref().map(Path::new), &self.variables.values);
+            && !words.iter().any(|word| is_in("--stop --status -K", word));
+        let cwd = self.variables.get("PWD").filter(|dir| dir != "/");
+        let cwd = cwd.as_deref().map(Path::new);
+        let values = &self.variables.values;
         if starts && let Some(mut command) = StartCommand::parse(&self.root, file, words, values, cwd) {
-            command.config.take_if(|it| self.is_guess || !self.is_stable(it) || self.uses_guess(it));
+            command.config.take_if(|config| self.is_guess || !self.is_stable(config) || self.uses_guess(config));
             self.naming.get_or_insert_with(|| file.to_owned());
             self.script.found.push(command);
         }
@@ -377,9 +385,9 @@ impl Reader {
     fn uses_guess(&self, config: &Path) -> bool {
         let text = read_text(&open_under(&self.root, config)).unwrap_or_default();
         text.lines()
-            .filter(|it| it.contains("log.dir") && !it.starts_with('#'))
-            .flat_map(|it| it.split([':', '}']).skip(1))
-            .any(|name| self.variables.get(name).is_some_and(|it| !is_known(&it)))
+            .filter(|line| line.contains("log.dir") && !line.starts_with('#'))
+            .flat_map(|line| line.split([':', '}']).skip(1))
+            .any(|name| self.variables.get(name).is_some_and(|value| !is_known(&value)))
     }
 
     /// Reads `program` with its `arguments`, if it is a script other than Kafka's own tools.
@@ -388,13 +396,13 @@ impl Reader {
         let path = PathBuf::from(best_guess(&named.to_string_lossy()));
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let here = open_under(&self.root, &path);
-        let is_tool = ["kafka-", "zookeeper-", "connect-"].iter().any(|it| name.starts_with(it))
-            && ["kafka-run-class.sh", "kafka-run-class"].iter().any(|it| here.with_file_name(it).exists());
+        let is_tool = ["kafka-", "zookeeper-", "connect-"].iter().any(|prefix| name.starts_with(prefix))
+            && ["kafka-run-class.sh", "kafka-run-class"].iter().any(|script| here.with_file_name(script).exists());
         let is_program = program.contains('/')
-            && here.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
-            || path.extension().is_some_and(|it| it == "sh");
+            && here.metadata().is_ok_and(|stat| stat.is_file() && stat.permissions().mode() & 0o111 != 0)
+            || path.extension().is_some_and(|extension| extension == "sh");
         // `restart) $0 stop; $0 start` adds nothing, because every arm of a `case` is read.
-        let is_own_action = self.variables.get("0").is_some_and(|it| best_guess(&it) == program)
+        let is_own_action = self.variables.get("0").is_some_and(|script| best_guess(&script) == program)
             && matches!(arguments, [action] if !action.contains(['/', '.', '=']));
         if path == Path::new(BITNAMI_SCRIPT) {
             self.child(&path, BITNAMI_COMMAND, arguments);
@@ -411,7 +419,8 @@ impl Reader {
     /// Reads `text` as a shell of its own does, which gets only the exported variables.
     fn child(&mut self, file: &Path, text: &str, arguments: &[String]) {
         let outer = self.variables.clone();
-        let (found, skips) = (self.script.found.len(), self.skips);
+        let found = self.script.found.len();
+        let skips = self.skips;
         for (name, value) in &mut self.variables.values {
             if name != "PWD" && !outer.exported.contains(name) {
                 value.push(DOUBT);
@@ -425,7 +434,7 @@ impl Reader {
         // What is skipped in a helper that has no part in the start does not matter.
         let has_part = self.script.found.len() > found
             || text.contains("kafka-server-start")
-            || arguments.iter().any(|it| is_start(it));
+            || arguments.iter().any(|argument| is_start(argument));
         if !has_part && self.reads <= MAX_READS {
             self.skips = skips;
         }

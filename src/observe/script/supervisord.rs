@@ -37,52 +37,53 @@ struct IniSection<'a> {
 
 impl IniSection<'_> {
     fn value(&self, key: &str) -> Option<&str> {
-        let mut pairs = self.body.lines().filter_map(|it| it.split_once('='));
+        let mut pairs = self.body.lines().filter_map(|line| line.split_once('='));
         let (_, value) = pairs.rfind(|(name, _)| name.trim() == key)?;
         value.split(';').next().map(str::trim)
     }
 
     fn groups(&self, program: &str) -> bool {
         let members = self.value("programs").unwrap_or_default();
-        self.kind == "group" && members.split(',').any(|it| it.trim() == program)
+        self.kind == "group" && members.split(',').any(|member| member.trim() == program)
     }
 }
 
 impl SupervisedProgram {
     /// Returns the programs in `files` that mention Kafka and have one process.
     pub(crate) fn all_in(files: &[PathBuf]) -> Vec<Self> {
-        let all: Vec<_> = files.iter().flat_map(|it| sections(it)).collect();
-        let programs = all.iter().filter(|it| it.kind == "program");
-        programs.filter_map(|it| Self::of(it, &all)).collect()
+        let all: Vec<_> = files.iter().flat_map(|file| sections(file)).collect();
+        let programs = all.iter().filter(|section| section.kind == "program");
+        programs.filter_map(|section| Self::of(section, &all)).collect()
     }
 
     fn of(section: &IniSection<'_>, all: &[IniSection<'_>]) -> Option<Self> {
-        let (file, program) = (section.file, &section.name);
+        let file = section.file;
+        let program = &section.name;
         let text = format!("[program:{program}]{}", section.body);
         let mentions_kafka = text.contains("kafka") || file.to_string_lossy().contains("kafka");
-        if !mentions_kafka || section.value("numprocs").is_some_and(|it| it != "1") {
+        if !mentions_kafka || section.value("numprocs").is_some_and(|count| count != "1") {
             return None;
         }
         let process = section.value("process_name").unwrap_or(program);
         let process = process.replace("%(program_name)s", program).replace("%(process_num)02d", "00");
-        let group = all.iter().find(|it| it.groups(program)).map_or(program, |it| &it.name);
+        let group = all.iter().find(|section| section.groups(program)).map_or(program, |section| &section.name);
         let script = Script::explore(Path::new("/"), |reader| {
             reader.run(file, &as_script(file, &text));
         });
-        let stop_seconds = section.value("stopwaitsecs").and_then(|it| it.parse().ok());
+        let stop_seconds = section.value("stopwaitsecs").and_then(|seconds| seconds.parse().ok());
         let inherited_user =
-            || all.iter().find(|it| it.kind == "supervisord")?.value("user").filter(|user| *user != "root");
+            || all.iter().find(|section| section.kind == "supervisord")?.value("user").filter(|user| *user != "root");
         let output = section.value("stdout_logfile").map(|file| file.replace("%(program_name)s", program));
         Some(Self {
             output: output.map(PathBuf::from).filter(|file| file.is_absolute() && !file.starts_with("/dev")),
             user: section.value("user").or_else(inherited_user).map(str::to_owned),
             // By itself, `all` means every program.
             name: if *group == process && process != "all" { process } else { format!("{group}:{process}") },
-            configs: script.found.into_iter().filter_map(|it| it.config).collect(),
+            configs: script.found.into_iter().filter_map(|command| command.config).collect(),
             stop_seconds: stop_seconds.unwrap_or(STOP_WAIT_SECONDS),
             is_restarted: !NO
                 .iter()
-                .any(|no| section.value("autorestart").is_some_and(|it| it.eq_ignore_ascii_case(no))),
+                .any(|no| section.value("autorestart").is_some_and(|setting| setting.eq_ignore_ascii_case(no))),
         })
     }
 

@@ -15,7 +15,7 @@ pub(super) fn tokens(text: &str) -> Vec<&str> {
     let mut document_end = None;
     let mut rest = text;
     while !rest.is_empty() {
-        let len = match OPERATORS.split(' ').find(|it| rest.starts_with(it)) {
+        let len = match OPERATORS.split(' ').find(|operator| rest.starts_with(operator)) {
             _ if rest.starts_with('#') => rest.find('\n').unwrap_or(rest.len()),
             Some(operator) if !rest.starts_with("((") => operator.len(),
             _ => word_len(rest).max(1),
@@ -25,7 +25,7 @@ pub(super) fn tokens(text: &str) -> Vec<&str> {
         if matches!(tokens.last(), Some(&("<<" | "<<-"))) {
             document_end = Some(token.trim_matches(['"', '\'', '\\']));
         } else if let Some(end) = document_end.take_if(|_| token == "\n") {
-            let body = rest.split_inclusive('\n').take_while(|it| it.trim() != end);
+            let body = rest.split_inclusive('\n').take_while(|line| line.trim() != end);
             rest = rest.split_at(body.map(str::len).sum()).1;
         }
         if !token.starts_with(['#', ' ', '\t', '\r']) {
@@ -149,7 +149,7 @@ impl Expansion<'_> {
             _ => reference.split_at(reference.find(|c| !is_name_char(c)).unwrap_or(reference.len())),
         };
         let value = self.variables.get(name);
-        let is_unset = value.as_ref().is_none_or(|it| it.is_empty() && operator.starts_with(':'));
+        let is_unset = value.as_ref().is_none_or(|text| text.is_empty() && operator.starts_with(':'));
         let value = value.unwrap_or_default();
         let operator = operator.strip_prefix(':').unwrap_or(operator);
         match operator.split_at_checked(1) {
@@ -170,7 +170,7 @@ impl Expansion<'_> {
     /// Returns what `command` would print, if it is one of those by which scripts find their own name.
     fn output_of(&mut self, command: &str) -> String {
         let mut words = tokens(command);
-        words.retain(|it| !it.starts_with('-') && !it.contains('>') && !is_in("/dev/null 1", it));
+        words.retain(|word| !word.starts_with('-') && !word.contains('>') && !is_in("/dev/null 1", word));
         match words.as_slice() {
             ["dirname", path] => dir_name(&self.word(path)),
             ["basename", path] => base_name(&self.word(path)).into(),
@@ -181,8 +181,7 @@ impl Expansion<'_> {
 }
 
 fn dir_name(path: &str) -> String {
-    let parent = Path::new(path).parent().filter(|_| is_known(path));
-    parent.map_or_else(|| UNKNOWN.into(), |dir| dir.display().to_string())
+    if is_known(path) && let Some(dir) = Path::new(path).parent() { dir.display().to_string() } else { UNKNOWN.into() }
 }
 
 pub(super) fn base_name(path: &str) -> &str {
@@ -191,7 +190,7 @@ pub(super) fn base_name(path: &str) -> &str {
 
 /// Checks whether `word` is one of the words of `list`.
 pub(super) fn is_in(list: &str, word: &str) -> bool {
-    list.split(' ').any(|it| it == word)
+    list.split(' ').any(|listed| listed == word)
 }
 
 /// Splits `NAME=VALUE`.

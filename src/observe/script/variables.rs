@@ -23,7 +23,7 @@ impl Variables {
     pub(super) fn get(&self, name: &str) -> Option<String> {
         let value = self.values.get(name);
         let mut others = self.unordered.iter();
-        match others.find(|it| it.0 == ANY || it.0 == name && Some(&it.1) != value) {
+        match others.find(|other| other.0 == ANY || other.0 == name && Some(&other.1) != value) {
             Some((_, other)) => Some(format!("{}{DOUBT}", value.unwrap_or(other))),
             None if value.is_none() && is_in("HOME HOSTNAME USER UID", name) => Some(UNKNOWN.into()),
             None => value.or(self.values.get(ANY)).cloned(),
@@ -42,12 +42,12 @@ impl Variables {
         let arguments = arguments.unwrap_or(&unknown);
         self.values.retain(|name, _| !matches!(name.parse(), Ok(1_u8..)));
         self.values.insert("@".into(), arguments.join(" "));
-        self.values.extend((1..10).map(|it| it.to_string()).zip(arguments.to_vec()));
+        self.values.extend((1..10).map(|number| number.to_string()).zip(arguments.to_vec()));
     }
 
     /// Makes a guess of every variable, set or not.
     pub(super) fn doubt_all(&mut self) {
-        self.values.values_mut().for_each(|it| it.push(DOUBT));
+        self.values.values_mut().for_each(|value| value.push(DOUBT));
         self.set(ANY, &DOUBT.to_string());
     }
 }

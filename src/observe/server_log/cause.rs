@@ -29,9 +29,10 @@ pub(super) fn nested_cause(line: &str) -> Option<&str> {
 
 /// Returns a stack frame that a signature needs, as `at Class.method`.
 pub(super) fn needed_frame(line: &str) -> Option<String> {
-    let frame = java_line(Some(line).filter(|it| needs_frame(it))?)?.strip_prefix("at ")?;
+    let frame = java_line(Some(line).filter(|line| needs_frame(line))?)?.strip_prefix("at ")?;
     let mut names = capped(frame).split('(').next()?.rsplit('.');
-    let (method, class) = (names.next()?, names.next()?);
+    let method = names.next()?;
+    let class = names.next()?;
     Some(format!("at {class}.{method}"))
 }
 

@@ -42,7 +42,7 @@ pub(crate) enum CauseKind {
 impl CauseKind {
     /// Returns the kind of an error with its exceptions.
     pub(crate) fn of(cause: &str) -> Self {
-        Signature::of(cause).map_or(Self::Other, |it| it.kind)
+        Signature::of(cause).map_or(Self::Other, |signature| signature.kind)
     }
 
     /// Checks whether a full volume is among the errors of a run. Any later error may only follow from that.

@@ -111,7 +111,7 @@ impl OneFile {
         let (text, written_at) = end_of(path, bytes)?;
         let mut file = Self::read(&String::from_utf8_lossy(&text));
         let zone = LineTime::zone_of(file.last?, written_at);
-        file.began = file.began.max(began.map(|it| LineTime(it + zone - SLACK_MS)));
+        file.began = file.began.max(began.map(|time| LineTime(time + zone - SLACK_MS)));
         file.given_up.retain(|(at, of)| applies(&of.partition, at.0 - zone));
         Some(file)
     }

@@ -61,7 +61,8 @@ mod tests {
     use crate::observe::server_log::reader::LogReader;
 
     fn failures(log: &str) -> Vec<(String, Option<String>)> {
-        let (mut reader, mut boots) = (LogReader::new(), Boots::default());
+        let mut reader = LogReader::new();
+        let mut boots = Boots::default();
         reader.feed(log.as_bytes(), |event| boots.take(event));
         reader.finish(|event| boots.take(event));
         dir_failures(&boots).into_iter().map(|failure| (failure.dir, failure.cause)).collect()

@@ -51,7 +51,7 @@ impl LogEntry {
     }
 
     fn fold(&mut self, line: &str) {
-        let first_exception = || cause(line).filter(|_| self.exception.is_none());
+        let first_exception = || if self.exception.is_none() { cause(line) } else { None };
         if let Some(exception) = nested_cause(line).or_else(first_exception) {
             self.exception = Some(printable(exception));
             self.update_pattern();

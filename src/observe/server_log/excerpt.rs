@@ -58,15 +58,15 @@ impl Excerpt {
 
     /// Adds a line without a level, before any line with a timestamp.
     pub(super) fn text(&mut self, text: &str) {
-        let exception = cause(text).map(|it| (it, self.expects_exception));
-        let nested = || nested_cause(text).map(|it| (it, !self.events.is_empty()));
+        let exception = cause(text).map(|exception| (exception, self.expects_exception));
+        let nested = || nested_cause(text).map(|exception| (exception, !self.events.is_empty()));
         match (jvm_failure(text), exception.or_else(nested)) {
             (Some(failure), _) => self.add(BootEvent::Fatal(failure.to_owned())),
             (None, Some((exception, true))) => self.add(BootEvent::Cause(exception.to_owned())),
             (None, Some((exception, false))) => self.add(BootEvent::Error(exception.to_owned())),
-            (None, None) => match needed_frame(text).filter(|_| !self.events.is_empty()) {
-                Some(frame) => self.add(BootEvent::Cause(frame)),
-                None => self.script_output(text),
+            (None, None) => match needed_frame(text) {
+Some(frame) if !self.events.is_empty() => self.add(BootEvent::Cause(frame)),
+_ => self.script_output(text),
             },
         }
     }

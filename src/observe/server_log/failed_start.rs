@@ -46,7 +46,7 @@ impl ContainerExit {
 
     /// Checks whether the container is known to have ended without an error.
     pub(crate) fn is_clean(self) -> bool {
-        self.status.is_some_and(|it| CLEAN_STATUSES.contains(&it.to_string().as_str()))
+        self.status.is_some_and(|status| CLEAN_STATUSES.contains(&status.to_string().as_str()))
     }
 }
 
@@ -58,7 +58,7 @@ fn output_lines(file: &Path) -> Vec<(Timestamp, String)> {
     let bytes = log_end(file, OUTPUT_BYTES).unwrap_or_default().0.concat();
     let split = |line: &str| {
         let record = serde_json::from_str::<Value>(line).ok();
-        let (time, text) = record.as_ref().map(|it| (field(it, "time"), field(it, "log"))).or(line.split_once(' '))?;
+        let (time, text) = record.as_ref().map(|record| (field(record, "time"), field(record, "log"))).or(line.split_once(' '))?;
         let text = STREAM_TAGS.iter().find_map(|tag| text.strip_prefix(tag)).unwrap_or(text);
         Some((
             Timestamp(time.parse::<jiff::Timestamp>().ok()?.as_millisecond()),
@@ -70,7 +70,7 @@ fn output_lines(file: &Path) -> Vec<(Timestamp, String)> {
 
 /// Returns when a container wrote the last line of `file`.
 pub(crate) fn last_output_time(file: &Path) -> Option<Timestamp> {
-    output_lines(file).pop().map(|it| it.0)
+    output_lines(file).pop().map(|line| line.0)
 }
 
 /// The last start of a unit or a container, whose process exited with an error.
@@ -96,28 +96,28 @@ impl FailedStart {
         // Kubernetes rounds its times down to a second.
         let span = started_at.0.max(exit.at.0 - OUTPUT_MS)..exit.at.0 + 1000;
         let lines = output_lines(output);
-        let line = error_line(lines.iter().filter(|it| span.contains(&it.0.0)).map(|it| it.1.as_str()));
+        let line = error_line(lines.iter().filter(|line| span.contains(&line.0.0)).map(|line| line.1.as_str()));
         let cause = match exit.status {
             Some(status) => with_line(line, format!("the container exited with status {status}")),
-            None => line.filter(|it| is_error(it))?,
+            None => line.filter(|line| is_error(line))?,
         };
         Some(Self::new(started_at, exit.at, cause))
     }
 
     fn in_entries(entries: &[Value]) -> Option<Self> {
-        let start = entries.iter().rposition(|it| [STARTING_ID, STARTED_ID].contains(&field(it, "MESSAGE_ID")))?;
+        let start = entries.iter().rposition(|entry| [STARTING_ID, STARTED_ID].contains(&field(entry, "MESSAGE_ID")))?;
         let (start, since) = entries.get(start..)?.split_first()?;
-        let exit = since.iter().find(|it| {
-            field(it, "MESSAGE_ID") == EXIT_ID
-                && (field(it, "EXIT_CODE") == "exited" || field(it, "EXIT_STATUS") == ABORTED)
-                && matches!(field(it, "COMMAND"), "ExecStart" | "ExecStartPre")
-                && !CLEAN_STATUSES.contains(&field(it, "EXIT_STATUS"))
+        let exit = since.iter().find(|entry| {
+            field(entry, "MESSAGE_ID") == EXIT_ID
+                && (field(entry, "EXIT_CODE") == "exited" || field(entry, "EXIT_STATUS") == ABORTED)
+                && matches!(field(entry, "COMMAND"), "ExecStart" | "ExecStartPre")
+                && !CLEAN_STATUSES.contains(&field(entry, "EXIT_STATUS"))
         })?;
         let cause = match field(exit, "EXIT_CODE") {
             "exited" => format!("the process exited with status {}", field(exit, "EXIT_STATUS")),
             _ => "the process aborted".to_owned(),
         };
-        let output = since.iter().filter(|it| field(it, "_PID") != "1").map(|it| field(it, "MESSAGE"));
+        let output = since.iter().filter(|entry| field(entry, "_PID") != "1").map(|entry| field(entry, "MESSAGE"));
         Some(Self::new(Timestamp(time(start)?.0 / 1000 * 1000), time(exit)?, with_line(error_line(output), cause)))
     }
 
@@ -144,23 +144,23 @@ fn with_line(line: Option<String>, exit: String) -> String {
 }
 
 pub(super) fn is_error(line: &str) -> bool {
-    ["Error", "ERROR", "Exception", "Unrecognized", "insufficient memory"].iter().any(|it| line.contains(it))
+    ["Error", "ERROR", "Exception", "Unrecognized", "insufficient memory"].iter().any(|marker| line.contains(marker))
 }
 
 /// Returns the first line of the process that names an error, with its root cause, or else its last line.
 fn error_line<'a>(output: impl Iterator<Item = &'a str>) -> Option<String> {
     let output: Vec<_> = output.map(without_secrets).collect();
     let output = output.iter().map(|line| &**line);
-    let mut lines = output.clone().filter(|it| !it.is_empty() && !it.starts_with(char::is_whitespace));
-    let first = lines.clone().find(|it| is_error(it)).or_else(|| lines.next_back())?;
+    let mut lines = output.clone().filter(|line| !line.is_empty() && !line.starts_with(char::is_whitespace));
+    let first = lines.clone().find(|line| is_error(line)).or_else(|| lines.next_back())?;
     let mut error = capped(first).to_owned();
-    let later = output.skip_while(|it| *it != first).skip(1);
+    let later = output.skip_while(|line| *line != first).skip(1);
     if first == VM_FAILED
         && let Some(reason) = later.clone().next()
     {
         error = format!("{error}; {}", capped(reason));
     }
-    let trace = later.take_while(|it| it.starts_with(char::is_whitespace) || it.starts_with("Caused by"));
+    let trace = later.take_while(|line| line.starts_with(char::is_whitespace) || line.starts_with("Caused by"));
     for more in trace.filter_map(detail) {
         add_detail(&mut error, &more);
     }
@@ -178,7 +178,7 @@ mod tests {
     fn the_reason_of_a_jvm_without_memory_is_kept() {
         let reason = "Could not reserve enough space for 8388608KB object heap";
         let entries = [VM_FAILED, reason].map(|line| json!({"MESSAGE": line}));
-        assert!(error_line(entries.iter().map(|it| field(it, "MESSAGE"))).unwrap().ends_with(reason));
+        assert!(error_line(entries.iter().map(|entry| field(entry, "MESSAGE"))).unwrap().ends_with(reason));
     }
 
     #[test]
@@ -200,6 +200,6 @@ mod tests {
             entry["__REALTIME_TIMESTAMP"] = json!("1796025071146000");
         }
         let end = FailedStart::in_entries(&entries).unwrap().run.end;
-        assert!(matches!(&end, RunEnd::Error(it) if CauseKind::of(it) == CauseKind::AgentPort), "{end:?}");
+        assert!(matches!(&end, RunEnd::Error(cause) if CauseKind::of(cause) == CauseKind::AgentPort), "{end:?}");
     }
 }

@@ -89,7 +89,8 @@ impl Failure {
     fn fatal_lines<'a>(&self, troubles: &'a [BootProblem]) -> Option<FatalLines<'a>> {
         let is_fatal = |trouble: &BootProblem| matches!(trouble.event, BootEvent::Fatal(_));
         let at = troubles.iter().position(is_fatal)?;
-        let (before, fatal) = (troubles.get(..at)?, troubles.get(at)?);
+        let before = troubles.get(..at)?;
+        let fatal = troubles.get(at)?;
         let text = describe(fatal);
         if text.starts_with("Shutdown broker because ") {
             // A log dir failed earlier, possibly in an earlier phase.
@@ -109,7 +110,7 @@ impl Failure {
     }
 
     fn hang_line<'a>(&self, troubles: &'a [BootProblem]) -> Option<&'a BootProblem> {
-        troubles.get(self.loading_fault.filter(|_| self.hangs)?)
+        if self.hangs { troubles.get(self.loading_fault?) } else { None }
     }
 
     fn last_error_line<'a>(&self, troubles: &'a [BootProblem], last: LineTime) -> Option<&'a BootProblem> {

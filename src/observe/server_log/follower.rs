@@ -94,7 +94,8 @@ fn poll_file(tail: &mut Tail, reader: &mut EntryReader) -> io::Result<bool> {
         reader.end_file();
         reader.skip_to_next_line();
     }
-    let (mut buffer, mut read) = (Vec::new(), 0);
+    let mut buffer = Vec::new();
+    let mut read = 0;
     while read < MAX_BYTES {
         let rotations = tail.turned();
         tail.read(&mut buffer)?;

@@ -23,9 +23,9 @@ pub(crate) fn entries(filters: &[&str]) -> Vec<Value> {
         .stdin(Stdio::null())
         .stderr(Stdio::null())
         .output();
-    let text = output.map_or_default(|it| it.stdout);
+    let text = output.map_or_default(|output| output.stdout);
     let lines = text.split(|byte| *byte == b'\n');
-    lines.filter_map(|it| serde_json::from_slice(it).ok()).collect()
+    lines.filter_map(|line| serde_json::from_slice(line).ok()).collect()
 }
 
 pub(crate) fn field<'a>(entry: &'a Value, name: &str) -> &'a str {
@@ -35,6 +35,6 @@ pub(crate) fn field<'a>(entry: &'a Value, name: &str) -> &'a str {
 /// Returns when the entry was sent, or else when the journal received it.
 pub(crate) fn time(entry: &Value) -> Option<Timestamp> {
     let names = ["_SOURCE_REALTIME_TIMESTAMP", "__REALTIME_TIMESTAMP"];
-    let microseconds: i64 = names.iter().find_map(|it| field(entry, it).parse().ok())?;
+    let microseconds: i64 = names.iter().find_map(|name| field(entry, name).parse().ok())?;
     Some(Timestamp(microseconds / 1000))
 }

@@ -74,7 +74,7 @@ impl LastRun {
     /// Checks whether the broker stopped because a disk failed a call.
     pub(crate) fn ended_with_disk_error(&self) -> bool {
         const ERRORS: [&str; 3] = ["Input/output error", "I/O error", "Structure needs cleaning"];
-        matches!(&self.end, RunEnd::Error(text) if ERRORS.iter().any(|it| text.contains(it)))
+        matches!(&self.end, RunEnd::Error(text) if ERRORS.iter().any(|error| text.contains(error)))
     }
 
     /// Reads the end of the log at `path` and of its rotated files. Returns `None` if that has no line of a broker.
@@ -89,7 +89,8 @@ impl LastRun {
     }
 
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Option<Self> {
-        let (mut reader, mut boots) = (LogReader::new(), Boots::default());
+        let mut reader = LogReader::new();
+        let mut boots = Boots::default();
         reader.written_around(written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0));
         for text in texts {
             reader.feed(text, |event| boots.take(event));
@@ -107,21 +108,18 @@ impl LastRun {
         let failed = all().take_while(|boot| !is_dated || is_unfinished(boot));
         let named = all().find(|boot| !boot.dirs.is_empty());
         let was_ended = !matches!(end, RunEnd::Error(_)) && boots.last().is_some_and(is_unfinished);
-        let earlier_error = match all().nth(1).filter(|_| was_ended).map(|boot| end_of_boot(boot, false).0) {
-            Some(RunEnd::Error(cause)) => Some(cause),
-            _ => None,
-        };
+        let earlier_error = if was_ended && let Some(boot) = all().nth(1) && let RunEnd::Error(cause) = end_of_boot(boot, false).0 { Some(cause) } else { None };
         Some(Self {
             earlier_error,
             end,
             at: to_utc(time.unwrap_or(last))?,
-            began_at: boots.last().and_then(|it| to_utc(it.began?)),
+            began_at: boots.last().and_then(|boot| to_utc(boot.began?)),
             out_of_space_at: out_of_space_at(&boots).and_then(to_utc),
             has_served_until_full: has_served_until_full(&boots),
             written_at: written_at.or_else(|| to_utc(last))?,
             failed_startups: failed.count() as u64,
             failed: Attempt::last_of(&boots),
-            version: boots.last().and_then(|it| it.version.as_ref()?.parse().ok()),
+            version: boots.last().and_then(|boot| boot.version.as_ref()?.parse().ok()),
             log_dirs: named.map_or_else(Vec::new, |boot| boot.dirs.iter().map(|dir| dir.path.clone()).collect()),
         })
     }
@@ -136,7 +134,9 @@ pub(super) fn log_end(path: &Path, limit: u64) -> io::Result<(Vec<Vec<u8>>, Opti
 
 /// Works like [`log_end`] for `files`, of which the oldest is the first.
 pub(super) fn ends_of(files: &[PathBuf], limit: u64) -> io::Result<(Vec<Vec<u8>>, Option<Timestamp>)> {
-    let (mut left, mut written_at, mut texts) = (limit, None, Vec::new());
+    let mut left = limit;
+    let mut written_at = None;
+    let mut texts = Vec::new();
     for file in files.iter().rev() {
         let (text, modified) = match end_of(file, left) {
             Ok(read) => read,
@@ -205,7 +205,7 @@ pub(super) fn zone_ms(last: LineTime, written_at: Option<Timestamp>) -> Option<i
 /// be those of a broker that was up.
 fn is_unfinished(boot: &Boot) -> bool {
     let is_loading = boot.phase == BootPhase::Loading || boot.logs().1 > 0;
-    let says_so = boot.fatal_error().is_some_and(|it| it.contains("startup"));
+    let says_so = boot.fatal_error().is_some_and(|error| error.contains("startup"));
     boot.end_if_gone() != BootEnd::Up && (boot.began.is_some() || is_loading || says_so)
 }
 

@@ -6,7 +6,8 @@ use crate::terms::Offset;
 
 /// Returns the event in a message about the partition `log` in the log dir `dir`.
 pub(super) fn loader(log: &str, dir: &str, text: &str) -> Option<BootEvent> {
-    let (log, dir) = (log.to_owned(), dir.to_owned());
+    let log = log.to_owned();
+    let dir = dir.to_owned();
     if let Some(rest) = text.strip_prefix("Recovering unflushed segment ") {
         let (base, rest) = rest.split_once(". ").unwrap_or((rest, ""));
         let count = rest.split(' ').next()?;

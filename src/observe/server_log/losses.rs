@@ -177,7 +177,7 @@ impl History {
                     self.torn.insert(log, loss);
                 }
             }
-            BootEvent::SegmentsDeleted { log, segments, .. } if segments.iter().any(|it| it.bytes > 0) => {
+            BootEvent::SegmentsDeleted { log, segments, .. } if segments.iter().any(|segment| segment.bytes > 0) => {
                 let loss = self.torn.remove(&log);
                 self.losses.entry(log).or_default().extend(loss);
             }

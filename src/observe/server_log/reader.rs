@@ -166,7 +166,7 @@ impl Events {
         match entry {
             Entry::Line(time, line) => self.line(time, line, emit),
             Entry::Text(text) => {
-                let is_undated = self.last.is_none_or(|it| it == LineTime::UNKNOWN);
+                let is_undated = self.last.is_none_or(|time| time == LineTime::UNKNOWN);
                 if let Some(line) = is_undated.then(|| pattern::without_time(text)).flatten() {
                     return self.undated_line(line, emit);
                 }
@@ -203,7 +203,10 @@ impl Events {
     /// Reports the errors outside log lines, if the log has nothing better.
     fn flush_excerpt(&mut self, emit: &mut impl FnMut(TimedEvent)) {
         let events = std::mem::take(&mut self.excerpt).into_events();
-        for event in events.into_iter().filter(|_| !self.has_reported) {
+        if self.has_reported {
+return;
+}
+for event in events {
             let time = *self.last.get_or_insert(LineTime::UNKNOWN);
             emit(TimedEvent { time, event });
         }
@@ -242,7 +245,7 @@ impl Events {
 
     /// Notes text that should have been an event.
     fn check_landmark(&mut self, text: &str) {
-        if matches!(self.layout, Layout::Unproven) && LANDMARKS.iter().any(|it| text.contains(it)) {
+        if matches!(self.layout, Layout::Unproven) && LANDMARKS.iter().any(|landmark| text.contains(landmark)) {
             self.layout = Layout::Unknown(text.chars().take(QUOTED_CHARS).collect());
         }
     }

@@ -34,7 +34,7 @@ impl Signature {
     pub(crate) fn of(cause: &str) -> Option<&'static Self> {
         let mut general = None;
         for error in errors_in(cause) {
-            match TABLE.signature.iter().find(|it| it.matches(error)) {
+            match TABLE.signature.iter().find(|signature| signature.matches(error)) {
                 Some(found) if found.is_general => general = general.or(Some(found)),
                 Some(found) => return Some(found),
                 None if error.contains("Exception") || error.contains("Error:") => break,
@@ -52,7 +52,7 @@ impl Signature {
 
 /// Checks whether a signature needs this stack frame.
 pub(super) fn needs_frame(frame: &str) -> bool {
-    TABLE.frames.iter().any(|it| frame.contains(it.as_str()))
+    TABLE.frames.iter().any(|needed| frame.contains(needed.as_str()))
 }
 
 #[cfg(test)]
@@ -65,7 +65,7 @@ mod tests {
         for (at, signature) in all.iter().enumerate() {
             assert!(!signature.when.is_empty(), "{signature:?}");
             for error in signature.when.iter().map(|parts| parts.join(" ")) {
-                let first = all.iter().position(|it| it.matches(&error));
+                let first = all.iter().position(|signature| signature.matches(&error));
                 assert_eq!(first, Some(at), "{error}");
             }
         }

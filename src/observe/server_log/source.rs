@@ -181,7 +181,10 @@ impl LogSource {
         let LogInput::File(tail, _) = &self.from else {
             return None;
         };
-        let last = self.reader.last_time().filter(|_| !self.is_silent())?;
+        let last = self.reader.last_time()?;
+if self.is_silent() {
+return None;
+}
         Some(LineTime::zone_of(last, tail.written_at().ok()?))
     }
 

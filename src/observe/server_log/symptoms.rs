@@ -132,7 +132,8 @@ impl Symptoms {
     }
 
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Self {
-        let (mut splitter, mut found) = (Splitter::default(), Self { is_known_up: true, ..Self::default() });
+        let mut splitter = Splitter::default();
+        let mut found = Self { is_known_up: true, ..Self::default() };
         splitter.written_around(written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0));
         for text in texts {
             splitter.feed(text, &mut |entry| found.take(entry));
@@ -140,10 +141,10 @@ impl Symptoms {
         }
         found.close_line();
         let zone = found.last.and_then(|last| zone_ms(last, written_at)).unwrap_or(0);
-        let fetches = found.failed_fetches.values_mut().map(|it| &mut it.times);
-        let writes = found.refused_writes.values_mut().map(|it| &mut it.times).chain(found.failed_appends.values_mut());
-        let errors = found.errors.iter_mut().map(|it| &mut it.times);
-        let failed = found.failed_partitions.values_mut().map(|it| &mut it.times);
+        let fetches = found.failed_fetches.values_mut().map(|fetch| &mut fetch.times);
+        let writes = found.refused_writes.values_mut().map(|write| &mut write.times).chain(found.failed_appends.values_mut());
+        let errors = found.errors.iter_mut().map(|error| &mut error.times);
+        let failed = found.failed_partitions.values_mut().map(|partition| &mut partition.times);
         for times in found.isr_exits.times_mut().chain(failed).chain(fetches).chain(writes).chain(errors) {
             times.remove_zone(zone);
         }
@@ -152,7 +153,7 @@ impl Symptoms {
 
     /// Returns the newest error of a kind.
     pub(crate) fn error(&self, kind: CauseKind) -> Option<&LoggedError> {
-        self.errors.iter().rfind(|it| it.kind == kind)
+        self.errors.iter().rfind(|error| error.kind == kind)
     }
 
     /// Returns the time of the last line, by the log's own clock.
@@ -173,7 +174,9 @@ impl Symptoms {
 
     fn line(&mut self, time: Option<LineTime>, line: &LogLine<'_>) {
         self.close_line();
-        let (level, message, is_known_up) = (line.level, line.message, self.is_known_up);
+        let level = line.level;
+        let message = line.message;
+        let is_known_up = self.is_known_up;
         if message.contains(FIRST_MESSAGE) {
             *self = Self { is_starting: !is_known_up, is_known_up, ..Self::default() };
         } else if message.ends_with("Kafka Server started")
@@ -201,7 +204,8 @@ impl Symptoms {
             self.failed_partition(message);
         }
         if level >= Level::Warn {
-            let (message, exception) = (capped(message).to_owned(), String::new());
+            let message = capped(message).to_owned();
+            let exception = String::new();
             self.open = Some(OpenLine { level, message, exception });
         }
     }
@@ -211,7 +215,7 @@ impl Symptoms {
         let is_of_raft = message.starts_with(RAFT_CLIENT);
         if is_of_raft && let Some(state) = after(message, "Completed transition to ") {
             self.lacks_raft_leader = !state.starts_with("Leader") && !state.starts_with("Follower");
-            self.errors.retain(|it| self.lacks_raft_leader || it.kind != CauseKind::LostQuorum);
+            self.errors.retain(|error| self.lacks_raft_leader || error.kind != CauseKind::LostQuorum);
         }
         // With a leader, a heartbeat can also time out under load.
         let may_show = is_of_raft || self.lacks_raft_leader && message.starts_with("[BrokerLifecycleManager");
@@ -221,7 +225,7 @@ impl Symptoms {
     }
 
     fn note_serving(&mut self, text: &str) {
-        self.is_serving = self.is_serving || SERVING.iter().any(|it| text.contains(it));
+        self.is_serving = self.is_serving || SERVING.iter().any(|marker| text.contains(marker));
     }
 
     fn stack_line(&mut self, text: &str) {
@@ -264,7 +268,7 @@ impl Symptoms {
         let known = self
             .errors
             .iter()
-            .position(|it| (it.kind, it.level) == (kind, level) && it.exception_class == exception_class);
+            .position(|error| (error.kind, error.level) == (kind, level) && error.exception_class == exception_class);
         let mut times = known.map_or_default(|at| self.errors.remove(at).times);
         times.add(self.now());
         if self.errors.len() < MAX_KEPT {
@@ -275,7 +279,8 @@ impl Symptoms {
     fn refused_write(&mut self, text: &str) -> Option<()> {
         let rest = after(text, "satisfy the min.isr requirement of ")?;
         let min_isr = usize::try_from(*ids(rest).first()?).ok()?;
-        let (partition, at) = (partition_after(rest, "for partition ")?, self.now());
+        let partition = partition_after(rest, "for partition ")?;
+        let at = self.now();
         self.is_serving = true;
         if self.refused_writes.len() < MAX_KEPT || self.refused_writes.contains_key(&partition) {
             let refused = self.refused_writes.entry(partition).or_default();
@@ -304,11 +309,12 @@ impl Symptoms {
 
     /// A change of leader also marks a partition as failed for a moment, but without an error.
     fn failed_partition(&mut self, message: &str) -> Option<()> {
-        let (partition, at) = (partition_after(after(message, "[ReplicaFetcher ")?, "] Partition ")?, self.now());
+        let partition = partition_after(after(message, "[ReplicaFetcher ")?, "] Partition ")?;
+        let at = self.now();
         let name = partition.to_string();
         let mut errors =
-            self.errors.iter().filter(|it| it.level > Level::Warn && at.seconds_since(it.times.last()) == 0);
-        let error = errors.rfind(|it| it.text.split([' ', ':']).any(|word| word == name))?;
+            self.errors.iter().filter(|error| error.level > Level::Warn && at.seconds_since(error.times.last()) == 0);
+        let error = errors.rfind(|error| error.text.split([' ', ':']).any(|word| word == name))?;
         let exception = error.text.find(&error.exception_class).and_then(|at| error.text.get(at..))?;
         if self.failed_partitions.len() < MAX_KEPT {
             let failed = self.failed_partitions.entry(partition).or_default();
@@ -326,7 +332,7 @@ impl Symptoms {
 
     fn failed_fetch(&mut self, text: &str) -> Option<()> {
         let leader = *ids(after(after(text, "[ReplicaFetcher ")?, "leaderId=")?).first()?;
-        let has = |parts: &[&str]| parts.iter().any(|it| text.contains(it));
+        let has = |parts: &[&str]| parts.iter().any(|part| text.contains(part));
         let failure = if has(&["UnknownHostException"]) {
             Some(ConnectFailure::HostName)
         } else if has(&[
@@ -368,8 +374,8 @@ fn after<'a>(text: &'a str, part: &str) -> Option<&'a str> {
 
 /// Parses the broker ids at the start of `text`: `2,1` or `[2, 1]`.
 fn ids(text: &str) -> Vec<i32> {
-    let list = text.split(|it: char| !it.is_ascii_digit() && !"[, ".contains(it)).next();
-    list.unwrap_or_default().split(['[', ',', ' ']).filter_map(|it| it.parse().ok()).collect()
+    let list = text.split(|character: char| !character.is_ascii_digit() && !"[, ".contains(character)).next();
+    list.unwrap_or_default().split(['[', ',', ' ']).filter_map(|id| id.parse().ok()).collect()
 }
 
 fn partition_after(text: &str, part: &str) -> Option<TopicPartition> {
@@ -406,13 +412,13 @@ mod tests {
     #[test]
     fn failures_at_the_stop_and_at_the_return_of_a_leader_are_two_outages() {
         assert_eq!(outage(&[(4, REFUSAL), (44, START), (44, REFUSAL)]), 0);
-        assert_eq!(outage(&[4, 5, 6, 44, 45].map(|it| (it, REFUSAL))), 1);
+        assert_eq!(outage(&[4, 5, 6, 44, 45].map(|second| (second, REFUSAL))), 1);
     }
 
     #[test]
     fn slow_attempts_and_the_fetchers_of_other_leaders_do_not_end_an_outage() {
         assert_eq!(outage(&[(4, REFUSAL), (5, REFUSAL), (36, TIMEOUT)]), 32);
-        assert_eq!(outage(&[0, 15, 30].map(|it| (it, REFUSAL))), 30);
+        assert_eq!(outage(&[0, 15, 30].map(|second| (second, REFUSAL))), 30);
         let other = START.replace("-0-2", "-2-3");
         assert_eq!(outage(&[(4, TIMEOUT), (20, &other), (35, TIMEOUT)]), 31);
     }

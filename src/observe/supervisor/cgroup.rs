@@ -23,7 +23,8 @@ pub(super) fn cgroup_of(root: &Path, text: &str) -> Option<Cgroup> {
     let mut found = None;
     for line in text.lines() {
         let mut fields = line.splitn(3, ':').skip(1);
-        let (controllers, path) = (fields.next()?, fields.next()?);
+        let controllers = fields.next()?;
+        let path = fields.next()?;
         let inside = path.trim_start_matches('/');
         if controllers.split(',').any(|name| name == "memory") {
             let dir = root.join("sys/fs/cgroup/memory").join(inside);
@@ -82,7 +83,8 @@ pub(in crate::observe) fn cpu_quota_of(root: &Path, pid: u32) -> Option<f64> {
     let mut quotas = Vec::new();
     for line in text.lines() {
         let mut fields = line.splitn(3, ':').skip(1);
-        let (controllers, path) = (fields.next()?, fields.next()?);
+        let controllers = fields.next()?;
+        let path = fields.next()?;
         let mount = root.join("sys/fs/cgroup").join(controllers);
         let groups = Path::new(path.trim_start_matches('/')).ancestors();
         quotas.extend(groups.filter_map(|group| quota(&mount.join(group))));

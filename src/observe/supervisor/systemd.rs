@@ -38,7 +38,7 @@ impl UnitLimits {
     pub(crate) fn deadline(&self) -> Option<(u64, &'static str)> {
         // A `simple` unit counts as started at once, whatever its process does.
         let waits = matches!(self.kind.as_deref(), Some("notify" | "notify-reload" | "forking" | "dbus"));
-        let start = self.start_ms.filter(|_| waits).map(|ms| (ms, "TimeoutStartSec"));
+        let start = if waits { self.start_ms.map(|ms| (ms, "TimeoutStartSec")) } else { None };
         let life = self.life_ms.map(|ms| (ms, "RuntimeMaxSec"));
         start.into_iter().chain(life).min()
     }

@@ -46,9 +46,11 @@ impl UnitHistory {
     pub(super) fn of(unit: &str) -> Option<Self> {
         // No process of the unit can forge `_PID`.
         let entries = journal::entries(&["_PID=1", &format!("UNIT={unit}")]);
-        let (mut history, mut current) = (Self::default(), None);
+        let mut history = Self::default();
+        let mut current = None;
         for entry in &entries {
-            let (at, message) = (time(entry)?, field(entry, "MESSAGE"));
+            let at = time(entry)?;
+            let message = field(entry, "MESSAGE");
             match field(entry, "MESSAGE_ID") {
                 STARTING_ID => {
                     current = Some((TimedPhase::StartPre, at));

@@ -47,12 +47,13 @@ impl UnitState {
     /// Adds the settings of the unit files. A repair masks the unit, and systemd loads them again only for the start.
     fn unmasked(&self) -> Self {
         let root = Path::new("/");
-        let (all, service) = (assignments(root, self.name()), Service::read(root, self.name()));
-        let last = |keys: &[&str]| all.iter().rfind(|it| keys.contains(&it.key.as_str()));
+        let all = assignments(root, self.name());
+        let service = Service::read(root, self.name());
+        let last = |keys: &[&str]| all.iter().rfind(|assignment| keys.contains(&assignment.key.as_str()));
         let mut lines = Vec::new();
         for key in ["Requires", "Requisite", "BindsTo", "Wants", "After"] {
-            let names = all.iter().filter(|it| it.key == key).flat_map(|it| it.value.split_whitespace());
-            let names: Vec<_> = names.filter(|it| !it.contains('%')).collect();
+            let names = all.iter().filter(|assignment| assignment.key == key).flat_map(|assignment| assignment.value.split_whitespace());
+            let names: Vec<_> = names.filter(|name| !name.contains('%')).collect();
             lines.push(format!("{key}={}", names.join(" ")));
         }
         for (property, found) in [
@@ -60,10 +61,10 @@ impl UnitState {
             ("TimeoutStartUSec", last(&["TimeoutStartSec", "TimeoutSec"])),
             ("TimeoutStopUSec", last(&["TimeoutStopSec", "TimeoutSec"])),
         ] {
-            lines.extend(found.map(|it| format!("{property}={}", it.value)));
+            lines.extend(found.map(|assignment| format!("{property}={}", assignment.value)));
         }
         let files = service.missing.iter();
-        lines.extend(files.map(|it| format!("EnvironmentFiles={}{REQUIRED}", it.display())));
+        lines.extend(files.map(|file| format!("EnvironmentFiles={}{REQUIRED}", file.display())));
         // The first value of a property counts.
         lines.push(self.0.clone());
         Self(lines.join("\n"))
@@ -79,11 +80,11 @@ impl UnitState {
 
     /// Returns the units of a dependency. A name with a backslash is printed in quotes.
     fn units(&self, key: &'static str) -> impl Iterator<Item = String> {
-        self.value(key).split_whitespace().map(|it| it.trim_matches('"').replace(r"\\", r"\"))
+        self.value(key).split_whitespace().map(|name| name.trim_matches('"').replace(r"\\", r"\"))
     }
 
     fn lists(&self, key: &'static str, other: &Self) -> bool {
-        self.units(key).any(|it| it == other.name())
+        self.units(key).any(|name| name == other.name())
     }
 
     /// Returns the units of these dependencies that are not active.
@@ -92,8 +93,8 @@ impl UnitState {
         let Some(text) = names.first().and_then(|_| ask(PROPERTIES, &names)) else {
             return Vec::new();
         };
-        let states = text.split("\n\n").map(|it| Self(it.to_owned()));
-        states.filter(|it| !matches!(it.value("ActiveState"), "active" | "reloading")).collect()
+        let states = text.split("\n\n").map(|block| Self(block.to_owned()));
+        states.filter(|state| !matches!(state.value("ActiveState"), "active" | "reloading")).collect()
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -123,8 +124,8 @@ impl UnitState {
 
     /// Returns each `EnvironmentFile=` that is required and does not exist.
     pub(crate) fn missing_files(&self) -> BTreeSet<PathBuf> {
-        let required = self.values("EnvironmentFiles").filter_map(|it| it.strip_suffix(REQUIRED));
-        required.map(PathBuf::from).filter(|it| is_missing(Path::new("/"), it)).collect()
+        let required = self.values("EnvironmentFiles").filter_map(|line| line.strip_suffix(REQUIRED));
+        required.map(PathBuf::from).filter(|file| is_missing(Path::new("/"), file)).collect()
     }
 
     /// Returns a unit that systemd starts first and that may provide a missing file, unless the last start lacked one.
@@ -132,9 +133,9 @@ impl UnitState {
         if self.value("Result") == "resources" {
             return None;
         }
-        let first = self.inactive(&["Requires", "BindsTo", "Wants"]).into_iter().find(|it| {
-            let can_write = matches!(it.name().rsplit('.').next(), Some("service" | "mount"));
-            can_write && it.value("LoadState") == "loaded" && self.lists("After", it)
+        let first = self.inactive(&["Requires", "BindsTo", "Wants"]).into_iter().find(|other| {
+            let can_write = matches!(other.name().rsplit('.').next(), Some("service" | "mount"));
+            can_write && other.value("LoadState") == "loaded" && self.lists("After", other)
         });
         Some(first?.name().to_owned())
     }
@@ -162,14 +163,14 @@ impl UnitState {
                 }
                 _ => Some(DependencyFault::NotLoaded),
             };
-            broken.extend(fault.map(|it| (other.name().to_owned(), it)));
+            broken.extend(fault.map(|fault| (other.name().to_owned(), fault)));
         }
         broken
     }
 
     /// The failed state alone proves little: a JVM exits with 143 at each regular stop, and starts again.
     fn start_fault(&self) -> Option<DependencyFault> {
-        match (self.history().map(|it| it.has_start_failed), self.is_failed()) {
+        match (self.history().map(|history| history.has_start_failed), self.is_failed()) {
             (Some(true), true) => Some(DependencyFault::Failed),
             (Some(true), false) => Some(DependencyFault::MayFail),
             (None, true) if self.value("ExecMainStatus") != "143" => Some(DependencyFault::MayFail),
@@ -202,7 +203,7 @@ impl UnitState {
 pub(crate) fn is_start_limit_hit(unit: &str) -> bool {
     UnitState::of(unit).filter(UnitState::is_failed).is_some_and(|state| {
         let history = state.history();
-        let failures = history.iter().flat_map(|it| &it.failures);
+        let failures = history.iter().flat_map(|history| &history.failures);
         let recent = failures.filter(|at| state.is_in_limit_interval(**at)).count();
         state.was_refused(history.as_ref()) || state.fills_start_limit(recent)
     })

@@ -54,29 +54,29 @@ impl ContainerUnit {
         let dirs = UnitDirs::listed(root);
         let names = files::service_names(root).into_iter();
         let mut units: Vec<Self> = names.filter_map(|name| Self::read(root, &dirs, name, container)).collect();
-        if units.len() > 1 && units.iter().any(|it| it.is_active == Some(true)) {
-            units.retain(|it| it.is_active == Some(true));
+        if units.len() > 1 && units.iter().any(|unit| unit.is_active == Some(true)) {
+            units.retain(|unit| unit.is_active == Some(true));
         } else if units.len() > 1 {
-            units.retain(|it| files::is_enabled(root, &it.name));
+            units.retain(|unit| files::is_enabled(root, &unit.name));
         }
-        units.pop().filter(|_| units.is_empty())
+        if units.len() == 1 { units.pop() } else { None }
     }
 
     fn read(root: &Path, dirs: &UnitDirs, name: String, container: &ContainerName) -> Option<Self> {
         let files = UnitFiles::read_in(dirs, &name);
         // The environment files and scripts of other services are not read.
-        let may_run = |text: &str| ["docker", "podman", "kafka", &container.name].iter().any(|it| text.contains(it));
-        if !may_run(&name) && !files.assignments.iter().any(|it| may_run(&it.value)) {
+        let may_run = |text: &str| ["docker", "podman", "kafka", &container.name].iter().any(|word| text.contains(word));
+        if !may_run(&name) && !files.assignments.iter().any(|assignment| may_run(&assignment.value)) {
             return None;
         }
         let mut lines: Vec<(String, String)> = Vec::new();
         let mut remains = false;
-        for it in &files.assignments {
-            match it.key.as_str() {
-                "RemainAfterExit" => remains = ["yes", "true", "on", "1"].contains(&it.value.as_str()),
+        for assignment in &files.assignments {
+            match assignment.key.as_str() {
+                "RemainAfterExit" => remains = ["yes", "true", "on", "1"].contains(&assignment.value.as_str()),
                 // An empty assignment resets the setting.
-                key if it.value.is_empty() => lines.retain(|line| line.0 != key),
-                key if key.starts_with("ExecSt") => lines.push((key.to_owned(), it.value.clone())),
+                key if assignment.value.is_empty() => lines.retain(|line| line.0 != key),
+                key if key.starts_with("ExecSt") => lines.push((key.to_owned(), assignment.value.clone())),
                 _ => {}
             }
         }
@@ -84,48 +84,48 @@ impl ContainerUnit {
         let calls = lines.iter().flat_map(|(key, line)| calls_of(root, &service, line, key.starts_with("ExecStop")));
         let states = root.join("run/systemd/units");
         let is_active = states.is_dir().then(|| states.join(format!("invocation:{name}")).symlink_metadata().is_ok());
-        let calls: Vec<Call> = calls.filter(|it| it.concerns(container, is_active == Some(true))).collect();
-        let starts = |it: &&Call| !it.is_at_stop && it.has_any(&["run", "start", "up"]);
+        let calls: Vec<Call> = calls.filter(|call| call.concerns(container, is_active == Some(true))).collect();
+        let starts = |call: &&Call| !call.is_at_stop && call.has_any(&["run", "start", "up"]);
         let runs_project = calls.iter().find(starts)?.is_compose;
         Some(Self { name, is_active, runs_project, outlasts_container: remains || runs_project, calls })
     }
 
     /// Checks whether a stop and a start of the unit replace the container by a new one.
     pub(crate) fn removes_container(&self) -> bool {
-        let removes = |it: &Call| {
-            it.has_any(&["rm", "down", "--force-recreate", "--replace"]) && !it.has_any(&["volume", "image"])
+        let removes = |call: &Call| {
+            call.has_any(&["rm", "down", "--force-recreate", "--replace"]) && !call.has_any(&["volume", "image"])
         };
         self.prunes_containers() || self.calls.iter().any(removes)
     }
 
     /// Checks whether they remove every stopped container of the host.
     pub(crate) fn prunes_containers(&self) -> bool {
-        self.calls.iter().any(|it| it.verb() == Some("prune") && it.has_any(&["system", "container"]))
+        self.calls.iter().any(|call| call.verb() == Some("prune") && call.has_any(&["system", "container"]))
     }
 
     /// Checks whether they delete the container's `volume`, once no container has it.
     pub(crate) fn removes_volume(&self, volume: &str, is_anonymous: bool) -> bool {
-        let has_option = |it: &Call| it.has_any(&["-v", "-fv", "-vf", "--volumes"]);
-        self.calls.iter().any(|it| match it.verb() {
-            Some("down") => has_option(it),
-            Some("rm") if it.has_any(&["volume"]) => it.may_name(volume),
-            Some("rm") => is_anonymous && has_option(it),
+        let has_option = |call: &Call| call.has_any(&["-v", "-fv", "-vf", "--volumes"]);
+        self.calls.iter().any(|call| match call.verb() {
+            Some("down") => has_option(call),
+            Some("rm") if call.has_any(&["volume"]) => call.may_name(volume),
+            Some("rm") => is_anonymous && has_option(call),
             // Before release 23, Docker prunes named volumes too.
-            Some("prune") => has_option(it) || it.has_any(&["volume"]),
+            Some("prune") => has_option(call) || call.has_any(&["volume"]),
             _ => false,
         })
     }
 
     /// Checks whether the unit mounts `volume` by its name.
     pub(crate) fn mounts(&self, volume: &str) -> bool {
-        self.calls.iter().any(|it| it.has_any(&["run"]) && it.words.iter().any(|word| word.contains(volume)))
+        self.calls.iter().any(|call| call.has_any(&["run"]) && call.words.iter().any(|word| word.contains(volume)))
     }
 
     /// Returns the seconds after which a stop of the unit kills the container, if it calls Docker for that. `own` is the
     /// container's timeout.
     pub(crate) fn stop_seconds(&self, own: Option<u64>) -> Option<u64> {
-        let call = self.calls.iter().find(|it| it.is_at_stop && it.has_any(&["stop", "down"]))?;
-        let given = call.values_of(&["-t", "--time", "--timeout"]).next().map(|it| it.parse().ok());
+        let call = self.calls.iter().find(|call| call.is_at_stop && call.has_any(&["stop", "down"]))?;
+        let given = call.values_of(&["-t", "--time", "--timeout"]).next().map(|seconds| seconds.parse().ok());
         given.unwrap_or(own.or(Some(DEFAULT_STOP_SECONDS)))
     }
 }
@@ -136,33 +136,33 @@ fn is_verb(word: &str) -> bool {
 
 impl Call {
     fn verb(&self) -> Option<&str> {
-        self.words.iter().map(String::as_str).find(|it| is_verb(it))
+        self.words.iter().map(String::as_str).find(|word| is_verb(word))
     }
 
     /// Checks whether an argument after the verb is `name`, or the arguments come from another command.
     fn may_name(&self, name: &str) -> bool {
-        let after = self.words.iter().skip_while(|it| !is_verb(it)).skip(1);
-        let targets: Vec<_> = after.filter(|it| !it.is_empty() && !it.starts_with('-')).collect();
-        targets.is_empty() || targets.iter().any(|it| *it == name || it.contains(['$', '`', '{']))
+        let after = self.words.iter().skip_while(|word| !is_verb(word)).skip(1);
+        let targets: Vec<_> = after.filter(|word| !word.is_empty() && !word.starts_with('-')).collect();
+        targets.is_empty() || targets.iter().any(|target| *target == name || target.contains(['$', '`', '{']))
     }
 
     fn has_any(&self, words: &[&str]) -> bool {
-        self.words.iter().any(|it| words.contains(&it.as_str()))
+        self.words.iter().any(|word| words.contains(&word.as_str()))
     }
 
     fn values_of(&self, options: &'static [&str]) -> impl Iterator<Item = &str> {
-        self.words.iter().zip(self.words.iter().skip(1)).filter(|it| options.contains(&it.0.as_str())).map(|it| &**it.1)
+        self.words.iter().zip(self.words.iter().skip(1)).filter(|pair| options.contains(&pair.0.as_str())).map(|pair| &**pair.1)
     }
 
     fn concerns(&self, container: &ContainerName, is_unit_active: bool) -> bool {
         if self.is_compose {
             // After the verb, `-f` means something else.
-            let options = self.words.iter().take_while(|it| !is_verb(it)).cloned().collect();
+            let options = self.words.iter().take_while(|word| !is_verb(word)).cloned().collect();
             let options = Self { words: options, ..self.clone() };
             let named: Vec<PathBuf> =
-                options.values_of(&["-f", "--file", "--project-directory"]).map(|it| self.cwd.join(it)).collect();
+                options.values_of(&["-f", "--file", "--project-directory"]).map(|path| self.cwd.join(path)).collect();
             let paths = if named.is_empty() { vec![self.cwd.clone()] } else { named };
-            return paths.iter().any(|it| container.project_paths.contains(it));
+            return paths.iter().any(|path| container.project_paths.contains(path));
         }
         match self.verb() {
             // Docker invents the name of a container that is given none.
@@ -179,8 +179,8 @@ impl Call {
 /// Returns the calls of Docker in an `Exec` line, in its `sh -c`, and in the script that it runs.
 fn calls_of(root: &Path, service: &Service, line: &str, is_at_stop: bool) -> Vec<Call> {
     let words = service.words(line);
-    let is_shell = words.first().is_some_and(|it| it.ends_with("sh") && !it.contains('.'));
-    let script = words.iter().skip(is_shell.into()).find(|it| !it.starts_with('-')).cloned().unwrap_or_default();
+    let is_shell = words.first().is_some_and(|program| program.ends_with("sh") && !program.contains('.'));
+    let script = words.iter().skip(is_shell.into()).find(|word| !word.starts_with('-')).cloned().unwrap_or_default();
     let text = match read_text(&open_under(root, Path::new(&script))) {
         Ok(text) if is_shell || text.starts_with("#!") => text,
         _ if is_shell => script,
@@ -190,19 +190,19 @@ fn calls_of(root: &Path, service: &Service, line: &str, is_at_stop: bool) -> Vec
     let mut cwd = service.working_directory.clone().unwrap_or_else(|| "/".into());
     let mut calls = Vec::new();
     let text = text.replace("\\\n", " ");
-    let lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
-    for command in lines.flat_map(|it| it.split([';', '&', '|'])) {
-        let words: Vec<String> = split_words(command).iter().map(|it| shell.expand(it)).collect();
-        let program = words.iter().position(|it| {
-            matches!(it.rsplit('/').next(), Some("docker" | "docker-compose" | "podman" | "podman-compose"))
-                && !it.contains('=')
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    for command in lines.flat_map(|line| line.split([';', '&', '|'])) {
+        let words: Vec<String> = split_words(command).iter().map(|word| shell.expand(word)).collect();
+        let program = words.iter().position(|word| {
+            matches!(word.rsplit('/').next(), Some("docker" | "docker-compose" | "podman" | "podman-compose"))
+                && !word.contains('=')
         });
         match (program, words.as_slice()) {
             (Some(at), _) => {
-                let is_compose = words.iter().skip(at).take(2).any(|it| it.ends_with("compose"));
-                let arguments = words.iter().skip(at + 1).flat_map(|it| match it.split_once('=') {
+                let is_compose = words.iter().skip(at).take(2).any(|word| word.ends_with("compose"));
+                let arguments = words.iter().skip(at + 1).flat_map(|word| match word.split_once('=') {
                     Some((option, value)) if option.starts_with("--") => vec![option, value],
-                    _ => vec![it.as_str()],
+                    _ => vec![word.as_str()],
                 });
                 let words = arguments.map(str::to_owned).collect();
                 calls.push(Call { is_compose, is_at_stop, words, cwd: cwd.clone() });
@@ -268,7 +268,8 @@ mod tests {
 
     #[test]
     fn what_a_unit_removes_follows_from_its_commands() {
-        let (run, up) = ("ExecStart=/usr/bin/docker run --name kafka -v /a:/b x", "ExecStart=/bin/docker compose up");
+        let run = "ExecStart=/usr/bin/docker run --name kafka -v /a:/b x";
+        let up = "ExecStart=/bin/docker compose up";
         // The container, an anonymous volume and a named volume.
         for (start, other, removed) in [
             ("ExecStart=/usr/bin/docker start -a kafka", "ExecStop=/usr/bin/docker stop kafka", [false, false, false]),

@@ -45,7 +45,7 @@ pub(super) fn service_names(root: &Path) -> BTreeSet<String> {
             }
         }
     }
-    names.retain(|name| name.strip_suffix(SUFFIX).is_some_and(|it| !it.ends_with('@')));
+    names.retain(|name| name.strip_suffix(SUFFIX).is_some_and(|stem| !stem.ends_with('@')));
     names
 }
 
@@ -66,7 +66,7 @@ impl UnitDirs {
             let dir = root.join(dir);
             // With the dot, a directory that can be listed but not entered fails too.
             let names = match fs::read_dir(dir.join(".")) {
-                Ok(entries) => entries.map(|it| Some(it.ok()?.file_name())).collect(),
+                Ok(entries) => entries.map(|entry| Some(entry.ok()?.file_name())).collect(),
                 Err(error) => (error.kind() == io::ErrorKind::NotFound).then(BTreeSet::new),
             };
             (dir, names)
@@ -77,7 +77,7 @@ impl UnitDirs {
     fn paths(&self, names: &[String]) -> impl Iterator<Item = PathBuf> {
         self.0.iter().flat_map(move |(dir, known)| {
             let may_exist =
-                move |name: &&String| known.as_ref().is_none_or(|it| it.contains(OsStr::new(name.as_str())));
+                move |name: &&String| known.as_ref().is_none_or(|listed| listed.contains(OsStr::new(name.as_str())));
             names.iter().filter(may_exist).map(move |name| dir.join(name))
         })
     }
@@ -108,7 +108,7 @@ impl UnitFiles {
         let main = names
             .iter()
             .flat_map(|name| dirs.paths(std::slice::from_ref(name)))
-            .find(|file| fs::metadata(file).is_ok_and(|it| it.is_file() && it.len() > 0));
+            .find(|file| fs::metadata(file).is_ok_and(|stat| stat.is_file() && stat.len() > 0));
         let mut found = Self::default();
         let drop_ins = drop_ins(dirs, names, prefix, &mut found.unreadable);
         for file in main.into_iter().chain(drop_ins) {
@@ -134,8 +134,8 @@ impl UnitFiles {
 
     /// Checks whether every file is in a directory that belongs to packages.
     pub(super) fn is_packaged(&self, root: &Path) -> bool {
-        let is_packaged = |file: &Path| ["usr/lib", "lib"].iter().any(|it| file.starts_with(root.join(it)));
-        self.unreadable.is_empty() && self.assignments.iter().all(|it| is_packaged(&it.file))
+        let is_packaged = |file: &Path| ["usr/lib", "lib"].iter().any(|dir| file.starts_with(root.join(dir)));
+        self.unreadable.is_empty() && self.assignments.iter().all(|assignment| is_packaged(&assignment.file))
     }
 }
 

@@ -100,16 +100,16 @@ fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> 
     let files = files::UnitFiles::read_in(dirs, &name);
     // The environment files of other services hold their secrets, and are not read.
     let names_kafka = |text: &str| text.to_ascii_lowercase().contains("kafka");
-    if !names_kafka(&name) && !files.assignments.iter().any(|it| names_kafka(&it.value)) {
+    if !names_kafka(&name) && !files.assignments.iter().any(|assignment| names_kafka(&assignment.value)) {
         return None;
     }
     let is_untouched = files.is_packaged(root) && !files::is_enabled(root, &name);
     let values = |keys: &'static [&str]| {
-        let found = files.assignments.iter().filter(move |it| keys.contains(&it.key.as_str()));
-        found.map(|it| it.value.as_str())
+        let found = files.assignments.iter().filter(move |assignment| keys.contains(&assignment.key.as_str()));
+        found.map(|assignment| assignment.value.as_str())
     };
-    let outputs = values(&["StandardOutput", "StandardError"]).filter_map(|it| it.split_once(':'));
-    let output_files = outputs.map(|(_, path)| PathBuf::from(path)).filter(|it| it.is_absolute()).collect();
+    let outputs = values(&["StandardOutput", "StandardError"]).filter_map(|output| output.split_once(':'));
+    let output_files = outputs.map(|(_, path)| PathBuf::from(path)).filter(|file| file.is_absolute()).collect();
     let mut bind_paths = Vec::new();
     for value in values(&["BindPaths"]) {
         if value.is_empty() {
@@ -121,10 +121,11 @@ fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> 
     let mut commands = Vec::new();
     let mut is_hidden = service.exec_start.is_none() && !service.unreadable.is_empty();
     if let Some(exec_start) = &service.exec_start {
-        let (words, cwd) = (service.words(&exec_start.value), service.working_directory.clone());
+        let words = service.words(&exec_start.value);
+        let cwd = service.working_directory.clone();
         let variables: BTreeMap<String, String> =
-            (service.environment.iter()).map(|(name, it)| (name.clone(), it.value.clone())).collect();
-        let preparations: Vec<_> = service.preparations.iter().map(|it| service.words(it)).collect();
+            (service.environment.iter()).map(|(name, setting)| (name.clone(), setting.value.clone())).collect();
+        let preparations: Vec<_> = service.preparations.iter().map(|line| service.words(line)).collect();
         let environment = Environment {
             preparations: &preparations,
             variables: &variables,
@@ -139,7 +140,7 @@ fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> 
         service.unreadable.extend(script.unreadable);
     }
     // A missing environment file may have named the configuration.
-    if commands.iter().any(|it| it.config.as_ref().is_none_or(|file| is_missing(root, file))) {
+    if commands.iter().any(|command| command.config.as_ref().is_none_or(|file| is_missing(root, file))) {
         let missing = service.missing.drain(..);
         service.unreadable.extend(missing.map(|file| (file, io::Error::from(nix::errno::Errno::ENOENT))));
     }

@@ -68,9 +68,9 @@ impl Service {
             }
         }
         let missing = patterns.iter().filter(|(file, is_required)| *is_required && is_missing(root, file));
-        service.missing = missing.map(|it| it.0.clone()).collect();
+        service.missing = missing.map(|pattern| pattern.0.clone()).collect();
         // The files override `Environment=`, wherever their lines are.
-        for file in patterns.iter().flat_map(|it| matching_files(root, &it.0)) {
+        for file in patterns.iter().flat_map(|pattern| matching_files(root, &pattern.0)) {
             match read_text(&open_under(root, &file)) {
                 Ok(text) => {
                     for (name, value) in environment_file(&text) {
@@ -91,13 +91,13 @@ impl Service {
 
     /// Returns whether the command uses variables that an unreadable file may set.
     pub(super) fn is_uncertain(&self) -> bool {
-        let uses_variables = |it: &Assignment| it.value.contains('$');
+        let uses_variables = |assignment: &Assignment| assignment.value.contains('$');
         !self.unreadable.is_empty() && self.exec_start.as_ref().is_some_and(uses_variables)
     }
 
     /// Returns the words of the command with variables expanded. The script of a `sh -c` is split into words too.
     pub(in crate::observe) fn command(&self) -> Vec<String> {
-        let line = self.exec_start.as_ref().map_or("", |it| it.value.as_str());
+        let line = self.exec_start.as_ref().map_or("", |assignment| assignment.value.as_str());
         self.split(line, |script| {
             let words = split_words(&self.expand(&script.replace("$$", "$"))).into_iter();
             words.map(|word| word.trim_end_matches(';').to_owned()).collect()
@@ -111,7 +111,7 @@ impl Service {
             None => part.to_owned(),
         };
         self.split(line, |script| {
-            let parts = script.split("$$").map(|it| it.split_inclusive('}').map(expand).collect());
+            let parts = script.split("$$").map(|part| part.split_inclusive('}').map(expand).collect());
             vec![parts.collect::<Vec<String>>().join("$")]
         })
     }
@@ -138,16 +138,16 @@ impl Service {
         let mut rest = text;
         while let Some((before, after)) = rest.split_once('$') {
             expanded.push_str(before);
-            let braced = after.strip_prefix('{').and_then(|it| it.split_once('}'));
+            let braced = after.strip_prefix('{').and_then(|rest| rest.split_once('}'));
             let (reference, after) =
                 braced.unwrap_or_else(|| after.split_at(after.find(|c| !is_name_char(c)).unwrap_or(after.len())));
             let (name, default) = reference.split_once(":-").unwrap_or((reference, ""));
-            let value = self.environment.get(name).map(|it| it.value.as_str());
+            let value = self.environment.get(name).map(|setting| setting.value.as_str());
             if name.is_empty() {
                 expanded.push('$');
                 rest = after.strip_prefix('$').unwrap_or(after);
             } else {
-                expanded.push_str(value.filter(|it| !it.is_empty()).unwrap_or(default));
+                expanded.push_str(value.filter(|value| !value.is_empty()).unwrap_or(default));
                 rest = after;
             }
         }
@@ -182,7 +182,7 @@ pub(in crate::observe) fn is_missing(root: &Path, pattern: &Path) -> bool {
 /// Expands one `*` in the file name of an `EnvironmentFile=`.
 fn matching_files(root: &Path, pattern: &Path) -> Vec<PathBuf> {
     let name = pattern.file_name().and_then(|name| name.to_str());
-    let (Some(dir), Some((start, end))) = (pattern.parent(), name.and_then(|it| it.split_once('*'))) else {
+    let (Some(dir), Some((start, end))) = (pattern.parent(), name.and_then(|name| name.split_once('*'))) else {
         return vec![pattern.to_owned()];
     };
     let files = list(&open_under(root, dir), end).into_iter();

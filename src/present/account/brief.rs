@@ -8,7 +8,7 @@ use crate::present::plan_line::{PlanLine, Tone, line};
 /// `when` says from when the running cluster shows the loss.
 pub(crate) fn lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let mut lines = cause_lines(account);
-    lines.extend(common_copies(account).map_or_else(|| copies_lines(account), |it| vec![it]));
+    lines.extend(common_copies(account).map_or_else(|| copies_lines(account), |line| vec![line]));
     lines.extend(consequences(account, when));
     lines
 }
@@ -21,7 +21,7 @@ pub(crate) fn total_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
 
 fn consequences(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let mut lines = offline_lines(account);
-    lines.extend(groups_line(account).filter(|it| it.tone != Tone::Plain));
+    lines.extend(groups_line(account).filter(|line| line.tone != Tone::Plain));
     lines.extend(caveat_lines(account, when));
     lines
 }
@@ -29,8 +29,8 @@ fn consequences(account: &LossAccount, when: &str) -> Vec<PlanLine> {
 /// Describes the other copies without naming partitions, if the same holds for all entries.
 fn common_copies(account: &LossAccount) -> Option<PlanLine> {
     let first = weighed(account).next()?;
-    let kind = |it: &LossEntry| (it.other_copies, it.on_all_replicas, it.on_leader);
-    if first.on_leader || weighed(account).any(|it| kind(it) != kind(first)) {
+    let kind = |entry: &LossEntry| (entry.other_copies, entry.on_all_replicas, entry.on_leader);
+    if first.on_leader || weighed(account).any(|entry| kind(entry) != kind(first)) {
         return None;
     }
     let text = match first.other_copies {
@@ -49,12 +49,13 @@ fn common_copies(account: &LossAccount) -> Option<PlanLine> {
 
 /// Returns what an applied plan has deleted itself, as one sentence.
 pub(crate) fn result_text(account: &LossAccount) -> String {
-    let (deleted, lost) = (account.of_cause(Cause::Plan), account.deleted_by_plan());
+    let deleted = account.of_cause(Cause::Plan);
+    let lost = account.deleted_by_plan();
     let count = count_text(Count::total(lost.clone()));
-    let all = |state| deleted.clone().all(|it| it.state == state);
+    let all = |state| deleted.clone().all(|entry| entry.state == state);
     match lost.clone().next() {
         Some(first) if first.on_all_replicas => format!("All replicas delete {count}."),
-        Some(_) if lost.clone().all(|it| it.state == RecordState::Replica) => "Deleted this broker's copy.".to_owned(),
+        Some(_) if lost.clone().all(|entry| entry.state == RecordState::Replica) => "Deleted this broker's copy.".to_owned(),
         Some(_) => format!("Deleted {count}."),
         None if !account.lower_limits.is_empty() => lower_limit::result_text(account).to_owned(),
         None if deleted.clone().next().is_none() => "Deleted no record.".to_owned(),

@@ -10,9 +10,9 @@ use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::terms::CommandLine;
 
 pub(super) fn groups_line(account: &LossAccount) -> Option<PlanLine> {
-    let entries: Vec<_> = weighed(account).filter(|it| it.other_copies != Copies::Proved).collect();
+    let entries: Vec<_> = weighed(account).filter(|entry| entry.other_copies != Copies::Proved).collect();
     entries.first()?;
-    let is_complete = entries.iter().all(|it| it.groups_complete);
+    let is_complete = entries.iter().all(|entry| entry.groups_complete);
     let (tone, text) = match (groups_text(&entries), is_complete) {
         (Some(text), true) => (Tone::Warn, text),
         (Some(text), false) => (Tone::Warn, format!("{text} Other groups are unknown.")),
@@ -26,23 +26,23 @@ pub(super) fn groups_text(entries: &[&LossEntry]) -> Option<String> {
     let groups = |effect, is_certain: bool| {
         let of_entries = entries.iter().flat_map(|entry| {
             // A group may have read all of a range whose end is unknown.
-            let is_in_doubt = move |it: &AffectedGroup| {
-                let has_begun = entry.first_offset.is_some_and(|first| it.committed > first);
+            let is_in_doubt = move |group: &AffectedGroup| {
+                let has_begun = entry.first_offset.is_some_and(|first| group.committed > first);
                 effect == GroupEffect::Unread && entry.last_offset.is_none() && has_begun
             };
             let groups = entry.groups.iter();
-            groups.filter(move |it| it.effect == effect && is_in_doubt(it) != is_certain)
+            groups.filter(move |group| group.effect == effect && is_in_doubt(group) != is_certain)
         });
-        (of_entries.map(|it| it.group.as_str())).collect::<BTreeSet<_>>()
+        (of_entries.map(|group| group.group.as_str())).collect::<BTreeSet<_>>()
     };
     let names = |groups: BTreeSet<&str>| (!groups.is_empty()).then(|| short_list(groups, MAX_NAMES));
     let unread = groups(GroupEffect::Unread, true);
     let in_doubt =
-        names(&groups(GroupEffect::Unread, false) - &unread).map(|it| format!("Possibly not read yet by {it}."));
-    let unread = names(unread).map(|it| format!("Not read yet by {it}."));
-    let beyond = names(groups(GroupEffect::BeyondEnd, true)).map(|it| {
+        names(&groups(GroupEffect::Unread, false) - &unread).map(|names| format!("Possibly not read yet by {names}."));
+    let unread = names(unread).map(|names| format!("Not read yet by {names}."));
+    let beyond = names(groups(GroupEffect::BeyondEnd, true)).map(|names| {
         format!(
-            "Committed beyond the new end, and can skip new records: {it}. Once the partition has a leader, run {}.",
+            "Committed beyond the new end, and can skip new records: {names}. Once the partition has a leader, run {}.",
             CommandLine::groups().reset()
         )
     });

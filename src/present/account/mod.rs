@@ -39,7 +39,7 @@ pub(crate) const LOST_WRITES: &str = "if writes did not reach the disk, any part
 fn total_text(entries: &[&LossEntry]) -> String {
     let total = Count::total(entries.iter().copied());
     let bounded = entries.iter().copied();
-    let bounded = Count::total(bounded.filter(|it| matches!(it.count, Count::AtMost(_))));
+    let bounded = Count::total(bounded.filter(|entry| matches!(entry.count, Count::AtMost(_))));
     match (total, bounded) {
         (Count::AtLeast(_), Count::AtMost(more)) => {
             format!("{}, and up to {} more,", count_text(total), text::count(more))
@@ -88,17 +88,17 @@ fn is_cleaned_up(entry: &LossEntry) -> bool {
 pub(crate) fn entries_text(all: &[&LossEntry]) -> String {
     // A segment below the log start offset has no records left to count.
     let mut counted = all.to_vec();
-    counted.retain(|it| !is_cleaned_up(it) || it.first_offset.is_some());
+    counted.retain(|entry| !is_cleaned_up(entry) || entry.first_offset.is_some());
     let entries = if counted.is_empty() { all } else { counted.as_slice() };
     if entries.len() < MAX_NAMES {
-        let each: Vec<_> = entries.iter().map(|it| entry_text(it)).collect();
+        let each: Vec<_> = entries.iter().map(|entry| entry_text(entry)).collect();
         return each.join(" and ");
     }
     let total = total_text(entries);
-    let is_expired = entries.iter().all(|it| it.state == RecordState::Expired);
-    let size = match entries.iter().map(|it| it.bytes).sum() {
+    let is_expired = entries.iter().all(|entry| entry.state == RecordState::Expired);
+    let size = match entries.iter().map(|entry| entry.bytes).sum() {
         0 => String::new(),
-        _ if entries.iter().all(|it| is_cleaned_up(it)) => " (expired)".to_owned(),
+        _ if entries.iter().all(|entry| is_cleaned_up(entry)) => " (expired)".to_owned(),
         bytes if is_expired => format!(" (expired, {})", text::bytes(bytes)),
         bytes => format!(" ({})", text::bytes(bytes)),
     };
@@ -135,8 +135,8 @@ pub(crate) fn label(cause: Cause) -> &'static str {
 }
 
 fn tone(entries: &[&LossEntry]) -> Tone {
-    let is_routine = |it: &&LossEntry| it.cause == Cause::StartupRetention;
-    let is_loss = |it: &&LossEntry| it.is_data_loss() && it.state != RecordState::Incomplete;
+    let is_routine = |entry: &&LossEntry| entry.cause == Cause::StartupRetention;
+    let is_loss = |entry: &&LossEntry| entry.is_data_loss() && entry.state != RecordState::Incomplete;
     match entries {
         _ if entries.iter().any(is_loss) => Tone::Danger,
         _ if entries.iter().all(is_routine) => Tone::Plain,
@@ -177,8 +177,8 @@ fn caveat_lines(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     }
     let shown =
         [Unchecked::Config, Unchecked::RecordSizes, Unchecked::Transactions, Unchecked::SplitTransactions].into_iter();
-    let shown = shown.filter(|it| account.unchecked.contains(it));
-    lines.extend(shown.map(|it| line("Unknown", Tone::Warn, unchecked_text(it))));
+    let shown = shown.filter(|check| account.unchecked.contains(check));
+    lines.extend(shown.map(|check| line("Unknown", Tone::Warn, unchecked_text(check))));
     lines
 }
 
@@ -200,8 +200,8 @@ fn split_line(account: &LossAccount) -> Option<PlanLine> {
 
 /// Names the transactions whose marker may be among the lost records.
 fn may_hang(account: &LossAccount) -> Option<String> {
-    let lost = account.entries.iter().filter(|it| it.is_data_loss());
-    let open: Vec<_> = lost.filter(|it| it.open_transaction.is_some()).collect();
+    let lost = account.entries.iter().filter(|entry| entry.is_data_loss());
+    let open: Vec<_> = lost.filter(|entry| entry.open_transaction.is_some()).collect();
     let place = match open.as_slice() {
         [] => return None,
         [one] => format!("{} (from offset {})", one.partition, text::offset(one.open_transaction?)),
@@ -219,10 +219,10 @@ fn cause_lines(account: &LossAccount) -> Vec<PlanLine> {
     let mut lines = Vec::new();
     for of_cause in account.entries.chunk_by(|a, b| a.cause == b.cause) {
         let entries: Vec<_> = of_cause.iter().collect();
-        let Some(cause) = of_cause.first().map(|it| it.cause) else {
+        let Some(cause) = of_cause.first().map(|entry| entry.cause) else {
             continue;
         };
-        let (expired, others): (Vec<_>, Vec<_>) = (of_cause.iter()).partition(|it| it.state == RecordState::Expired);
+        let (expired, others): (Vec<_>, Vec<_>) = (of_cause.iter()).partition(|entry| entry.state == RecordState::Expired);
         let what = capitalized(&match (others.as_slice(), expired.as_slice()) {
             ([], all) | (all, []) => entries_text(all),
             (others, expired) => format!("{}, and {}", entries_text(others), entries_text(expired)),
@@ -256,7 +256,7 @@ pub(crate) fn admin_lines(account: &LossAccount) -> Vec<PlanLine> {
 
 /// Returns a line for each broker on which a change to the running cluster frees nothing.
 pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
-    let replicas = account.entries.iter().flat_map(|it| &it.offline_replicas);
+    let replicas = account.entries.iter().flat_map(|entry| &entry.offline_replicas);
     let lines = replicas.collect::<BTreeSet<_>>().into_iter().map(|replica| {
         let broker = replica.broker;
         let dir = match replica.log_dirs.as_slice() {
@@ -307,12 +307,12 @@ pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
             Copies::None => "No other copy remains.",
             Copies::Unknown => "Other copies are unknown.",
         };
-        let groups = groups_text(&[entry]).map_or_else(String::new, |it| format!(" {it}"));
+        let groups = groups_text(&[entry]).map_or_else(String::new, |text| format!(" {text}"));
         let text = format!("{}. {copies}{groups}", capitalized(&entry_text(entry)));
         line(label(entry.cause), tone(&[entry]), text)
     });
     let unchecked = account.unchecked.iter();
-    let unchecked = unchecked.map(|it| line("Unknown", Tone::Plain, unchecked_text(*it)));
+    let unchecked = unchecked.map(|check| line("Unknown", Tone::Plain, unchecked_text(*check)));
     let effects = lower_limit::lines(account).into_iter().chain(split_line(account));
     entries.chain(offline_lines(account)).chain(effects).chain(unchecked).collect()
 }
@@ -321,29 +321,31 @@ pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
 pub(crate) fn further_lines(account: &LossAccount) -> Vec<PlanLine> {
     let is_summed = |cause| account.of_cause(cause).nth(MAX_NAMES - 1).is_some();
     let mut rest = account.clone();
-    rest.entries.retain(|it| it.cause == Cause::OtherBrokers || is_summed(it.cause));
+    rest.entries.retain(|entry| entry.cause == Cause::OtherBrokers || is_summed(entry.cause));
     detail_lines(&rest)
 }
 
 /// Returns the entries that an operator must weigh: all but expired records and repeats.
 fn weighed(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
     let entries = account.entries.iter();
-    entries.filter(|it| it.state != RecordState::Expired && it.cause != Cause::OtherBrokers)
+    entries.filter(|entry| entry.state != RecordState::Expired && entry.cause != Cause::OtherBrokers)
 }
 
 fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     let spread: Vec<_> = account.of_cause(Cause::OtherBrokers).collect();
-    let spreading: BTreeSet<&str> = spread.iter().map(|it| it.partition.as_str()).collect();
+    let spreading: BTreeSet<&str> = spread.iter().map(|entry| entry.partition.as_str()).collect();
     let with = |copies: Copies| -> Vec<&LossEntry> {
-        let matching = weighed(account).filter(|it| it.other_copies == copies);
-        let is_said = |it: &&LossEntry| {
-            it.on_all_replicas || it.on_leader || copies == Copies::None && spreading.contains(&*it.partition)
+        let matching = weighed(account).filter(|entry| entry.other_copies == copies);
+        let is_said = |entry: &&LossEntry| {
+            entry.on_all_replicas || entry.on_leader || copies == Copies::None && spreading.contains(&*entry.partition)
         };
-        matching.filter(|it| !is_said(it)).collect()
+        matching.filter(|entry| !is_said(entry)).collect()
     };
-    let (none, unknown, proved) = (with(Copies::None), with(Copies::Unknown), with(Copies::Proved));
-    let on_leader: Vec<_> = weighed(account).filter(|it| it.on_leader).collect();
-    let everywhere: Vec<_> = weighed(account).filter(|it| it.on_all_replicas).collect();
+    let none = with(Copies::None);
+    let unknown = with(Copies::Unknown);
+    let proved = with(Copies::Proved);
+    let on_leader: Vec<_> = weighed(account).filter(|entry| entry.on_leader).collect();
+    let everywhere: Vec<_> = weighed(account).filter(|entry| entry.on_all_replicas).collect();
     let sentence = |entries: &[&LossEntry], text: fn(String) -> String| {
         (!entries.is_empty()).then(|| text(partitions_of(entries)))
     };
@@ -361,8 +363,8 @@ fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     let sentences: Vec<_> = sentences.into_iter().flatten().collect();
     let lossy = (!sentences.is_empty()).then(|| line("Replicas", Tone::Danger, sentences.join(" ")));
     let label = if lossy.is_some() { "Refetch" } else { "Replicas" };
-    let partly_lost: BTreeSet<_> = none.iter().map(|it| &it.partition).collect();
-    let refetched = if proved.iter().any(|it| partly_lost.contains(&it.partition)) {
+    let partly_lost: BTreeSet<_> = none.iter().map(|entry| &entry.partition).collect();
+    let refetched = if proved.iter().any(|entry| partly_lost.contains(&entry.partition)) {
         sentence(&proved, |of| format!("Kafka fetches only the other records of {of} again."))
     } else {
         sentence(&proved, |of| format!("Kafka fetches the records of {of} again from the leader."))
@@ -382,8 +384,8 @@ pub(crate) fn cleanup_copies_text(is_sole_replica: bool) -> &'static str {
 
 /// Returns the commands that show, once the broker is running, what the losses have done to clients.
 pub(crate) fn reports_after(account: &LossAccount) -> impl Iterator<Item = &'static str> {
-    let mut groups = account.entries.iter().flat_map(|it| &it.groups);
-    let is_beyond_end = groups.any(|it| it.effect == GroupEffect::BeyondEnd);
+    let mut groups = account.entries.iter().flat_map(|entry| &entry.groups);
+    let is_beyond_end = groups.any(|group| group.effect == GroupEffect::BeyondEnd);
     let transactions = may_hang(account).map(|_| "transactions");
     transactions.into_iter().chain(is_beyond_end.then_some("groups"))
 }
@@ -418,11 +420,11 @@ fn result_with(account: &LossAccount, if_empty: &str, if_none_deleted: &str) -> 
         [] if !account.lower_limits.is_empty() => lower_limit::result_text(account).to_owned(),
         [] => if_none_deleted.to_owned(),
         // The brokers may delete the segments only at their next retention check.
-        entries if entries.iter().all(|it| it.on_all_replicas) => {
+        entries if entries.iter().all(|entry| entry.on_all_replicas) => {
             format!("All replicas delete {}.", entries_text(entries))
         }
         entries => format!("This plan deleted {}.", entries_text(entries)),
     };
-    let others = outlook(account, None).into_iter().map(|it| text::sentence(&it));
+    let others = outlook(account, None).into_iter().map(|statement| text::sentence(&statement));
     std::iter::once(by_plan).chain(others).collect::<Vec<_>>().join(" ")
 }

@@ -11,25 +11,25 @@ use std::collections::BTreeSet;
 pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String> {
     let statement = |cause, is_proved: bool, text: fn(String, &[&LossEntry]) -> String| {
         let entries = account.of_cause(cause);
-        let entries = entries.filter(|it| (it.other_copies == Copies::Proved) == is_proved);
+        let entries = entries.filter(|entry| (entry.other_copies == Copies::Proved) == is_proved);
         let mut entries: Vec<_> = entries.collect();
         // What retention deletes too early is not added to what has expired.
-        if entries.iter().any(|it| it.state != RecordState::Expired) {
-            entries.retain(|it| it.cause != Cause::StartupRetention || it.state != RecordState::Expired);
+        if entries.iter().any(|entry| entry.state != RecordState::Expired) {
+            entries.retain(|entry| entry.cause != Cause::StartupRetention || entry.state != RecordState::Expired);
         }
         let is_first =
-            entries.iter().any(|it| it.state != RecordState::Expired && Some(it.partition.as_str()) == first);
+            entries.iter().any(|entry| entry.state != RecordState::Expired && Some(entry.partition.as_str()) == first);
         let is_avoidable = cause == Cause::StartupRecovery && !is_proved;
         (!entries.is_empty()).then(|| ((!is_avoidable, !is_first), text(brief(&entries), &entries)))
     };
     let statements = [
-        statement(Cause::StartupRecovery, false, |it, _| format!("Kafka would delete {it}")),
-        statement(Cause::AlreadyLost, false, |it, entries| has_lost(&it, entries)),
-        statement(Cause::StartupTruncation, false, |it, entries| follows_leader(&it, entries)),
-        statement(Cause::StartupRecovery, true, |it, _| format!("Kafka would delete and refetch {it}")),
-        statement(Cause::AlreadyLost, true, |it, _| format!("Kafka will fetch {it} from the leader")),
+        statement(Cause::StartupRecovery, false, |records, _| format!("Kafka would delete {records}")),
+        statement(Cause::AlreadyLost, false, |records, entries| has_lost(&records, entries)),
+        statement(Cause::StartupTruncation, false, |records, entries| follows_leader(&records, entries)),
+        statement(Cause::StartupRecovery, true, |records, _| format!("Kafka would delete and refetch {records}")),
+        statement(Cause::AlreadyLost, true, |records, _| format!("Kafka will fetch {records} from the leader")),
         may_hang(account).map(|text| ((true, true), text)),
-        statement(Cause::StartupRetention, false, |it, _| format!("retention will delete {it}")),
+        statement(Cause::StartupRetention, false, |records, _| format!("retention will delete {records}")),
     ];
     let mut statements: Vec<_> = statements.into_iter().flatten().collect();
     statements.order_by_key(|(is_later, _)| *is_later);
@@ -39,8 +39,8 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
 /// Returns the statement about the counted records that are gone already and cannot be fetched again.
 pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
     let lost = account.of_cause(Cause::AlreadyLost);
-    let lost: Vec<_> = lost.filter(|it| it.other_copies != Copies::Proved).collect();
-    let is_counted = |it: &&LossEntry| matches!(it.count, Count::Exact(1..) | Count::AtLeast(1..));
+    let lost: Vec<_> = lost.filter(|entry| entry.other_copies != Copies::Proved).collect();
+    let is_counted = |entry: &&LossEntry| matches!(entry.count, Count::Exact(1..) | Count::AtLeast(1..));
     (lost.iter().any(is_counted)).then(|| has_lost(&brief(&lost), &lost))
 }
 
@@ -78,11 +78,11 @@ pub(crate) fn outranked_text(account: &LossAccount) -> String {
 fn brief(entries: &[&LossEntry]) -> String {
     let partitions = brief_partitions(entries);
     let total = Count::total(entries.iter().copied());
-    let all = |state| entries.iter().all(|it| it.state == state);
+    let all = |state| entries.iter().all(|entry| entry.state == state);
     let amount = total_text(entries);
     match total {
         _ if all(RecordState::Expired) => {
-            let size = text::bytes(entries.iter().map(|it| it.bytes).sum());
+            let size = text::bytes(entries.iter().map(|entry| entry.bytes).sum());
             format!("{size} of expired records from {partitions}")
         }
         Count::Unknown if all(RecordState::Incomplete) => {
@@ -95,7 +95,7 @@ fn brief(entries: &[&LossEntry]) -> String {
 fn brief_partitions(entries: &[&LossEntry]) -> String {
     /// A longer list of names gives way to their number.
     const MAX_LENGTH: usize = 60;
-    let names: BTreeSet<_> = entries.iter().map(|it| &it.partition).collect();
+    let names: BTreeSet<_> = entries.iter().map(|entry| &entry.partition).collect();
     match partitions_of(entries) {
         list if names.len() == 1 || list.len() <= MAX_LENGTH => list,
         _ => text::plural(names.len() as u64, "partition", "partitions"),

@@ -29,14 +29,14 @@ pub(super) fn action_text(plan: &CombinedPlan) -> String {
 
 /// Returns a plan with all of its old and new values in one line.
 pub(crate) fn audit_text(plan: &CombinedPlan) -> String {
-    let parts = plan.parts.iter().filter(|it| !plan.deletes_records() || !it.changes_nothing());
+    let parts = plan.parts.iter().filter(|part| !plan.deletes_records() || !part.changes_nothing());
     let parts = parts.map(LivePlan::description);
     parts.chain(plan.quotas.iter().map(quotas::change_text)).collect::<Vec<_>>().join("; ")
 }
 
 pub(super) fn confirmation(plan: &CombinedPlan, loss: &LossAccount) -> Confirmation {
-    let is_known = plan.parts.iter().all(|it| it.loss.bytes.is_some());
-    let size = if is_known { bytes(loss.entries.iter().map(|it| it.bytes).sum()) } else { "unknown loss".to_owned() };
+    let is_known = plan.parts.iter().all(|part| part.loss.bytes.is_some());
+    let size = if is_known { bytes(loss.entries.iter().map(|entry| entry.bytes).sum()) } else { "unknown loss".to_owned() };
     let phrase = match plan.class() {
         Class::A => Phrase::Yes,
         Class::B => Phrase::Exactly(object(plan)),
@@ -48,7 +48,7 @@ pub(super) fn confirmation(plan: &CombinedPlan, loss: &LossAccount) -> Confirmat
 /// Rounds to a tenth of the largest unit that fits twice.
 fn span_text(ms: u64) -> String {
     let mut units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min")].into_iter();
-    let (unit, name) = units.find(|it| ms >= 2 * it.0 || ms == it.0).unwrap_or((1000, "s"));
+    let (unit, name) = units.find(|unit| ms >= 2 * unit.0 || ms == unit.0).unwrap_or((1000, "s"));
     let tenths = ms.saturating_add(unit / 20) / (unit / 10);
     match tenths % 10 {
         0 => format!("{} {name}", count(tenths / 10)),
@@ -57,7 +57,7 @@ fn span_text(ms: u64) -> String {
 }
 
 fn times_text(retained: &Retained) -> String {
-    let times = [retained.before, retained.after].map(|it| match it {
+    let times = [retained.before, retained.after].map(|time| match time {
         TimeKept::TimeLimit(ms) => span_text(ms),
         TimeKept::SizeLimit(ms) => format!("about {}", span_text(ms)),
         TimeKept::Unlimited => "for ever".to_owned(),
@@ -68,7 +68,7 @@ fn times_text(retained: &Retained) -> String {
 
 /// Says how much time and space the only topic of a plan keeps, if it has a limit.
 pub(super) fn keeps_line(plan: &AdminPlan) -> Option<PlanLine> {
-    let retained = plan.retained.first().filter(|it| it.after != TimeKept::Unlimited)?;
+    let retained = plan.retained.first().filter(|retained| retained.after != TimeKept::Unlimited)?;
     let space = match retained.bytes {
         Some(size) if retained.is_rough() => {
             let history = span_text(retained.history_ms.unwrap_or(0));
@@ -84,7 +84,7 @@ pub(super) fn keeps_line(plan: &AdminPlan) -> Option<PlanLine> {
 pub(super) fn table(plan: &AdminPlan) -> Vec<PlanLine> {
     let unknown = || "unknown".to_owned();
     let rows = plan.parts().iter().map(|part| {
-        let retained = plan.retained.iter().find(|it| part.topic() == Some(it.topic.as_str()));
+        let retained = plan.retained.iter().find(|retained| part.topic() == Some(retained.topic.as_str()));
         let mark = if retained.is_some_and(Retained::is_rough) { "*" } else { "" };
         let groups = match groups(part).as_slice() {
             [] if part.groups_unasked.is_empty() => "none".to_owned(),
@@ -94,14 +94,14 @@ pub(super) fn table(plan: &AdminPlan) -> Vec<PlanLine> {
         [
             part.object(),
             retained.map_or_else(|| "-".to_owned(), times_text),
-            retained.and_then(|it| it.bytes).map_or_else(|| "-".to_owned(), bytes) + mark,
+            retained.and_then(|retained| retained.bytes).map_or_else(|| "-".to_owned(), bytes) + mark,
             part.loss.records.map_or_else(unknown, count),
             groups,
         ]
     });
     let heading = ["NAME", "KEEPS", "TAKES", "RECORDS LOST", "GROUPS"].map(str::to_owned);
     let rows: Vec<_> = std::iter::once(heading).chain(rows).collect();
-    let width = |column: usize| rows.iter().filter_map(|it| it.get(column)).map(|it| it.chars().count()).max();
+    let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max();
     let [first, second, third, fourth] = [0, 1, 2, 3].map(|column| width(column).unwrap_or(0));
     let lines = rows.iter().enumerate().map(|(index, [cell, keeps, takes, lost, groups])| {
         let text = format!("{cell:first$}  {keeps:second$}  {takes:>third$}  {lost:>fourth$}  {groups}");
@@ -118,7 +118,7 @@ fn footnote(plan: &AdminPlan) -> Option<PlanLine> {
 }
 
 fn groups(part: &LivePlan) -> Vec<&str> {
-    part.groups.iter().map(|it| it.group.as_str()).collect::<BTreeSet<_>>().into_iter().collect()
+    part.groups.iter().map(|group| group.group.as_str()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// Lists each of the `texts` of the parts once, and names its topics unless it holds for all.
@@ -137,7 +137,7 @@ fn merged(plan: &CombinedPlan, texts: impl Fn(&LivePlan) -> Vec<(&'static str, S
 }
 
 pub(super) fn changes(plan: &CombinedPlan) -> Vec<PlanLine> {
-    merged(plan, |it| vec![("Changes", change_text(it))])
+    merged(plan, |part| vec![("Changes", change_text(part))])
 }
 
 /// Says what the plan leaves out, if anything.
@@ -159,8 +159,8 @@ pub(super) fn effects(plan: &CombinedPlan) -> Vec<PlanLine> {
 }
 
 pub(super) fn warnings(plan: &CombinedPlan) -> Vec<PlanLine> {
-    let notes = merged(plan, |part| super::warnings(part).into_iter().map(|it| ("", it)).collect());
-    notes.into_iter().chain(skipped_line(plan)).map(|it| line("", Tone::Warn, it.text)).collect()
+    let notes = merged(plan, |part| super::warnings(part).into_iter().map(|warning| ("", warning)).collect());
+    notes.into_iter().chain(skipped_line(plan)).map(|note| line("", Tone::Warn, note.text)).collect()
 }
 
 pub(super) fn brief_effect(plan: &AdminPlan, combined: &CombinedPlan) -> Vec<PlanLine> {
@@ -170,17 +170,17 @@ pub(super) fn brief_effect(plan: &AdminPlan, combined: &CombinedPlan) -> Vec<Pla
         effect.push(line("", Tone::Plain, format!("The details list all {}.", object(combined))));
         effect.extend(footnote(plan));
     }
-    let is_in_table = |part: &LivePlan| matches!(&part.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(|it| it.key == "retention.ms"));
+    let is_in_table = |part: &LivePlan| matches!(&part.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(|change| change.key == "retention.ms"));
     let first = |lines: Vec<PlanLine>, tone| {
-        let sentences: Vec<_> = lines.iter().map(|it| with_period(&it.text)).collect();
-        lines.first().map(|it| line(it.label, tone, first_few(&sentences, 1)))
+        let sentences: Vec<_> = lines.iter().map(|line| with_period(&line.text)).collect();
+        lines.first().map(|shown| line(shown.label, tone, first_few(&sentences, 1)))
     };
     if plan.retained.len() < combined.parts.len() || !combined.parts.iter().all(is_in_table) {
         effect.extend(first(changes(combined), Tone::Plain));
     }
     effect.extend(brief::total_lines(&plan.loss, "Afterwards"));
     let mirrors =
-        merged(combined, |it| super::mirror_risks(&it.mirrors).into_iter().map(|it| ("Mirrors", it)).collect());
+        merged(combined, |part| super::mirror_risks(&part.mirrors).into_iter().map(|risk| ("Mirrors", risk)).collect());
     effect.extend(first(mirrors, Tone::Danger));
     effect
 }

@@ -19,7 +19,7 @@ fn partitions(plan: &CombinedPlan) -> String {
 }
 
 fn records(parts: &[LivePlan]) -> String {
-    plural(parts.iter().filter_map(|it| it.loss.records).sum(), "record", "records")
+    plural(parts.iter().filter_map(|part| part.loss.records).sum(), "record", "records")
 }
 
 fn by_topic(plan: &CombinedPlan) -> impl Iterator<Item = (&str, &[LivePlan])> {
@@ -28,7 +28,7 @@ fn by_topic(plan: &CombinedPlan) -> impl Iterator<Item = (&str, &[LivePlan])> {
 }
 
 pub(super) fn action_text(plan: &CombinedPlan) -> String {
-    let topics = topic_list(by_topic(plan).map(|it| it.0));
+    let topics = topic_list(by_topic(plan).map(|group| group.0));
     if plan.cuts().is_empty() {
         return format!("delete no record of {topics}");
     }
@@ -48,8 +48,8 @@ pub(super) fn confirmation(plan: &CombinedPlan) -> Confirmation {
 /// Returns a line for each topic.
 pub(super) fn changes(plan: &CombinedPlan) -> Vec<PlanLine> {
     let lines = by_topic(plan).enumerate().map(|(index, (topic, parts))| {
-        let losing = parts.iter().filter(|it| !it.changes_nothing()).count() as u64;
-        let size: Option<u64> = parts.iter().map(|it| it.loss.bytes).sum();
+        let losing = parts.iter().filter(|part| !part.changes_nothing()).count() as u64;
+        let size: Option<u64> = parts.iter().map(|part| part.loss.bytes).sum();
         let size = size.map_or_default(|size| format!(" ({})", bytes(size)));
         let text = match losing {
             0 => format!("Topic {topic} loses no record."),
@@ -66,10 +66,10 @@ pub(super) fn changes(plan: &CombinedPlan) -> Vec<PlanLine> {
 
 /// Returns one plan with the risks of all parts, so that each risk is named once.
 fn risks(plan: &CombinedPlan) -> Option<LivePlan> {
-    let below = plan.parts.iter().flat_map(|it| it.mirrors.below.iter().cloned()).collect();
-    let unread: BTreeSet<_> = plan.parts.iter().flat_map(|it| it.mirrors.unread.iter().cloned()).collect();
+    let below = plan.parts.iter().flat_map(|part| part.mirrors.below.iter().cloned()).collect();
+    let unread: BTreeSet<_> = plan.parts.iter().flat_map(|part| part.mirrors.unread.iter().cloned()).collect();
     let mirrors = LiveMirrors { below, unread: unread.into_iter().collect() };
-    let largest = plan.parts.iter().max_by_key(|it| (!it.changes_nothing(), it.loss.bytes))?;
+    let largest = plan.parts.iter().max_by_key(|part| (!part.changes_nothing(), part.loss.bytes))?;
     Some(LivePlan { mirrors, notes: Vec::new(), ..largest.clone() })
 }
 
@@ -83,11 +83,11 @@ pub(super) fn notes(plan: &CombinedPlan, label: &'static str) -> Vec<PlanLine> {
     }
     let notes =
         all.into_iter().map(|(note, names)| format!("{}: {note}", topic_list(names.iter().map(String::as_str))));
-    notes.chain(skipped_text(plan).map(|it| sentence(&it))).map(|text| line(label, Tone::Warn, text)).collect()
+    notes.chain(skipped_text(plan).map(|text| sentence(&text))).map(|text| line(label, Tone::Warn, text)).collect()
 }
 
 pub(super) fn effects(plan: &CombinedPlan) -> Vec<PlanLine> {
-    let risks = risks(plan).into_iter().flat_map(|it| plan_effects(&it));
+    let risks = risks(plan).into_iter().flat_map(|risk| plan_effects(&risk));
     risks.map(|(label, text)| line(label, Tone::Plain, text)).chain(notes(plan, "Note")).collect()
 }
 
@@ -105,7 +105,7 @@ pub(super) fn brief_effect(plan: &CombinedPlan, loss: &LossAccount) -> Vec<PlanL
     let groups = ("Groups", Tone::Warn, super::unchecked_groups(&risks));
     for (label, tone, texts) in [groups, ("Mirrors", Tone::Danger, super::mirror_risks(&risks.mirrors))] {
         if !texts.is_empty() {
-            let sentences: Vec<_> = texts.iter().map(|it| with_period(it)).collect();
+            let sentences: Vec<_> = texts.iter().map(|text| with_period(text)).collect();
             effect.push(line(label, tone, first_few(&sentences, 1)));
         }
     }

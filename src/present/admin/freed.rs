@@ -31,9 +31,9 @@ pub(crate) fn remark(result: &BrokerResult) -> Option<String> {
 
 /// Describes the result of one broker.
 pub(crate) fn line(result: &BrokerResult) -> String {
-    let records = result.records.filter(|it| *it > 0);
-    let records = records.map(|it| format!(", {} deleted", plural(it, "record", "records")));
-    let remark = remark(result).map(|it| format!("; {it}"));
+    let records = result.records.filter(|count| *count > 0);
+    let records = records.map(|count| format!(", {} deleted", plural(count, "record", "records")));
+    let remark = remark(result).map(|remark| format!("; {remark}"));
     format!(
         "broker {}: {}{}{}",
         result.broker,
@@ -51,9 +51,9 @@ pub(crate) fn summary(freeing: &Freeing, brokers: &[BrokerResult], now: Timestam
     let freed = freed.collect::<Vec<_>>().join(", ");
     let expected =
         so_far.promised.map_or_else(String::new, |promised| format!(" (expected at most {} each)", bytes(promised)));
-    let pending = brokers.iter().filter(|it| it.pending.is_some());
-    let last = pending.max_by_key(|it| it.pending.map(|pending| pending.until));
-    let status = match (last.and_then(|it| Some((it.broker, remark(it)?))), &freeing.stays) {
+    let pending = brokers.iter().filter(|result| result.pending.is_some());
+    let last = pending.max_by_key(|result| result.pending.map(|pending| pending.until));
+    let status = match (last.and_then(|result| Some((result.broker, remark(result)?))), &freeing.stays) {
         (Some((broker, remark)), _) => format!("On broker {broker}, {remark}"),
         (None, Some(_)) => "Deletion has finished".to_owned(),
         (None, None) => {

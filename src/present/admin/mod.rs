@@ -46,7 +46,8 @@ pub(crate) fn mirror_risks(mirrors: &LiveMirrors) -> Vec<String> {
 
 fn mirrors_below(mirrors: &LiveMirrors) -> Vec<String> {
     let mirrors = mirrors.below.iter().map(|below| {
-        let (mirror, partition) = (&below.mirror, &below.partition);
+        let mirror = &below.mirror;
+        let partition = &below.partition;
         let copied = below.copied.map_or_else(
             || format!("is not known to have any of {partition}"),
             |copied| format!("has {partition} up to offset {}", offset(copied)),
@@ -73,7 +74,7 @@ pub(crate) fn offset_changes(plan: &LivePlan) -> Vec<String> {
     };
     let changes = positions.changes.iter().map(|change| {
         let before = change.before.as_ref();
-        let before = before.map_or_else(|| "none".to_owned(), |it| offset(it.offset));
+        let before = before.map_or_else(|| "none".to_owned(), |commit| offset(commit.offset));
         let after = offset(change.to.offset);
         format!("{} in {}: {before} -> {after}", change.group, change.partition)
     });
@@ -86,7 +87,7 @@ pub(crate) fn moves(plan: &LivePlan) -> Vec<String> {
         return Vec::new();
     };
     let moves = planned.moves.iter();
-    moves.map(|it| move_text(&it.partition, it.bytes, &it.from, &it.to)).collect()
+    moves.map(|planned_move| move_text(&planned_move.partition, planned_move.bytes, &planned_move.from, &planned_move.to)).collect()
 }
 
 /// Returns what else the operator should know before applying a plan.
@@ -99,7 +100,7 @@ pub(crate) fn deletion_notes(plan: &LivePlan) -> Vec<String> {
     let whole_segments = (plan.loss.bytes > Some(0))
         .then_some("Each replica frees at most this size, because Kafka deletes whole segments only.");
     let is_delayed = matches!(&plan.act, LiveAction::TopicConfigs { changes, .. }
-        if !plan.deletes_nothing_now() && changes.iter().all(|it| it.key != "file.delete.delay.ms"));
+        if !plan.deletes_nothing_now() && changes.iter().all(|change| change.key != "file.delete.delay.ms"));
     let delay = is_delayed.then_some(
         "Kafka removes the files 60 s after its retention check or compaction, by default. To skip the wait, also \
          set file.delete.delay.ms=0.",
@@ -185,7 +186,7 @@ pub(crate) fn restoring(plan: &LivePlan) -> Option<CommandLine> {
 
 /// Works like [`restoring`], for a plan that has saved values to restore.
 pub(crate) fn restoring_saved(plan: &LivePlan) -> Option<CommandLine> {
-    restoring(plan).filter(|_| plan.can_be_restored())
+    if plan.can_be_restored() { restoring(plan) } else { None }
 }
 
 /// Returns which brokers confirm a change, and which do not.
@@ -238,7 +239,7 @@ pub(crate) fn result_lines(
         (OutcomeKind::Act, "Records", account::result_text(loss)),
     ];
     let offline = account::offline_lines(loss).into_iter();
-    lines.extend(offline.map(|it| (OutcomeKind::Stays, it.label, it.text)));
+    lines.extend(offline.map(|line| (OutcomeKind::Stays, line.label, line.text)));
     // The countdown replaces the fixed line about the next retention check.
     let is_current = |line: &&ResultLine| freeing.is_none() || !matches!(line, ResultLine::NextCheck(_));
     let done = done.iter().filter(is_current);
@@ -262,10 +263,10 @@ pub(crate) fn result_lines(
 
 /// Returns the reminder of a temporary change that is still in effect.
 pub(crate) fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> String {
-    let (verb, command) = match plan.keep_request().filter(|_| plan.limits_size()) {
-        Some(keep) => ("keep it", Some(keep.command_line())),
-        None => ("restore", restoring(plan)),
+    let (verb, command) = match plan.keep_request() {
+Some(keep) if plan.limits_size() => ("keep it", Some(keep.command_line())),
+_ => ("restore", restoring(plan)),
     };
-    let step = command.map_or_default(|it| format!(" To {verb}: {}", it.apply()));
+    let step = command.map_or_default(|command| format!(" To {verb}: {}", command.apply()));
     format!("Temporary change, set {}: {}.{step}", age(since, now), report::readable_description(plan))
 }

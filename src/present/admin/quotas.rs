@@ -12,7 +12,7 @@ fn level_text(level: &QuotaLevel) -> String {
 }
 
 pub(super) fn change_text(change: &QuotaChange) -> String {
-    let [old, new] = [change.before, change.bytes_per_s].map(|it| it.map_or_else(|| "not set".to_owned(), rate));
+    let [old, new] = [change.before, change.bytes_per_s].map(|limit| limit.map_or_else(|| "not set".to_owned(), rate));
     format!("the quota of {}: {old} → {new}", level_text(&change.level))
 }
 
@@ -23,9 +23,9 @@ pub(crate) fn change_note(change: &QuotaChange) -> String {
 
 /// Names the quotas that give some of these producers another rate than `limit`, the highest first.
 pub(crate) fn others_text(quotas: &ProducerQuotas, client_id: Option<&str>, limit: Option<u64>) -> Option<String> {
-    let others = quotas.applying(client_id).into_iter().filter(|it| Some(it.1) != limit);
+    let others = quotas.applying(client_id).into_iter().filter(|quota| Some(quota.1) != limit);
     let others: std::collections::BTreeSet<_> = others.map(|(level, other)| (other, level)).collect();
-    let names: Vec<_> = others.iter().rev().map(|it| format!("{} ({})", level_text(it.1), rate(it.0))).collect();
+    let names: Vec<_> = others.iter().rev().map(|quota| format!("{} ({})", level_text(quota.1), rate(quota.0))).collect();
     let verb = if limit.is_some() { "overrides it for" } else { "still limits" };
     (!names.is_empty()).then(|| format!("another quota {verb} {}", topic_list(names.iter().map(String::as_str))))
 }

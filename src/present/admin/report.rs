@@ -36,11 +36,12 @@ pub(crate) fn changed_values(plan: &LivePlan) -> Vec<String> {
     match &plan.act {
         LiveAction::TopicConfigs { changes, .. } => changes.iter().map(config_change).collect(),
         LiveAction::DeleteRecords { before, log_start, .. } => {
-            let (old, new) = (offset(*log_start), offset(*before.max(log_start)));
+            let old = offset(*log_start);
+            let new = offset(*before.max(log_start));
             vec![format!("log start offset: {old} → {new}")]
         }
         LiveAction::ProducerQuota { bytes_per_s, before, .. } => {
-            let [old, new] = [*before, *bytes_per_s].map(|it| it.map_or_else(|| "not set".to_owned(), rate));
+            let [old, new] = [*before, *bytes_per_s].map(|limit| limit.map_or_else(|| "not set".to_owned(), rate));
             vec![format!("producer_byte_rate: {old} → {new}")]
         }
         LiveAction::MoveReplica { .. }

@@ -68,7 +68,7 @@ pub(in crate::present) fn risk(plan: &AdminPlan) -> Risk {
         Layout::Live(live) => admin::risk_label(live),
         Layout::Cluster(cluster) => leaders::risk_label(cluster),
         Layout::Topics(all) | Layout::Deletions(all) => {
-            all.parts.iter().max_by_key(|it| it.class()).and_then(admin::risk_label)
+            all.parts.iter().max_by_key(|part| part.class()).and_then(admin::risk_label)
         }
     };
     let tone = match plan.class() {
@@ -167,7 +167,7 @@ pub(in crate::present) fn details(plan: &AdminPlan) -> Vec<PlanLine> {
 fn operator_lines(plan: &AdminPlan, label: &'static str) -> Vec<PlanLine> {
     let text = "Strimzi's Topic Operator may revert this within two minutes. If a KafkaTopic manages the topic, change that too:";
     let warning = plan.operator_commands.first().map(|_| line(label, Tone::Warn, text));
-    warning.into_iter().chain(plan.operator_commands.iter().map(|it| line("", Tone::Plain, it))).collect()
+    warning.into_iter().chain(plan.operator_commands.iter().map(|command| line("", Tone::Plain, command))).collect()
 }
 
 fn note_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
@@ -189,18 +189,18 @@ fn live_effect(plan: &LivePlan, whole: &AdminPlan) -> Vec<PlanLine> {
         ("Groups", Tone::Warn, admin::unchecked_groups(plan)),
         ("Mirrors", Tone::Danger, admin::mirror_risks(&plan.mirrors)),
     ];
-    for (label, tone, risks) in risks.iter().filter(|it| !it.2.is_empty()) {
+    for (label, tone, risks) in risks.iter().filter(|group| !group.2.is_empty()) {
         let sentences: Vec<_> = risks.iter().map(|risk| with_period(risk)).collect();
         effect.push(line(label, *tone, first_few(&sentences, MAX_RISKS)));
     }
-    let moves: Vec<_> = admin::moves(plan).iter().map(|it| with_period(it)).collect();
+    let moves: Vec<_> = admin::moves(plan).iter().map(|text| with_period(text)).collect();
     effect.extend((!moves.is_empty()).then(|| line("Moves", Tone::Plain, first_few(&moves, MAX_CHANGES))));
     effect
 }
 
 /// Says how the change is undone, and whether it is meant to stay.
 fn way_back(plan: &AdminPlan, is_lasting: bool) -> Vec<PlanLine> {
-    let mut effect = Vec::from_iter(plan.parts().first().map(|it| undo(it, &plan.loss)));
+    let mut effect = Vec::from_iter(plan.parts().first().map(|part| undo(part, &plan.loss)));
     if plan.parts().iter().any(LivePlan::is_temporary) {
         let text = if is_lasting { "Lasting." } else { "Temporary: DEGRADED until you keep or undo it." };
         effect.push(line("Duration", Tone::Plain, text));
@@ -262,10 +262,10 @@ fn live_details(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Vec<PlanLine
     let notes = admin::deletion_notes(plan).into_iter();
     lines.extend(notes.map(|text| line("Note", Tone::Plain, text)));
     let summary = brief::lines(loss, "Afterwards");
-    let is_new = |it: &PlanLine| summary.iter().all(|shown| shown.label != it.label);
+    let is_new = |detail: &PlanLine| summary.iter().all(|shown| shown.label != detail.label);
     lines.extend(account::admin_lines(loss).into_iter().filter(is_new));
     let further = account::further_lines(loss).into_iter();
-    lines.extend(further.filter(|it| !summary.contains(it)));
+    lines.extend(further.filter(|further_line| !summary.contains(further_line)));
     lines.extend(groups.map(|text| line("Groups", Tone::Warn, text)));
     lines.extend(mirrors.map(|text| line("Mirror", Tone::Warn, text)));
     lines.extend(offsets.map(|text| line("Offset", Tone::Plain, text)));

@@ -22,7 +22,8 @@ pub(crate) fn compacted_count_text(plan: &RecoveryPlan) -> String {
 
 /// Says what the compactions of a plan do, as a label and a sentence.
 pub(crate) fn effect(plan: &RecoveryPlan) -> (&'static str, String) {
-    let (logs, count) = (plan.compactions(), compacted_count_text(plan));
+    let logs = plan.compactions();
+    let count = compacted_count_text(plan);
     if logs.iter().all(|(_, log)| log.compaction_end().is_none()) {
         return ("Finishes", format!("The interrupted compaction of {count}, with the records in the state dir."));
     }

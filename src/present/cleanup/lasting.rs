@@ -34,8 +34,9 @@ pub(crate) fn refill_remark(budget: &VolumeBudget, freed: u64) -> Option<String>
 
 /// Says how long the volume lasts once it has gained `freed` bytes, and at which rate.
 pub(crate) fn lasts_sentence(budget: &VolumeBudget, freed: u64) -> Option<String> {
-    let (rate, lasts) = (bytes(budget.bytes_per_second), lasts_text(budget, freed)?);
-    let topic = budget.growing_topic().map(|it| format!(", and topic {it} grew most"));
+    let rate = bytes(budget.bytes_per_second);
+    let lasts = lasts_text(budget, freed)?;
+    let topic = budget.growing_topic().map(|topic| format!(", and topic {topic} grew most"));
     let then = if freed > 0 { " then" } else { "" };
     Some(format!(
         "Producers last wrote {rate}/s{}. At that rate the free space{then} {lasts}.",
@@ -45,29 +46,32 @@ pub(crate) fn lasts_sentence(budget: &VolumeBudget, freed: u64) -> Option<String
 
 /// Names the producers that fill the volume, of `topic` if one floods it.
 pub(crate) fn producers(topic: Option<&str>) -> String {
-    let topic = topic.map(|it| format!(" of topic {it}"));
+    let topic = topic.map(|topic| format!(" of topic {topic}"));
     format!("the producers{}", topic.unwrap_or_default())
 }
 
 /// Says how much time the topics keep that share the cost of the marked `lines`.
 pub(crate) fn shared_cost_text(list: &Candidates<'_>, lines: &[FreeLine]) -> Option<String> {
-    let (growth, mut newest) = (list.others.budget.ordinary.as_ref()?, BTreeMap::new());
-    let losses = lines.iter().filter(|it| it.cost == DeletionCost::Records);
+    let growth = list.others.budget.ordinary.as_ref()?;
+    let mut newest = BTreeMap::new();
+    let losses = lines.iter().filter(|line| line.cost == DeletionCost::Records);
     let starts: BTreeMap<_, _> =
-        losses.filter_map(|it| Some((&it.dir_name, it.pieces.get(it.marked.checked_sub(1)?)?.next_offset?))).collect();
-    for log in list.logs.iter().filter(|it| growth.kept.contains_key(&it.topic_partition.topic)) {
+        losses.filter_map(|line| Some((&line.dir_name, line.pieces.get(line.marked.checked_sub(1)?)?.next_offset?))).collect();
+    for log in list.logs.iter().filter(|log| growth.kept.contains_key(&log.topic_partition.topic)) {
         let start = starts.get(&log.dir_name);
-        for segment in log.segments.iter().take_while(|it| Some(&it.next_offset) <= start) {
+        for segment in log.segments.iter().take_while(|segment| Some(&segment.next_offset) <= start) {
             let known = newest.entry(&log.topic_partition.topic).or_insert(segment.largest_timestamp);
             *known = segment.largest_timestamp.max(*known);
         }
     }
     let kept = newest.iter().take(MAX_TOPICS).filter_map(|(topic, time)| {
-        let (before, after) = (*growth.kept.get(*topic)?, growth.at.0.abs_diff(time.0) / 1000);
+        let before = *growth.kept.get(*topic)?;
+        let after = growth.at.0.abs_diff(time.0) / 1000;
         Some(format!("{} of {topic} (now {})", duration(after), duration(before.max(after))))
     });
-    let more = newest.len().checked_sub(MAX_TOPICS).filter(|it| *it > 0);
-    let more = more.map(|it| format!("the same percentage of {}", plural(it as u64, "more topic", "more topics")));
-    let (list, size) = (kept.chain(more).collect::<Vec<_>>().join(", "), growth.fit.as_ref().map(needed_size_text));
+    let more = newest.len().checked_sub(MAX_TOPICS).filter(|count| *count > 0);
+    let more = more.map(|count| format!("the same percentage of {}", plural(count as u64, "more topic", "more topics")));
+    let list = kept.chain(more).collect::<Vec<_>>().join(", ");
+    let size = growth.fit.as_ref().map(needed_size_text);
     (!newest.is_empty()).then(|| format!("This keeps {list}. {}", size.unwrap_or_default()).trim_end().to_owned())
 }

@@ -115,9 +115,9 @@ impl Row<'_> {
         match &way.action {
             RemedyAction::Backup { plan, .. } => format!("plan {}", short_hash(plan)),
             RemedyAction::Files { dir, names, kind, .. } => {
-                match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
-                    Some(name) => name.clone(),
-                    None => dir.display().to_string(),
+                match names.first() {
+Some(name) if *kind != OtherFileKind::OldLogs => name.clone(),
+_ => dir.display().to_string(),
                 }
             }
             RemedyAction::Compact { partition, .. }
@@ -136,15 +136,15 @@ pub(crate) fn digest(rows: &[Row<'_>], count: usize) -> Vec<usize> {
     let indexed: Vec<(usize, Row<'_>)> = rows.iter().copied().enumerate().collect();
     let mut ranked = Vec::new();
     for group in indexed.chunk_by(|a, b| a.1.group() == b.1.group()) {
-        let (marked, others): (Vec<_>, Vec<_>) = group.iter().copied().partition(|it| it.1.is_marked());
+        let (marked, others): (Vec<_>, Vec<_>) = group.iter().copied().partition(|row| row.1.is_marked());
         let places = marked.into_iter().chain(others).enumerate();
         let places = places.filter(|(place, (_, row))| {
             *place == 0 || rows.len() <= count || row.is_marked() && row.risk().1 == Class::C
         });
-        ranked.extend(places.map(|(place, it)| (place > 0, !it.1.is_marked(), place, it.0)));
+        ranked.extend(places.map(|(place, row)| (place > 0, !row.1.is_marked(), place, row.0)));
     }
     ranked.sort_unstable();
-    let mut chosen: Vec<usize> = ranked.iter().take(count).map(|it| it.3).collect();
+    let mut chosen: Vec<usize> = ranked.iter().take(count).map(|rank| rank.3).collect();
     chosen.sort_unstable();
     chosen
 }
@@ -154,7 +154,7 @@ pub(crate) fn digest(rows: &[Row<'_>], count: usize) -> Vec<usize> {
 pub(crate) fn counts_text(rows: &[Row<'_>]) -> String {
     let groups = rows.chunk_by(|a, b| a.group() == b.group());
     let counts = groups.map(|group| {
-        let (one, several) = match group.first().map(|it| it.group()) {
+        let (one, several) = match group.first().map(|row| row.group()) {
             Some((1, false)) => ("stale", "stale"),
             Some((2, false)) => ("not Kafka's", "not Kafka's"),
             Some((3, false)) => ("expired", "expired"),
@@ -171,8 +171,8 @@ pub(crate) fn counts_text(rows: &[Row<'_>]) -> String {
 impl<'a> List<'a> {
     /// Returns the rows, least loss first.
     pub(crate) fn rows(&self) -> Vec<Row<'a>> {
-        let lines = self.lines.iter().enumerate().map(|(at, it)| Row::Line(at, it));
-        let ways = self.ways.iter().enumerate().map(|(at, it)| Row::Way(at, it));
+        let lines = self.lines.iter().enumerate().map(|(at, line)| Row::Line(at, line));
+        let ways = self.ways.iter().enumerate().map(|(at, way)| Row::Way(at, way));
         let mut rows: Vec<Row<'a>> = lines.chain(ways).collect();
         rows.order_by_key(|row| row.group());
         rows
@@ -181,7 +181,7 @@ impl<'a> List<'a> {
     /// Returns the lookup of the name that selects the marked part of a row, or all of it if it is not marked.
     pub(crate) fn names(&self) -> impl Fn(Row<'_>) -> String + 'a {
         let mut by_name: HashMap<&str, Vec<&FreeLine>> = HashMap::new();
-        for line in self.lines.iter().filter(|it| it.log_start.is_some()) {
+        for line in self.lines.iter().filter(|line| line.log_start.is_some()) {
             by_name.entry(&line.dir_name).or_default().push(line);
         }
         move |row| match row {
@@ -189,9 +189,9 @@ impl<'a> List<'a> {
             Row::Line(_, line) if line.log_start.is_none() => RowName::Stale(line.dir_name.clone()).to_string(),
             Row::Line(_, line) => {
                 let named = by_name.get(line.dir_name.as_str()).into_iter().flatten();
-                let before = named.filter(|it| it.cost < line.cost && it.is_same_partition(line));
+                let before = named.filter(|other| other.cost < line.cost && other.is_same_partition(line));
                 let own = if line.marked > 0 { line.marked } else { line.pieces.len() };
-                RowName::Segments(line.dir_name.clone(), before.map(|it| it.pieces.len()).sum::<usize>() + own)
+                RowName::Segments(line.dir_name.clone(), before.map(|other| other.pieces.len()).sum::<usize>() + own)
                     .to_string()
             }
         }
@@ -202,7 +202,7 @@ impl<'a> List<'a> {
         let way = match row {
             Row::Line(_, line) if line.cost == DeletionCost::Records && self.ends_with_active_segment(line) => {
                 return Some(
-                    self.line_remark(line).map_or_else(|| "all records".to_owned(), |it| format!("all records, {it}")),
+                    self.line_remark(line).map_or_else(|| "all records".to_owned(), |remark| format!("all records, {remark}")),
                 );
             }
             Row::Line(_, line) => return self.line_remark(line).map(str::to_owned),
@@ -213,7 +213,7 @@ impl<'a> List<'a> {
             RemedyAction::Backup { at, .. } | RemedyAction::Files { modified: at, .. } => age(*at, self.now),
             RemedyAction::Move { to, .. } => {
                 let from = way.partition().and_then(|(from, _)| from.file_name());
-                let name = to.file_name().filter(|it| Some(*it) != from);
+                let name = to.file_name().filter(|name| Some(*name) != from);
                 format!("to {}", name.unwrap_or(to.as_os_str()).display())
             }
             RemedyAction::Compact { lacks: lacks @ 1.., .. } => format!("needs {} first", bytes(*lacks)),
@@ -236,7 +236,7 @@ impl<'a> List<'a> {
     /// Checks whether the marked part of a line, or all of it if it is not marked, leaves its partition empty.
     fn ends_with_active_segment(&self, line: &FreeLine) -> bool {
         let name = DirName::parse(&line.dir_name);
-        let active = self.candidates.zip(name.partition()).and_then(|(all, it)| all.others.active.get(it));
+        let active = self.candidates.zip(name.partition()).and_then(|(all, partition)| all.others.active.get(partition));
         let end = line.next_start().or_else(|| line.pieces.last()?.next_offset);
         active.is_some_and(|base_offset| end > Some(*base_offset))
     }
@@ -244,7 +244,7 @@ impl<'a> List<'a> {
     fn is_deleted_by_leader(&self, line: &FreeLine) -> bool {
         let name = DirName::parse(&line.dir_name);
         let known = self.candidates.zip(name.partition());
-        known.is_some_and(|(all, it)| all.others.deleted_by_leader.contains(it))
+        known.is_some_and(|(all, partition)| all.others.deleted_by_leader.contains(partition))
     }
 
     /// Returns what a row costs and what follows from it, as labelled phrases. The first one is the cost.
@@ -273,9 +273,12 @@ impl<'a> List<'a> {
 
 /// Ranks the marked segments of a line of valid records, or its first segment if none is marked.
 pub(super) fn record_risk(candidates: &Candidates<'_>, line: &FreeLine) -> Option<RecordRisk> {
-    let end = line.next_start().or_else(|| line.pieces.first()?.next_offset)?;
+    if line.cost != DeletionCost::Records {
+return None;
+}
+let end = line.next_start().or_else(|| line.pieces.first()?.next_offset)?;
     let name = DirName::parse(&line.dir_name);
-    let partition = name.partition().filter(|_| line.cost == DeletionCost::Records)?;
+    let partition = name.partition()?;
     Some(candidates.risk(partition, end))
 }
 
@@ -293,9 +296,9 @@ pub(crate) fn files_text(way: &Remedy, now: Timestamp) -> String {
     let RemedyAction::Files { dir, names, kind, modified, owner, is_recognized } = &way.action else {
         return live::what(way);
     };
-    let path = match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
-        Some(name) => dir.join(name),
-        None => dir.clone(),
+    let path = match names.first() {
+Some(name) if *kind != OtherFileKind::OldLogs => dir.join(name),
+_ => dir.clone(),
     };
     let owner = if *is_recognized { String::new() } else { format!(", owner {owner}") };
     format!(

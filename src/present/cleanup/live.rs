@@ -43,7 +43,7 @@ pub(crate) fn what(way: &Remedy) -> String {
             format!("keep {topic} compacted ({})", change.assignments().join(", "))
         }
         RemedyAction::Roll { topic, segment_bytes, .. } => {
-            let size = segment_bytes.map(|it| format!(", and lower segment.bytes to {}", text::bytes(it)));
+            let size = segment_bytes.map(|size| format!(", and lower segment.bytes to {}", text::bytes(size)));
             format!("roll the active segments of {topic}{}", size.unwrap_or_default())
         }
         RemedyAction::Fit(fit) => fit_text(fit),
@@ -68,7 +68,7 @@ fn fit_text(fit: &Fit) -> String {
         0 => String::new(),
         count => format!(", and shorten {} by the same percentage", plural(count, "more topic", "more topics")),
     };
-    let segments = fit.segment_bytes.map_or_default(|it| format!(", in segments of {}", text::bytes(it)));
+    let segments = fit.segment_bytes.map_or_default(|size| format!(", in segments of {}", text::bytes(size)));
     format!("keep {} of {} instead of {}{others}{segments}", kept(seconds), topic.name, kept_before(topic))
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn fit_action(fit: &Fit) -> String {
 
 /// Returns how much time a size limit keeps, in brackets after a space.
 pub(crate) fn kept_remark(seconds: Option<u64>) -> String {
-    seconds.map_or_default(|it| format!(" ({} of records)", rough_duration(it)))
+    seconds.map_or_default(|seconds| format!(" ({} of records)", rough_duration(seconds)))
 }
 
 fn kept(seconds: u64) -> String {

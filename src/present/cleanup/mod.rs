@@ -75,7 +75,8 @@ pub(crate) fn short_dir(name: &str) -> String {
 
 /// Returns what a line of the form deletes: a kind of stale files, or a number of segments.
 pub(crate) fn contents(line: &FreeLine) -> String {
-    let (marked, all) = (line.marked, line.pieces.len());
+    let marked = line.marked;
+    let all = line.pieces.len();
     let name = match line.cost {
         DeletionCost::Leftover(UsageKind::DeleteDirs) => "deleted partition",
         DeletionCost::Leftover(UsageKind::DeletedFiles) => "deleted segments",
@@ -182,7 +183,7 @@ pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
 #[cfg(feature = "tui")]
 pub(crate) fn still_missing(offer: &FreeOffer, blocking: Option<u64>, freed: u64) -> Option<String> {
     let free = offer.space?.free.saturating_add(freed);
-    let missing = blocking.map_or(offer.boot_free.saturating_sub(free), |it| it.saturating_sub(freed));
+    let missing = blocking.map_or(offer.boot_free.saturating_sub(free), |needed| needed.saturating_sub(freed));
     (missing > 0).then(|| format!("{} more must be freed before Kafka can start", text::bytes(missing)))
 }
 
@@ -202,21 +203,22 @@ impl Note {
 /// Returns the warnings of an offer, the other ways to free space, and the stale files that are kept.
 pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
     let note = |label, text: String, command| Note { label, text, command };
-    let warnings = offer.notes.iter().map(|it| note(Note::WARNING, finding_sentence(it), None));
+    let warnings = offer.notes.iter().map(|finding| note(Note::WARNING, finding_sentence(finding), None));
     let costless = offer.costless.iter();
-    let costless = costless.map(|it| note("Or", sentence(&it.text), Some(it.next.clone())));
-    let ways = offer.ways.iter().map(|it| {
-        let (what, command) = way(it);
-        let freed = text::bytes(it.freed);
-        let risk = match it.act {
+    let costless = costless.map(|remedy| note("Or", sentence(&remedy.text), Some(remedy.next.clone())));
+    let ways = offer.ways.iter().map(|alternative| {
+        let (what, command) = way(alternative);
+        let freed = text::bytes(alternative.freed);
+        let risk = match alternative.act {
             AlternativeAction::Move { .. } => class_word(None),
-            AlternativeAction::Shorten { .. } => class_word(Some(it.class)),
+            AlternativeAction::Shorten { .. } => class_word(Some(alternative.class)),
         };
         note("Or", format!("Free {freed}: {what} ({risk})."), Some(command))
     });
-    let kept = offer.kept.iter().take(MAX_KEPT_NOTES).map(|it| {
-        let (name, size) = (short_dir(&it.dir_name), text::bytes(it.allocated));
-        note("Kept", format!("{name} ({size}): {}", it.why), None)
+    let kept = offer.kept.iter().take(MAX_KEPT_NOTES).map(|kept| {
+        let name = short_dir(&kept.dir_name);
+        let size = text::bytes(kept.allocated);
+        note("Kept", format!("{name} ({size}): {}", kept.why), None)
     });
     let more = (offer.kept.len() > MAX_KEPT_NOTES).then(|| {
         let text = format!("{} more dirs are kept.", offer.kept.len() - MAX_KEPT_NOTES);
@@ -249,19 +251,19 @@ fn base_command(request: &CleanupRequest, freed: Option<u64>) -> Builder<Cleanup
 pub(crate) fn cleanup_command(request: &CleanupRequest, choices: &Choices) -> Builder<Cleanup> {
     let mut rows = choices.rows.clone();
     if let CleanupAsk::Marked(marked) = &request.ask {
-        rows.extend(marked.iter().map(|it| match it.what {
-            FreeWhat::Leftover(_) => RowName::Stale(it.dir_name.clone()),
-            FreeWhat::Segments(count) => RowName::Segments(it.dir_name.clone(), count),
+        rows.extend(marked.iter().map(|mark| match mark.what {
+            FreeWhat::Leftover(_) => RowName::Stale(mark.dir_name.clone()),
+            FreeWhat::Segments(count) => RowName::Segments(mark.dir_name.clone(), count),
         }));
     }
     rows.dedup();
-    let kinds: Vec<_> = choices.also.iter().map(|it| it.name()).collect();
+    let kinds: Vec<_> = choices.also.iter().map(|kind| kind.name()).collect();
     base_command(request, None)
         .each(&choices.volumes, |line, goal| line.and_free(goal.to_string()))
         .when(!kinds.is_empty(), |line| line.also(kinds.join(",")))
         .when(choices.is_lossless, Builder::<Cleanup>::lossless)
         .each(&choices.topic, Builder::<Cleanup>::from_topic)
-        .each(choices.topics.keys().filter(|it| choices.spares(it)), Builder::<Cleanup>::except_topic)
+        .each(choices.topics.keys().filter(|topic| choices.spares(topic)), Builder::<Cleanup>::except_topic)
         .each(rows, |line, row| line.select(row.to_string()))
 }
 

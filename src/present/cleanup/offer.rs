@@ -252,8 +252,8 @@ impl CleanupCandidates {
     pub(crate) fn safe_amount(&self) -> Option<u64> {
         let stale = self.list().select_for(crate::plan::cleanup::CleanupGoal::Leftovers);
         let expired = |log: &FreeableLog| -> u64 {
-            let segments = log.segments.iter().take_while(|it| it.past_retention);
-            segments.map(|it| it.freed).sum()
+            let segments = log.segments.iter().take_while(|segment| segment.past_retention);
+            segments.map(|segment| segment.freed).sum()
         };
         let amounts = [stale.gain, self.logs.iter().map(expired).sum()];
         amounts.into_iter().find(|bytes| *bytes > 0)

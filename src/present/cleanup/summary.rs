@@ -74,7 +74,7 @@ impl<'a> CleanupSummary<'a> {
                 summary.add(number < selected, cost, &log.dir_name, 1, segment.freed);
             }
         }
-        (summary.selected).order_by_key(|it| (it.cost.class(), std::cmp::Reverse(it.freed)));
+        (summary.selected).order_by_key(|group| (group.cost.class(), std::cmp::Reverse(group.freed)));
         summary
     }
 
@@ -130,7 +130,7 @@ pub(crate) fn usage_text(kind: UsageKind, files: u64, dirs: &[&str]) -> String {
 pub(crate) fn record_class(plan: &CleanupPlan, stale: &[StaleFiles]) -> Class {
     let class = |choice: &CleanupChoice| match choice {
         CleanupChoice::Segments { cost, .. } => cost.class(),
-        CleanupChoice::Leftover(at) => match stale.get(*at).map(|it| it.kind) {
+        CleanupChoice::Leftover(at) => match stale.get(*at).map(|files| files.kind) {
             Some(UsageKind::StrayDirs) => Class::C,
             _ => Class::A,
         },
@@ -213,7 +213,7 @@ mod tests {
         let plan = plan_cleanup(CleanupGoal::Free(400), &all, &[]);
         let summary = CleanupSummary::of(&plan, &all, &[]);
         let rows = |groups: &[DeletionGroup<'_>]| -> Vec<(u64, String)> {
-            groups.iter().map(|it| (it.freed, it.text())).collect()
+            groups.iter().map(|group| (group.freed, group.text())).collect()
         };
         let selected = "42 stale .deleted files in 2 partitions".to_owned();
         assert_eq!(rows(&summary.selected), [(plan.freed, selected)]);

@@ -93,12 +93,12 @@ pub(crate) fn read_problems(facts: &Facts) -> Vec<MirrorFinding> {
 /// Reports a partition that was not read, with the brokers that have a replica of it.
 fn missing_partition(alias: &str, cluster: &ClusterFacts, missing: &MissingPartition) -> MirrorFinding {
     let replica = |id: &i32| {
-        let source = cluster.sources.iter().find(|it| it.node_id == Some(*id));
+        let source = cluster.sources.iter().find(|source| source.node_id == Some(*id));
         let topic = cluster.topic(&missing.topic);
-        let dir = topic.and_then(|it| it.directories.get(&missing.partition)?.get(id));
+        let dir = topic.and_then(|topic| topic.directories.get(&missing.partition)?.get(id));
         let dir = dir
             .map_or_else(String::new, |dir| format!(", in the log dir whose meta.properties has directory.id={dir}"));
-        let host = cluster.metadata.as_ref().and_then(|it| it.hosts.get(id));
+        let host = cluster.metadata.as_ref().and_then(|metadata| metadata.hosts.get(id));
         let host = host.map_or("unknown host", String::as_str);
         match source {
             Some(source) => format!("broker {id} ({}, not found in {}){dir}", source.host, source.places.join(", ")),

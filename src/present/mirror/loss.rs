@@ -38,7 +38,7 @@ impl Loss {
 
     pub(crate) fn of_flow(status: &FlowStatus) -> Self {
         let (behind, unknown) = status.behind();
-        let has_unknown_topic = status.topics.iter().any(|(_, it)| it.is_copied().is_none());
+        let has_unknown_topic = status.topics.iter().any(|(_, topic)| topic.is_copied().is_none());
         let is_complete = unknown == 0 && !has_unknown_topic && !status.partitions.is_empty();
         Self::of(behind, is_complete)
     }
@@ -63,7 +63,7 @@ impl Loss {
 
 /// Returns the number of offsets that retention deleted on the source before they were copied.
 pub(crate) fn purged(lag: &PartitionLag) -> u64 {
-    lag.headroom.map_or(0, |it| it.min(0).unsigned_abs())
+    lag.headroom.map_or(0, |headroom| headroom.min(0).unsigned_abs())
 }
 
 /// The sums of one flow.
@@ -83,18 +83,19 @@ pub(crate) struct FlowFigures {
 
 impl FlowFigures {
     pub(crate) fn new(flow: &MirrorFlow) -> Self {
-        let (status, lags) = (&flow.status, flow.status.partitions.iter());
-        let by_name = lags.clone().map(|it| ((it.topic.as_str(), it.partition), it));
+        let status = &flow.status;
+        let lags = flow.status.partitions.iter();
+        let by_name = lags.clone().map(|lag| ((lag.topic.as_str(), lag.partition), lag));
         let by_name: HashMap<_, _> = by_name.collect();
         let of_group =
-            |it: &FailoverPosition| Loss::of_group(it, by_name.get(&(it.topic.as_str(), it.partition)).copied());
+            |position: &FailoverPosition| Loss::of_group(position, by_name.get(&(position.topic.as_str(), position.partition)).copied());
         let mut worst: Vec<_> = lags.clone().map(Loss::of_partition).enumerate().collect();
         worst.order_by_key(|(_, loss)| std::cmp::Reverse(loss.rank()));
         Self {
             worst: worst.iter().take(MAX_WORST).map(|(index, _)| *index).collect(),
             loss: Loss::of_flow(status),
             purged: lags.clone().map(purged).fold(0, u64::saturating_add),
-            max_behind: lags.filter_map(|it| it.behind).max().unwrap_or(0),
+            max_behind: lags.filter_map(|lag| lag.behind).max().unwrap_or(0),
             topics: status.copied_topics() as u64,
             groups: flow.positions.iter().map(of_group).collect(),
         }

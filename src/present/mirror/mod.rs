@@ -83,7 +83,7 @@ impl MirrorState {
             places.map(move |source| line(alias, &source))
         });
         let unreached: Vec<_> = facts.unreached.keys().map(|alias| line(alias, "no broker answers")).collect();
-        let read = facts.clusters.values().flat_map(|it| &it.sources);
+        let read = facts.clusters.values().flat_map(|cluster| &cluster.sources);
         Self {
             flows: flows
                 .iter()
@@ -108,7 +108,7 @@ impl MirrorState {
 
     /// Returns the numbers of errors and of warnings.
     pub(crate) fn lint_counts(&self) -> (usize, usize) {
-        let count = |severity| self.lints.iter().filter(|it| it.severity() == severity).count();
+        let count = |severity| self.lints.iter().filter(|lint| lint.severity() == severity).count();
         (count(LintSeverity::Error), count(LintSeverity::Warning))
     }
 

@@ -72,7 +72,8 @@ pub(crate) fn rate_text(rate: &FlowRate) -> String {
 
 /// Returns one sentence with the records that a failover loses.
 pub(crate) fn failover_headline(flow: &Flow, status: &FlowStatus) -> String {
-    let (source, target) = (&flow.name.source, &flow.name.target);
+    let source = &flow.name.source;
+    let target = &flow.name.target;
     let lost = match Loss::of_flow(status) {
         Loss::Exactly(0) => {
             return format!("Every record that is still on {source} has been copied to {target}.");
@@ -100,10 +101,10 @@ pub(crate) fn purged_text(flow: &Flow, status: &FlowStatus) -> Option<String> {
 /// Returns a sentence with the number of groups that have a resume offset in each of their partitions.
 pub(crate) fn groups_headline(positions: &[FailoverPosition]) -> String {
     let groups = |keep: fn(&&FailoverPosition) -> bool| {
-        let names: BTreeSet<&str> = positions.iter().filter(keep).map(|it| it.group.as_str()).collect();
+        let names: BTreeSet<&str> = positions.iter().filter(keep).map(|position| position.group.as_str()).collect();
         names.len() as u64
     };
-    match (groups(|_| true), groups(|it| it.position.is_none())) {
+    match (groups(|_| true), groups(|position| position.position.is_none())) {
         (0, _) => "No committed offsets or checkpoints were found for this flow.".to_owned(),
         (all, 0) => format!("All resume offsets are known for {}.", plural(all, "group", "groups")),
         (all, incomplete) => {
@@ -129,8 +130,8 @@ pub(crate) fn retention_deadline(lag: &PartitionLag, now: Timestamp) -> String {
 }
 
 /// Explains how a translated offset was found, or why there is none.
-pub(crate) fn translation_reason(it: &Translation) -> String {
-    match (it.why, &it.checkpoint) {
+pub(crate) fn translation_reason(translation: &Translation) -> String {
+    match (translation.why, &translation.checkpoint) {
         (TranslationReason::Exact, _) => "An offset sync matches the commit exactly.".to_owned(),
         (TranslationReason::BehindSync(pair), _) => format!(
             "Resumes right after the nearest earlier offset sync ({} → {}).",

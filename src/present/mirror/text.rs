@@ -23,7 +23,7 @@ pub(crate) fn partition(lag: &PartitionLag, now: Timestamp) -> String {
         }
         (None, _) => "The number of records that are not copied is unknown.".to_owned(),
     };
-    let purged = Some(purged(lag)).filter(|it| *it > 0).map(|offsets| {
+    let purged = Some(purged(lag)).filter(|offsets| *offsets > 0).map(|offsets| {
         let offsets = plural(offsets, "offset", "offsets");
         format!("Retention deleted {offsets} before they were copied.")
     });
@@ -33,7 +33,8 @@ pub(crate) fn partition(lag: &PartitionLag, now: Timestamp) -> String {
             Some(left) => format!("in {left} at the earliest"),
         };
         let assumed = lag.retention.is_assumed().then_some(" (assuming Kafka's default of 7 days)");
-        let (by, assumed) = (by.label(), assumed.unwrap_or_default());
+        let by = by.label();
+        let assumed = assumed.unwrap_or_default();
         format!("Retention by {by} may delete uncopied records {when}{assumed}.")
     });
     let space = lag.retention.bytes.map(|left| {
@@ -45,12 +46,12 @@ pub(crate) fn partition(lag: &PartitionLag, now: Timestamp) -> String {
 }
 
 /// Describes where a group resumes, and what that offset is based on.
-pub(crate) fn position(it: &FailoverPosition) -> String {
-    let remote = format!("{}-{}", it.remote_topic, it.partition);
-    let Some(resume) = it.position else {
+pub(crate) fn position(failover: &FailoverPosition) -> String {
+    let remote = format!("{}-{}", failover.remote_topic, failover.partition);
+    let Some(resume) = failover.position else {
         return format!("No offset in {remote} is known for this group. Reset it by time instead.");
     };
-    let basis = match it.source {
+    let basis = match failover.source {
         Some(PositionSource::TargetCommit) => " (its commit on the target)",
         Some(PositionSource::Checkpoint) => " (from a checkpoint)",
         Some(PositionSource::Translation) => " (translated with MirrorMaker 2's offset syncs)",

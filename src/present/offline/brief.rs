@@ -30,8 +30,9 @@ pub(in crate::present) fn review(
     let steps: usize = changed_partitions(plan).iter().map(|(_, log)| log.steps.len()).sum();
     let fixes: usize = plan.log_dirs.iter().map(|dir| dir.mends.len()).sum();
     let (own, other_losses) = own_loss(plan, loss);
-    let hold = context.supervisor.filter(|_| !plan.beside_broker).map(|it| {
-        let text = format!("{} may start the broker. To prevent that, run: {}", it.name, it.hold);
+    let supervisor = if plan.beside_broker { None } else { context.supervisor };
+let hold = supervisor.map(|supervisor| {
+        let text = format!("{} may start the broker. To prevent that, run: {}", supervisor.name, supervisor.hold);
         line("", Tone::Warn, text)
     });
     let mut effect = lines(plan, own, room);
@@ -78,8 +79,8 @@ pub(crate) fn truncation_preview(plan: &RecoveryPlan, loss: &LossAccount) -> Res
     }
     let mut lines = account::record_lines(loss);
     // The preview does not ask the other brokers, so the plan may say the opposite.
-    if loss.entries.iter().any(|it| it.other_copies == Copies::Unknown) {
-        for line in lines.iter_mut().filter(|it| it.label == "Replicas") {
+    if loss.entries.iter().any(|entry| entry.other_copies == Copies::Unknown) {
+        for line in lines.iter_mut().filter(|line| line.label == "Replicas") {
             "The plan shows whether another replica has them.".clone_into(&mut line.text);
             line.tone = Tone::Plain;
         }
@@ -103,15 +104,15 @@ fn own_loss(plan: &RecoveryPlan, loss: &LossAccount) -> (LossAccount, Option<Str
         is_cut || decision(log).is_some()
     });
     let repaired: HashSet<&str> = partitions.map(|log| log.dir_name.as_str()).collect();
-    let is_own = |it: &LossEntry| match it.cause {
+    let is_own = |entry: &LossEntry| match entry.cause {
         Cause::Plan | Cause::OtherBrokers => true,
-        _ => it.is_data_loss() && (owns_all || repaired.contains(&*it.partition)),
+        _ => entry.is_data_loss() && (owns_all || repaired.contains(&*entry.partition)),
     };
     let (entries, others): (Vec<_>, Vec<_>) = loss.entries.iter().cloned().partition(is_own);
     let mut unchecked = loss.unchecked.clone();
-    unchecked.retain(|it| owns_all || !matches!(it, Unchecked::LostWrites | Unchecked::LogEnds));
-    let others = others.iter().filter(|it| it.is_data_loss());
-    let names: BTreeSet<_> = others.map(|it| it.partition.as_str()).collect();
+    unchecked.retain(|check| owns_all || !matches!(check, Unchecked::LostWrites | Unchecked::LogEnds));
+    let others = others.iter().filter(|entry| entry.is_data_loss());
+    let names: BTreeSet<_> = others.map(|entry| entry.partition.as_str()).collect();
     let names = Vec::from_iter(names);
     let others = (!names.is_empty()).then(|| format!("a loss in {} from another cause", named(&names)));
     (LossAccount { entries, unchecked, ..LossAccount::default() }, others)
@@ -130,14 +131,14 @@ fn lines(plan: &RecoveryPlan, mut own: LossAccount, room: &[BackupFit]) -> Vec<P
         _ => {}
     }
     // The line of a cleanup has counted the expired segments.
-    own.entries.retain(|it| it.state != RecordState::Expired);
+    own.entries.retain(|entry| entry.state != RecordState::Expired);
     // One line comes before the loss, so that the loss is visible on a small screen.
     let rest = effect.split_off(effect.len().min(1));
     effect.extend(brief::lines(&own, "After the start"));
     effect.extend(rest);
     effect.extend(review::remaining(plan));
     effect.extend(backup(plan, room));
-    effect.extend(next_startup(plan).iter().filter_map(|it| startup(plan, it)));
+    effect.extend(next_startup(plan).iter().filter_map(|line| startup(plan, line)));
     effect
 }
 
@@ -163,21 +164,25 @@ fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
 }
 
 fn removals(plan: &RecoveryPlan) -> Option<PlanLine> {
-    let (mut stale, mut uploaded, mut expired, mut oldest, mut replicas) = (0, 0, 0, 0, 0);
+    let mut stale = 0;
+    let mut uploaded = 0;
+    let mut expired = 0;
+    let mut oldest = 0;
+    let mut replicas = 0;
     let mut expiring = Vec::new();
     let is_kafkas = |log: &&PartitionPlan| !log.is_outside();
-    for log in changed_partitions(plan).into_iter().map(|it| it.1).filter(is_kafkas) {
-        if let Verdict::Delete(it) = &log.verdict {
-            match it.cost {
+    for log in changed_partitions(plan).into_iter().map(|changed| changed.1).filter(is_kafkas) {
+        if let Verdict::Delete(deletion) = &log.verdict {
+            match deletion.cost {
                 // It has a line of its own.
                 _ if log.is_compaction() => {}
                 DeletionCost::Leftover(_) => stale += 1,
-                DeletionCost::Uploaded => uploaded += it.deleted_segments,
+                DeletionCost::Uploaded => uploaded += deletion.deleted_segments,
                 DeletionCost::PastRetention => {
-                    expired += it.deleted_segments;
+                    expired += deletion.deleted_segments;
                     expiring.push(log.dir_name.as_str());
                 }
-                DeletionCost::Records => oldest += it.deleted_segments,
+                DeletionCost::Records => oldest += deletion.deleted_segments,
                 DeletionCost::Stray => replicas += 1,
             }
         }
@@ -187,7 +192,7 @@ fn removals(plan: &RecoveryPlan) -> Option<PlanLine> {
         (oldest, "oldest segment", "oldest segments"),
         (replicas, "replica", "replicas"),
     ];
-    let counted = counted.into_iter().filter(|it| it.0 > 0);
+    let counted = counted.into_iter().filter(|count| count.0 > 0);
     let counted = counted.map(|(count, one, many)| plural(count, one, many));
     let stale = (stale > 0).then(|| format!("stale files of {}", partitions(stale)));
     let expired = (expired > 0).then(|| {

@@ -23,15 +23,15 @@ const NEEDS_MARKER: &str =
 
 /// Checks whether startup cuts `log` only at damage in its last segment.
 fn is_cut_in_last_segment(log: &PartitionPlan) -> bool {
-    let last = log.segments.last().map(|it| it.base_offset);
-    let mut cuts = log.findings.iter().filter(|it| it.is_cut());
-    cuts.clone().any(|it| it.damage.is_some()) && cuts.all(|it| it.offset >= last)
+    let last = log.segments.last().map(|segment| segment.base_offset);
+    let mut cuts = log.findings.iter().filter(|finding| finding.is_cut());
+    cuts.clone().any(|cut| cut.damage.is_some()) && cuts.all(|cut| cut.offset >= last)
 }
 
 /// Checks whether a decision might repair a partition of a scan.
 fn is_damaged(log: &PartitionPlan) -> bool {
     matches!(log.verdict, Verdict::Ask(_) | Verdict::Refused { .. } | Verdict::Salvage(_))
-        || log.findings.iter().any(|it| it.damage.is_some())
+        || log.findings.iter().any(|finding| finding.damage.is_some())
 }
 
 /// A damaged partition of a scan, with its log dir.
@@ -104,27 +104,27 @@ impl Trials<'_> {
         let trials = self.tried.iter().filter(|(option, _)| may_apply(*option, scanned));
         let mut options: Vec<Repair> = trials
             .filter_map(|(option, plan)| {
-                let logs = &plan.log_dirs.iter().find(|it| it.path == dir)?.partitions;
-                let at = logs.binary_search_by(|it| it.dir_name.cmp(&scanned.dir_name));
+                let logs = &plan.log_dirs.iter().find(|log_dir| log_dir.path == dir)?.partitions;
+                let at = logs.binary_search_by(|log| log.dir_name.cmp(&scanned.dir_name));
                 Some(self.repair(*option, plan, logs.get(at.ok()?)?))
             })
             .collect();
         let later = match &scanned.verdict {
             Verdict::Ask(_) => "Changes nothing. The broker stays unsafe to start.",
             Verdict::Refused { .. } => {
-                options.retain(|it| it.outcome.is_ok());
+                options.retain(|option| option.outcome.is_ok());
                 "Changes nothing. Kafka still cannot load the partition."
             }
             _ if scanned.findings.iter().any(Finding::survives_startup) => {
                 "Changes nothing. Consumers and followers get stuck at the damage."
             }
             // No checksum covers a base offset, so no recovery trims such a batch.
-            _ if scanned.findings.iter().any(|it| it.code == FindingCode::BaseOffsetCorrupt) => {
+            _ if scanned.findings.iter().any(|finding| finding.code == FindingCode::BaseOffsetCorrupt) => {
                 "Changes nothing. Consumers can skip or repeat records at the damage."
             }
             // The damage is at the end and above the high watermark, where any recovery trims it.
             _ => {
-                options.retain(|it| it.outcome.is_ok() && it.lost() == Count::Exact(0));
+                options.retain(|option| option.outcome.is_ok() && option.lost() == Count::Exact(0));
                 "The recovery trims the damaged batch, as Kafka would."
             }
         };
@@ -137,13 +137,13 @@ impl Trials<'_> {
         });
         // Refetching the whole replica would be slower than starting Kafka, which refetches only its end.
         let needs_only_end = is_refetched(scanned, &LossAccount::of_log(scanned, self.holders));
-        options.order_by_key(|it| (rank(it), needs_only_end && it.decision == OnLoss::SetAside));
+        options.order_by_key(|option| (rank(option), needs_only_end && option.decision == OnLoss::SetAside));
         Some(options)
     }
 
     fn repair(&self, option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> Repair {
         let loss = LossAccount::of_log(log, self.holders);
-        let is_refetched = loss.of_cause(Cause::Plan).any(|it| it.other_copies == Copies::Proved);
+        let is_refetched = loss.of_cause(Cause::Plan).any(|entry| entry.other_copies == Copies::Proved);
         let then = if is_refetched && option != OnLoss::SetAside { " The leader has these records." } else { "" };
         let is_followed = decision(log) == Some(option);
         let needs_marker = !is_followed
@@ -163,15 +163,15 @@ impl Trials<'_> {
 
 /// Orders the options: those that repair the partition first, by the valid records and then all records that they lose.
 fn rank(option: &Repair) -> impl Ord + use<> {
-    let entries = option.loss.entries.iter().filter(|it| it.is_data_loss());
-    let valid = entries.filter(|it| it.state == RecordState::Valid);
-    let valid = valid.fold(0_u64, |sum, it| sum.saturating_add(it.valid_records.unwrap_or(u64::MAX)));
+    let entries = option.loss.entries.iter().filter(|entry| entry.is_data_loss());
+    let valid = entries.filter(|entry| entry.state == RecordState::Valid);
+    let valid = valid.fold(0_u64, |sum, entry| sum.saturating_add(entry.valid_records.unwrap_or(u64::MAX)));
     // A lower bound must not win against the exact count of the same records.
     let most = match option.lost() {
         Count::Exact(records) | Count::AtMost(records) => records,
         Count::AtLeast(_) | Count::Unknown => u64::MAX,
     };
-    let postpones = [OnLoss::Ask, OnLoss::Leave].map(|it| option.decision == it);
+    let postpones = [OnLoss::Ask, OnLoss::Leave].map(|decision| option.decision == decision);
     let loss = option.outcome.is_ok().then_some((valid, most));
     (option.outcome.is_err(), postpones, loss)
 }
@@ -191,7 +191,7 @@ fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
             });
             format!("Kafka copies {}{source}.", text::bytes(ask.lost_bytes))
         }
-        OnLoss::CutHere if log.findings.iter().any(|it| it.code == FindingCode::DecisionTaken) => {
+        OnLoss::CutHere if log.findings.iter().any(|finding| finding.code == FindingCode::DecisionTaken) => {
             "Keeps the later segments. Leaves a gap in the offsets.".to_owned()
         }
         OnLoss::CutHere => "Deletes the rest of the damaged segment.".to_owned(),

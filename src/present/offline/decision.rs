@@ -26,7 +26,7 @@ pub(crate) fn start_warning(plan: &RecoveryPlan, holders: &dyn Fn(&TopicPartitio
 pub(super) fn cut_of(log: &PartitionPlan) -> (Count, u64) {
     let loss = LossAccount::of_log(log, &|_| Holders::default());
     let cuts = loss.of_cause(Cause::Plan).chain(loss.of_cause(Cause::StartupRecovery));
-    (Count::total(cuts.clone()), cuts.map(|it| it.bytes).sum())
+    (Count::total(cuts.clone()), cuts.map(|entry| entry.bytes).sum())
 }
 
 /// Returns the value of `--decide` for an option.

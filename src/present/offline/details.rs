@@ -24,8 +24,8 @@ pub(in crate::present) fn lines(
     for cause in [Cause::Plan, Cause::AlreadyLost] {
         let label = account::label(cause);
         if loss.of_cause(cause).count() == 1
-            && let Some(short) = losses.iter_mut().find(|it| it.label == label)
-            && let Some(at) = entries.iter().position(|it| it.label == label)
+            && let Some(short) = losses.iter_mut().find(|line| line.label == label)
+            && let Some(at) = entries.iter().position(|line| line.label == label)
         {
             *short = entries.remove(at);
         }
@@ -50,7 +50,7 @@ pub(in crate::present) fn lines(
         lines.extend(operations.map(|text| line("", Tone::Plain, format!("  {text}"))));
     }
     let problems = plan.partitions().filter_map(remaining_problem);
-    lines.extend(problems.filter(|it| !remains.contains(it)));
+    lines.extend(problems.filter(|problem| !remains.contains(problem)));
     if let Some(supervisor) = context.supervisor {
         lines.push(line("Before", Tone::Plain, &supervisor.hold));
         lines.push(line("After", Tone::Plain, &supervisor.release));
@@ -75,11 +75,11 @@ fn outcome(log: &PartitionPlan) -> Vec<PlanLine> {
         let what = if log.is_compaction() { "overwritten records".to_owned() } else { deletion.cost.label() };
         let text = format!("Frees {freed} ({what}).");
         lines.push(line("", Tone::Plain, text));
-        if let Some(start) = log.log_start_offset.filter(|_| deletion.deleted_segments > 0) {
+        if deletion.deleted_segments > 0 && let Some(start) = log.log_start_offset {
             let text = format!("The log start offset becomes {}.", text::offset(start));
             lines.push(line("", Tone::Plain, text));
         }
-    } else if let Some(end) = log.log_end_offset.filter(|_| shortens(log)) {
+    } else if let Some(end) = log.log_end_offset && shortens(log) {
         let text = format!("The log end offset will be {}.", text::offset(end));
         lines.push(line("", Tone::Plain, text));
     }
@@ -98,7 +98,7 @@ fn dir_operations(dir: &LogDirPlan) -> Vec<String> {
     let lowers = dir
         .lowered
         .as_ref()
-        .is_some_and(|it| it.recovery_points.is_some() || it.high_watermarks.is_some() || it.cleaner_offsets.is_some());
+        .is_some_and(|lowered| lowered.recovery_points.is_some() || lowered.high_watermarks.is_some() || lowered.cleaner_offsets.is_some());
     let others = [
         (dir.empties_marker() && !dir.removes_marker, "empty the clean shutdown marker"),
         (dir.removes_marker, "delete the clean shutdown marker"),

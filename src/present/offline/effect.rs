@@ -29,7 +29,7 @@ pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
         }
         PlanKind::Mend => row("Fixes", fixes(plan)),
         PlanKind::Metadata(_) => metadata_repair(plan),
-        PlanKind::Move if let Some(it) = plan.evacuation() => super::evacuation::effect(it),
+        PlanKind::Move if let Some(evacuation) = plan.evacuation() => super::evacuation::effect(evacuation),
         PlanKind::Move => row("Moves", moves(plan)),
         PlanKind::Recover | PlanKind::Truncate | PlanKind::Salvage => {
             let roundings = plan.partitions().filter_map(rounding);
@@ -56,15 +56,15 @@ fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     if plan.has_move() {
         lines.push(line("Moves", Tone::Plain, first_few(&move_sentences(plan), 4)));
     }
-    let others = plan.partitions().filter(|it| it.is_outside() && it.purged_plan().is_none());
-    let files = others.flat_map(|log| log.steps.iter().map(|it| format!("{}{}", log.dir_name, it.file)));
+    let others = plan.partitions().filter(|log| log.is_outside() && log.purged_plan().is_none());
+    let files = others.flat_map(|log| log.steps.iter().map(|step| format!("{}{}", log.dir_name, step.file)));
     let files: Vec<String> = files.collect();
     if !files.is_empty() {
         let (verb, to) = if plan.keeps_backup() { ("Moves", " to the backup") } else { ("Deletes", "") };
         let names: Vec<&str> = files.iter().map(String::as_str).collect();
         lines.push(line("Other files", Tone::Warn, format!("{verb} {}{to}.", names_text(&names))));
     }
-    let purged: Vec<&str> = plan.partitions().filter_map(|it| it.purged_plan()).map(short_hash).collect();
+    let purged: Vec<&str> = plan.partitions().filter_map(|log| log.purged_plan()).map(short_hash).collect();
     if !purged.is_empty() {
         let text =
             format!("Deletes the backup of plan {}. What it holds cannot be restored afterwards.", names_text(&purged));
@@ -84,10 +84,13 @@ fn metadata_repair(plan: &RecoveryPlan) -> Vec<PlanLine> {
 
 /// Returns what a repair of the metadata log cannot restore, and what the operator must do about it.
 pub(super) fn caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
-    let mut lines = Vec::new();
     let is_repair = matches!(plan.act, PlanKind::Metadata(_)) && plan.undoes.is_none();
-    let findings = plan.partitions().filter(|_| is_repair).flat_map(|log| &log.findings);
-    for finding in findings.filter(|it| it.severity > Severity::Routine) {
+if !is_repair {
+return Vec::new();
+}
+let mut lines = Vec::new();
+    let findings = plan.partitions().flat_map(|log| &log.findings);
+    for finding in findings.filter(|finding| finding.severity > Severity::Routine) {
         let (label, tone) = match finding.code {
             FindingCode::MetadataLost if finding.severity > Severity::Warning => ("Loses", Tone::Danger),
             FindingCode::RetentionSuspended => ("Retention", Tone::Warn),
@@ -113,7 +116,7 @@ pub(crate) fn rounding(log: &PartitionPlan) -> Option<String> {
     let Verdict::Truncate(cut) = &log.verdict else {
         return None;
     };
-    let is_rounding = |it: &&Finding| it.code == FindingCode::WholeBatchCut;
+    let is_rounding = |finding: &&Finding| finding.code == FindingCode::WholeBatchCut;
     Some(format!(
         "Offset {} is inside a batch, and Kafka deletes whole batches, so the deletion starts at offset {}.",
         text::offset(cut.offset),
@@ -148,7 +151,7 @@ fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
         sentences.push(format!("Updates the indexes and snapshots of {names}."));
     }
     let mut steps = plan.partitions().flat_map(|log| &log.steps);
-    if steps.any(|it| matches!(PartitionFile::parse(&it.file), PartitionFile::Deleted)) {
+    if steps.any(|step| matches!(PartitionFile::parse(&step.file), PartitionFile::Deleted)) {
         sentences.push("Removes stale .deleted files.".to_owned());
     }
     (!sentences.is_empty()).then(|| line("Repairs", Tone::Plain, sentences.join(" ")))
@@ -156,8 +159,8 @@ fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
 
 /// Returns the last part of a log dir's path, unless another log dir of the plan has the same.
 pub(crate) fn dir_label(plan: &RecoveryPlan, path: &Path) -> String {
-    let same = plan.log_dirs.iter().filter(|it| it.path.file_name() == path.file_name());
-    let name = path.file_name().filter(|_| same.count() == 1);
+    let same = plan.log_dirs.iter().filter(|dir| dir.path.file_name() == path.file_name());
+    let name = if same.count() == 1 { path.file_name() } else { None };
     name.map_or(path, Path::new).display().to_string()
 }
 
@@ -165,9 +168,10 @@ fn move_sentences(plan: &RecoveryPlan) -> Vec<String> {
     let mut sentences = Vec::new();
     for dir in &plan.log_dirs {
         for log in &dir.partitions {
-            if let Verdict::Move(it) = &log.verdict {
-                let (from, to) = (dir_label(plan, &dir.path), dir_label(plan, &it.to));
-                sentences.push(with_period(&move_text(&log.dir_name, it.bytes, from, to)));
+            if let Verdict::Move(moved) = &log.verdict {
+                let from = dir_label(plan, &dir.path);
+                let to = dir_label(plan, &moved.to);
+                sentences.push(with_period(&move_text(&log.dir_name, moved.bytes, from, to)));
             }
         }
     }
@@ -190,7 +194,8 @@ fn fixes(plan: &RecoveryPlan) -> String {
         fixes.map(move |fix| format!("{label}: {} ({}).", recovery::mend(fix), fix.reason()))
     });
     let of_partitions = plan.partitions().filter(|log| is_changed(log)).flat_map(|log| {
-        let (name, steps) = (&log.dir_name, log.steps.iter());
+        let name = &log.dir_name;
+        let steps = log.steps.iter();
         steps.map(move |step| format!("{name}: {} ({}).", recovery::step(step), step.reason))
     });
     first_few(&of_dirs.chain(of_partitions).collect::<Vec<_>>(), MAX_NAMES)
@@ -216,7 +221,7 @@ pub(crate) fn remaining_problem(log: &PartitionPlan) -> Option<PlanLine> {
     let tone = blocker.as_ref().map_or(Tone::Warn, |_| Tone::Danger);
     let refusals = log.findings.iter();
     let refusals = refusals.filter(|finding| finding.code == FindingCode::DecisionRefused);
-    let all = blocker.into_iter().chain(refusals.map(|it| it.text.clone())).collect::<Vec<_>>();
+    let all = blocker.into_iter().chain(refusals.map(|refusal| refusal.text.clone())).collect::<Vec<_>>();
     (!all.is_empty()).then(|| line("Remains", tone, all.join(" ")))
 }
 

@@ -20,12 +20,13 @@ pub(super) fn effect(plan: Evacuation<'_>) -> Vec<PlanLine> {
     };
     let mut sentences = Vec::new();
     for target in plan.targets() {
-        let here = || moves().filter(|it| it.to == target);
-        let (count, size) = (here().count() as u64, here().map(|it| it.bytes).sum());
+        let here = || moves().filter(|moved| moved.to == target);
+        let count = here().count() as u64;
+        let size = here().map(|moved| moved.bytes).sum();
         let count = (count > 0).then(|| plural(count, "partition", "partitions"));
-        sentences.extend(count.map(|it| format!("{it} ({}) to {}.", bytes(size), target.display())));
+        sentences.extend(count.map(|count| format!("{count} ({}) to {}.", bytes(size), target.display())));
     }
-    let sole = moves().filter(|it| it.last_copy).count();
+    let sole = moves().filter(|moved| moved.last_copy).count();
     if sole > 0 && sole < moves().count() {
         sentences.push(format!("The {sole} without another in-sync replica come first."));
     }
@@ -33,7 +34,7 @@ pub(super) fn effect(plan: Evacuation<'_>) -> Vec<PlanLine> {
     let mut lines =
         vec![line("Copies", Tone::Plain, sentences.join(" ")), line("Bad sectors", Tone::Plain, salvage.to_owned())];
     let emptied = plan.others.iter().flat_map(|dir| &dir.mends);
-    let emptied = emptied.filter(|it| matches!(it, crate::plan::Repair::RenameDir { .. }));
+    let emptied = emptied.filter(|repair| matches!(repair, crate::plan::Repair::RenameDir { .. }));
     if let count @ 1.. = emptied.count() as u64 {
         let copies = plural(count, "empty partition", "empty partitions");
         let text = format!("{copies} that Kafka created when the disk failed.");

@@ -49,7 +49,7 @@ impl Repair {
     pub(crate) fn lost(&self) -> Count {
         let entries = self.loss.entries.iter();
         // A replica is moved away only while another one is in sync.
-        Count::total(entries.filter(|it| it.is_data_loss() && it.state != RecordState::Replica))
+        Count::total(entries.filter(|entry| entry.is_data_loss() && entry.state != RecordState::Replica))
     }
 
     /// Returns the loss for a table: `nothing`, `5 records`.

@@ -85,8 +85,8 @@ pub(crate) fn title(plan: &RecoveryPlan) -> String {
         (PlanKind::Mend, _) if plan.accepts_losses() => "Accept the loss".to_owned(),
         (PlanKind::Mend, _) => "Fix startup problems".to_owned(),
         (PlanKind::Metadata(_), _) => "Repair the metadata log".to_owned(),
-        (PlanKind::Move, _) if let Some(it) = plan.evacuation() => {
-            format!("Evacuate {}", it.source.path.display())
+        (PlanKind::Move, _) if let Some(evacuation) = plan.evacuation() => {
+            format!("Evacuate {}", evacuation.source.path.display())
         }
         (PlanKind::Move, _) => format!("Move {object}"),
     }
@@ -125,12 +125,12 @@ pub(in crate::present) fn risk(plan: &RecoveryPlan, loss: &LossAccount) -> Risk 
             (like_kafka, Tone::Warn, "Kafka would remove the same bytes at startup. No valid record was found in them.")
         }
         (Some(Class::C), PlanKind::Recover)
-            if deleted().next().is_some() && deleted().all(|it| it.state == RecordState::Replica) =>
+            if deleted().next().is_some() && deleted().all(|entry| entry.state == RecordState::Replica) =>
         {
             DROPS_REPLICA
         }
         (Some(Class::C), PlanKind::Recover | PlanKind::Salvage)
-            if deleted().all(|it| it.state == RecordState::Damaged) =>
+            if deleted().all(|entry| entry.state == RecordState::Damaged) =>
         {
             data_loss("The damaged records are dropped. Every valid batch is kept.")
         }
@@ -163,11 +163,11 @@ const DROPS_REPLICA: RiskText = (
 
 /// Returns the risk of the worst thing that a cleanup does.
 fn cleanup_risk(plan: &RecoveryPlan, claim: &LossClaim) -> RiskText {
-    let [like_kafka, loss] = [Class::B, Class::C].map(|it| class_word(Some(it)));
+    let [like_kafka, loss] = [Class::B, Class::C].map(|class| class_word(Some(class)));
     let good = |explanation| (claim::label(claim), Tone::Good, explanation);
     let of_log = |log: &PartitionPlan| -> Option<(u8, RiskText)> {
         let cost = match &log.verdict {
-            Verdict::Move(it) if it.last_copy => return Some((5, ONLY_COPY)),
+            Verdict::Move(moved) if moved.last_copy => return Some((5, ONLY_COPY)),
             Verdict::Move(_) => return Some((2, good(MOVED))),
             Verdict::Delete(deletion) => deletion.cost,
             _ => return None,
@@ -208,7 +208,8 @@ pub(super) fn backup(plan: &RecoveryPlan, room: &[BackupFit]) -> Option<PlanLine
         WayBack::MoveBack => (Tone::Plain, "None. To undo the move, move the partition back.".to_owned()),
         WayBack::Kept(dir) if plan.act == PlanKind::CleanUp => {
             let bytes = plan.partitions().map(copied_bytes).sum();
-            let (size, time) = (text::bytes(bytes), backup_time(bytes));
+            let size = text::bytes(bytes);
+            let time = backup_time(bytes);
             let cost = format!("Copying {size} takes about {time}.");
             (Tone::Plain, format!("In {}, so the plan can be undone. {cost}", dir.display()))
         }
@@ -242,7 +243,7 @@ pub(crate) fn no_room_text(dir: &Path, fit: BackupFit) -> String {
 
 /// Returns about what a cleanup copies of a partition. Indexes are left out, because most of their length can be a hole.
 fn copied_bytes(log: &PartitionPlan) -> u64 {
-    let steps = log.steps.iter().filter(|it| log.is_outside() || !it.file.contains("index"));
+    let steps = log.steps.iter().filter(|step| log.is_outside() || !step.file.contains("index"));
     steps.map(Step::removed_bytes).sum()
 }
 

@@ -13,7 +13,7 @@ pub(crate) fn salvaged(plan: &RecoveryPlan) -> impl Iterator<Item = (&PartitionP
 /// Checks whether records stay lost after the salvages of a plan.
 pub(crate) fn loses_records(plan: &RecoveryPlan) -> bool {
     let mut findings = plan.partitions().flat_map(|log| &log.findings);
-    plan.act == PlanKind::Salvage && findings.any(|it| it.code == FindingCode::SegmentMissing)
+    plan.act == PlanKind::Salvage && findings.any(|finding| finding.code == FindingCode::SegmentMissing)
         || salvaged(plan).any(|(_, salvage)| salvage.lost_records() > 0)
 }
 
@@ -25,7 +25,10 @@ pub(super) fn hides_records(plan: &RecoveryPlan) -> bool {
 
 /// Says what the repairs do, as a sentence: `Corrects 1 batch and drops 2 damaged ranges.`
 pub(crate) fn repairs_text(salvage: &Salvage) -> String {
-    let (mut copied, mut corrected, mut dropped, mut markers) = (0, 0, 0, 0);
+    let mut copied = 0;
+    let mut corrected = 0;
+    let mut dropped = 0;
+    let mut markers = 0;
     for range in &salvage.ranges {
         match &range.repair {
             RangeRepair::Copy { .. } => copied += 1,

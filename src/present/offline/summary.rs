@@ -85,8 +85,8 @@ impl Effect {
             PlanKind::Recover => effect("recover", "Recovered", partitions),
             PlanKind::Salvage => effect("salvage", "Salvaged", partitions),
             PlanKind::Truncate => effect("truncate", "Truncated", partitions + &target),
-            PlanKind::Move if let Some(it) = plan.evacuation() => {
-                effect("copy", "Copied", super::evacuation::object(it))
+            PlanKind::Move if let Some(evacuation) = plan.evacuation() => {
+                effect("copy", "Copied", super::evacuation::object(evacuation))
             }
             PlanKind::Move if plan.is_balance() => effect("move", "Moved", partitions),
             PlanKind::Move => effect("move", "Moved", partitions + &target),
@@ -116,7 +116,7 @@ impl Effect {
 pub(super) fn nothing_to_do(plan: &RecoveryPlan) -> String {
     let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
     let mut findings = of_dirs.chain(plan.partitions().flat_map(|log| &log.findings));
-    if let Some(finding) = findings.find(|it| it.code == FindingCode::NoEffect) {
+    if let Some(finding) = findings.find(|finding| finding.code == FindingCode::NoEffect) {
         return finding.text.clone();
     }
     let text = match plan.act {
@@ -149,15 +149,15 @@ pub(crate) fn unresolved(plan: &RecoveryPlan) -> Vec<String> {
         let names: Vec<&str> = logs.map(|log| log.dir_name.as_str()).filter(|name| seen.insert(*name)).collect();
         (!names.is_empty()).then(|| names_text(&names))
     };
-    let undecided = names(|it| matches!(it, Verdict::Ask(ask) if !ask.accepted))
+    let undecided = names(|verdict| matches!(verdict, Verdict::Ask(ask) if !ask.accepted))
         .map(|names| format!("krescue leaves {names} unchanged until you choose a repair."));
-    let refused = names(|it| matches!(it, Verdict::Refused { .. })).map(|names| match plan.act {
+    let refused = names(|verdict| matches!(verdict, Verdict::Refused { .. })).map(|names| match plan.act {
         PlanKind::Recover => format!("Kafka cannot load {names}, and this plan does not fix that."),
         _ if plan.evacuation().is_some() => format!("This plan does not copy {names}."),
         _ => format!("krescue cannot change {names} safely."),
     });
     let unreadable =
-        names(|it| matches!(it, Verdict::Unreadable { .. })).map(|names| format!("krescue could not read {names}."));
+        names(|verdict| matches!(verdict, Verdict::Unreadable { .. })).map(|names| format!("krescue could not read {names}."));
     [undecided, refused, unreadable].into_iter().flatten().collect()
 }
 

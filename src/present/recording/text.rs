@@ -19,7 +19,7 @@ pub(crate) fn headline(header: &Header, facts: &[Recorded], zone: &TimeZone) -> 
         text::date_time(header.at, zone),
         text::duration(u64::try_from(ms).unwrap_or(0) / 1000)
     )];
-    let last_startup = facts.iter().rev().find_map(|it| match &it.fact {
+    let last_startup = facts.iter().rev().find_map(|recorded| match &recorded.fact {
         Fact::Boot(report) => Some(report),
         _ => None,
     });
@@ -39,7 +39,7 @@ pub(crate) fn describe(fact: &Fact, hidden: &HiddenTopics) -> Vec<String> {
         }],
         Fact::Listed(dirs) => {
             let logs = dirs.iter().flat_map(|dir| &dir.partitions);
-            let partitions = logs.filter(|it| it.dir_name != METADATA_LOG_DIR).count() as u64;
+            let partitions = logs.filter(|log| log.dir_name != METADATA_LOG_DIR).count() as u64;
             let partitions = plural(partitions, "partition", "partitions");
             vec![format!("{partitions} in {}.", plural(dirs.len() as u64, "log dir", "log dirs"))]
         }

@@ -38,7 +38,7 @@ impl Coordinator {
 
     /// Returns `None` if the key is malformed or of an unknown kind.
     pub(crate) fn decode(self, key: Option<&[u8]>, value: Option<&[u8]>) -> Option<CoordinatorRecord> {
-        let value = value.filter(|it| it.len() <= DUMPED_METADATA_RECORD.len());
+        let value = value.filter(|bytes| bytes.len() <= DUMPED_METADATA_RECORD.len());
         match self {
             Self::Group => group_record(key?, value),
             Self::Transaction => Some(CoordinatorRecord {
@@ -53,7 +53,8 @@ impl Coordinator {
 impl CoordinatorRecord {
     /// Returns the key and the value for the viewer. A tombstone keeps its null value, so its key has the name.
     pub(super) fn texts(&self, stored: Option<&[u8]>) -> (String, Option<String>) {
-        let (name, key) = (self.name, self.key.values_text());
+        let name = self.name;
+        let key = self.key.values_text();
         let value = match (&self.value, stored) {
             (_, None) => return (format!("{key} ({name})"), None),
             // Their first field shows the kind, and must fit a narrow column.
@@ -66,22 +67,22 @@ impl CoordinatorRecord {
 }
 
 fn transaction_value(value: &[u8]) -> Option<Row> {
-    let it = TransactionValue::decode(value)?;
+    let transaction = TransactionValue::decode(value)?;
     // The text repeats each topic, so it can be far longer than the record.
-    let text_len: usize = it.partitions.iter().map(|(topic, _)| topic.len() + size_of::<String>()).sum();
+    let text_len: usize = transaction.partitions.iter().map(|(topic, _)| topic.len() + size_of::<String>()).sum();
     if text_len > DUMPED_METADATA_RECORD.len() {
         return None;
     }
-    let partitions = it.partitions.iter().map(|(topic, number)| format!("{topic}-{number}"));
+    let partitions = transaction.partitions.iter().map(|(topic, number)| format!("{topic}-{number}"));
     let row = Row::new("value")
-        .with("state", it.state)
-        .with("producer_id", it.producer_id)
-        .with("producer_epoch", it.producer_epoch)
+        .with("state", transaction.state)
+        .with("producer_id", transaction.producer_id)
+        .with("producer_epoch", transaction.producer_epoch)
         .with("partitions", partitions.collect::<Vec<_>>())
-        .with("timeout_ms", it.timeout_ms)
-        .with("start_timestamp", it.start_timestamp)
-        .with("update_timestamp", it.update_timestamp);
-    Some(it.tagged.into_iter().fold(row, |row, (name, value)| row.with(name, value)))
+        .with("timeout_ms", transaction.timeout_ms)
+        .with("start_timestamp", transaction.start_timestamp)
+        .with("update_timestamp", transaction.update_timestamp);
+    Some(transaction.tagged.into_iter().fold(row, |row, (name, value)| row.with(name, value)))
 }
 
 /// Returns the name of a kind of record, the string after the group in its key, and the epoch that starts its value.
@@ -127,7 +128,7 @@ fn group_record(key: &[u8], value: Option<&[u8]>) -> Option<CoordinatorRecord> {
     if matches!(kind, 0 | 1) {
         key = key.with("partition", from.i32().ok()?);
     }
-    let value = value.and_then(|it| group_value(kind, epoch, it));
+    let value = value.and_then(|bytes| group_value(kind, epoch, bytes));
     Some(CoordinatorRecord { name, key, value })
 }
 
@@ -135,15 +136,15 @@ fn group_value(kind: i16, epoch: Option<&'static str>, value: &[u8]) -> Option<R
     let row = Row::new("value");
     Some(match kind {
         0 | 1 => {
-            let it = OffsetCommitValue::decode(value).ok()?;
-            row.with("committed_offset", it.offset)
-                .with("leader_epoch", it.leader_epoch)
-                .with("commit_timestamp", it.commit_timestamp)
-                .with("metadata", it.metadata)
+            let commit = OffsetCommitValue::decode(value).ok()?;
+            row.with("committed_offset", commit.offset)
+                .with("leader_epoch", commit.leader_epoch)
+                .with("commit_timestamp", commit.commit_timestamp)
+                .with("metadata", commit.metadata)
         }
         2 => {
-            let it = ClassicGroupValue::decode(value).ok()?;
-            row.with("generation", it.generation).with("protocol_type", it.protocol_type).with("client_ids", it.members)
+            let group = ClassicGroupValue::decode(value).ok()?;
+            row.with("generation", group.generation).with("protocol_type", group.protocol_type).with("client_ids", group.members)
         }
         // Only version 0 of these values exists.
         _ => row.with(epoch?, Cursor::new(value.strip_prefix(&[0, 0])?).i32().ok()?),

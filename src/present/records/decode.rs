@@ -77,55 +77,55 @@ fn metadata_fields(row: Row, record: MetadataRecord) -> Row {
     match record {
         MetadataRecord::Topic { name, topic_id } => row.with("name", name).with("topic_id", topic_id.to_string()),
         MetadataRecord::RemoveTopic { topic_id } => row.with("topic_id", topic_id.to_string()),
-        MetadataRecord::Partition(it) => row
-            .with("topic_id", it.topic_id.to_string())
-            .with("partition", it.partition)
-            .with("replicas", it.replicas)
-            .with("isr", it.isr)
-            .with("leader", it.leader)
-            .with("leader_epoch", it.leader_epoch)
-            .with("partition_epoch", it.partition_epoch)
-            .with("directories", uuids(&it.directories))
-            .with("elr", it.elr)
-            .with("last_known_elr", it.last_known_elr),
-        MetadataRecord::PartitionChange(it) => row
-            .with("topic_id", it.topic_id.to_string())
-            .with("partition", it.partition)
-            .with("replicas", it.replicas)
-            .with("isr", it.isr)
-            .with("leader", it.leader)
-            .with("directories", it.directories.map(|ids| uuids(&ids)))
-            .with("elr", it.elr)
-            .with("last_known_elr", it.last_known_elr),
-        MetadataRecord::ClientQuota(it) => {
+        MetadataRecord::Partition(partition) => row
+            .with("topic_id", partition.topic_id.to_string())
+            .with("partition", partition.partition)
+            .with("replicas", partition.replicas)
+            .with("isr", partition.isr)
+            .with("leader", partition.leader)
+            .with("leader_epoch", partition.leader_epoch)
+            .with("partition_epoch", partition.partition_epoch)
+            .with("directories", uuids(&partition.directories))
+            .with("elr", partition.elr)
+            .with("last_known_elr", partition.last_known_elr),
+        MetadataRecord::PartitionChange(change) => row
+            .with("topic_id", change.topic_id.to_string())
+            .with("partition", change.partition)
+            .with("replicas", change.replicas)
+            .with("isr", change.isr)
+            .with("leader", change.leader)
+            .with("directories", change.directories.map(|ids| uuids(&ids)))
+            .with("elr", change.elr)
+            .with("last_known_elr", change.last_known_elr),
+        MetadataRecord::ClientQuota(quota) => {
             let part =
                 |(kind, name): &(String, Option<String>)| format!("{kind}={}", name.as_deref().unwrap_or("<default>"));
-            row.with("entity", it.entity.iter().map(part).collect::<Vec<_>>())
-                .with("key", it.key.as_str())
-                .with("value", it.value.map(|value| value.to_string()))
+            row.with("entity", quota.entity.iter().map(part).collect::<Vec<_>>())
+                .with("key", quota.key.as_str())
+                .with("value", quota.value.map(|value| value.to_string()))
         }
         MetadataRecord::ClearElr { topic } => row.with("topic", topic),
-        MetadataRecord::Config(it) => {
-            let shown = it.value.as_deref().map(|value| shown_config(&it.key, value));
-            row.with("resource_type", it.resource_type.to_string())
-                .with("resource", it.resource_name.as_str())
-                .with("key", it.key.as_str())
+        MetadataRecord::Config(config) => {
+            let shown = config.value.as_deref().map(|value| shown_config(&config.key, value));
+            row.with("resource_type", config.resource_type.to_string())
+                .with("resource", config.resource_name.as_str())
+                .with("key", config.key.as_str())
                 .with("value", shown)
         }
-        MetadataRecord::RegisterBroker(it) => row
-            .with("broker_id", it.broker_id)
-            .with("broker_epoch", it.broker_epoch)
-            .with("incarnation_id", it.incarnation_id.to_string())
-            .with("rack", it.rack)
-            .with("fenced", it.fenced)
-            .with("log_dirs", uuids(&it.log_dirs)),
+        MetadataRecord::RegisterBroker(broker) => row
+            .with("broker_id", broker.broker_id)
+            .with("broker_epoch", broker.broker_epoch)
+            .with("incarnation_id", broker.incarnation_id.to_string())
+            .with("rack", broker.rack)
+            .with("fenced", broker.fenced)
+            .with("log_dirs", uuids(&broker.log_dirs)),
         MetadataRecord::UnregisterBroker { broker_id } => row.with("broker_id", broker_id),
         MetadataRecord::FenceBroker { broker_id, fenced } => row.with("broker_id", broker_id).with("fenced", fenced),
-        MetadataRecord::BrokerRegistrationChange(it) => row
-            .with("broker_id", it.broker_id)
-            .with("broker_epoch", it.broker_epoch)
-            .with("fencing", format!("{:?}", it.fenced).to_ascii_lowercase())
-            .with("log_dirs", uuids(&it.log_dirs)),
+        MetadataRecord::BrokerRegistrationChange(change) => row
+            .with("broker_id", change.broker_id)
+            .with("broker_epoch", change.broker_epoch)
+            .with("fencing", format!("{:?}", change.fenced).to_ascii_lowercase())
+            .with("log_dirs", uuids(&change.log_dirs)),
         MetadataRecord::FeatureLevel { name, level } => row.with("name", name).with("level", level),
         MetadataRecord::BeginTransaction
         | MetadataRecord::EndTransaction

@@ -92,7 +92,7 @@ pub(crate) struct RecordData {
 
 impl Batch {
     pub(crate) fn codec(&self) -> String {
-        match self.header.map(|it| it.attributes.compression()) {
+        match self.header.map(|header| header.attributes.compression()) {
             Some(Ok(codec)) => codec.to_string(),
             Some(Err(_)) => "unknown".to_owned(),
             None => "old format".to_owned(),
@@ -107,7 +107,7 @@ impl Batch {
     }
 
     pub(crate) fn producer(&self) -> Option<i64> {
-        self.header.map(|it| it.producer_id.0).filter(|id| *id >= 0)
+        self.header.map(|header| header.producer_id.0).filter(|id| *id >= 0)
     }
 
     pub(crate) fn records(&self) -> Option<u64> {
@@ -126,7 +126,7 @@ impl Entry {
     pub(crate) fn timestamp(&self) -> Option<Timestamp> {
         match &self.content {
             Content::Record(_, data) => Some(data.timestamp),
-            Content::Batch(batch) => batch.header.map(|it| it.max_timestamp),
+            Content::Batch(batch) => batch.header.map(|header| header.max_timestamp),
             Content::Damage(_) => None,
         }
     }
@@ -150,7 +150,8 @@ impl Entry {
     /// Describes the batch of the row in two sentences.
     pub(crate) fn batch_text(&self) -> Option<String> {
         let batch = self.batch()?;
-        let (size, position) = (text::bytes(batch.size), text::count(batch.position));
+        let size = text::bytes(batch.size);
+        let position = text::count(batch.position);
         let Some(header) = batch.header else {
             return Some(format!("Message in an old format, {size} at byte {position}."));
         };

@@ -26,7 +26,7 @@ pub(crate) struct Payload {
 impl Payload {
     /// Keeps at most `limit` of `bytes`.
     pub(crate) fn new(bytes: Option<&[u8]>, limit: usize) -> Self {
-        let head = bytes.map_or(&[][..], |it| it.get(..limit).unwrap_or(it));
+        let head = bytes.map_or(&[][..], |bytes| bytes.get(..limit).unwrap_or(bytes));
         Self { head: head.to_vec(), len: bytes.map(<[u8]>::len), may_have_schema: true, decoded_from: None }
     }
 
@@ -106,7 +106,7 @@ impl Payload {
             (None, Some(id)) => (format!("binary, schema id {id}"), hex_dump(&self.head)),
             (None, None) => ("binary".to_owned(), hex_dump(&self.head)),
         };
-        let (format, len) = self.decoded_from.map_or((format.as_str(), len), |it| ("decoded", it));
+        let (format, len) = self.decoded_from.map_or((format.as_str(), len), |stored_len| ("decoded", stored_len));
         let mut label = format!("{format}, {}", text::bytes(len as u64));
         if self.is_cut() {
             let shown = text::bytes(self.head.len() as u64);
@@ -143,7 +143,8 @@ fn is_json(text: &str) -> bool {
 
 /// Indents valid JSON. Parsing it would reorder the fields and round large numbers.
 fn indented(json: &str) -> Vec<String> {
-    let (mut out, mut depth) = (String::new(), 0_usize);
+    let mut out = String::new();
+    let mut depth = 0_usize;
     let new_line = |out: &mut String, depth: usize| {
         out.push('\n');
         out.push_str(&"  ".repeat(depth.min(MAX_DEPTH)));
@@ -164,7 +165,7 @@ fn indented(json: &str) -> Vec<String> {
             }
             '{' | '[' => {
                 out.push(c);
-                if let Some(end) = chars.next_if(|it| matches!(it, '}' | ']')) {
+                if let Some(end) = chars.next_if(|next| matches!(next, '}' | ']')) {
                     out.push(end);
                 } else {
                     depth += 1;

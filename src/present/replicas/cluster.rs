@@ -17,7 +17,8 @@ pub(crate) fn state_with_hidden(facts: &ClusterFacts, hidden: &HiddenTopics) -> 
         let silent = plural(silent, "does not answer", "do not answer");
         brokers = format!("{brokers} ({silent})");
     }
-    let (sums, hidden) = (facts.sums(), hidden_text(hidden));
+    let sums = facts.sums();
+    let hidden = hidden_text(hidden);
     let has_problems = sums.out_of_sync + sums.under_min_isr + sums.without_leader + sums.only_here > 0;
     let state = (has_problems || hidden.is_none()).then(|| state_text(&sums));
     let truncation = truncation_summary(facts.forecasts.values());
@@ -73,10 +74,11 @@ pub(crate) fn features_text(facts: &ClusterFacts) -> Option<String> {
 
 /// Returns what this host's replicas will truncate in total, or `None` if they truncate nothing.
 pub(crate) fn truncation_summary<'a>(forecasts: impl Iterator<Item = &'a ReplicaForecast>) -> Option<String> {
-    let (mut records, mut committed) = (0_u64, 0_u64);
-    for it in forecasts {
-        records = records.saturating_add(it.forecast.unexpired_records());
-        committed = committed.saturating_add(it.forecast.acknowledged);
+    let mut records = 0_u64;
+    let mut committed = 0_u64;
+    for replica in forecasts {
+        records = records.saturating_add(replica.forecast.unexpired_records());
+        committed = committed.saturating_add(replica.forecast.acknowledged);
     }
     let loss = match committed {
         0 => "None is known to be committed, but writes with acks=1 among them are lost.".to_owned(),
@@ -98,7 +100,7 @@ pub(crate) fn state_text(sums: &ClusterTotals) -> String {
         parts.push(format!("{} without a leader", partitions(sums.without_leader)));
     }
     if sums.out_of_sync > 0 {
-        let left = sums.in_sync_in.map(|it| format!(" (~{} left)", duration(it)));
+        let left = sums.in_sync_in.map(|seconds| format!(" (~{} left)", duration(seconds)));
         let replicas = plural(sums.out_of_sync, "replica", "replicas");
         parts.push(format!("{replicas} not in sync{}", left.unwrap_or_default()));
     }

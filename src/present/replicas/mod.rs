@@ -88,7 +88,7 @@ pub(crate) fn ids(list: &[i32]) -> String {
 /// Returns why no cause is known for a replica outside the ISR, or `None` if it has a cause or is catching up.
 pub(crate) fn missing_fact(row: &ReplicaRow) -> Option<&'static str> {
     // An unclean election is a possible consequence, not a cause.
-    let has_cause = row.causes.iter().any(|it| *it != Cause::UncleanElection);
+    let has_cause = row.causes.iter().any(|cause| *cause != Cause::UncleanElection);
     if has_cause || row.is_in_sync() {
         return None;
     }
@@ -130,7 +130,8 @@ pub(crate) fn move_left(records: i64, seconds: Option<u64>) -> String {
 /// Returns what a replica will truncate when it starts to follow its leader, or `None` if it truncates nothing.
 pub(crate) fn truncation_note(forecast: &ReplicaForecast) -> Option<String> {
     let cut = &forecast.forecast;
-    let (records, at) = (plural(cut.records, "record", "records"), offset(cut.cut_to));
+    let records = plural(cut.records, "record", "records");
+    let at = offset(cut.cut_to);
     let reason = match (cut.cause?, cut.epoch) {
         (TruncationCause::Diverged, Some(epoch)) => {
             format!("the log diverges from the leader's after epoch {epoch}")
@@ -280,7 +281,7 @@ pub(crate) fn log_text(row: &ReplicaRow) -> String {
         return "The replica reported no log end offset.".to_owned();
     };
     let mut parts = vec![format!("Log end offset {}", offset(end))];
-    parts.extend(row.log_start.map(|it| format!("start {}", offset(it))));
+    parts.extend(row.log_start.map(|start| format!("start {}", offset(start))));
     parts.extend(row.bytes.map(|size| match &row.dir {
         Some(dir) => format!("{} in {}", bytes(size), dir.display()),
         None => bytes(size),
@@ -299,10 +300,10 @@ pub(crate) fn log_text(row: &ReplicaRow) -> String {
 /// Returns the state of a replica's partition, its truncation, and each cause of its lag with the remedy.
 pub(crate) fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(String, Advice)> {
     let fact = |phrase: &str| (text::sentence(phrase), Advice::Says);
-    let notes = partition_notes(row).into_iter().map(|it| fact(&it));
+    let notes = partition_notes(row).into_iter().map(|note| fact(&note));
     let truncation = forecast.map_or_default(truncation_advice);
     let causes = row.causes.iter();
-    let causes = causes.flat_map(|it| [fact(&cause(it)), (remedy_of(row, it).to_owned(), Advice::Next)]);
+    let causes = causes.flat_map(|row_cause| [fact(&cause(row_cause)), (remedy_of(row, row_cause).to_owned(), Advice::Next)]);
     let commands = leader_repair(row).into_iter().flatten();
     let commands = commands.map(|command| (command, Advice::Next));
     let all = notes.chain(truncation).chain(causes).chain(commands);
@@ -312,7 +313,7 @@ pub(crate) fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Ve
 /// Returns the commands that verify and repair the leader, if a replica is stuck on a corrupt batch there.
 pub(crate) fn leader_repair(row: &ReplicaRow) -> Option<[String; 2]> {
     let mut causes = row.causes.iter();
-    causes.any(|it| matches!(it, Cause::LeaderCorrupt { .. })).then(|| {
+    causes.any(|cause| matches!(cause, Cause::LeaderCorrupt { .. })).then(|| {
         let partition = &row.partition;
         [
             CommandLine::verify().partition(partition).to_string(),

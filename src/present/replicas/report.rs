@@ -71,18 +71,20 @@ impl ReplicaReport {
     /// Returns what a replica will truncate, if that is known.
     pub(crate) fn forecast(&self, row: &ReplicaRow) -> Option<&ReplicaForecast> {
         let is_local = Some(row.broker) == self.node_id;
-        self.forecasts.get(&row.partition).filter(|_| is_local)
+        if is_local { self.forecasts.get(&row.partition) } else { None }
     }
 
     pub(crate) fn reassignment(&self, row: &ReplicaRow) -> Option<&Reassignment> {
-        let found = (self.reassignments).binary_search_by(|it| it.partition.cmp(&row.partition));
+        let found = (self.reassignments).binary_search_by(|reassignment| reassignment.partition.cmp(&row.partition));
         self.reassignments.get(found.ok()?)
     }
 
     /// Returns the remedy for a cause of `row`, which differs on the host of its broker.
     pub(crate) fn remedy(&self, row: &ReplicaRow, cause: &Cause) -> &'static str {
-        let here = remedy_here(cause).filter(|_| self.node_id == Some(row.broker));
-        here.unwrap_or_else(|| remedy_of(row, cause))
+        if self.node_id == Some(row.broker) && let Some(remedy) = remedy_here(cause) {
+return remedy;
+}
+remedy_of(row, cause)
     }
 
     /// Describes a cluster whose only running broker has no replicas, as after a change of its id.
@@ -90,7 +92,7 @@ impl ReplicaReport {
         let [only] = self.sample.metadata.brokers.as_slice() else {
             return None;
         };
-        let owners: BTreeSet<i32> = self.rows.iter().map(|it| it.broker).collect();
+        let owners: BTreeSet<i32> = self.rows.iter().map(|row| row.broker).collect();
         (!owners.is_empty() && !owners.contains(&only.id)).then(|| {
             format!(
                 "Broker {} is the only running broker, and has no replicas: all belong to {}. If it is the same broker with a \
@@ -103,7 +105,7 @@ impl ReplicaReport {
 
     /// Returns the lost quorum, which makes every ISR of the sample old.
     pub(crate) fn lost_quorum(&self) -> Option<&Diagnosis> {
-        self.local_cause.as_ref().filter(|it| it.code == Diagnosis::QUORUM_LOST)
+        self.local_cause.as_ref().filter(|diagnosis| diagnosis.code == Diagnosis::QUORUM_LOST)
     }
 
     pub(crate) fn totals(&self) -> ReplicaTotals {
@@ -128,7 +130,7 @@ impl ReplicaReport {
         self.rows.iter().any(ReplicaRow::needs_attention)
             || self.lost_quorum().is_some()
             || !self.hidden.is_empty()
-            || self.sample.brokers.values().any(|it| it.failure.is_some())
+            || self.sample.brokers.values().any(|broker| broker.failure.is_some())
     }
 
     /// Returns the problems, worst first.
@@ -158,7 +160,7 @@ impl ReplicaReport {
         }
         if !self.reassignments.is_empty() {
             let subject = plural(self.reassignments.len() as u64, "partition is", "partitions are");
-            let down = self.reassignments.iter().flat_map(|it| it.down.iter().copied());
+            let down = self.reassignments.iter().flat_map(|reassignment| reassignment.down.iter().copied());
             let down: BTreeSet<i32> = down.collect();
             let stuck = (!down.is_empty()).then(|| format!(" That cannot end without {}.", brokers(down)));
             let text = format!("{subject} being reassigned.{}", stuck.unwrap_or_default());
@@ -166,7 +168,7 @@ impl ReplicaReport {
         }
         if totals.offline > 0 {
             let subject = plural(totals.offline, "replica is", "replicas are");
-            let is_counted = self.rows.iter().all(|it| !(it.offline && it.is_in_sync()));
+            let is_counted = self.rows.iter().all(|row| !(row.offline && row.is_in_sync()));
             let overlap = if is_counted { " (included in those that are not in sync)" } else { "" };
             add(Urgency::Work, "DEGRADED", format!("{subject} offline{overlap}."));
         }
@@ -198,7 +200,7 @@ impl ReplicaReport {
         for replicas in self.rows.chunk_by(|a, b| a.partition == b.partition) {
             let troubled = replicas.iter().filter(|row| row.needs_attention());
             let has_follower = troubled.clone().any(|row| !row.is_leader());
-            rows.extend(troubled.filter(|it| !(has_follower && it.is_leader() && it.is_in_sync())));
+            rows.extend(troubled.filter(|row| !(has_follower && row.is_leader() && row.is_in_sync())));
         }
         rows.order_by_key(|row| {
             (row.leader.is_some(), row.is_under_min_isr() != Some(true), std::cmp::Reverse(row.lag_records))
@@ -208,12 +210,12 @@ impl ReplicaReport {
 
     /// Returns why a replica lags, what it will truncate, and the state of its partition.
     pub(crate) fn notes(&self, row: &ReplicaRow) -> Vec<ReplicaNote> {
-        let causes = row.causes.iter().map(|it| (cause(it), Some(self.remedy(row, it))));
+        let causes = row.causes.iter().map(|row_cause| (cause(row_cause), Some(self.remedy(row, row_cause))));
         let unexplained = missing_fact(row).map(|text| (text.to_owned(), None));
         let truncation = self.forecast(row).and_then(truncation_note);
         let truncation = truncation.map(|text| (format!("at startup Kafka {text}"), Some(super::COPY_FIRST)));
         let facts = partition_notes(row).into_iter().map(|text| (text, None));
-        let moved = self.reassignment(row).map(|it| (reassignment_text(it), None));
+        let moved = self.reassignment(row).map(|reassignment| (reassignment_text(reassignment), None));
         let all = causes.chain(moved).chain(unexplained).chain(truncation).chain(facts);
         all.map(|(text, remedy)| ReplicaNote { text, remedy }).collect()
     }
@@ -230,7 +232,7 @@ impl ReplicaReport {
             is_from_demo: false,
             is_partial: false,
             node_id: self.node_id,
-            brokers: brokers.map(|(id, it)| (*id, it.failure.clone())).collect(),
+            brokers: brokers.map(|(id, broker)| (*id, broker.failure.clone())).collect(),
             rows: self.rows,
             forecasts: self.forecasts,
             quorum: self.quorum,
@@ -262,12 +264,11 @@ impl CatchUpProgress {
         let in_sync = replicas - lagging.len() as u64;
         let lag_records: Option<u64> = lagging.iter().map(|row| row.lag_records).sum();
         let estimate = InSyncIn::of_all(rows);
-        let seconds_left = estimate.seconds().filter(|_| !lagging.is_empty());
+        let seconds_left = if lagging.is_empty() { None } else { estimate.seconds() };
         let all = plural(replicas, "replica", "replicas");
         let mut parts = vec![format!("{} of {all} in sync", count(in_sync))];
         if let Some(lag) = lag_records {
-            let worst = lagging.iter().max_by_key(|row| row.lag_records);
-            let worst = worst.filter(|_| lagging.len() > 1);
+            let worst = if lagging.len() > 1 { lagging.iter().max_by_key(|row| row.lag_records) } else { None };
             let worst = worst.map(|row| format!(" (most in {})", row.partition));
             let lag = plural(lag, "record", "records");
             parts.push(format!("{lag} behind{}", worst.unwrap_or_default()));

@@ -169,7 +169,7 @@ impl CompactedLog<'_> {
     fn active_segment(&self, bytes: u64) -> (String, Vec<Step>) {
         let (cause, roll) = active_segment(self.log, self.judged, self.host.now);
         // The active segments of Kafka's own topics matter only once they are large.
-        let roll = roll.filter(|_| !is_internal(self.topic()));
+        let roll = if is_internal(self.topic()) { None } else { roll };
         let smaller = smaller_segment_bytes(bytes, self.log.config.min_segment_bytes).map(|smaller| {
             let size = size_limit_text(i64::try_from(smaller).unwrap_or(i64::MAX));
             Step {
@@ -224,7 +224,10 @@ impl CompactedLog<'_> {
 /// Returns the settings that the route sets too, if the topic is going to fill its volume.
 fn fills_volume(log: &RetainedLog) -> Option<Advice> {
     let evidence = log.limits.evidence;
-    let assignments = evidence.cleaner_change.filter(|_| evidence.missing_without_delay == 0)?.assignments();
+    if evidence.missing_without_delay != 0 {
+return None;
+}
+let assignments = evidence.cleaner_change?.assignments();
     let step = Step {
         text: format!("Set {}. Each key keeps its newest value.", assignments.join(", ")),
         change: Change::Setting { topic: log.facts.topic_partition.topic.clone(), assignment: assignments.join(",") },

@@ -83,7 +83,7 @@ fn blocked(log: &RetainedLog, segment: &SegmentRetention, index: usize) -> Strin
         RetentionReason::FutureTimestamp => format!(
             "This segment has a timestamp in the future ({} UTC). Until then, retention.ms deletes neither it nor any later \
              segment. A size limit (retention.bytes) still does.",
-            facts.segments.get(index).map_or_default(|it| day(it.largest_timestamp)),
+            facts.segments.get(index).map_or_default(|facts| day(facts.largest_timestamp)),
         ),
         RetentionReason::NotUploaded if log.limits.evidence.uploaded_until.is_some() => {
             "This segment has expired locally, but Kafka keeps it until it has uploaded it to tiered storage.".to_owned()

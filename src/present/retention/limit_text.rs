@@ -13,7 +13,7 @@ pub(crate) fn time_limit_text(ms: i64) -> String {
     let Ok(ms) = u64::try_from(ms) else {
         return "unlimited".to_owned();
     };
-    match units.into_iter().find(|it| ms > 0 && ms % it.0 == 0) {
+    match units.into_iter().find(|unit| ms > 0 && ms % unit.0 == 0) {
         Some((unit, one, many)) => text::plural(ms / unit, one, many).replace(',', ""),
         None => format!("{ms} ms"),
     }
@@ -29,7 +29,7 @@ pub(crate) fn size_limit_text(bytes: i64) -> String {
         (1_000_000, "MB"),
         (1 << 10, "KiB"),
     ];
-    match units.into_iter().find(|it| bytes > 0 && bytes % it.0 == 0) {
+    match units.into_iter().find(|unit| bytes > 0 && bytes % unit.0 == 0) {
         Some((unit, name)) => format!("{} {name}", bytes / unit),
         None if bytes < 0 => "unlimited".to_owned(),
         None => format!("{bytes} B"),

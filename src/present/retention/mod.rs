@@ -67,7 +67,8 @@ pub(crate) fn segment(log: &RetainedLog, judged: &LogRetention, index: usize, no
     let Some(segment) = judged.segments.get(index) else {
         return UNKNOWN.to_owned();
     };
-    let (word, cause) = (verdict(segment.verdict), cause(log, judged, index, now));
+    let word = verdict(segment.verdict);
+    let cause = cause(log, judged, index, now);
     match (segment.verdict, segment.reason) {
         (_, RetentionReason::RetentionUnknown) => format!("UNKNOWN: {cause}"),
         (RetentionVerdict::Held, _) => {
@@ -84,7 +85,8 @@ pub(crate) fn cause(log: &RetainedLog, judged: &LogRetention, index: usize, now:
     let Some(segment) = judged.segments.get(index) else {
         return UNKNOWN.to_owned();
     };
-    let (time, size) = (span(segment.over_ms), margin(segment.over_bytes));
+    let time = span(segment.over_ms);
+    let size = margin(segment.over_bytes);
     match (segment.verdict, segment.reason) {
         (_, Reason::RetentionUnknown) => "retention is not known".to_owned(),
         (Held, other) => format!("by {}", reason(other)),
@@ -126,16 +128,16 @@ pub(crate) fn blocker_details(log: &RetainedLog, segment: &SegmentRetention, ind
         (RetentionReason::FutureTimestamp | RetentionReason::OlderSegment, Some(base)) => {
             Some(format!("segment {}", text::offset(base)))
         }
-        (RetentionReason::FutureTimestamp, None) => facts.segments.get(index).map(|it| day(it.largest_timestamp)),
+        (RetentionReason::FutureTimestamp, None) => facts.segments.get(index).map(|facts| day(facts.largest_timestamp)),
         (RetentionReason::CleanerOff, _) => Some("log.cleaner.enable=false".to_owned()),
-        (RetentionReason::CleanerGaveUp, _) => log.gave_up.as_ref().map(|it| it.at.clone()),
+        (RetentionReason::CleanerGaveUp, _) => log.gave_up.as_ref().map(|failure| failure.at.clone()),
         (RetentionReason::OpenTransaction, _) => facts.open_transaction.map(|open| {
             let first = text::offset(open.first_offset);
             format!("producer {}, since offset {first}", open.producer_id.0)
         }),
         _ => None,
     };
-    details.map_or_default(|it| format!(" ({it})"))
+    details.map_or_default(|text| format!(" ({text})"))
 }
 
 /// Returns when the active segment rolls: `in 3 h`, or a range if `segment.jitter.ms` is set.
@@ -200,7 +202,7 @@ pub(crate) fn why(topic: &TopicRetention) -> String {
     let part = |verb: &str, (cause, amount): &(RetentionReason, Amount)| {
         format!("{} {verb} by {}", text::bytes(amount.bytes), reason(*cause))
     };
-    let blocked: Vec<String> = topic.held_by.iter().map(|it| part("blocked", it)).collect();
+    let blocked: Vec<String> = topic.held_by.iter().map(|blocker| part("blocked", blocker)).collect();
     match topic.kept_by.first() {
         _ if !blocked.is_empty() => blocked.join(", "),
         Some((RetentionReason::Active, amount)) => {
@@ -239,5 +241,5 @@ pub(crate) fn span(ms: Option<i64>) -> String {
 
 /// Returns bytes as a size without a sign.
 pub(crate) fn margin(bytes: Option<i64>) -> String {
-    bytes.map_or_else(|| UNKNOWN.to_owned(), |it| text::bytes(it.unsigned_abs()))
+    bytes.map_or_else(|| UNKNOWN.to_owned(), |bytes| text::bytes(bytes.unsigned_abs()))
 }

@@ -29,7 +29,8 @@ pub(crate) fn limits(log: &RetainedLog) -> String {
 
 /// Returns the parts of [`limits`] as keys and values.
 pub(crate) fn limit_rows(log: &RetainedLog) -> [(&'static str, String); 3] {
-    let (config, limits) = (&log.config, &log.limits);
+    let config = &log.config;
+    let limits = &log.limits;
     let limit = |is_known: bool, value: String, source: String| {
         if is_known { format!("{value} ({source})") } else { UNKNOWN.to_owned() }
     };
@@ -140,7 +141,10 @@ pub(crate) fn sources(log: &RetainedLog, sources: &FactSources, now: Timestamp) 
 
 /// Returns the disk space that a partition's size limit allows for the whole topic, or `None` without such a limit.
 pub(crate) fn budget(log: &RetainedLog) -> Option<String> {
-    let budget = TopicBudget::of(log).filter(|_| log.limits.evidence.size_applies())?;
+    if !log.limits.evidence.size_applies() {
+return None;
+}
+let budget = TopicBudget::of(log)?;
     Some(format!(
         "{} x {} x RF {} = {}. The peak is {}, plus up to {} in .deleted files.",
         text::bytes(budget.limit),

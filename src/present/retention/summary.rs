@@ -27,7 +27,8 @@ impl RetentionSummary {
             let segments = plural(amount.segments, "segment", "segments");
             format!("{segments} ({} with indexes)", bytes(amount.bytes))
         };
-        let (delete, next_day) = (self.totals.delete, self.totals.next_day);
+        let delete = self.totals.delete;
+        let next_day = self.totals.next_day;
         let verb = if what_if.is_empty() { "will" } else { "would" };
         let check = format!("Kafka's next retention check {verb} delete");
         let unknown = plural(self.unknown, "partition", "partitions");

@@ -56,7 +56,8 @@ fn probe(failed: &[Attempt], in_pod: bool) -> Option<String> {
     let signaled =
         failed.iter().filter(|attempt| matches!(&attempt.end, BootEnd::Stopped { signal } if signal == "SIGTERM"));
     let ages: Vec<i64> = signaled.filter_map(|attempt| attempt.lasted_ms).collect();
-    let (min, max) = (*ages.iter().min()?, *ages.iter().max()?);
+    let min = *ages.iter().min()?;
+    let max = *ages.iter().max()?;
     if ages.len() < 2 || (max - min) * 100 > max * TOLERANCE_PERCENT {
         return None;
     }

@@ -46,7 +46,7 @@ impl LastStop {
             RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => (event.clone(), event),
         };
         let earlier = run.earlier_error.as_ref().and(run.error());
-        let earlier = earlier.map(|it| sentence(&format!("the run before it failed: {}", root_of(it))));
+        let earlier = earlier.map(|error| sentence(&format!("the run before it failed: {}", root_of(error))));
         let more = [repeats(run), earlier, evidence(now, zone)].into_iter().flatten();
         let more = more.fold(String::new(), |text, more| format!("{text} {more}"));
         let text = format!("{}{more}", sentence(&whole));
@@ -68,7 +68,7 @@ impl LastStop {
             brief: (!is_outdated).then(|| format!("{}{more}", sentence(&short))),
             exception: match &run.end {
                 RunEnd::Error(cause) => {
-                    innermost_exception(&root_of(cause)).map(|it| format!("Kafka failed: {}", sentence(it)))
+                    innermost_exception(&root_of(cause)).map(|exception| format!("Kafka failed: {}", sentence(exception)))
                 }
                 RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => None,
             },
@@ -218,9 +218,9 @@ fn next(run: &LastRun, source: &str) -> String {
     };
     // The usual remedy for these kinds is a repair that the preflight rules have not found.
     let is_checked = matches!(CauseKind::of(cause), CauseKind::Files | CauseKind::Access);
-    match remedy(cause).filter(|_| !is_checked) {
-        Some(remedy) => sentence(remedy),
-        None => format!("Fix the cause of this error. The whole error is in {source}."),
+    match remedy(cause) {
+Some(remedy) if !is_checked => sentence(remedy),
+_ => format!("Fix the cause of this error. The whole error is in {source}."),
     }
 }
 

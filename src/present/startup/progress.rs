@@ -40,7 +40,7 @@ pub(crate) fn activity(report: &BootReport) -> String {
 
 /// Returns the work that is done and the total: in bytes if they are known, or else in partitions.
 pub(crate) fn fraction(report: &BootReport) -> Option<(u64, u64)> {
-    let bytes = report.progress.map(|it| (it.bytes_done, it.bytes_total));
+    let bytes = report.progress.map(|progress| (progress.bytes_done, progress.bytes_total));
     let has_total = |(_, total): &(u64, u64)| *total > 0;
     bytes.filter(has_total).or(Some(report.logs()).filter(has_total))
 }
@@ -51,14 +51,14 @@ pub(crate) fn figures(report: &BootReport) -> Vec<String> {
         return vec![];
     }
     let percent = fraction(report).and_then(|(done, total)| text::percent(done, total));
-    let progress = report.progress.filter(|it| it.bytes_total > 0);
-    let left = progress.and_then(|it| it.left).map(|left| {
+    let progress = report.progress.filter(|progress| progress.bytes_total > 0);
+    let left = progress.and_then(|progress| progress.left).map(|left| {
         let seconds = u64::try_from(left.likely_ms).unwrap_or(0).div_ceil(1000);
         format!("{} left", text::duration(seconds))
     });
     let figures = [
         percent.map(|percent| format!("{percent}%")),
-        progress.and_then(|it| it.bytes_per_s).map(text::rate),
+        progress.and_then(|progress| progress.bytes_per_s).map(text::rate),
         left,
         status::stale(report).map(|age| format!("(last update: {age})")),
     ];
@@ -71,7 +71,7 @@ pub(crate) fn details(report: &BootReport, zone: &TimeZone) -> Vec<String> {
         return vec![];
     }
     let mut lines = vec![];
-    if let Some(progress) = report.progress.filter(|it| it.bytes_total > 0) {
+    if let Some(progress) = report.progress.filter(|progress| progress.bytes_total > 0) {
         let read = text::bytes_of(progress.bytes_done, progress.bytes_total);
         let left = progress.left.map(|left| format!(" Time left: {}.", status::end(left, report.at, zone)));
         lines.push(format!("Read {read}.{}", left.unwrap_or_default()));
@@ -95,9 +95,9 @@ pub(crate) fn details(report: &BootReport, zone: &TimeZone) -> Vec<String> {
 
 /// Returns the problems of the sources that the numbers come from, one a line.
 pub(crate) fn source_problems(report: &BootReport) -> Vec<String> {
-    let problems = report.sources.iter().filter_map(|it| {
-        let problem = it.trouble.as_ref()?;
-        Some(format!("{}: {}", it.source.name(), text::sentence(problem)))
+    let problems = report.sources.iter().filter_map(|status| {
+        let problem = status.trouble.as_ref()?;
+        Some(format!("{}: {}", status.source.name(), text::sentence(problem)))
     });
     problems.collect()
 }

@@ -27,9 +27,9 @@ pub(crate) fn after(boot: &Boot) -> Option<&'static str> {
         return remedy(cause).or_else(metadata);
     }
     metadata().or_else(|| {
-        boot.troubles.iter().rev().find_map(|it| match &it.event {
+        boot.troubles.iter().rev().find_map(|trouble| match &trouble.event {
             BootEvent::Error(text) if CauseKind::of(text) == CauseKind::Registration => remedy(text),
-            _ => remedy(it.cause.as_deref()?),
+            _ => remedy(trouble.cause.as_deref()?),
         })
     })
 }

@@ -253,7 +253,7 @@ pub(crate) fn phase(phase: BootPhase) -> &'static str {
 /// Describes the progress of a startup in one line: `loading 120 of 400 partitions (42%), about 18 min, until 14:20:31`.
 pub(crate) fn sentence(report: &BootReport, zone: &TimeZone) -> String {
     let activity = progress::activity(report);
-    let bytes = report.progress.filter(|it| it.bytes_total > 0 && report.phase == BootPhase::Loading);
+    let bytes = report.progress.filter(|progress| progress.bytes_total > 0 && report.phase == BootPhase::Loading);
     let Some(bytes) = bytes else {
         return activity;
     };
@@ -271,7 +271,9 @@ pub(crate) fn end(left: TimeEstimate, at: Timestamp, zone: &TimeZone) -> String 
 /// Returns an estimate with its range: `18 min (15 min to 24 min)`.
 pub(crate) fn spread(left: TimeEstimate) -> String {
     let of = |ms: i64| text::duration(u64::try_from(ms).unwrap_or(0).div_ceil(1000));
-    let (min, likely, max) = (of(left.least_ms), of(left.likely_ms), of(left.most_ms));
+    let min = of(left.least_ms);
+    let likely = of(left.likely_ms);
+    let max = of(left.most_ms);
     if min == max {
         return likely;
     }
@@ -287,7 +289,10 @@ pub(crate) fn source_state(report: &BootReport) -> Vec<(&'static str, &'static s
 
 /// Returns the age of the byte progress once it is stale: `threads 12 s ago`.
 pub(crate) fn stale(report: &BootReport) -> Option<String> {
-    let by = report.bytes_by.filter(|_| report.phase == BootPhase::Loading)?;
+    if report.phase != BootPhase::Loading {
+return None;
+}
+let by = report.bytes_by?;
     let source = report.sources.iter().find(|of| of.source == by)?;
     let at = source.at?;
     (report.at.0.saturating_sub(at.0) >= STALE_MS).then(|| format!("{} {}", by.name(), text::age(at, report.at)))

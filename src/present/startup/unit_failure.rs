@@ -24,7 +24,8 @@ fn fatal(text: String) -> Problem {
 
 /// Reports a missing `EnvironmentFile=`. `provider` is a unit that may create it during the start.
 pub(crate) fn missing_file(unit: &str, file: &Path, provider: Option<&str>) -> Problem {
-    let (file, name) = (shell::quote(file), shell::quote(unit));
+    let file = shell::quote(file);
+    let name = shell::quote(unit);
     let text = format!("The EnvironmentFile {file} of {unit} does not exist.");
     match provider {
         Some(other) => warning(ProblemKind::Other("systemd_environment"), FindingCode::HostAdvice, text)
@@ -70,7 +71,9 @@ pub(crate) fn unexplained_timeout(unit: &str) -> Problem {
 /// Reports the timeout that ended the last run of `unit`.
 pub(crate) fn timed_out(unit: &str, timeout: UnitTimeout, zone: &TimeZone) -> Problem {
     let seconds = (timeout.waited_ms() + 500) / 1000;
-    let (at, waited, name) = (date_time(timeout.at, zone), duration(seconds), shell::quote(unit));
+    let at = date_time(timeout.at, zone);
+    let waited = duration(seconds);
+    let name = shell::quote(unit);
     let longer = MIN_TIMEOUT_S.max(seconds * 2);
     match timeout.phase {
         TimedPhase::StartPre => {

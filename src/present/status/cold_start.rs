@@ -12,7 +12,7 @@ const MAX_NAMED: usize = 3;
 
 /// Returns the partitions whose replicas do not all end at the same point.
 pub(crate) fn differing(cluster: &ColdStartPlan) -> impl Iterator<Item = &NewestLog> {
-    cluster.partitions.iter().filter(|it| !it.behind.is_empty())
+    cluster.partitions.iter().filter(|log| !log.behind.is_empty())
 }
 
 /// Names the partitions that the quorum has lost, or else counts those in which the replicas differ.

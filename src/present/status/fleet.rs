@@ -91,8 +91,10 @@ impl Host {
 
     /// Returns the host's Kafka release, unless krescue has only guessed it.
     pub(crate) fn release(&self) -> Option<KafkaVersion> {
-        let is_known = !self.version_source.as_deref().is_some_and(is_stored_guess);
-        self.kafka_version.as_ref().filter(|_| is_known)?.parse().ok()
+        if self.version_source.as_deref().is_some_and(is_stored_guess) {
+return None;
+}
+self.kafka_version.as_ref()?.parse().ok()
     }
 
     /// Returns a sort key that is greater for a worse host. A startup that deletes valid records is worse than one that
@@ -102,7 +104,7 @@ impl Host {
         // An open decision does not matter while the broker is running.
         let is_running = self.broker.as_deref() == Some("running");
         [
-            self.undecided_asks.filter(|_| !is_running).unwrap_or(0),
+            if is_running { 0 } else { self.undecided_asks.unwrap_or(0) },
             counts.fatal,
             counts.loss,
             u64::from(!self.unreadable.is_empty()),

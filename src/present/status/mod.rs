@@ -115,7 +115,7 @@ impl PreflightCounts {
     /// Counts `problems`, which are ordered worst first.
     pub(crate) fn of(problems: &[Problem]) -> Self {
         let count = |severity: Severity| {
-            let matching = problems.iter().filter(|it| it.finding.severity == severity);
+            let matching = problems.iter().filter(|problem| problem.finding.severity == severity);
             matching.count() as u64
         };
         Self {

@@ -93,7 +93,7 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
 }
 
 fn add_saved_scans(gauges: &mut Gauges, subject: &Subject<'_>) {
-    let dirs = subject.crash_costs.iter().map(|it| (label("dir", &it.dir.to_string_lossy()), it));
+    let dirs = subject.crash_costs.iter().map(|cost| (label("dir", &cost.dir.to_string_lossy()), cost));
     gauges.add_labeled(
         "prescan_unscanned_bytes",
         "The unflushed bytes of a log dir that no saved scan covers.",
@@ -102,22 +102,22 @@ fn add_saved_scans(gauges: &mut Gauges, subject: &Subject<'_>) {
     gauges.add_labeled(
         "prescan_age_seconds",
         "The time since the last pass of krescue prescan over a log dir.",
-        dirs.map(|(dir, cost)| (dir, cost.saved.map(|it| it.age_seconds(subject.now)))),
+        dirs.map(|(dir, cost)| (dir, cost.saved.map(|scan| scan.age_seconds(subject.now)))),
     );
 }
 
 fn add_projections(gauges: &mut Gauges, volumes: &[Pressure]) {
     let mut add = |name, help, value: fn(&Pressure) -> Option<u64>| {
-        let served = volumes.iter().filter(|it| it.is_served);
+        let served = volumes.iter().filter(|volume| volume.is_served);
         let dirs =
-            served.flat_map(|it| it.dirs.iter().map(move |dir| (label("dir", &dir.to_string_lossy()), value(it))));
+            served.flat_map(|volume| volume.dirs.iter().map(move |dir| (label("dir", &dir.to_string_lossy()), value(volume))));
         gauges.add_labeled(name, help, dirs);
     };
-    add("volume_write_bytes_per_second", "The writes to the volume of a log dir.", |it| Some(it.bytes_per_s()));
+    add("volume_write_bytes_per_second", "The writes to the volume of a log dir.", |volume| Some(volume.bytes_per_s()));
     add("volume_full_in_seconds", "The projected time until the volume is full.", Pressure::full_in);
-    add("volume_level_bytes", "The usage at which the volume levels off.", |it| Some(it.forecast.outlook.level()?.0));
-    add("volume_level_in_seconds", "The time until it reaches that level.", |it| Some(it.forecast.outlook.level()?.1));
-    add("volume_capacity_bytes", "The usage at which the volume is full.", |it| Some(it.forecast.capacity));
+    add("volume_level_bytes", "The usage at which the volume levels off.", |volume| Some(volume.forecast.outlook.level()?.0));
+    add("volume_level_in_seconds", "The time until it reaches that level.", |volume| Some(volume.forecast.outlook.level()?.1));
+    add("volume_capacity_bytes", "The usage at which the volume is full.", |volume| Some(volume.forecast.capacity));
 }
 
 fn add_startup(gauges: &mut Gauges, status: &Status) {

@@ -73,8 +73,8 @@ fn stopped_text(listing: &RecoveryPlan) -> String {
 /// Describes the first problem of the preflight rules that loses data or prevents startup, or else the first fatal problem
 /// among `others`. `node` is what the stopped node is called.
 pub(crate) fn failure(node: &str, by_rules: &[Problem], others: &[Problem]) -> Option<String> {
-    let serious = by_rules.iter().find(|it| it.finding.severity >= Severity::Loss);
-    let fatal = || others.iter().find(|it| it.finding.severity == Severity::Fatal);
+    let serious = by_rules.iter().find(|problem| problem.finding.severity >= Severity::Loss);
+    let fatal = || others.iter().find(|problem| problem.finding.severity == Severity::Fatal);
     let problem = serious.or_else(fatal)?;
     let outcome = match problem.finding.severity {
         Severity::Fatal => failure_text(problem),

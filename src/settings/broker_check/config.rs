@@ -65,16 +65,17 @@ impl Config {
 
     fn add(&mut self, key: &str, written: &str, origin: ConfigOrigin, resolved: Result<String, Unresolved>) {
         // Java's `trim` removes control characters too, but no Unicode spaces.
-        let trim = |text: &str| text.trim_matches(|it| it <= ' ').to_owned();
+        let trim = |text: &str| text.trim_matches(|character| character <= ' ').to_owned();
         // A unit's command line may name variables that systemd replaces.
         let has_variable = origin == ConfigOrigin::Override && written.contains(['$', '%']);
-        let value = resolved.as_deref().ok().filter(|_| !has_variable).map(trim);
+        let value = if has_variable { None } else { resolved.as_deref().ok().map(trim) };
         let is_unknown = value.is_none();
         let setting = Setting { written: trim(written), value, origin };
         self.settings.insert(key.to_owned(), setting);
         let kind = self.release.keys().get(key).map(|key| key.kind);
         if let Err(Unresolved::MissingFile(path)) = resolved {
-            let (name, path) = (visible(key), visible(&path));
+            let name = visible(key);
+            let path = visible(&path);
             let text = format!("{name} takes its value from {path}, which does not exist.");
             self.reject(key, text, "Restore that file, or correct the path.");
         } else if is_unknown && kind.is_some_and(|kind| kind != Type::Password) {
@@ -88,7 +89,7 @@ impl Config {
 
     /// Reports a key that looks like a known one, but that Kafka ignores because of a hidden character.
     fn check_spelling(&mut self, key: &str) {
-        let plain: String = key.chars().filter(|it| is_plain(*it)).collect();
+        let plain: String = key.chars().filter(|character| is_plain(*character)).collect();
         if self.release.keys().contains_key(plain.as_str()) {
             let text = format!(
                 "Kafka ignores this setting of {plain}: the key has a character that an editor may not show (\"{}\").",
@@ -101,7 +102,7 @@ impl Config {
 
     /// Checks the setting `name`, if it has a value, as a value of `key`.
     pub(super) fn check_value(&mut self, name: &str, key: &Key) {
-        let value = self.settings.get(name).and_then(|it| it.value.as_deref());
+        let value = self.settings.get(name).and_then(|setting| setting.value.as_deref());
         if let Some(Err(mismatch)) = value.map(|value| value::check(key, value)) {
             if mismatch.is_mistyped {
                 self.mistyped.insert(name.to_owned());
@@ -176,7 +177,7 @@ impl Config {
     /// Rejects the value of `key` because it is not `expected`.
     pub(super) fn expect(&mut self, key: &str, expected: &str) {
         let text = format!("{} is invalid: Kafka expects {expected}.", self.describe(key));
-        let written = self.settings.get(key).map(|it| it.written.as_str());
+        let written = self.settings.get(key).map(|setting| setting.written.as_str());
         let next = written.and_then(likely_mistake);
         self.reject(key, text, next.unwrap_or("Correct the value."));
     }

@@ -115,7 +115,7 @@ fn groups(config: &mut Config) {
     }
     let key = "group.coordinator.rebalance.protocols";
     let protocols = config.list(key);
-    if protocols.is_some_and(|protocols| !protocols.iter().any(|it| it == "classic")) {
+    if protocols.is_some_and(|protocols| !protocols.iter().any(|protocol| protocol == "classic")) {
         config.expect(key, "a list that includes classic");
     }
 }
@@ -135,7 +135,8 @@ fn retention(config: &mut Config) {
 }
 
 fn cleaner_buffer(config: &mut Config) -> Option<()> {
-    let (buffer, threads) = ("log.cleaner.dedupe.buffer.size", "log.cleaner.threads");
+    let buffer = "log.cleaner.dedupe.buffer.size";
+    let threads = "log.cleaner.threads";
     if config.number(buffer)?.checked_div(config.number(threads)?)? <= 1 << 20 {
         conflict(config, buffer, "must be more than 1 MiB for each of", threads);
     }

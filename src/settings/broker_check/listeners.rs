@@ -87,7 +87,7 @@ impl Network {
         let advertised = network.advertised.iter().flatten();
         let bound = network.bound.iter().map(|listener| (LISTENERS, listener));
         let mut all = bound.chain(advertised.map(|listener| (ADVERTISED, listener)));
-        if let Some((key, _)) = all.find(|(_, it)| !network.protocols.contains_key(&it.name)) {
+        if let Some((key, _)) = all.find(|(_, listener)| !network.protocols.contains_key(&listener.name)) {
             let expected = format!("each listener name to be in {}", config.describe(PROTOCOL_MAP));
             config.expect(key, &expected);
             return None;
@@ -130,7 +130,7 @@ impl Network {
             Some(advertised) => (ADVERTISED, advertised),
             None => (LISTENERS, &self.bound),
         };
-        (key, all.iter().filter(|it| !self.is_controller(it)).collect())
+        (key, all.iter().filter(|listener| !self.is_controller(listener)).collect())
     }
 
     /// Checks `listener.name.NAME.KEY` and `listener.name.NAME.MECHANISM.KEY` of each listener, and its key stores.
@@ -144,7 +144,7 @@ impl Network {
                     config.check_value(&name, key);
                 }
             }
-            if self.protocols.get(&listener.name).is_some_and(|it| it.ends_with("SSL")) {
+            if self.protocols.get(&listener.name).is_some_and(|protocol| protocol.ends_with("SSL")) {
                 check_store(config, &prefix, "ssl.keystore.location");
                 check_store(config, &prefix, "ssl.truststore.location");
             }
@@ -176,7 +176,7 @@ impl Network {
             Role::Controller | Role::Combined if bound < names.len() => {
                 format!("names from {listeners}, in upper case")
             }
-            Role::Controller if !self.bound.iter().all(|it| self.is_controller(it)) || has_repeats => {
+            Role::Controller if !self.bound.iter().all(|listener| self.is_controller(listener)) || has_repeats => {
                 format!("all names of {listeners} on a node without the broker role")
             }
             _ => return Some(()),
@@ -191,14 +191,14 @@ impl Network {
         let is_before_3_9 = !config.release.is_at_least(3, 9) && self.role != Role::ZooKeeperBroker;
         if is_before_3_9 && self.role == Role::Controller && self.advertised.is_some() {
             config.expect(key, "no value on a node without the broker role before release 3.9");
-        } else if is_before_3_9 && advertised().any(|it| self.is_controller(it)) {
+        } else if is_before_3_9 && advertised().any(|listener| self.is_controller(listener)) {
             config.expect(key, "no controller listener before release 3.9");
-        } else if advertised().chain(announced.iter().copied()).any(|it| it.host == "0.0.0.0") {
+        } else if advertised().chain(announced.iter().copied()).any(|listener| listener.host == "0.0.0.0") {
             let text = format!("{} would announce 0.0.0.0, which Kafka does not allow.", config.describe(key));
             config.reject(key, text, "Set advertised.listeners to an address that clients can reach.");
         } else if self.role.is_broker() && announced.is_empty() {
             config.expect(key, "a listener that is not in controller.listener.names");
-        } else if self.role.is_broker() && !announced.iter().all(|it| self.is_bound(&it.name)) {
+        } else if self.role.is_broker() && !announced.iter().all(|listener| self.is_bound(&listener.name)) {
             config.expect(key, &format!("only listener names from {}", config.describe(LISTENERS)));
         }
     }
@@ -219,7 +219,7 @@ impl Network {
         };
         let (list, announced) = self.announced();
         config.text(list)?;
-        let is_announced = |name: &str| announced.iter().any(|it| it.name == name);
+        let is_announced = |name: &str| announced.iter().any(|listener| listener.name == name);
         if self.role.is_broker() && !is_announced(&name) {
             let text =
                 format!("{} does not name a broker listener of {}.", config.describe(key), config.describe(list));
@@ -247,7 +247,7 @@ impl Network {
         let mut voters = voters.iter().filter_map(|voter| parse_voter(voter));
         let (_, port) = voters.rfind(|(voter, _)| i64::from(*voter) == id)?;
         let mut own = self.bound.iter().chain(self.advertised.iter().flatten());
-        if self.role.is_controller() && !own.any(|it| self.is_controller(it) && it.port == port) {
+        if self.role.is_controller() && !own.any(|listener| self.is_controller(listener) && listener.port == port) {
             let text = format!(
                 "{} gives this node a port that its controller listener does not have in {}. Brokers may not reach this controller.",
                 config.describe(VOTERS),
@@ -262,7 +262,7 @@ impl Network {
 
 fn parse_listeners(config: &mut Config, key: &str) -> Option<Vec<Listener>> {
     let entries = config.list(key)?;
-    let listeners: Option<Vec<_>> = entries.iter().map(|it| Listener::parse(it)).collect();
+    let listeners: Option<Vec<_>> = entries.iter().map(|entry| Listener::parse(entry)).collect();
     let Some(listeners) = listeners else {
         config.expect(key, "a comma-separated list of NAME://HOST:PORT");
         return None;

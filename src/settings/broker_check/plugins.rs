@@ -53,12 +53,12 @@ pub(super) fn check(config: &mut Config, jar_dirs: &[PathBuf]) {
 
 /// Rejects the authorizer of ZooKeeper mode on a KRaft node that has no ZooKeeper to connect it to.
 fn zookeeper_authorizer(config: &mut Config) {
-    let is = |key: &str, value: &str| config.text(key).is_some_and(|it| it == value);
+    let is = |key: &str, value: &str| config.text(key).is_some_and(|text| text == value);
     if is(AUTHORIZER, ZOOKEEPER_AUTHORIZER)
         && is("zookeeper.connect", "")
         && is("authorizer.zookeeper.url", "")
         && config.release.has_plugin(ZOOKEEPER_AUTHORIZER)
-        && Role::of(config).is_some_and(|it| it != Role::ZooKeeperBroker)
+        && Role::of(config).is_some_and(|role| role != Role::ZooKeeperBroker)
     {
         let text = format!("{} needs ZooKeeper, but this node is in KRaft mode.", config.describe(AUTHORIZER));
         config.reject(AUTHORIZER, text, USE_KRAFT_AUTHORIZER);
@@ -89,7 +89,7 @@ fn is_in_jars(class: &str, jar_dirs: &[PathBuf]) -> bool {
     let files = jar_dirs.iter().filter_map(|dir| fs::read_dir(dir).ok());
     let mut files = files.flatten().flatten().map(|file| file.path());
     files.any(|path| {
-        let is_jar = path.extension().is_some_and(|it| it == "jar") && path.is_file();
+        let is_jar = path.extension().is_some_and(|extension| extension == "jar") && path.is_file();
         let lists = |tail: Vec<u8>| memchr::memmem::find(&tail, entry.as_bytes()).is_some();
         is_jar && read_tail(&path).is_some_and(lists)
     })

@@ -9,7 +9,7 @@ const MAX_SHOWN: usize = 120;
 ///
 /// Java reads the file as Latin-1. Bytes that are valid UTF-8 are shown as the character that the editor wrote.
 pub(crate) fn visible(text: &str) -> String {
-    let bytes: Option<Vec<u8>> = text.chars().map(|it| u8::try_from(it).ok()).collect();
+    let bytes: Option<Vec<u8>> = text.chars().map(|character| u8::try_from(character).ok()).collect();
     let decoded = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
     let mut shown = String::new();
     let mut characters = decoded.as_deref().unwrap_or(text).chars();
@@ -34,7 +34,7 @@ pub(super) fn is_plain(character: char) -> bool {
 /// Returns the likely reason why a value is rejected, as advice.
 pub(super) fn likely_mistake(value: &str) -> Option<&'static str> {
     let number_then = |is_suffix: fn(&str) -> bool| {
-        let suffix = value.trim_start_matches(|it: char| it.is_ascii_digit());
+        let suffix = value.trim_start_matches(|character: char| character.is_ascii_digit());
         suffix.len() < value.len() && !suffix.is_empty() && is_suffix(suffix.trim_start())
     };
     if !value.chars().all(is_plain) {
@@ -52,7 +52,7 @@ pub(super) fn likely_mistake(value: &str) -> Option<&'static str> {
         )
     } else if number_then(|suffix| suffix.starts_with(['.', 'e', 'E']) && suffix.contains(['e', 'E'])) {
         Some("Write the number in full, without an exponent. In a Helm chart, put it in quotes.")
-    } else if number_then(|suffix| suffix.chars().all(|it| it.is_ascii_alphabetic())) {
+    } else if number_then(|suffix| suffix.chars().all(|character| character.is_ascii_alphabetic())) {
         Some("Write a plain number in the unit of the key: Kafka does not accept a unit after it.")
     } else {
         None

@@ -33,7 +33,7 @@ fn wrong_type(kind: Type, value: &str) -> Option<String> {
         let digits = value.trim_start_matches(['+', '-']);
         match fits {
             Some(true) => None,
-            _ if !digits.is_empty() && digits.bytes().all(|it| it.is_ascii_digit()) => {
+            _ if !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) => {
                 Some(format!("a whole number from {min} to {max}"))
             }
             _ => Some("a whole number".to_owned()),
@@ -63,18 +63,18 @@ fn broken_rule(key: &Key, value: &str) -> Option<String> {
     let rule = |name, broken: &dyn Fn(&str) -> Option<String>| broken(key.rule(name)?);
     rule("range", &|ranges| outside(ranges, value))
         .or_else(|| rule("not-empty", &|_| value.is_empty().then(|| "a value that is not empty".to_owned())))
-        .or_else(|| rule("in", &|valid| each(&|it| valid.split(',').any(|of| of == it), one_of(valid))))
+        .or_else(|| rule("in", &|valid| each(&|element| valid.split(',').any(|of| of == element), one_of(valid))))
         .or_else(|| {
             rule("in-any-case", &|valid| {
-                each(&|it| valid.split(',').any(|of| of.eq_ignore_ascii_case(it)), one_of(valid))
+                each(&|element| valid.split(',').any(|of| of.eq_ignore_ascii_case(element)), one_of(valid))
             })
         })
-        .or_else(|| rule("no-empty-entry", &|_| each(&|it| !it.is_empty(), "not empty".to_owned())))
-        .or_else(|| rule("voters", &|_| each(&|it| parse_voter(it).is_some(), "ID@HOST:PORT".to_owned())))
-        .or_else(|| rule("addresses", &|_| each(&|it| parse_port(it).is_some(), "HOST:PORT".to_owned())))
+        .or_else(|| rule("no-empty-entry", &|_| each(&|element| !element.is_empty(), "not empty".to_owned())))
+        .or_else(|| rule("voters", &|_| each(&|element| parse_voter(element).is_some(), "ID@HOST:PORT".to_owned())))
+        .or_else(|| rule("addresses", &|_| each(&|element| parse_port(element).is_some(), "HOST:PORT".to_owned())))
         .or_else(|| {
             rule("version", &|valid| {
-                let is_valid = |it: &str| valid.split(',').any(|of| of == short_version(it));
+                let is_valid = |version: &str| valid.split(',').any(|of| of == short_version(version));
                 each(&is_valid, "a protocol version that this release knows".to_owned())
             })
         })
@@ -123,7 +123,7 @@ fn parse_double(value: &str) -> Option<f64> {
         return HEXADECIMAL.as_ref()?.is_match(unsigned).then_some(f64::NAN);
     }
     let decimal = value.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(value);
-    let is_decimal = |it: char| it.is_ascii_digit() || "+-.eE".contains(it);
+    let is_decimal = |character: char| character.is_ascii_digit() || "+-.eE".contains(character);
     decimal.chars().all(is_decimal).then(|| decimal.parse().ok())?
 }
 
@@ -138,14 +138,14 @@ pub(super) fn split_list(value: &str) -> Vec<&str> {
 
 pub(super) fn is_class_name(name: &str) -> bool {
     name.split('.').all(|part| {
-        let is_letter = |it: char| it.is_ascii_alphabetic() || it == '_' || it == '$';
-        part.starts_with(is_letter) && part.chars().all(|it| is_letter(it) || it.is_ascii_digit())
+        let is_letter = |character: char| character.is_ascii_alphabetic() || character == '_' || character == '$';
+        part.starts_with(is_letter) && part.chars().all(|character| is_letter(character) || character.is_ascii_digit())
     })
 }
 
 /// Returns whether Kafka accepts the characters of a host name or an IP address.
 pub(super) fn is_host(host: &str) -> bool {
-    host.chars().all(|it| it.is_ascii_alphanumeric() || "-%._:".contains(it))
+    host.chars().all(|character| character.is_ascii_alphanumeric() || "-%._:".contains(character))
 }
 
 /// Splits `HOST:PORT`. The host loses the brackets of an IPv6 address.
@@ -153,7 +153,10 @@ pub(super) fn split_address(address: &str) -> Option<(&str, u16)> {
     let (host, port) = address.rsplit_once(':')?;
     let host = host.strip_prefix('[').unwrap_or(host);
     let host = host.strip_suffix(']').unwrap_or(host);
-    let port = port.parse().ok().filter(|_| !port.starts_with('+'))?;
+    if port.starts_with('+') {
+return None;
+}
+let port = port.parse().ok()?;
     is_host(host).then_some((host, port))
 }
 

@@ -31,7 +31,8 @@ pub(crate) fn apply_overrides<'a>(
     overrides: impl IntoIterator<Item = (&'a str, &'a str)>,
 ) -> Result<LogConfig, (String, String)> {
     let mut config = base;
-    let (mut segment_bytes, mut internal_segment_bytes) = (None, None);
+    let mut segment_bytes = None;
+    let mut internal_segment_bytes = None;
     for (key, value) in overrides {
         let value = value.trim();
         let number = |at_least: i32| match value.parse::<i32>() {

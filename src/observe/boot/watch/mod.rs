@@ -115,7 +115,7 @@ impl BootWatch {
         );
         Self {
             // The start time of this process is irrelevant to a log that may be another broker's.
-            began_ms: process.filter(|_| origin == Origin::Own).and_then(|life| life.began_ms(Path::new(PROC))),
+            began_ms: if origin == Origin::Own { process.and_then(|life| life.began_ms(Path::new(PROC))) } else { None },
             process,
             events: told_by,
             boots: Boots::default(),
@@ -211,7 +211,7 @@ impl BootWatch {
     pub(crate) fn poll(&mut self, now: Timestamp, timeout: Duration) -> io::Result<Option<BootReport>> {
         let proc = Path::new(PROC);
         // Check the process before reading the log, so that the last lines of a process that has exited are not missed.
-        let own = self.process.filter(|_| self.origin == Origin::Own);
+        let own = if self.origin == Origin::Own { self.process } else { None };
         let is_running = own.map(|life| life.is_running(proc));
         let before = self.read_threads(is_running);
         self.threads.seen.mark();
@@ -377,7 +377,7 @@ impl BootWatch {
         let new = boot.troubles.get(self.reported.troubles..);
         let mut new = new.unwrap_or_default().to_vec();
         // After loading, the broker appends again, so file sizes no longer show what was truncated.
-        if let Some(meter) = self.meter.as_ref().filter(|_| boot.phase <= BootPhase::Loading) {
+        if boot.phase <= BootPhase::Loading && let Some(meter) = &self.meter {
             let root = self.process.map(|life| life.root(Path::new(PROC)));
             for trouble in &mut new {
                 trouble.cut_bytes = cut_bytes(trouble, meter, root.as_deref());

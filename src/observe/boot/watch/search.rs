@@ -17,14 +17,14 @@ impl BootWatch {
     /// Returns what the log shows about a broker that was up.
     pub(crate) fn symptoms(&mut self) -> Option<&Symptoms> {
         // Such lines show neither a step of a startup nor a failure, so a startup would be a guess.
-        let is_routine = self.boot().is_some_and(|it| {
-            it.phase == BootPhase::Starting
-                && it.incarnation.is_none()
-                && it.refused == 0
-                && it.end_if_gone() == BootEnd::Killed
+        let is_routine = self.boot().is_some_and(|boot| {
+            boot.phase == BootPhase::Starting
+                && boot.incarnation.is_none()
+                && boot.refused == 0
+                && boot.end_if_gone() == BootEnd::Killed
         });
         match &mut self.events {
-            EventSource::Log(log) => Some(log.symptoms()).filter(|it| it.is_serving || is_routine),
+            EventSource::Log(log) => Some(log.symptoms()).filter(|symptoms| symptoms.is_serving || is_routine),
             EventSource::Signs(_) => None,
         }
     }
@@ -32,7 +32,7 @@ impl BootWatch {
     /// Switches to a better log.
     pub(super) fn search_log(&mut self) {
         let has_ended = self.boot().is_some_and(|boot| boot.end.is_some());
-        let search = self.search.as_mut().filter(|it| it.is_due() && !has_ended);
+        let search = self.search.as_mut().filter(|search| search.is_due() && !has_ended);
         let Some((search, process)) = search.zip(self.process) else {
             return;
         };

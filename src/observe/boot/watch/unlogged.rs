@@ -27,10 +27,13 @@ impl BootWatch {
 
     /// Takes the recovery threads as the beginning of the loading, and an open client port as the end of the startup.
     pub(super) fn add_unlogged(&mut self) {
-        let phase = self.boot().map(|it| it.phase);
+        let phase = self.boot().map(|boot| boot.phase);
         let is_due = self.signs.last.as_ref().is_none_or(|(at, _)| at.elapsed() >= INTERVAL);
         let is_wanted = self.no_log().is_none() && !self.signs.ports.is_empty() && phase != Some(BootPhase::Ended);
-        let Some(process) = self.process.filter(|_| is_due && is_wanted) else {
+        if !is_due || !is_wanted {
+return;
+}
+let Some(process) = self.process else {
             return;
         };
         let seen = if self.threads.seen.alive() > 0 {
@@ -41,7 +44,7 @@ impl BootWatch {
         // The log gets one interval to report a change itself, or an error such as that of a second listener.
         let is_settled =
             self.signs.last.replace((Instant::now(), seen.clone())).is_none_or(|(_, before)| before == seen);
-        if let Some(event) = seen.filter(|_| is_settled) {
+        if is_settled && let Some(event) = seen {
             if phase.is_none() {
                 (self.boots, self.signs.is_only_source) = (Boots::default(), true);
             }

@@ -10,7 +10,7 @@ impl Boot {
     /// Returns why the startup hangs; `None` if the log shows no hang.
     pub(crate) fn hang(&self) -> Option<String> {
         let is_waiting = self.phase == BootPhase::Starting;
-        self.failure.hang(&self.troubles).filter(|_| is_waiting)
+        if is_waiting { self.failure.hang(&self.troubles) } else { None }
     }
 
     /// Returns the first fatal error, including one after the broker had started.
@@ -80,7 +80,7 @@ impl Boot {
     /// Returns the time of the first fatal error.
     pub(crate) fn fatal_at(&self) -> Option<LineTime> {
         let mut troubles = self.troubles.iter();
-        Some(troubles.find(|it| matches!(it.event, BootEvent::Fatal(_)))?.time)
+        Some(troubles.find(|trouble| matches!(trouble.event, BootEvent::Fatal(_)))?.time)
     }
 
     pub(super) fn stop(&mut self, time: LineTime, signal: String) {
@@ -110,14 +110,17 @@ impl Boot {
     pub(super) fn retried(&mut self, time: LineTime, text: String) {
         let event = BootEvent::Error(text);
         let mut recent = self.troubles.iter_mut().skip(self.failure.survived);
-        match recent.rfind(|it| it.event == event) {
+        match recent.rfind(|trouble| trouble.event == event) {
             Some(known) => known.time = time,
             None => self.add_problem(time, event),
         }
     }
 
     pub(super) fn take_exception(&mut self, exception: String) {
-        let Some(trouble) = self.troubles.last_mut().filter(|_| self.accepts_exception) else {
+        if !self.accepts_exception {
+return;
+}
+let Some(trouble) = self.troubles.last_mut() else {
             return;
         };
         add_exception(trouble, exception);

@@ -174,7 +174,7 @@ impl Boots {
     /// Applies the next event.
     pub fn take(&mut self, timed: TimedEvent) {
         let is_start = timed.event == BootEvent::ProcessStarted;
-        if is_start || self.last().is_some_and(|it| it.is_over_before(&timed)) {
+        if is_start || self.last().is_some_and(|boot| boot.is_over_before(&timed)) {
             if let Some(boot) = self.boots.last_mut() {
                 boot.close(boot.end_if_gone());
             }
@@ -316,7 +316,7 @@ impl Boot {
             }
             BootEvent::Error(text) if text.starts_with(RAFT_CLIENT) => self.retried(time, text),
             // Kafka logs the same for each replica that a reassignment adds.
-            BootEvent::RecreatedEmpty { .. } if !self.dirs.iter().any(|it| it.offline || it.failed > 0) => {}
+            BootEvent::RecreatedEmpty { .. } if !self.dirs.iter().any(|dir| dir.offline || dir.failed > 0) => {}
             event @ (BootEvent::Cut { .. }
             | BootEvent::InvalidMessages { .. }
             | BootEvent::EmptyTried { .. }

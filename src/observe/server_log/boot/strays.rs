@@ -26,15 +26,15 @@ impl StrayFilter {
             return;
         };
         let reported = boot.troubles.iter().filter_map(stray_path);
-        let new: Vec<String> = reported.filter(|it| !self.kept.contains(*it)).cloned().collect();
+        let new: Vec<String> = reported.filter(|path| !self.kept.contains(*path)).cloned().collect();
         if new.is_empty() {
             return;
         }
         let harmless = (self.select)(new.clone());
-        self.kept.extend(new.into_iter().filter(|it| !harmless.contains(it)));
-        let stays = |it: &BootProblem| stray_path(it).is_none_or(|path| !harmless.contains(path));
+        self.kept.extend(new.into_iter().filter(|path| !harmless.contains(path)));
+        let stays = |trouble: &BootProblem| stray_path(trouble).is_none_or(|path| !harmless.contains(path));
         let survived = boot.troubles.iter().take(boot.failure.survived);
-        boot.failure.survived = survived.filter(|it| stays(it)).count();
+        boot.failure.survived = survived.filter(|trouble| stays(trouble)).count();
         boot.accepts_exception &= boot.troubles.last().is_some_and(stays);
         boot.troubles.retain(stays);
     }

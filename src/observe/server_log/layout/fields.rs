@@ -85,12 +85,15 @@ pub(super) fn are_fields(mut text: &str, mut capitalized: usize) -> bool {
 
 /// Returns the message after the leading fields, and the logger: one among them, or else `known`.
 fn skip_fields<'a>(text: &'a str, known: &'a str) -> (&'a str, &'a str) {
-    let (mut message, mut rest, mut logger) = (text, text, known);
+    let mut message = text;
+    let mut rest = text;
+    let mut logger = known;
     // Without a better candidate, the word before the last separator is the logger.
-    let (mut unsure, mut guess) = (0, "");
+    let mut unsure = 0;
+    let mut guess = "";
     for _ in 0..MAX_FIELDS {
         if let Some(value) = rest.strip_prefix("msg=").or(rest.strip_prefix("message=")) {
-            let quoted = value.strip_prefix('"').and_then(|it| it.rsplit_once('"'));
+            let quoted = value.strip_prefix('"').and_then(|rest| rest.rsplit_once('"'));
             return (quoted.map_or(value, |(value, _)| value), logger);
         }
         let (field, after) = next_field(rest);
@@ -120,8 +123,9 @@ fn kind<'a>(field: &'a str, after: &str, logger: &str) -> Kind<'a> {
     }
     let bare = field.strip_suffix(':').unwrap_or(field);
     let inner = bare.strip_prefix(['[', '(', '<', '{']);
-    if let Some(inner) = inner.and_then(|it| it.strip_suffix([']', ')', '>', '}'])) {
-        let (inner, has_colon) = (inner.trim(), bare.len() < field.len());
+    if let Some(inner) = inner.and_then(|rest| rest.strip_suffix([']', ')', '>', '}'])) {
+        let inner = inner.trim();
+        let has_colon = bare.len() < field.len();
         let name = without_line(inner);
         return if is_logger(name) && (name.contains('.') || !(has_colon || is_thread(name))) {
             Kind::Logger(name)
@@ -193,7 +197,7 @@ fn logger_last(text: &str) -> Option<(&str, &str)> {
 
 /// Drops a thread in brackets from the end of `text`.
 fn without_thread(text: &str) -> &str {
-    let split = text.strip_suffix(']').and_then(|it| it.rsplit_once(" ["));
+    let split = text.strip_suffix(']').and_then(|rest| rest.rsplit_once(" ["));
     match split {
         Some((front, name)) if is_thread(name) || logger_last(front).is_some() => front,
         _ => text,

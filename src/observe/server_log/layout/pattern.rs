@@ -30,7 +30,8 @@ pub(super) fn standard(line: &str) -> Option<(LineTime, LogLine<'_>)> {
 /// Splits a line that has a level in capitals and no time.
 pub(in crate::observe::server_log) fn without_time(line: &str) -> Option<LogLine<'_>> {
     let (_, word) = find_level(line)?;
-    let (front, rest) = (line.get(..word.start)?, after_field(line.get(word.end..)?));
+    let front = line.get(..word.start)?;
+    let rest = after_field(line.get(word.end..)?);
     let level = Level::parse(line.get(word)?)?;
     java_line(front).is_none().then(|| parts("", level, front, rest.trim_end()))
 }
@@ -42,7 +43,8 @@ fn parts<'a>(time: &'a str, level: Level, front: &'a str, rest: &'a str) -> LogL
 
 fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
     let (level, word) = find_level(line).or_else(|| last_level(line))?;
-    let (front, rest) = (line.get(..word.start)?, after_field(line.get(word.end..)?));
+    let front = line.get(..word.start)?;
+    let rest = after_field(line.get(word.end..)?);
     let before = time::all(head(front)).last();
     if !rest.is_empty() && java_line(front).is_some() {
         return None;
@@ -51,7 +53,8 @@ fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
         && (at.0 >= DAY_MS || before.is_none())
         && are_fields(rest.get(..range.start)?, 0)
     {
-        let (time, after) = (rest.get(range.clone())?, after_field(rest.get(range.end..)?));
+        let time = rest.get(range.clone())?;
+        let after = after_field(rest.get(range.end..)?);
         if !after.is_empty() {
             // A collector may put its own level before the whole line.
             let (level, after) = match find_level(after).filter(|(_, word)| word.start <= 1) {
@@ -70,7 +73,8 @@ fn any_order(line: &str) -> Option<(LineTime, LogLine<'_>)> {
         return Some((at, parts(rest.get(range)?, level, front, message)));
     }
     let (at, range) = before?;
-    let (time, between) = (front.get(range.clone())?, after_field(front.get(range.end..)?));
+    let time = front.get(range.clone())?;
+    let between = after_field(front.get(range.end..)?);
     if front.ends_with(['[', '(']) && are_fields(rest, 0) && !are_fields(between, 0) {
         // The level is in brackets after the message.
         return Some((at, parts(time, level, rest, before_field(between))));
@@ -95,7 +99,8 @@ pub(super) fn find_level(line: &str) -> Option<(Level, Range<usize>)> {
         let Some(level) = Level::parse_any_case(word) else {
             continue;
         };
-        let (before, after) = (head.get(..range.start)?, line.get(range.end..)?);
+        let before = head.get(..range.start)?;
+        let after = line.get(range.end..)?;
         let starts = before.is_empty()
             || before.ends_with([' ', '\t', '[', '(', '<', '|', ';', ',', '/', ':', '=', ']'])
             || before.ends_with("=\"");

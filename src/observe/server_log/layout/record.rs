@@ -121,7 +121,7 @@ impl Record {
         }
         let of_keys = EXCEPTION.iter().filter_map(|(class, message)| Some((self.get(class)?, self.get(message))));
         let thrown = std::iter::successors(self.get("thrown"), |thrown| thrown.get("cause"));
-        let thrown = thrown.filter_map(|it| Some((it.get("name")?, it.get("message"))));
+        let thrown = thrown.filter_map(|exception| Some((exception.get("name")?, exception.get("message"))));
         let mut trace = String::new();
         for (class, message) in of_keys.chain(thrown) {
             trace.push_str(if trace.is_empty() { "" } else { "\nCaused by: " });

@@ -99,7 +99,8 @@ fn day(year: i64, month: i64, day: i64) -> Option<i64> {
 /// Returns the ms since midnight. `digits` are two of the minutes and two of the seconds.
 fn clock(hours: i64, digits: &[u8]) -> Option<i64> {
     let digits = number(digits)?;
-    let (minutes, seconds) = (digits / 100, digits % 100);
+    let minutes = digits / 100;
+    let seconds = digits % 100;
     (hours < 24 && minutes < 60 && seconds <= 60).then_some(((hours * 60 + minutes) * 60 + seconds) * 1000)
 }
 

@@ -108,13 +108,12 @@ impl Unwrapper {
 
     fn emit(&mut self, time: LineTime, line: LogLine<'_>, sink: Sink<'_>) {
         self.is_date_inferred = time.0 < DAY_MS;
-        let time = match self.previous.filter(|_| self.is_date_inferred) {
-            Some(previous) => {
+        let time = if self.is_date_inferred && let Some(previous) = self.previous {
                 let earliest = previous.0 - MAX_STEP_BACK_MS;
                 LineTime(earliest + (time.0 - earliest).rem_euclid(DAY_MS))
-            }
-            None => time,
-        };
+} else {
+time
+};
         self.previous = Some(time);
         sink(Entry::Line(time, line));
     }
@@ -219,7 +218,8 @@ impl Unwrapper {
             return false;
         };
         self.cut += u64::from(record.is_omitted());
-        let (time, level) = (record.time(), record.level());
+        let time = record.time();
+        let level = record.level();
         let wraps_lines = self.levels.get_mut(outer.depth).is_some_and(|wrapping| {
             wrapping.wraps_lines |= record.message().and_then(pattern::standard).is_some();
             wrapping.wraps_lines
