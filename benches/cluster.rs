@@ -61,7 +61,8 @@ fn measure(layout: Layout) {
     println!(
         "  {samples} samples: median {median} kB (target {SAMPLE_TARGET_KB} kB), mean {mean} kB, largest {largest} kB"
     );
-    let whole = cluster.script().exchanges.iter().filter(|exchange| exchange.api == METADATA && exchange.is_for_all).count();
+    let whole =
+        cluster.script().exchanges.iter().filter(|exchange| exchange.api == METADATA && exchange.is_for_all).count();
     println!("  requests for the metadata of all topics: {whole}");
     terminal.type_keys("q");
     terminal.end();

@@ -43,7 +43,11 @@ impl<'a> ForecastInput<'a> {
             history,
             began: report.began,
             now: report.at,
-            left: if report.phase <= BootPhase::Loading { report.progress.and_then(|progress| progress.left) } else { None },
+            left: if report.phase <= BootPhase::Loading {
+                report.progress.and_then(|progress| progress.left)
+            } else {
+                None
+            },
             offline: offline(report, reads),
         }
     }
@@ -191,8 +195,10 @@ pub(crate) fn recovery_killer(history: &History) -> Option<String> {
 
 /// Returns the next limit of a startup whose end is unknown. One earlier startup is enough, because a pod keeps no more.
 fn possible_kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
-    if prospect.left.is_some() { return None; }
-let began = prospect.began?;
+    if prospect.left.is_some() {
+        return None;
+    }
+    let began = prospect.began?;
     let limit = limit(prospect.history, 1)?;
     // Only the progress of the last startup shows how long a whole one takes.
     let needs = prospect.history.failed.last().and_then(|last| {

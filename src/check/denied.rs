@@ -45,7 +45,7 @@ impl Denials {
         }
         let path = problem.dir.as_ref().zip(problem.partition.as_ref()).map(|(dir, name)| dir.join(name));
         let is_stray = problem.finding.code == FindingCode::StrayPartition;
-let metadata_log = if is_stray { self.metadata_log.as_ref() } else { None };
+        let metadata_log = if is_stray { self.metadata_log.as_ref() } else { None };
         path.and_then(|path| self.partitions.get(&path)).or(metadata_log).map(String::as_str)
     }
 
@@ -60,9 +60,12 @@ let metadata_log = if is_stray { self.metadata_log.as_ref() } else { None };
             false
         });
         for (dir, errors) in errors {
-            let is_reported = problems.iter().any(|problem| problem.kind == ProblemKind::Permissions && problem.dir == dir);
-            if is_reported { continue; }
-let Some(first) = errors.first() else {
+            let is_reported =
+                problems.iter().any(|problem| problem.kind == ProblemKind::Permissions && problem.dir == dir);
+            if is_reported {
+                continue;
+            }
+            let Some(first) = errors.first() else {
                 continue;
             };
             let problem = Problem::of_finding(&unknown(first, errors.len() - 1), dir.as_deref());

@@ -58,7 +58,8 @@ fn problems(facts: &CheckFacts) -> Vec<Problem> {
     let mut problems = judge_rules(&facts.by_rules, evidence);
     if let Some(scan) = &facts.scan {
         let origin = Origin::Scan { is_stopped: facts.broker == BrokerState::Stopped };
-        let found = scanned_problems(scan, &problems).into_iter().filter(|problem| !is_covered_elsewhere(problem, evidence));
+        let found =
+            scanned_problems(scan, &problems).into_iter().filter(|problem| !is_covered_elsewhere(problem, evidence));
         problems.extend(found.chain(facts.on_host.iter().cloned()).map(|problem| settle(problem, origin, evidence)));
         evidence.denials.summarize(&mut problems);
         problems.extend(failing_disks(&problems, evidence));

@@ -126,8 +126,10 @@ impl Label {
 
     /// Returns the verdict while a job applies `plan`. Only a cleanup can run while the broker is running.
     pub(crate) fn during_job(plan: Option<&RecoveryPlan>, is_broker_running: bool) -> Self {
-        if !is_broker_running { return Self::DO_NOT_START; }
-match plan {
+        if !is_broker_running {
+            return Self::DO_NOT_START;
+        }
+        match plan {
             Some(plan) if plan.is_outside_only() => Self::DiskFilling,
             Some(plan) if plan.beside_broker => Self::DiskFull,
             _ => Self::DO_NOT_START,

@@ -218,7 +218,7 @@ impl OutlineStep {
     /// Returns the topics of a limit whose loss could not be counted. No confirmation of a route covers those.
     pub(crate) fn uncounted(&self) -> impl Iterator<Item = String> {
         let is_limit = self.task == Task::Limit;
-self.cost.lost().filter(move |entry| is_limit && entry.count.number().is_none()).map(topic_of)
+        self.cost.lost().filter(move |entry| is_limit && entry.count.number().is_none()).map(topic_of)
     }
 }
 
@@ -288,7 +288,9 @@ pub(crate) fn topic_of(entry: &LossEntry) -> String {
     if let Some(whole_topic) = entry.partition.strip_suffix("-*") {
         return whole_topic.to_owned();
     }
-    DirName::parse(&entry.partition).partition().map_or_else(|| entry.partition.clone(), |partition| partition.topic.clone())
+    DirName::parse(&entry.partition)
+        .partition()
+        .map_or_else(|| entry.partition.clone(), |partition| partition.topic.clone())
 }
 
 /// Checks whether the range of `outer` includes that of `entry`. An unknown offset includes every other.

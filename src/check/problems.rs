@@ -58,7 +58,9 @@ pub(crate) fn partition_problems<'a>(
             _ => is_unused,
         };
         let found = partition.findings.iter().filter(|finding| !is_reported(finding));
-        problems.extend(found.map(|finding| Problem::of_finding(finding, Some(partition.log_dir)).partition(partition.dir_name)));
+        problems.extend(
+            found.map(|finding| Problem::of_finding(finding, Some(partition.log_dir)).partition(partition.dir_name)),
+        );
     }
     problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
     problems
@@ -85,7 +87,8 @@ pub(super) fn failing_disks(problems: &[Problem], evidence: &Evidence) -> Vec<Pr
     let mut dirs: BTreeSet<&Path> = failures.filter_map(|problem| problem.dir.as_deref()).collect();
     dirs.extend(evidence.failing_dirs.iter().map(PathBuf::as_path));
     let names_disk = |problem: &&Problem| {
-        problem.finding.code == FindingCode::FailedDisk || problem.kind == ProblemKind::Evacuation && problem.partition.is_none()
+        problem.finding.code == FindingCode::FailedDisk
+            || problem.kind == ProblemKind::Evacuation && problem.partition.is_none()
     };
     for named in problems.iter().filter(names_disk) {
         dirs.retain(|dir| Some(*dir) != named.dir.as_deref());
@@ -134,7 +137,8 @@ pub(crate) enum DiskDamage {
 
 impl DiskDamage {
     pub(crate) fn of(problems: &[Problem]) -> Option<Self> {
-        let mut damaged = problems.iter().filter_map(|problem| problem.partition.as_deref().zip(problem.finding.damage));
+        let mut damaged =
+            problems.iter().filter_map(|problem| problem.partition.as_deref().zip(problem.finding.damage));
         let Some((name, damage)) = damaged.next() else {
             if let Some(short) = problems.iter().find(|problem| problem.kind == ProblemKind::RemovedHead) {
                 return short.partition.clone().map(Self::RemovedHead);

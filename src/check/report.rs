@@ -131,8 +131,11 @@ impl HostReport {
 
     /// Returns the diagnoses that the verdict and the next step do not show.
     pub(crate) fn other_diagnoses(&self) -> impl Iterator<Item = &Diagnosis> {
-        let shown =
-            self.health.as_ref().and_then(|health| health.cause.diagnosis()).filter(|diagnosis| diagnosis.step.kind == self.next_step().kind);
+        let shown = self
+            .health
+            .as_ref()
+            .and_then(|health| health.cause.diagnosis())
+            .filter(|diagnosis| diagnosis.step.kind == self.next_step().kind);
         self.diagnoses.iter().filter(move |diagnosis| Some(*diagnosis) != shown)
     }
 
@@ -154,8 +157,9 @@ impl HostReport {
 
     /// Returns a log dir whose volume lacks space.
     pub(crate) fn full_dir(&self) -> Option<&Path> {
-        let is_full =
-            |problem: &&Problem| problem.finding.code == FindingCode::NoSpace && problem.finding.severity > Severity::Routine;
+        let is_full = |problem: &&Problem| {
+            problem.finding.code == FindingCode::NoSpace && problem.finding.severity > Severity::Routine
+        };
         self.problems.iter().find(is_full)?.dir.as_deref()
     }
 

@@ -88,7 +88,8 @@ pub(crate) fn is_unreadable(problem: &Problem) -> bool {
 /// Checks whether a problem of a running broker is fatal for its next startup. Kafka deletes and renames files while
 /// they are read, so only a denied access or a disk failure counts as a read error.
 pub(crate) fn fails_next_startup(problem: &Problem) -> bool {
-    let is_lasting = problem.finding.failure().is_some_and(|failure| failure == IoFailure::DENIED || failure.is_disk_failure());
+    let is_lasting =
+        problem.finding.failure().is_some_and(|failure| failure == IoFailure::DENIED || failure.is_disk_failure());
     Impact::of(problem) == Impact::Fatal && (!is_unreadable(problem) || is_lasting)
 }
 
@@ -103,8 +104,11 @@ pub(crate) fn is_refetched(log: &PartitionPlan, loss: &LossAccount) -> bool {
         (FindingCode::OffsetsGoBack, _) if finding.position.is_none() => false,
         (_, offsets) => finding.is_cut() && offsets.is_some_and(|(first, end)| first >= end),
     };
-    let mut deleted =
-        log.findings.iter().filter(|finding| finding.severity == Severity::Loss && !finding.survives_startup()).peekable();
+    let mut deleted = log
+        .findings
+        .iter()
+        .filter(|finding| finding.severity == Severity::Loss && !finding.survives_startup())
+        .peekable();
     let mut entries = loss
         .entries
         .iter()
@@ -181,7 +185,9 @@ impl Assessment {
         let warning = |kind| warnings.iter().copied().find(|problem| problem.kind == kind);
         let main = (with(Impact::Fatal).first().map(|problem| (StartCause::Failure, *problem)))
             .or_else(|| worst_loss(with(Impact::DataLoss)))
-            .or_else(|| Some((StartCause::Unreadable, unchecked.iter().copied().find(|problem| is_unreadable(problem))?)))
+            .or_else(|| {
+                Some((StartCause::Unreadable, unchecked.iter().copied().find(|problem| is_unreadable(problem))?))
+            })
             .or_else(|| damage.first().map(|problem| (StartCause::Damage { more: damage.len() - 1 }, *problem)))
             .or_else(|| {
                 let failing = warnings.iter().find(|problem| problem.finding.code == FindingCode::FailedDisk)?;

@@ -286,10 +286,12 @@ impl<'a> AdminRun<'a> {
                 .with(&planning_options(self.context))
                 .to_string(),
         };
-        if parts.iter().all(LivePlan::limits_size) && let Some(keep) = ClusterRequest::keeping(parts) {
-return Some((true, keep.command_line().apply().with(&planning_options(self.context)).to_string()));
-}
-Some((false, restore))
+        if parts.iter().all(LivePlan::limits_size)
+            && let Some(keep) = ClusterRequest::keeping(parts)
+        {
+            return Some((true, keep.command_line().apply().with(&planning_options(self.context)).to_string()));
+        }
+        Some((false, restore))
     }
 
     /// Reports an apply that was refused or has failed.

@@ -107,9 +107,9 @@ pub(super) fn parse_seconds(text: &str) -> Result<u64, String> {
 pub(super) fn parse_whole_percent(text: &str) -> Result<u8, String> {
     let hundredths = parse_percent(text)?;
     match u8::try_from(hundredths / 100) {
-Ok(whole) if hundredths.is_multiple_of(100) => Ok(whole),
-_ => Err("expected a whole percentage, such as 90%".to_owned()),
-}
+        Ok(whole) if hundredths.is_multiple_of(100) => Ok(whole),
+        _ => Err("expected a whole percentage, such as 90%".to_owned()),
+    }
 }
 
 pub(super) fn parse_job_id(text: &str) -> Result<JobId, OpError> {

@@ -44,7 +44,8 @@ impl Security {
         }
         .unzip();
         let user = sasl.as_ref().map(|sasl| sasl.user().to_owned()).or(subject.flatten());
-        let broker_login = if options.owner.is_broker() { user.map(|user| printable(&user).into_owned()) } else { None };
+        let broker_login =
+            if options.owner.is_broker() { user.map(|user| printable(&user).into_owned()) } else { None };
         Ok(Self { tls, sasl, broker_login })
     }
 }

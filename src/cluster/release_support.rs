@@ -124,7 +124,8 @@ pub(crate) fn parse_level(feature: &str, text: &str) -> Option<i16> {
     let (release, step) = text.split_once("-IV").map_or((text, None), |(release, step)| (release, Some(step)));
     let wanted = series(release.parse().ok()?);
     let mut pairs = highest_levels(feature).windows(2);
-    let [(_, before), (_, highest)] = *pairs.find(|pair| pair.last().is_some_and(|(release, _)| *release == wanted))? else {
+    let [(_, before), (_, highest)] = *pairs.find(|pair| pair.last().is_some_and(|(release, _)| *release == wanted))?
+    else {
         return None;
     };
     let level = step.map_or(Some(highest), |step| Some(before + 1 + i16::from(step.parse::<u8>().ok()?)))?;

@@ -17,7 +17,9 @@ pub(crate) fn shown_config<'a>(key: &'a str, value: &'a str) -> &'a str {
 /// Checks whether the bytes of a record of the metadata log may be shown. Those of an unknown record may not.
 pub(crate) fn is_harmless_record(value: &[u8]) -> bool {
     match MetadataRecord::decode(value) {
-        Ok(MetadataRecord::Config(config)) => config.value.is_none_or(|value| shown_config(&config.key, &value) == value),
+        Ok(MetadataRecord::Config(config)) => {
+            config.value.is_none_or(|value| shown_config(&config.key, &value) == value)
+        }
         Ok(MetadataRecord::Other(kind)) => {
             !kind.is_unknown() && ![DELEGATION_TOKEN, SCRAM_CREDENTIAL].contains(&kind.key)
         }

@@ -91,9 +91,9 @@ pub(super) fn selected_offset(state: &State) -> Option<Offset> {
 /// Returns the log dir that is selected in the Volumes pane, if that pane is in front.
 pub(crate) fn selected_volume(state: &State) -> Option<PathBuf> {
     if state.view.pane != PaneId::Volumes {
-return None;
-}
-let facts = state.world.volumes.as_ref()?;
+        return None;
+    }
+    let facts = state.world.volumes.as_ref()?;
     let row = state.view.volumes.dir(&facts.report)?;
     Some(row.facts.dir.clone())
 }

@@ -71,8 +71,10 @@ impl DeletedSegment {
                 .then_some(Self { descriptor: Some(descriptor), ..found })
         };
         let descriptors = process.join("fd").read_dir().into_iter().flatten().flatten();
-        let by_path: BTreeMap<_, _> =
-            descriptors.filter_map(|descriptor| segment(descriptor.path())).map(|segment| (segment.last_path(), segment)).collect();
+        let by_path: BTreeMap<_, _> = descriptors
+            .filter_map(|descriptor| segment(descriptor.path()))
+            .map(|segment| (segment.last_path(), segment))
+            .collect();
         by_path.into_values().collect()
     }
 
@@ -83,7 +85,8 @@ impl DeletedSegment {
         let listed = entries.iter().filter_map(|file| Self::parse(dir, &file.name, file.stat));
         let mut all: Vec<_> = listed.chain(open.iter().filter(|segment| segment.dir == dir).cloned()).collect();
         let swaps = entries.iter().filter_map(|file| leading_offset(file.name.strip_suffix(SWAP_SUFFIX)?));
-        let first = all.iter().filter(|segment| !segment.is_renamed).map(|segment| segment.base_offset).chain(swaps).min();
+        let first =
+            all.iter().filter(|segment| !segment.is_renamed).map(|segment| segment.base_offset).chain(swaps).min();
         all.retain(|segment| {
             if segment.is_renamed {
                 return first.is_none_or(|first| segment.base_offset < first);
@@ -192,7 +195,12 @@ impl DiskView for HeldSegments {
 
     fn entries(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
         let held = self.0.range(dir.to_owned()..).map(|(_, held)| &held.segment);
-        let entry = |segment: &DeletedSegment| Listed { name: segment.name(), is_utf8: true, is_only_name: false, stat: segment.stat };
+        let entry = |segment: &DeletedSegment| Listed {
+            name: segment.name(),
+            is_utf8: true,
+            is_only_name: false,
+            stat: segment.stat,
+        };
         let held: Vec<_> = held.take_while(|segment| segment.dir == dir).map(entry).collect();
         let listed = match RealStorage.list(dir) {
             listed if held.is_empty() => return listed,

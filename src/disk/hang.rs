@@ -166,9 +166,9 @@ pub(super) fn log_dir_of(path: &Path) -> Option<PathBuf> {
 /// Returns which calls on `path` run on a helper thread, or `None` if none does.
 pub(super) fn care_of(path: &Path) -> Option<Care> {
     let care = with_watched(path, |_, care| care)?;
-if IS_HELPER.get() {
-return None;
-}
+    if IS_HELPER.get() {
+        return None;
+    }
     let is_stuck = HAS_STUCK.load(Ordering::Relaxed) && stuck_beside(path) != Ok(0);
     Some(if is_stuck { Care::Remote } else { care })
 }

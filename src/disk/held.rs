@@ -58,9 +58,9 @@ impl HolderSearch {
             let pid = process.file_name().to_str().and_then(|name| name.parse::<u32>().ok());
             let Some(pid) = pid else { continue };
             // Another krescue has a file open only while it reads it.
-if program(&process.path()) == own {
-continue;
-}
+            if program(&process.path()) == own {
+                continue;
+            }
             let mut files = Vec::new();
             for fd in entries(&process.path().join("fd")) {
                 let target = std::fs::read_link(fd.path()).unwrap_or_default();

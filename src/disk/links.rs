@@ -159,9 +159,9 @@ impl Place {
     /// Opens a file of the link's user whose mode denied that, such as a read-only snapshot. Its owner may change the mode.
     fn open_users_own(&self, error: &io::Error, flags: OFlag) -> Option<File> {
         if error.kind() != io::ErrorKind::PermissionDenied {
-return None;
-}
-let link = self.link.as_ref()?;
+            return None;
+        }
+        let link = self.link.as_ref()?;
         let mode = nix::sys::stat::Mode::empty();
         let pin = flags & OFlag::O_NOFOLLOW | OFlag::O_PATH | OFlag::O_CLOEXEC;
         let pinned = self.call(|dir, name| nix::fcntl::openat(dir, name, pin, mode)).ok()?;

@@ -140,7 +140,7 @@ fn unescape(field: &[u8]) -> Vec<u8> {
     let mut rest = field;
     while let Some((first, tail)) = rest.split_first() {
         let digits = if *first == b'\\' { tail.get(..3) } else { None };
-let octal = digits
+        let octal = digits
             .and_then(|digits| std::str::from_utf8(digits).ok())
             .and_then(|digits| u8::from_str_radix(digits, 8).ok());
         plain.push(octal.unwrap_or(*first));

@@ -41,7 +41,9 @@ impl NewOwner {
             let owner = self.of_new_file(log_dir)?;
             // Where root has taken over the top of a log dir, a partition dir still shows the broker's user.
             let parent = if owner.uid == 0 { path.parent().and_then(|dir| Ownership::of(dir).ok()) } else { None };
-            let (uid, gid) = parent.filter(|parent| parent.uid != 0).map_or((owner.uid, owner.gid), |parent| (parent.uid, parent.gid));
+            let (uid, gid) = parent
+                .filter(|parent| parent.uid != 0)
+                .map_or((owner.uid, owner.gid), |parent| (parent.uid, parent.gid));
             Ok(Ownership { uid, gid, ..owner })
         })
     }

@@ -154,7 +154,7 @@ fn writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
         let mut fds = std::fs::read_dir(process.join("fd")).ok()?.flatten();
         fds.find_map(|entry| {
             let file = file_below(&entry.path(), dirs)?;
-is_writable(&process, Path::new(&entry.file_name())).then_some(file)
+            is_writable(&process, Path::new(&entry.file_name())).then_some(file)
         })
     };
     held()?;

@@ -36,7 +36,8 @@ pub(crate) fn deletable_files(
     mut containers: ContainerData,
 ) -> Vec<OtherFile> {
     let mut files = other_files(mount, log_dirs, &mut |dir| {
-        !excluded.iter().any(|excluded_dir| excluded_dir == dir) && (containers.leads_to_own(dir) || !containers.is_foreign(dir))
+        !excluded.iter().any(|excluded_dir| excluded_dir == dir)
+            && (containers.leads_to_own(dir) || !containers.is_foreign(dir))
     });
     // A container can also mount a single file.
     files.retain(|file| !containers.is_foreign(&file.dir.join(&file.name)));

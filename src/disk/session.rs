@@ -91,8 +91,8 @@ mod tests {
             ("demo/..", [false, false]),
             ("demo-2", [false, false]),
         ] {
-            let allowed =
-                [Changed::Name, Changed::Target].map(|changed| check_inside(&folder, &root.join(path), changed).is_ok());
+            let allowed = [Changed::Name, Changed::Target]
+                .map(|changed| check_inside(&folder, &root.join(path), changed).is_ok());
             assert_eq!(allowed, expected, "{path}");
         }
     }

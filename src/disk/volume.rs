@@ -80,7 +80,7 @@ impl Volume {
     pub(crate) fn missing_mount(dir: &Path) -> Option<PathBuf> {
         let real = std::fs::canonicalize(dir).ok().or_else(|| through_link(dir)).unwrap_or_else(|| dir.to_owned());
         let mount_point = missing_mount(&read_mounts(), &real)?;
-SimulatedVolume::of(dir).is_none().then_some(mount_point)
+        SimulatedVolume::of(dir).is_none().then_some(mount_point)
     }
 
     /// Returns a key that is equal for volumes that share free space, such as subvolumes of one device.

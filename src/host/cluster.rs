@@ -66,8 +66,9 @@ pub(crate) struct LocalBroker<'a> {
 impl LocalBroker<'_> {
     /// Returns the addresses of the other brokers, and where they are from.
     fn way_in(&self, context: &Context, id: i32) -> (Vec<Address>, &'static str) {
-        let of =
-            |image: Option<&MetadataImage>| image.map_or_else(Vec::new, |image| peers(context, self.candidate, image, id));
+        let of = |image: Option<&MetadataImage>| {
+            image.map_or_else(Vec::new, |image| peers(context, self.candidate, image, id))
+        };
         let login = Login::of(context, Some(self.candidate), Peers::Brokers).ok();
         let listed = login.and_then(|login| Address::parse_list(login.bootstrap_servers()?).ok());
         match (listed, of(self.image)) {

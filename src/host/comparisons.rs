@@ -37,9 +37,9 @@ pub(crate) async fn compare_with_leaders(
     by: &LocalBroker<'_>,
 ) -> Comparisons {
     if !by.is_down {
-return Comparisons::new();
-}
-let Some(broker) = by.node_id else {
+        return Comparisons::new();
+    }
+    let Some(broker) = by.node_id else {
         return Comparisons::new();
     };
     let history_of = read_histories(by.disk, by.log_dirs);
@@ -89,9 +89,9 @@ async fn ask(
     });
     let mut all: Comparisons = all.collect();
     loop {
-        let questions = all
-            .iter()
-            .filter_map(|(partition, comparison)| Some(EpochRequest { epoch: comparison.question()?, partition: partition.clone() }));
+        let questions = all.iter().filter_map(|(partition, comparison)| {
+            Some(EpochRequest { epoch: comparison.question()?, partition: partition.clone() })
+        });
         let questions: Vec<_> = questions.collect();
         if questions.is_empty() {
             return Some(all);

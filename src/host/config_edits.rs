@@ -103,11 +103,13 @@ fn compare(context: &Context, host: &Host, path: &Path) -> Option<ConfigEdits> {
             continue;
         }
         let running = entry.value.clone();
-        if entry.origin == ConfigOrigin::File && let Some(value) = &running {
-in_effect.insert(key.to_owned(), value.clone());
-} else {
-in_effect.remove(key);
-}
+        if entry.origin == ConfigOrigin::File
+            && let Some(value) = &running
+        {
+            in_effect.insert(key.to_owned(), value.clone());
+        } else {
+            in_effect.remove(key);
+        }
         // Only a config provider knows what such a value stands for.
         if !in_file.as_ref().is_some_and(|text| text.contains("${")) {
             edits.push(ConfigEdit { key, kind: definition.kind, in_file, running });
@@ -122,13 +124,15 @@ pub(crate) async fn broker_settings(client: &Client, id: i32) -> Option<BTreeMap
     let resources = [ConfigResource::Broker(id)];
     let mut answers = client.configs(Recipient::Broker(id), &resources, &[]).await.ok()?;
     let settings = answers.pop_first()?.1.ok()?;
-client.unconfirmed().is_none().then_some(settings)
+    client.unconfirmed().is_none().then_some(settings)
 }
 
 fn differs(key: &str, definition: &Key, in_file: Option<&str>, entry: &ConfigEntry) -> bool {
     let canonical = |text: &str| -> BTreeSet<String> {
         let items = text.split(',').map(str::trim).filter(|part| !part.is_empty());
-        items.map(|part| part.parse::<f64>().map_or_else(|_| part.to_lowercase(), |number| number.to_string())).collect()
+        items
+            .map(|part| part.parse::<f64>().map_or_else(|_| part.to_lowercase(), |number| number.to_string()))
+            .collect()
     };
     let is_other = |value: Option<&str>| {
         canonical(value.unwrap_or_default()) != canonical(entry.value.as_deref().unwrap_or_default())

@@ -50,9 +50,9 @@ impl LastRelease {
             candidate.broker.log_dirs.value.first().filter(|dir| dir.starts_with(docker_dir(root)))?;
             let mut versions = image_versions(root).into_iter().filter(fits);
             let only = versions.next()?;
-if versions.next().is_some() {
-return None;
-}
+            if versions.next().is_some() {
+                return None;
+            }
             Some(exact(only, "no other image of Docker fits the log dirs"))
         };
         let of_metadata = || {
@@ -70,15 +70,19 @@ return None;
 fn logged(candidate: &Candidate, launch: &Launch) -> Option<KafkaVersion> {
     let run = LastRun::read(launch.server_log()?).ok()??;
     let version = run.version?;
-let mut ours = candidate.broker.log_dirs.value.iter().map(|dir| launch.as_seen_by_broker(dir));
+    let mut ours = candidate.broker.log_dirs.value.iter().map(|dir| launch.as_seen_by_broker(dir));
     let is_ours = ours.any(|dir| run.log_dirs.iter().any(|named| dir == Path::new(named)));
-is_ours.then_some(version)
+    is_ours.then_some(version)
 }
 
 impl Host {
     /// Checks whether what is known of the broker's version leaves no other result than that of `plan`.
     pub(crate) fn settles_version_of(&self, plan: &RecoveryPlan) -> bool {
-        let needs_patch = || plan.partitions().flat_map(|partition| &partition.findings).any(|finding| PATCH_DEPENDENT.contains(&finding.code));
+        let needs_patch = || {
+            plan.partitions()
+                .flat_map(|partition| &partition.findings)
+                .any(|finding| PATCH_DEPENDENT.contains(&finding.code))
+        };
         let is_enough = |last: &LastRelease| last.is_exact || !needs_patch();
         self.version.version == plan.kafka_version
             && (self.version.basis != VersionBasis::Assumed || self.last_release.as_ref().is_some_and(is_enough))

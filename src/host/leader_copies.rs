@@ -80,7 +80,8 @@ async fn ask(
 /// check. Until then, a search for the oldest record looks only in the first segment and finds nothing.
 async fn find_deleted(client: &Client, leader: i32, copies: &mut [(TopicPartition, LeaderCopy)]) -> Option<()> {
     // A search below the local start would read remote storage.
-    let has_deleted = |copy: &LeaderCopy| copy.log_start > Offset(0) && copy.log_start == copy.local_start && copy.bytes > 0;
+    let has_deleted =
+        |copy: &LeaderCopy| copy.log_start > Offset(0) && copy.log_start == copy.local_start && copy.bytes > 0;
     let mut largest: Vec<_> = copies.iter_mut().filter(|candidate| has_deleted(&candidate.1)).collect();
     largest.first()?;
     largest.order_by_key(|candidate| Reverse(candidate.1.bytes));

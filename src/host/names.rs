@@ -31,7 +31,8 @@ pub(crate) fn select_on_host(
 ) -> Result<(), OpError> {
     let candidate = only_candidate(find_candidates(context)?)?;
     let dirs = check_answering(&candidate.broker.log_dirs)?.usable;
-    let exists = |partition: &TopicPartition| dirs.iter().any(|dir| RealStorage.stat(&dir.join(partition.to_string())).is_ok());
+    let exists =
+        |partition: &TopicPartition| dirs.iter().any(|dir| RealStorage.stat(&dir.join(partition.to_string())).is_ok());
     let on_host = std::cell::LazyCell::new(|| partitions_in(&dirs));
     let argument = |partition: &TopicPartition| format!("{}:{}", partition.topic, partition.partition);
     let mut arguments: Vec<_> = selected.iter().map(argument).collect();

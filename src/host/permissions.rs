@@ -51,8 +51,12 @@ impl Host {
     /// Returns what krescue may not read of the places that `problems` are about.
     pub(crate) fn denials(&self, problems: &[Problem]) -> Denials {
         let mut denials = self.user_denials();
-        add_denials(&mut denials, problems.iter().filter_map(|problem| problem.dir.as_deref().zip(problem.partition.as_deref())));
-        if !denials.is_broker_user && problems.iter().any(|problem| problem.finding.code == FindingCode::StrayPartition) {
+        add_denials(
+            &mut denials,
+            problems.iter().filter_map(|problem| problem.dir.as_deref().zip(problem.partition.as_deref())),
+        );
+        if !denials.is_broker_user && problems.iter().any(|problem| problem.finding.code == FindingCode::StrayPartition)
+        {
             let own = self.candidate.broker.metadata_log_dir.iter().map(|dir| &dir.value);
             denials.metadata_log =
                 own.chain(&self.log_dirs).find_map(|dir| listing_denied(&dir.join(METADATA_LOG_DIR)));
@@ -64,9 +68,9 @@ impl Host {
 /// Adds to `denials` the dirs that krescue may not list, among the `partitions` that have findings.
 pub(crate) fn add_denials<'a>(denials: &mut Denials, partitions: impl Iterator<Item = (&'a Path, &'a str)>) {
     if denials.is_broker_user {
-return;
-}
-let paths: BTreeSet<_> = partitions.map(|(dir, name)| dir.join(name)).collect();
+        return;
+    }
+    let paths: BTreeSet<_> = partitions.map(|(dir, name)| dir.join(name)).collect();
     denials.partitions.extend(paths.into_iter().filter_map(|path| Some((path.clone(), listing_denied(&path)?))));
 }
 

@@ -113,7 +113,8 @@ impl Host {
             return Some(ScanStore::unwritable(&dir.value, spec.reading, spec.records_damage));
         }
         let mut store = ScanStore::new(&dir.value, spec.reading, |log_dir| !has_disk_errors(log_dir));
-        let has_saved_scans = || self.log_dirs.iter().any(|log_dir| !SavedFolders::find(&dir.value, log_dir).is_empty());
+        let has_saved_scans =
+            || self.log_dirs.iter().any(|log_dir| !SavedFolders::find(&dir.value, log_dir).is_empty());
         let had_disk_error = || *self.reads.had_disk_error.get_or_init(|| stopped_with_disk_error(self));
         if spec.reading == Reading::AsBoot && has_saved_scans() {
             let read = || logged_truncations(&server_logs(self), self.candidate.unit.as_deref());

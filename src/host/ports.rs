@@ -304,7 +304,10 @@ impl OwnController {
             let is_named = |listener: &Listener<'_>| listener.name.eq_ignore_ascii_case(name);
             listeners.iter().any(is_named).then(|| address.to_owned())
         });
-        Self { advertised: advertised.collect(), bound: listeners.iter().map(|listener| listener.address.to_owned()).collect() }
+        Self {
+            advertised: advertised.collect(),
+            bound: listeners.iter().map(|listener| listener.address.to_owned()).collect(),
+        }
     }
 
     /// Checks whether a connection to `address` would reach this node's controller once it runs.
@@ -315,7 +318,8 @@ impl OwnController {
         }
         // Only an address of this host can be bound. Port 0 keeps the controller's port free.
         let is_local = |ip| network::try_bind((ip, 0)).is_ok();
-        let resolve = |text: &str| Address::parse(text).map_or_default(|address| network::resolve(&address.host, address.port));
+        let resolve =
+            |text: &str| Address::parse(text).map_or_default(|address| network::resolve(&address.host, address.port));
         self.bound.iter().any(|bound| {
             let wildcard = parse(bound).filter(|(ip, _)| ip.is_unspecified());
             resolve(address).iter().any(|socket| match wildcard {

@@ -136,7 +136,8 @@ impl Host {
     /// Checks whether intact metadata shows no other broker.
     pub(crate) fn is_only_broker(&self) -> bool {
         let topics = self.topics();
-topics.damage.is_none() && topics.image.as_ref().is_some_and(|image| image.brokers().all(|(id, _)| Some(id) == self.node_id()))
+        topics.damage.is_none()
+            && topics.image.as_ref().is_some_and(|image| image.brokers().all(|(id, _)| Some(id) == self.node_id()))
     }
 
     /// Returns a function that reads the commits of the consumer groups on its first call. Without `reach`, no batch may

@@ -75,9 +75,9 @@ impl Host {
             finding.next = format!("{} {}", finding.next, general_step());
         }
         if self.context.command_config.is_some() {
-return finding;
-}
-let config = self.candidate.broker.path.as_ref();
+            return finding;
+        }
+        let config = self.candidate.broker.path.as_ref();
         let Some(file) = config.and_then(|path| client_properties_beside(path, None)) else {
             return finding;
         };

@@ -329,9 +329,9 @@ impl Candidate {
 /// Returns the metadata log in the metadata log dir, else in any log dir.
 fn metadata_dir(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<PathBuf> {
     let own = match &candidate.broker.metadata_log_dir {
-Some(dir) if candidate.has_configured_log_dirs() => Some(&dir.value),
-_ => None,
-};
+        Some(dir) if candidate.has_configured_log_dirs() => Some(&dir.value),
+        _ => None,
+    };
     own.into_iter().chain(log_dirs).map(|dir| dir.join(METADATA_DIR)).find(|dir| crate::disk::is_answering_dir(dir))
 }
 

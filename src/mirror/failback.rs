@@ -97,7 +97,9 @@ pub(super) fn failback_step(facts: &Facts, flow: &Flow, positions: &[FailoverPos
         !is_remote && !flow.policy.is_heartbeats(topic)
     });
     let mut excluded = written.clone();
-    excluded.retain(|topic| reverse.is_some_and(|reverse| matches!(reverse.filter_topic(topic), FilterResult::Excluded { .. })));
+    excluded.retain(|topic| {
+        reverse.is_some_and(|reverse| matches!(reverse.filter_topic(topic), FilterResult::Excluded { .. }))
+    });
     if !excluded.is_empty() {
         notes.push(format!("its topics.exclude excludes {}", list(&excluded)));
     }
@@ -139,7 +141,9 @@ pub(super) fn failback_step(facts: &Facts, flow: &Flow, positions: &[FailoverPos
 /// needs adding.
 fn topics_value(reverse: Option<&Flow>, written: &BTreeSet<&str>) -> Option<String> {
     let lacks = |topic: &str| {
-        reverse.is_none_or(|reverse| matches!(reverse.topics.takes(topic), FilterResult::NotIncluded | FilterResult::Unknown))
+        reverse.is_none_or(|reverse| {
+            matches!(reverse.topics.takes(topic), FilterResult::NotIncluded | FilterResult::Unknown)
+        })
     };
     let added = written.iter().filter(|topic| lacks(topic));
     let mut items: Vec<String> = added.map(|topic| topic.replace('.', "[.]")).collect();

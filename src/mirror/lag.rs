@@ -110,7 +110,8 @@ fn with_reported_failures(flow: &Flow, stored: Vec<StatusFact>) -> Vec<StatusFac
         .filter(|(key, _)| key.ends_with(FAILURE_KEY))
         .filter_map(|(_, json)| serde_json::from_str(&json.value).ok())
         .collect();
-    let failed: std::collections::BTreeSet<_> = all.iter().map(|status| (status.connector.clone(), status.task)).collect();
+    let failed: std::collections::BTreeSet<_> =
+        all.iter().map(|status| (status.connector.clone(), status.task)).collect();
     let others = stored.into_iter();
     all.extend(others.filter(|status| !failed.contains(&(status.connector.clone(), status.task))));
     all
@@ -126,8 +127,9 @@ fn tasks(flow: &Flow, target: &ClusterFacts) -> Vec<StatusFact> {
     connectors.retain(|(_, _, config)| config.get("source.cluster.alias") == Some(&flow.name.source));
     let prefix = format!("{}.", flow.name);
     let mut shared = target.statuses(|topic| !topic.starts_with("mm2-status."));
-    shared
-        .retain(|status| status.connector.starts_with(&prefix) || connectors.iter().any(|(_, name, _)| *name == status.connector));
+    shared.retain(|status| {
+        status.connector.starts_with(&prefix) || connectors.iter().any(|(_, name, _)| *name == status.connector)
+    });
     dedicated.into_iter().chain(shared).cloned().collect()
 }
 

@@ -113,10 +113,16 @@ fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
 
 fn set_groups(positions: &[FailoverPosition], set_offsets: Vec<String>) -> PromoteStep {
     let groups: BTreeSet<&str> = positions.iter().map(|failover| failover.group.as_str()).collect();
-    let without: BTreeSet<&str> =
-        positions.iter().filter(|failover| failover.position.is_none()).map(|failover| failover.group.as_str()).collect();
-    let active: BTreeSet<&str> =
-        positions.iter().filter(|failover| failover.notes.contains(&PositionNote::Active)).map(|failover| failover.group.as_str()).collect();
+    let without: BTreeSet<&str> = positions
+        .iter()
+        .filter(|failover| failover.position.is_none())
+        .map(|failover| failover.group.as_str())
+        .collect();
+    let active: BTreeSet<&str> = positions
+        .iter()
+        .filter(|failover| failover.notes.contains(&PositionNote::Active))
+        .map(|failover| failover.group.as_str())
+        .collect();
     let mut notes = vec![format!("a resume offset is known for {}", counted(groups.len() - without.len(), "group"))];
     if !without.is_empty() {
         notes.push(format!("no resume offset in some partitions: {}", list(&without)));

@@ -118,7 +118,8 @@ pub(crate) fn mount_error(root: &Path, source: &str) -> Option<String> {
     let mut last = None;
     let take = |record: &str| {
         let message = record.split_once(';').map(|(_, message)| message);
-        let is_named = |text: &str| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').any(|word| word == name);
+        let is_named =
+            |text: &str| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').any(|word| word == name);
         if message.and_then(attached_disk).is_some_and(|disk| is_on_disk(&name, disk)) {
             last = None;
         } else if let Some(message) = message.filter(|message| is_named(message) && is_error(message)) {

@@ -56,9 +56,9 @@ pub(super) fn attached_disk(text: &str) -> Option<&str> {
     let is_new = text.contains("] Attached SCSI ")
         || text.starts_with("virtio_blk ") && text.contains("-byte logical blocks") && !text.contains("new size");
     if !is_new {
-return None;
-}
-Some(text.split_once('[')?.1.split_once(']')?.0)
+        return None;
+    }
+    Some(text.split_once('[')?.1.split_once(']')?.0)
 }
 
 /// Checks whether `device` is `disk` or one of its partitions: `sdb1` of `sdb`, `loop1p1` of `loop1`.

@@ -55,7 +55,8 @@ impl StartCommand {
         let at = words.iter().position(|word| is_start(word))?;
         // A guess is good enough to look for the jars and the server log.
         let guessed: Vec<String> = words.iter().map(|word| best_guess(word)).collect();
-        let mut variables: BTreeMap<_, _> = variables.iter().map(|(name, value)| (name.clone(), best_guess(value))).collect();
+        let mut variables: BTreeMap<_, _> =
+            variables.iter().map(|(name, value)| (name.clone(), best_guess(value))).collect();
         let (before, rest) = guessed.split_at_checked(at)?;
         let run_class = before.iter().find(|word| word.contains("kafka-run-class"));
         let script = run_class.or(rest.first()).filter(|script| script.contains('/'));
@@ -73,7 +74,8 @@ impl StartCommand {
             .map(absolute)
             .or(home.map(|home| home.join("logs")));
         let arguments = words.get(at + 1..).unwrap_or_default();
-        let script_text = script.and_then(|script| read_text(&open_under(root, &absolute(script))).ok()).unwrap_or_default();
+        let script_text =
+            script.and_then(|script| read_text(&open_under(root, &absolute(script))).ok()).unwrap_or_default();
         let is_edited = adds_settings(&script_text);
         for option in jaas_option(&script_text).into_iter().chain(before.iter().map(String::as_str)) {
             if option.starts_with("-D") {
@@ -109,9 +111,9 @@ fn read_arguments<'a>(arguments: &'a [String], overrides: &mut Vec<(String, Stri
             joined => joined.strip_prefix('=')?,
         };
         if !is_known(pair) {
-return None;
-}
-let (key, value) = pair.split_once('=')?;
+            return None;
+        }
+        let (key, value) = pair.split_once('=')?;
         overrides.push((key.to_owned(), value.to_owned()));
     }
     let may_be_elsewhere = !config.starts_with('/') && !own.is_empty();
@@ -122,8 +124,11 @@ let (key, value) = pair.split_once('=')?;
 fn adds_settings(script: &str) -> bool {
     let mut lines = script.lines().map(str::trim).filter(|line| !line.starts_with('#') && !line.starts_with("echo"));
     lines.any(|line| {
-        let mut words =
-            line.split_whitespace().skip_while(|word| !is_start(word)).skip(1).take_while(|word| !word.starts_with(['#', '>']));
+        let mut words = line
+            .split_whitespace()
+            .skip_while(|word| !is_start(word))
+            .skip(1)
+            .take_while(|word| !word.starts_with(['#', '>']));
         line.contains("-override") || words.any(|word| word.trim_matches('"') != "$@")
     })
 }
@@ -146,7 +151,8 @@ pub(super) fn dirs_of_class_path(class_path: &str, absolute: &dyn Fn(&str) -> Pa
     let mut dirs = Vec::new();
     for entry in class_path.split(':').map(absolute) {
         let has_jars = entry.ends_with("*") || entry.extension().is_some_and(|extension| extension == "jar");
-        if has_jars && let Some(dir) = entry.parent()
+        if has_jars
+            && let Some(dir) = entry.parent()
             && !dirs.iter().any(|known| known == dir)
         {
             dirs.push(dir.to_owned());

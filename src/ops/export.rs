@@ -102,9 +102,9 @@ impl ExportSelection {
             }
         };
         // The current directory of a single partition is all that was asked for.
-        selection.may_lack_partitions &= replicas
-            .iter()
-            .all(|(partition, dirs)| partition.topic == target.trim_end_matches(':') || !dirs.iter().any(|replica| replica.is_current));
+        selection.may_lack_partitions &= replicas.iter().all(|(partition, dirs)| {
+            partition.topic == target.trim_end_matches(':') || !dirs.iter().any(|replica| replica.is_current)
+        });
         let log_dirs = selection.list(replicas, below_log_start)?;
         if let Some(broker) = &candidate {
             selection.mark_compacted(context, broker, &usable);

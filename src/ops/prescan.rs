@@ -160,7 +160,8 @@ pub(crate) fn run_prescan(
             }
         }
         let failures = outcome.failures.iter().map(|(dir, failure)| problem(context, dir, failure, state_dir));
-        let wrong_indexes = indexes.iter().flat_map(|check| &check.problems).filter_map(|problem| index_problem(context, problem));
+        let wrong_indexes =
+            indexes.iter().flat_map(|check| &check.problems).filter_map(|problem| index_problem(context, problem));
         on_pass(PassReport {
             time: clock::now().rfc3339(),
             partitions: outcome.partitions,

@@ -94,8 +94,11 @@ fn spare_dir(context: &Context) -> Option<PathBuf> {
     // Another user could take the name in a shared directory before the printed command runs.
     let claim = |dir: &Path| files::create_dir_all(dir, 0o700).is_ok() && PrivateDir::open(dir).is_ok();
     // After sudo, HOME may be that of another user.
-    let in_home = in_home
-        .filter(|dir| dir.ancestors().find_map(|ancestor| ancestor.metadata().ok()).is_some_and(|metadata| metadata.uid() == geteuid().as_raw()));
+    let in_home = in_home.filter(|dir| {
+        dir.ancestors()
+            .find_map(|ancestor| ancestor.metadata().ok())
+            .is_some_and(|metadata| metadata.uid() == geteuid().as_raw())
+    });
     let mut all = Pod::of_session().map(Pod::temporary_state_dir).into_iter().chain(in_home).chain(shared);
     all.find(|dir| is_usable(dir) && claim(dir))
 }
@@ -118,15 +121,22 @@ fn current_command_with(state_dir: &Path) -> String {
 pub(crate) fn default_in_pod(context: &Context) -> Option<Sourced<PathBuf>> {
     static CHOSEN: OnceLock<PathBuf> = OnceLock::new();
     let pod = Pod::of_session()?;
-if !is_default(context) { return None; }
+    if !is_default(context) {
+        return None;
+    }
     let choose = || {
-        let brokers = SearchResult::to_check(context).unwrap_or_default().candidates.into_iter().map(|candidate| candidate.broker);
-        let dirs = brokers.flat_map(|broker| broker.log_dirs.value.into_iter().chain(broker.metadata_log_dir.map(|dir| dir.value)));
+        let brokers = SearchResult::to_check(context)
+            .unwrap_or_default()
+            .candidates
+            .into_iter()
+            .map(|candidate| candidate.broker);
+        let dirs = brokers
+            .flat_map(|broker| broker.log_dirs.value.into_iter().chain(broker.metadata_log_dir.map(|dir| dir.value)));
         let temporary = pod.temporary_state_dir();
         match pod.lasting_state_dir(&dirs.collect::<Vec<_>>()) {
-Some(lasting) if !has_changes(&temporary) => lasting,
-_ => temporary,
-}
+            Some(lasting) if !has_changes(&temporary) => lasting,
+            _ => temporary,
+        }
     };
     Some(Sourced::new(CHOSEN.get_or_init(choose).clone(), Source::Detected { how: "the pod's volumes".to_owned() }))
 }

@@ -153,7 +153,9 @@ impl VolumeBudget {
     }
 
     fn peak_bytes_per_second(&self) -> u64 {
-        self.pressure.as_ref().map_or(self.bytes_per_second, |pressure| pressure.projection.topic_rates().values().sum())
+        self.pressure
+            .as_ref()
+            .map_or(self.bytes_per_second, |pressure| pressure.projection.topic_rates().values().sum())
     }
 
     /// Returns the seconds from the advice to set a limit until that has freed space.

@@ -105,8 +105,8 @@ impl LeaderComparison {
             return None;
         }
         Some(CopyProof {
-        leader: self.leader,
-        same_until: self.same_until()?,
+            leader: self.leader,
+            same_until: self.same_until()?,
             leader_start: self.leader_log.log_start,
             leader_end: self.leader_log.log_end,
         })

@@ -80,8 +80,8 @@ impl Policy {
         self.forbids_changes()
             .or_else(|| if request.yes_to_all { self.forbids_yes_to_all() } else { None })
             .or_else(|| {
-            let reason = self.forbids_like_kafka()?;
-            deletes_valid_records(request.plan).then_some(reason)
+                let reason = self.forbids_like_kafka()?;
+                deletes_valid_records(request.plan).then_some(reason)
             })
             .or_else(|| self.forbids_class(request.plan.class()?))
             .or_else(|| {

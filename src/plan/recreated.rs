@@ -52,7 +52,8 @@ impl PartitionPast {
             None => false,
             Some(CurrentDir::Absent) => self.has_deleted_dir || dropped_at.is_some() && !is_copy(),
             Some(CurrentDir::CreatedAt(created)) => {
-                let is_by_kafka = self.recreated_at.is_some_and(|time| time.0.abs_diff(created / 1_000_000) <= CREATION_MS);
+                let is_by_kafka =
+                    self.recreated_at.is_some_and(|time| time.0.abs_diff(created / 1_000_000) <= CREATION_MS);
                 let since = if is_replaced || is_by_kafka { self.checkpointed_at } else { dropped_at };
                 since.is_some_and(|since| created > since) && !is_copy()
             }

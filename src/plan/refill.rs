@@ -51,7 +51,8 @@ impl StartSteps {
             return Self { method: StartMethod::RepairMetadata, refills: Vec::new(), metadata: Some(gap.clone()) };
         }
         let voters = plan.quorum.as_ref().map(|quorum| &quorum.voters);
-        let is_combined = |host: &DownHost| !host.ends.is_empty() && voters.is_some_and(|all| all.contains(&host.node_id));
+        let is_combined =
+            |host: &DownHost| !host.ends.is_empty() && voters.is_some_and(|all| all.contains(&host.node_id));
         let mut lagging = plan.partitions.iter().flat_map(|partition| &partition.behind);
         let method = match release {
             _ if !lagging.any(|replica| replica.may_lead) => StartMethod::Order,

@@ -208,10 +208,9 @@ impl Confirmation {
             _ => None,
         };
         let long = Self::new(text, Phrase::of(plan, host));
-        let loses_nothing = loss
-            .entries
-            .iter()
-            .all(|entry| entry.other_copies == Copies::Proved || !matches!(entry.cause, Cause::Plan | Cause::AlreadyLost));
+        let loses_nothing = loss.entries.iter().all(|entry| {
+            entry.other_copies == Copies::Proved || !matches!(entry.cause, Cause::Plan | Cause::AlreadyLost)
+        });
         let count = Count::total(deleted).number();
         match (plan.act, plan.class(), names.as_slice(), count) {
             _ if plan.undoes.is_some() => long,

@@ -106,9 +106,9 @@ impl GroupRow {
     /// Returns the number of offsets that the group has yet to read.
     pub(crate) fn lag(&self) -> Option<u64> {
         if self.cut.is_some() {
-return None;
-}
-let (start, end) = self.log?;
+            return None;
+        }
+        let (start, end) = self.log?;
         u64::try_from(end.0.saturating_sub(self.commit.offset.max(start).0)).ok()
     }
 

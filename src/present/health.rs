@@ -183,9 +183,10 @@ fn details(cause: &HealthCause) -> Vec<String> {
             };
             [effect.to_owned()].into_iter().chain(pressure.as_ref().map(cause_text)).collect()
         }
-        HealthCause::Filling { worst, urgent } => {
-            [cause_text(&worst.1)].into_iter().chain(urgent.as_ref().map(|volume| filling_state(&volume.0, &volume.1))).collect()
-        }
+        HealthCause::Filling { worst, urgent } => [cause_text(&worst.1)]
+            .into_iter()
+            .chain(urgent.as_ref().map(|volume| filling_state(&volume.0, &volume.1)))
+            .collect(),
         HealthCause::EmergencySetting { first, .. } => vec![sentence(&first.description)],
         HealthCause::CannotWrite(problem) => vec![finding_sentence(problem.finding.statement())],
         HealthCause::NotChecked(_) => vec!["All replicas are in sync.".to_owned()],

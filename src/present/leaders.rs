@@ -60,7 +60,9 @@ fn object(plan: &ClusterPlan) -> String {
             names_of(orders.iter().map(|order| &order.partition))
         }
         ClusterAction::Elect { elections, .. } => names_of(elections.iter().map(|election| &election.partition)),
-        ClusterAction::CancelReassignments { reassignments } => names_of(reassignments.iter().map(|reassignment| &reassignment.partition)),
+        ClusterAction::CancelReassignments { reassignments } => {
+            names_of(reassignments.iter().map(|reassignment| &reassignment.partition))
+        }
         ClusterAction::ResetGroups { changes } => plural(changes.len() as u64, "commit", "commits"),
         ClusterAction::Keep { plans, .. } => plural(plans.len() as u64, "change", "changes"),
     }
@@ -152,9 +154,13 @@ pub(super) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
             });
             changes.collect()
         }
-        ClusterAction::Keep { settings, .. } => settings.iter().map(|setting| row("Keeps", sentence(setting))).collect(),
+        ClusterAction::Keep { settings, .. } => {
+            settings.iter().map(|setting| row("Keeps", sentence(setting))).collect()
+        }
         ClusterAction::CancelReassignments { reassignments } => (reassignments.iter())
-            .map(|reassignment| row("Cancels", format!("{}: {}.", reassignment.partition, reassignment_text(reassignment))))
+            .map(|reassignment| {
+                row("Cancels", format!("{}: {}.", reassignment.partition, reassignment_text(reassignment)))
+            })
             .collect(),
     }
 }

@@ -65,8 +65,9 @@ pub(crate) fn worst_text(rows: &[&VolumeRow], volumes: &[Pressure]) -> Option<St
         let state = format!("The volume of {} is full.", dir.display());
         return Some(with_cause(&state, volumes.iter().find(|volume| volume.holds(dir))?));
     }
-    let is_notable =
-        |volume: &&Pressure| volume.is_nearly_full() || volume.is_served && volume.is_tight() || volume.excess_limits.is_some();
+    let is_notable = |volume: &&Pressure| {
+        volume.is_nearly_full() || volume.is_served && volume.is_tight() || volume.excess_limits.is_some()
+    };
     let worst = volumes.iter().filter(is_notable).min_by_key(|volume| volume.rank())?;
     Some(filling_text(&volume_name(worst), worst))
 }

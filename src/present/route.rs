@@ -390,7 +390,12 @@ impl RouteFields {
             effect: step.effect.clone(),
             seconds: step.seconds,
             class: step.cost.class,
-            set: step.cost.limits.iter().map(|limit| (limit.topic.clone(), limit.set.iter().cloned().collect())).collect(),
+            set: step
+                .cost
+                .limits
+                .iter()
+                .map(|limit| (limit.topic.clone(), limit.set.iter().cloned().collect()))
+                .collect(),
         };
         let end = |(dir, heading): &(std::path::PathBuf, Heading)| {
             let (heading, percent, seconds) = match *heading {

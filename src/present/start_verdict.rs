@@ -39,8 +39,8 @@ pub(crate) fn start_statements(assessment: &Assessment, loss: &LossAccount) -> V
     if kind == Some(ProblemKind::Outranked) {
         statements.insert(0, account::outranked_text(loss));
     }
-    let is_about_records =
-        problem.is_some_and(|problem| Impact::of(problem) == Impact::DataLoss && problem.at_boot != StartupEffect::MarksStray);
+    let is_about_records = problem
+        .is_some_and(|problem| Impact::of(problem) == Impact::DataLoss && problem.at_boot != StartupEffect::MarksStray);
     if is_forbidden {
         // A verdict that forbids the start has no use for what is normal after one.
         statements.truncate(usize::from(is_about_records || loss.entries.iter().any(LossEntry::is_data_loss)));
@@ -75,7 +75,8 @@ pub(crate) fn cause_statements(assessment: &Assessment) -> Vec<String> {
         StartCause::Loss { places, has_valid_records } => loss_reason(places, *has_valid_records),
         StartCause::Unreadable => "the outcome is unknown, because krescue could not read some files".to_owned(),
         StartCause::Damage { more } => {
-            let damaged = problem.and_then(|problem| problem.finding.damage).map(|damage| damage_text(&place, damage, *more));
+            let damaged =
+                problem.and_then(|problem| problem.finding.damage).map(|damage| damage_text(&place, damage, *more));
             return damaged.into_iter().chain(["startup does not repair it".to_owned()]).collect();
         }
         StartCause::FailingDisk => format!("the disk of {place} is failing"),

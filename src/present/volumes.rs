@@ -90,7 +90,11 @@ pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
 pub(crate) fn growth(row: &VolumeRow, pressure: Option<&Pressure>, is_stopped: bool) -> Vec<String> {
     let current = pressure.filter(|pressure| pressure.is_served).map(|pressure| match pressure.bytes_per_s() {
         0 => "Now: not growing.".to_owned(),
-        rate => format!("Now: {} is written to the volume. Outlook: {}.", text::rate(rate), outlook_text(&pressure.forecast)),
+        rate => format!(
+            "Now: {} is written to the volume. Outlook: {}.",
+            text::rate(rate),
+            outlook_text(&pressure.forecast)
+        ),
     });
     let stopped = is_stopped.then(|| "Now: the broker is stopped, so there is no forecast.".to_owned());
     let now = if row.is_exhausted() { None } else { stopped.or(current) };

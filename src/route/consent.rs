@@ -190,13 +190,16 @@ impl Consent {
     fn other_range(&self, cost: &StepCost) -> Option<Excess> {
         // Kafka never acknowledged a half-written batch.
         let mut lost = cost.lost().filter(|entry| entry.state != RecordState::Incomplete && !entry.accepted);
-        let is_shown = |entry: &LossEntry| self.shown.costs().flat_map(StepCost::lost).any(|shown| covers(shown, entry));
+        let is_shown =
+            |entry: &LossEntry| self.shown.costs().flat_map(StepCost::lost).any(|shown| covers(shown, entry));
         lost.find(|entry| !is_shown(entry)).map(|entry| Excess::Range(entry.partition.clone()))
     }
 
     fn other_choice(&self, cost: &StepCost) -> Option<Excess> {
         let shown = self.shown.costs();
-        if let Some((name, _)) = cost.decisions.iter().find(|decision| !shown.clone().any(|by| by.decisions.contains(decision))) {
+        if let Some((name, _)) =
+            cost.decisions.iter().find(|decision| !shown.clone().any(|by| by.decisions.contains(decision)))
+        {
             return Some(Excess::Decision(name.clone()));
         }
         cost.files.iter().find(|file| !shown.clone().any(|by| by.files.contains(*file))).cloned().map(Excess::File)

@@ -37,7 +37,8 @@ impl Shortfall<'_> {
         if !is_flood(self.budget, self.topic) || space.attempts.contains_key(&Attempt::Quota) {
             return None;
         }
-        let projections = space.budgets.iter().filter_map(|budget| budget.pressure.as_ref()).map(|pressure| &pressure.projection);
+        let projections =
+            space.budgets.iter().filter_map(|budget| budget.pressure.as_ref()).map(|pressure| &pressure.projection);
         let rates = projections.flat_map(|projection| projection.topic_rates());
         let here: u64 = rates.filter(|(topic, _)| !is_flood(self.budget, topic)).map(|(_, rate)| rate).sum();
         let elsewhere = space.cluster.and_then(|cluster| cluster.other_writes).unwrap_or(0);
@@ -143,11 +144,14 @@ fn while_served<'a>(space: Space<'a>, budget: &'a VolumeBudget, remedies: &[Step
     let mut lasts_s = pressure.full_in();
     let moving_s = copy_seconds(space.budgets.iter().map(|other| other.incoming).max().unwrap_or(0));
     let changes = remedies.iter().filter(|step| matches!(step, Step::Relieve(_) | Step::SendLimits(_)));
-    let is_freeing = |step: &Step| matches!(step, Step::Manual(manual)
-        if matches!(manual.on_volume(), Some(SpaceStep::AwaitFreeing { bytes: 1.., .. })));
+    let is_freeing = |step: &Step| {
+        matches!(step, Step::Manual(manual)
+        if matches!(manual.on_volume(), Some(SpaceStep::AwaitFreeing { bytes: 1.., .. })))
+    };
     let remedy_s = if let Some(seconds) = changes.map(Step::seconds).max() {
         // The log cleaner waits for no retention check.
-        let is_cleaned = remedies.iter().any(|step| matches!(step, Step::Relieve(change) if change.remedy.bounds_growth()));
+        let is_cleaned =
+            remedies.iter().any(|step| matches!(step, Step::Relieve(change) if change.remedy.bounds_growth()));
         if is_cleaned { seconds } else { seconds.max(budget.limit_seconds()) }
     } else if let Some(seconds) = budget.limit_due_in()
         && remedies.iter().any(is_freeing)

@@ -70,8 +70,10 @@ fn candidates(facts: Facts<'_>) -> Vec<Candidate> {
         all.push(Candidate::Plan(Repair::Fix));
     }
     if report.damaged_metadata().is_some() {
-all.push(await_voters(facts).map_or(Candidate::Plan(Repair::Metadata), Candidate::Manual));
-    } else if let Some(wrong) = report.blocking().find(|problem| problem.finding.code == FindingCode::MetadataIncompatible) {
+        all.push(await_voters(facts).map_or(Candidate::Plan(Repair::Metadata), Candidate::Manual));
+    } else if let Some(wrong) =
+        report.blocking().find(|problem| problem.finding.code == FindingCode::MetadataIncompatible)
+    {
         // The later repairs are planned for a release and a configuration, so those must be right first.
         all.push(Candidate::Manual(NextStep::fix(wrong)));
     }
@@ -104,7 +106,9 @@ all.push(await_voters(facts).map_or(Candidate::Plan(Repair::Metadata), Candidate
 ///
 /// Every host must come to the same order without asking another. So the voters with whole logs always start first.
 pub(super) fn await_voters(facts: Facts<'_>) -> Option<NextStep> {
-    if !facts.space.broker.lacks_voters || facts.report.emptied_metadata().is_none() { return None; }
+    if !facts.space.broker.lacks_voters || facts.report.emptied_metadata().is_none() {
+        return None;
+    }
     Some(NextStep::from(ClusterStep::StartVoters).with_code(NextStep::OTHER_REPLICAS))
 }
 

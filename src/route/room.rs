@@ -79,7 +79,8 @@ impl VolumeCleanup {
 
     pub(super) fn moves_growth(&self) -> bool {
         let mut moved = self.selection.marked().filter(|way| way.is_move()).filter_map(Remedy::topic);
-        moved.any(|topic| self.budget.topic() == Some(topic) || self.budget.growers.iter().any(|grower| grower == topic))
+        moved
+            .any(|topic| self.budget.topic() == Some(topic) || self.budget.growers.iter().any(|grower| grower == topic))
     }
 }
 
@@ -189,7 +190,9 @@ pub(super) fn add_step_for_cleaner(space: Space<'_>, cleaner: &CleanerNeed, step
 /// Returns the bytes that `steps` free on the volume of `budget`.
 pub(super) fn gain_of(budget: &VolumeBudget, steps: &[Step]) -> u64 {
     let gain = |step: &Step| match step {
-        Step::Cleanup(volumes) => volumes.iter().filter(|volume| budget.holds(&volume.dir)).map(|volume| volume.selection.gain).sum(),
+        Step::Cleanup(volumes) => {
+            volumes.iter().filter(|volume| budget.holds(&volume.dir)).map(|volume| volume.selection.gain).sum()
+        }
         Step::AskAboutFiles { dir, files, .. } if budget.holds(dir) => files.gain(),
         _ => 0,
     };

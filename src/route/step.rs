@@ -135,7 +135,9 @@ impl Step {
     pub(crate) fn limits(&self) -> Vec<PendingLimit> {
         match self {
             Self::SendLimits(limits) => limits.clone(),
-            Self::Relieve(change) => change.remedy.request().map_or(Vec::new(), |request| PendingLimit::of(&request, true)),
+            Self::Relieve(change) => {
+                change.remedy.request().map_or(Vec::new(), |request| PendingLimit::of(&request, true))
+            }
             _ => Vec::new(),
         }
     }

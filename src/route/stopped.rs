@@ -153,7 +153,9 @@ fn make_files_usable(facts: Facts<'_>, steps: &mut Vec<Step>) -> Stage {
     if has_failing_disk && try_plan(facts, steps, Repair::Evacuate)? {
         return ControlFlow::Break(End::Open);
     }
-    if let Some(problem) = report.blocking().find(|problem| Cure::of(problem) == Cure::Host && !is_unreadable_file(problem)) {
+    if let Some(problem) =
+        report.blocking().find(|problem| Cure::of(problem) == Cure::Host && !is_unreadable_file(problem))
+    {
         return end_with(steps, NextStep::fix(problem));
     }
     // Until the segment is back, its file looks damaged, and a repair would give up its records.
@@ -330,7 +332,8 @@ fn risk_of_start(facts: Facts<'_>, steps: &[Step]) -> Option<NextStep> {
 fn cleaner_warning(facts: Facts<'_>, need: &CleanerNeed, steps: &[Step]) -> Option<Problem> {
     let gained = facts.space.budget_of(&need.dir).map_or(0, |budget| room::gain_of(budget, steps));
     if gained == 0 {
-        let is_about_it = |problem: &&Problem| problem.kind == ProblemKind::CleanerCopy && problem.dir.as_ref() == Some(&need.dir);
+        let is_about_it =
+            |problem: &&Problem| problem.kind == ProblemKind::CleanerCopy && problem.dir.as_ref() == Some(&need.dir);
         return facts.report.problems.iter().find(is_about_it).cloned();
     }
     let text = "After the cleanup, Kafka's log cleaner still lacks the room for its copy.";

@@ -154,7 +154,8 @@ impl SecuredListener {
     pub(crate) fn all(broker: &BrokerConfig) -> Vec<Self> {
         let setting = |key: &str| broker.properties.get(key).map(String::as_str);
         let entries = setting("listeners").unwrap_or_default().split(',');
-        let own: Vec<_> = entries.filter_map(|entry| Some(entry.split_once("://")?.0.trim().to_ascii_uppercase())).collect();
+        let own: Vec<_> =
+            entries.filter_map(|entry| Some(entry.split_once("://")?.0.trim().to_ascii_uppercase())).collect();
         let to_brokers = PeerListener::of(broker, Peers::Brokers);
         let to_controllers = PeerListener::of(broker, Peers::Controllers);
         let has_controllers = !broker.uses_zookeeper() && setting("controller.listener.names").is_some();
@@ -180,7 +181,11 @@ impl SecuredListener {
             }
             Self { name: name.clone(), role, has_tls: protocol.ends_with("SSL"), mechanisms }
         };
-        own.iter().chain(remote).map(listener).filter(|listener| listener.has_tls || !listener.mechanisms.is_empty()).collect()
+        own.iter()
+            .chain(remote)
+            .map(listener)
+            .filter(|listener| listener.has_tls || !listener.mechanisms.is_empty())
+            .collect()
     }
 
     pub(crate) fn prefix(&self) -> String {
@@ -220,8 +225,8 @@ impl LoginSources<'_> {
         let mut wanted: Vec<(&str, Vec<&str>)> = Vec::new();
         if matches!(listener.protocol.as_str(), "SSL" | "SASL_SSL") {
             let factory = find("ssl.engine.factory.class", &[&of_listener, ""]);
-            if let Some(class) =
-                factory.filter(|class| !matches!(trim(&class.value).rsplit('.').next(), Some("" | "DefaultSslEngineFactory")))
+            if let Some(class) = factory
+                .filter(|class| !matches!(trim(&class.value).rsplit('.').next(), Some("" | "DefaultSslEngineFactory")))
             {
                 return Err(SettingsError::Value {
                     key: class.key.clone(),
@@ -242,7 +247,8 @@ impl LoginSources<'_> {
         for (key, prefixes) in wanted {
             if let Some(found) = find(key, &prefixes) {
                 let source = self.source_of(found);
-                let value = self.with_providers(&config, |providers| providers.resolve(&found.key, &found.value, &source))?;
+                let value =
+                    self.with_providers(&config, |providers| providers.resolve(&found.key, &found.value, &source))?;
                 entries.push(Property { key: key.to_owned(), value, line: found.line });
             }
         }
@@ -258,13 +264,16 @@ impl LoginSources<'_> {
         let config = self.settings().map_err(|error| error.to_string())?;
         let of_listener = |key: &str| config.property(&format!("{}{key}", listener.prefix()));
         let tls_keys = if listener.has_tls { TLS_KEYS.into_iter().chain(STORE_KEYS).collect() } else { Vec::new() };
-let of_tls = tls_keys.into_iter().filter_map(|key| Some((key.to_owned(), of_listener(key).or(config.property(key))?)));
-        let of_logins = listener.mechanisms.iter().map(|mechanism| format!("{}.sasl.jaas.config", mechanism.to_ascii_lowercase()));
+        let of_tls =
+            tls_keys.into_iter().filter_map(|key| Some((key.to_owned(), of_listener(key).or(config.property(key))?)));
+        let of_logins =
+            listener.mechanisms.iter().map(|mechanism| format!("{}.sasl.jaas.config", mechanism.to_ascii_lowercase()));
         let of_logins = of_logins.filter_map(|key| of_listener(&key).map(|found| (key, found)));
 
         let mut settings = ListenerSettings::default();
         for (key, found) in of_tls.chain(of_logins) {
-            let look_up = |name: &str, address: &str| match self.with_providers(&config, |providers| providers.look_up(name, address))
+            let look_up = |name: &str, address: &str| match self
+                .with_providers(&config, |providers| providers.look_up(name, address))
             {
                 Ok(value) => Ok(Some(value)),
                 // Kafka keeps the placeholder.

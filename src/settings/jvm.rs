@@ -33,7 +33,8 @@ pub(crate) fn jvm_properties() -> Properties {
 /// Returns the system properties of a broker with these `variables`, and with these words on Java's `command_line`.
 pub(crate) fn broker_jvm_properties(variables: &BTreeMap<String, String>, command_line: &[String]) -> Properties {
     let of_variables = BROKER_VARIABLES.iter().filter_map(|name| variables.get(*name));
-    let options = of_variables.flat_map(|options| options.split_whitespace()).chain(command_line.iter().map(String::as_str));
+    let options =
+        of_variables.flat_map(|options| options.split_whitespace()).chain(command_line.iter().map(String::as_str));
     Properties { entries: options.filter_map(property).collect() }
 }
 

@@ -74,8 +74,10 @@ impl Providers<'_> {
     ///
     /// Kafka keeps a placeholder that has no value. Here that is an error, so that it is never used as a password.
     pub(super) fn resolve(self, key: &str, value: &str, origin: &Source) -> Result<String, SettingsError> {
-        let is_name =
-            |name: &str| !name.is_empty() && name.chars().all(|character| character.is_ascii_alphanumeric() || "._-".contains(character));
+        let is_name = |name: &str| {
+            !name.is_empty()
+                && name.chars().all(|character| character.is_ascii_alphanumeric() || "._-".contains(character))
+        };
         replace(value, |name, address| match self.look_up(name, address) {
             Ok(found) => Ok(Some(found)),
             // A password may contain such characters by chance.
@@ -95,9 +97,9 @@ impl Providers<'_> {
         // Kafka does not trim the names.
         let declared = (self.setting)("config.providers").unwrap_or_default();
         let class = own("class").ok_or(Unresolved::Undeclared)?;
-if !declared.split(',').any(|provider| provider == name) {
-return Err(Unresolved::Undeclared);
-}
+        if !declared.split(',').any(|provider| provider == name) {
+            return Err(Unresolved::Undeclared);
+        }
         let class = class.trim();
         if ENVIRONMENT.contains(&class) {
             return self.variable(address, own("param.allowlist.pattern"));

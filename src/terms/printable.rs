@@ -42,7 +42,9 @@ pub(crate) fn excerpt(text: &str, max: usize) -> Cow<'_, str> {
     let mut shown = String::new();
     let mut count = 0;
     let mut rest = text;
-    while count < max && let Some(c) = rest.chars().next() {
+    while count < max
+        && let Some(c) = rest.chars().next()
+    {
         if rest.starts_with(RUN) {
             let after = rest.trim_start_matches('\0');
             let run = format!("<{} zero bytes>", rest.len() - after.len());

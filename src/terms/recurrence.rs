@@ -59,7 +59,9 @@ impl Recurrence {
     pub(crate) fn without_longest_pause(&self) -> Self {
         let mut series = self.clone();
         let longest = self.pauses.iter().enumerate().max_by_key(|pause| pause.1);
-        if self.pauses.len() > 2 && let Some((index, _)) = longest {
+        if self.pauses.len() > 2
+            && let Some((index, _)) = longest
+        {
             series.pauses.remove(index);
         }
         series

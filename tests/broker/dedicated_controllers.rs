@@ -181,8 +181,10 @@ fn a_dedicated_controller_judges_its_quorum_4_4_0() {
         assert_verdict(controller, "status", "HEALTHY", 0);
         let status = controller_status(controller);
         let members = status["members"].as_array().unwrap().iter();
-        let shown: Vec<_> =
-            members.filter(|member| member["role"] != "observer").map(|member| member["id"].as_i64().unwrap()).collect();
+        let shown: Vec<_> = members
+            .filter(|member| member["role"] != "observer")
+            .map(|member| member["id"].as_i64().unwrap())
+            .collect();
         assert_eq!((&status["leader_id"], &shown), (&json!(leader), &voters), "{status}");
     }
 

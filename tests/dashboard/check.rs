@@ -64,8 +64,9 @@ fn the_check_the_panes_and_a_plan_list_each_partition_once() {
         }
     });
     session.run_to(Stage::Complete);
-    session
-        .run_until(|world| world.retention.is_some() && world.volumes.as_ref().is_some_and(|volumes| volumes.report.is_whole()));
+    session.run_until(|world| {
+        world.retention.is_some() && world.volumes.as_ref().is_some_and(|volumes| volumes.report.is_whole())
+    });
     session.act(Operation::Recover(crate::dashboard::action::Target::All));
     session.run_until(|world| world.plan.is_some());
     let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];

@@ -125,7 +125,10 @@ fn all_growth_shows_at_once_while_the_tails_take_turns() {
         let (sample, cost) = broker.sample(None);
         broker.assert_usage(&sample);
         assert!(sample.partitions[..20].iter().all(|partition| partition.bytes() == (SEGMENT + BATCH) as u64));
-        assert_eq!((sample.partitions.iter().filter(|partition| partition.tail.is_some()).count(), cost.1), (tails, opened));
+        assert_eq!(
+            (sample.partitions.iter().filter(|partition| partition.tail.is_some()).count(), cost.1),
+            (tails, opened)
+        );
     }
     assert_eq!(broker.sample(Some("t-0")).0.partition("t-0").unwrap().tail.unwrap().log_end.0, 4000);
 }
@@ -183,7 +186,8 @@ fn renewing_the_settings_opens_no_closed_segment() {
     let disk = Counting::default();
     let earlier = broker.full_read();
     assert_eq!(broker.read(&disk, &[&earlier]), earlier);
-    let opened = disk.opened.into_inner().unwrap().into_iter().filter(|path| path.starts_with(broker.tree.path("d1/t-0")));
+    let opened =
+        disk.opened.into_inner().unwrap().into_iter().filter(|path| path.starts_with(broker.tree.path("d1/t-0")));
     assert_eq!(opened.collect::<Vec<_>>(), ["index", "log", "timeindex"].map(|suffix| broker.tree.t0(3000, suffix)));
 }
 

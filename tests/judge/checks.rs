@@ -30,7 +30,8 @@ fn misread(partition: &Partition, files: &Files, batches: &[Batch]) -> Option<i6
         let since = own().rfind(|abort| abort.base < batch.base).map_or(-1, |abort| abort.base);
         let mut listed = starts.range((batch.producer, since + 1)..=(batch.producer, batch.last));
         let is_rebuilt = outcomes[&batch.base] == Some(true)
-            && (own().find(|abort| abort.base > batch.base)).is_some_and(|abort| partition.is_recovered(files, abort.segment));
+            && (own().find(|abort| abort.base > batch.base))
+                .is_some_and(|abort| partition.is_recovered(files, abort.segment));
         let is_hidden = is_rebuilt || listed.next().is_some();
         partition.aborted.get(&batch.base).is_some_and(|is_aborted| *is_aborted != Some(is_hidden))
     });
@@ -83,7 +84,8 @@ pub(crate) fn salvage(
     // Kafka 3.9.1 cannot load an empty batch at the end of a transaction log's segment. These bytes are one record, which
     // deletes the empty transactional id.
     let tombstone = [0, 0, 0, 1, 20, 0, 0, 0, 8, 0, 0, 0, 0, 1, 0];
-    let is_placeholder = |batch: &Batch| partition.name.starts_with("__transaction_state-") && batch.bytes[57..] == tombstone;
+    let is_placeholder =
+        |batch: &Batch| partition.name.starts_with("__transaction_state-") && batch.bytes[57..] == tombstone;
     for batch in batches.iter().filter(|batch| batch.has_data() && !is_placeholder(batch)) {
         let at = batch.base;
         match partition.batches.iter().find(|original| is_same(original, batch)) {
@@ -96,7 +98,10 @@ pub(crate) fn salvage(
             Some(_) => {}
         }
     }
-    let missing = partition.batches.iter().filter(|original| original.has_data() && !batches.iter().any(|now| is_same(original, now)));
+    let missing = partition
+        .batches
+        .iter()
+        .filter(|original| original.has_data() && !batches.iter().any(|now| is_same(original, now)));
     let mut missing = missing.flat_map(|batch| batch.records().into_keys());
     let unreported = missing.find(|at| *at >= partition.log_start() && !is_among(*at, lost));
     wrong.extend(unreported.map(|at| format!("salvage loses offset {at} and reports {lost:?}")));

@@ -82,7 +82,9 @@ fn partitions(version: &'static str) -> Vec<Partition> {
         let files = dir(1, name);
         let batches = log::read(&files).unwrap();
         let aborted = log::aborted(&batches);
-        let is_visible = |batch: &&Batch| batch.has_data() && aborted.get(&batch.base).is_none_or(|is_aborted| *is_aborted == Some(false));
+        let is_visible = |batch: &&Batch| {
+            batch.has_data() && aborted.get(&batch.base).is_none_or(|is_aborted| *is_aborted == Some(false))
+        };
         let mut committed: Records = batches.iter().filter(is_visible).flat_map(Batch::records).collect();
         Partition {
             version,

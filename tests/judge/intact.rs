@@ -19,7 +19,9 @@ impl<'a> Intact<'a> {
         let bad_sector = damages.iter().find_map(Damage::bad_sector);
         let is_readable = |batch: &&Batch| {
             bad_sector.as_ref().is_none_or(|(file, at)| {
-                *file != log::name(batch.segment, "log") || batch.position >= at + 4096 || batch.position + batch.bytes.len() <= *at
+                *file != log::name(batch.segment, "log")
+                    || batch.position >= at + 4096
+                    || batch.position + batch.bytes.len() <= *at
             })
         };
         let mut all = Vec::new();

@@ -75,7 +75,8 @@ impl Choices {
             let mut entries = snapshots.iter().flat_map(|snapshot| snapshot.1[10..].as_chunks::<46>().0);
             let listed = entries.find(|entry| log::number(*entry, 38, 8) == *first);
             let batch = batches.iter().find(|batch| batch.base == *first);
-            let Some(producer) = (batch.map(|batch| batch.producer)).or(listed.map(|entry| log::number(entry, 0, 8))) else {
+            let Some(producer) = (batch.map(|batch| batch.producer)).or(listed.map(|entry| log::number(entry, 0, 8)))
+            else {
                 return false;
             };
             let mut later = batches.iter().filter(|batch| batch.base > *first && batch.producer == producer);

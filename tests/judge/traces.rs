@@ -140,11 +140,16 @@ fn producers(partition: &Partition, files: &Files, batches: &[Batch], check: Che
             let last = number(entry, 14, 8);
             let own = || batches.iter().filter(|batch| batch.producer == producer);
             let state = (number(entry, 8, 2), number(entry, 10, 4));
-            let described =
-                own().rfind(|batch| batch.base < end && (batch.producer_epoch, batch.sequence + batch.last - batch.base) == state);
+            let described = own().rfind(|batch| {
+                batch.base < end && (batch.producer_epoch, batch.sequence + batch.last - batch.base) == state
+            });
             // The group coordinator gives all its batches the sequence number 0, and the cleaner can drop the last one.
             let is_alike = |batch: &Batch| partition.name.starts_with("__consumer_offsets") && batch.last < last;
-            check(last < 0 || described.is_none_or(|batch| batch.last == last || is_alike(batch)), "the snapshot", last);
+            check(
+                last < 0 || described.is_none_or(|batch| batch.last == last || is_alike(batch)),
+                "the snapshot",
+                last,
+            );
             let is_open = own().rfind(|batch| batch.base < end).is_some_and(Batch::is_in_transaction);
             check(!is_open || number(entry, 38, 8) >= 0, "the snapshot's transaction", end);
         }

@@ -165,7 +165,11 @@ impl Cluster {
         let mut effects = Vec::new();
         for &(id, position) in cuts {
             require(self.topics[id.topic].limits.keys.is_none(), "the topic is compacted")?;
-            let partition = self.partitions.iter_mut().find(|partition| partition.id == id).ok_or("the partition does not exist")?;
+            let partition = self
+                .partitions
+                .iter_mut()
+                .find(|partition| partition.id == id)
+                .ok_or("the partition does not exist")?;
             require(partition.leader.is_some(), "the partition has no leader")?;
             effects.extend(effect_if(position > partition.start, Effect::MovedLogStart(id)));
             partition.start = partition.start.max(position);

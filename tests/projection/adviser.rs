@@ -335,7 +335,8 @@ impl<'a> Driver<'a> {
             let view = View { broker, ..self.view };
             let dir = |volume| {
                 let SpaceFacts { total, free, .. } = view.load(volume).space;
-                let replicas = view.replicas(volume).map(|replica| (topic_name(replica.id.topic), replica.log.bytes as u64));
+                let replicas =
+                    view.replicas(volume).map(|replica| (topic_name(replica.id.topic), replica.log.bytes as u64));
                 ReportedDir { total, free, replicas: replicas.collect() }
             };
             BrokerSpace::of(&(0..broker.volumes.len()).map(dir).collect::<Vec<_>>())

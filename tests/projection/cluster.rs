@@ -343,8 +343,10 @@ impl Cluster {
     pub(super) fn run(&mut self, seconds: f64) {
         let end = self.now + seconds;
         while self.now < end {
-            let next =
-                self.brokers.iter().fold(self.next_load_change(end), |next, broker| next.min(broker.next_event(self.now)));
+            let next = self
+                .brokers
+                .iter()
+                .fold(self.next_load_change(end), |next, broker| next.min(broker.next_event(self.now)));
             let step = self.step_until_full(next.max(self.now));
             self.write(&step);
             let mut has_changed = false;
@@ -408,7 +410,8 @@ impl Cluster {
         let overflows = |step: &Step| {
             self.brokers.iter().enumerate().any(|(index, broker)| {
                 let needed = |volume: usize| used[index][volume] + step.brokers[index].volumes[volume];
-                (0..broker.volumes.len()).any(|volume| needed(volume) > broker.volumes[volume].capacity && broker.serves(volume))
+                (0..broker.volumes.len())
+                    .any(|volume| needed(volume) > broker.volumes[volume].capacity && broker.serves(volume))
             })
         };
         let mut step = self.step(end);

@@ -90,7 +90,9 @@ fn ends(cluster: &Cluster) -> Vec<f64> {
 
 /// Returns an action that may delete records, with the loss that the host of `broker` can count now.
 fn step(cluster: &Cluster, broker: usize, action: &Action) -> Option<OutlineStep> {
-    let own = |id: ReplicaId| cluster.brokers[broker].replicas.iter().find(|replica| replica.id == id).map(|replica| &replica.log);
+    let own = |id: ReplicaId| {
+        cluster.brokers[broker].replicas.iter().find(|replica| replica.id == id).map(|replica| &replica.log)
+    };
     let find = |id: ReplicaId| cluster.partitions.iter().find(|partition| partition.id == id).unwrap();
     let mut entries = Vec::new();
     let mut limits = Vec::new();
@@ -134,7 +136,8 @@ fn beyond_limit(of: &Partition, log: Option<&Log>, limit: f64) -> Option<LossEnt
 
 /// Returns the unexpired records between two positions.
 fn entry(of: &Partition, from: f64, to: f64) -> Option<LossEntry> {
-    let [first, end] = [(from.max(of.original.start()) / KIB).floor(), (to / KIB).ceil()].map(|offset| Offset(offset as i64));
+    let [first, end] =
+        [(from.max(of.original.start()) / KIB).floor(), (to / KIB).ceil()].map(|offset| Offset(offset as i64));
     let range = (Some(first), Some(end));
     (first < end).then(|| LossEntry::new(&partition(of.id).to_string(), range, Cause::Plan, RecordState::Valid))
 }

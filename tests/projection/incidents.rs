@@ -215,7 +215,8 @@ impl Incident {
                 let bytes = size * weights[index] / held;
                 topic.rate = bytes / seconds.min(9.0 * DAY);
                 if index > 0 && random.chance(0.2) {
-                    let partitions = self.cluster.partitions.iter().filter(|partition| partition.id.topic == index).count();
+                    let partitions =
+                        self.cluster.partitions.iter().filter(|partition| partition.id.topic == index).count();
                     topic.limits.bytes = Some((0.8 * bytes / partitions as f64).round());
                     topic.limits.seconds = random.pick(&[None, Some(seconds)]);
                 }

@@ -137,7 +137,8 @@ impl<A: Adviser> Operators<A> {
             if std::mem::replace(&mut self.failures[index], broker.failures) == broker.failures {
                 continue;
             }
-            let failed = broker.volumes.iter().enumerate().filter_map(|(number, volume)| Some((volume.offline_since?, number)));
+            let failed =
+                broker.volumes.iter().enumerate().filter_map(|(number, volume)| Some((volume.offline_since?, number)));
             match failed.max_by(|a, b| a.0.total_cmp(&b.0)) {
                 Some((time, volume)) => self.note(time, index, &format!("(volume {volume} is full)")),
                 None => self.note(self.cluster.now, index, "(crashed, and was restarted by its supervisor)"),
@@ -214,7 +215,9 @@ impl<A: Adviser> Operators<A> {
         self.advisers[broker].approve(&self.cluster, broker, action);
         let applied = self.cluster.apply(broker, action);
         let mut bystanders = self.cluster.topics.iter().enumerate().filter(|(_, topic)| topic.surge.rate == 0.0);
-        if let Some((topic, _)) = bystanders.find(|(at, topic)| self.cluster.allowed_rate(*at) < topic.rate * topic.growth) {
+        if let Some((topic, _)) =
+            bystanders.find(|(at, topic)| self.cluster.allowed_rate(*at) < topic.rate * topic.growth)
+        {
             self.miss(Goal::SparesBystanders, format!("the quota slows t{topic}"));
         }
         let reason = match applied {
@@ -376,7 +379,11 @@ impl fmt::Display for Report {
         writeln!(out, "Incidents with an enlarged volume: {}", self.count(Outcome::is_enlarged))?;
         writeln!(out, "Incidents that keep a quota: {}", self.count(|outcome| outcome.keeps_quota))?;
         writeln!(out, "Incidents with an unknown least loss: {}", self.count(|outcome| outcome.least_loss.is_none()))?;
-        writeln!(out, "Questions to the advisers: {}", self.outcomes.iter().map(|outcome| outcome.questions).sum::<usize>())
+        writeln!(
+            out,
+            "Questions to the advisers: {}",
+            self.outcomes.iter().map(|outcome| outcome.questions).sum::<usize>()
+        )
     }
 }
 

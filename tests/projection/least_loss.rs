@@ -92,12 +92,14 @@ impl<'a> Forecast<'a> {
         let step = seconds / (SAMPLES - 1) as f64;
         let time = |sample: usize| cluster.now + sample as f64 * step;
         let topics = cluster.topics.iter();
-        let offered = topics.map(|topic| std::array::from_fn(|step| topic.offered(time(step), time(step + 1)))).collect();
+        let offered =
+            topics.map(|topic| std::array::from_fn(|step| topic.offered(time(step), time(step + 1)))).collect();
         Self { cluster, step, offered }
     }
 
     fn original(&self) -> Vec<Curve> {
-        let limits = self.cluster.partitions.iter().map(|partition| &self.cluster.topics[partition.id.topic].original_limits);
+        let limits =
+            self.cluster.partitions.iter().map(|partition| &self.cluster.topics[partition.id.topic].original_limits);
         limits.enumerate().map(|(index, limits)| self.curve(index, limits, limits)).collect()
     }
 

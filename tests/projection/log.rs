@@ -153,7 +153,10 @@ impl Log {
 
     /// Returns the bytes of the records that are newer than `time`.
     pub(super) fn bytes_since(&self, time: f64) -> f64 {
-        let newer = self.after(0.0).map(|(_, records)| records).take_while(|records| records.last > time || records.bytes <= 0.0);
+        let newer = self
+            .after(0.0)
+            .map(|(_, records)| records)
+            .take_while(|records| records.last > time || records.bytes <= 0.0);
         newer
             .map(|records| {
                 if records.first >= time || records.bytes <= 0.0 {

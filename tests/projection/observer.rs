@@ -79,7 +79,10 @@ fn replica(path: PathBuf, name: String, topic: &Topic, partition: &Partition, no
         incoming: partition.missing as u64,
         limits: Some(limits),
         replication: Replication::InSync,
-        begun: partition.segments.front().map(|segment| time(segment.copied.map_or(segment.first_record, |copied| copied.0))),
+        begun: partition
+            .segments
+            .front()
+            .map(|segment| time(segment.copied.map_or(segment.first_record, |copied| copied.0))),
         cleaned: progress(partition).filter(|_| limits.is_compacted),
         ..ReplicaLoad::new(path, cause)
     };

@@ -90,7 +90,8 @@ impl Case {
         let is_steady = random.between(0.0, 1.0) < 0.5;
         let weights: Vec<f64> = (0..random.pick(&[2, 3, 4])).map(|_| random.scale(1.0, 4.0)).collect();
         let sum: f64 = weights.iter().sum();
-        let mut topics: Vec<Topic> = weights.iter().map(|weight| random.topic(size * weight / sum, is_steady, days)).collect();
+        let mut topics: Vec<Topic> =
+            weights.iter().map(|weight| random.topic(size * weight / sum, is_steady, days)).collect();
         let seconds = match event {
             Nothing | FixedKeys | NewKeysThatFit | GrowthThatFits => DAY,
             Burst => random.scale(2.0, 600.0),
@@ -170,7 +171,8 @@ impl Case {
     /// Returns what a dashboard that was opened at the event says, and when.
     fn inspect(&self) -> Vec<(f64, Pressure)> {
         let (span, count) = if self.fills() { (self.deadline(), MOMENTS / 2) } else { (2.0 * DAY, MOMENTS) };
-        let mut times: Vec<f64> = (0..=count).map(|moment| 1.0 + (span - 1.0) * f64::from(moment) / f64::from(count)).collect();
+        let mut times: Vec<f64> =
+            (0..=count).map(|moment| 1.0 + (span - 1.0) * f64::from(moment) / f64::from(count)).collect();
         if matches!(self.event, Burst | ReplacedDisk | Move) {
             times.extend([0.3, 0.9, 1.01, 1.2, 2.0].map(|share| 1.0 + self.seconds * share));
             times.sort_unstable_by(f64::total_cmp);
@@ -198,7 +200,9 @@ impl Case {
     /// Returns the usage and the slope of a straight line through the 6 hours before `time`, as `predict_linear` does.
     fn trend(&self, time: f64) -> (f64, f64) {
         let usage = &self.end.usage;
-        let at = |age: f64| Some((-age, usage.get(usage.partition_point(|sample| sample.0 <= time - age).checked_sub(1)?)?.1));
+        let at = |age: f64| {
+            Some((-age, usage.get(usage.partition_point(|sample| sample.0 <= time - age).checked_sub(1)?)?.1))
+        };
         let points: Vec<(f64, f64)> = (0..=24).filter_map(|step| at(f64::from(step) * 900.0)).collect();
         let mean = |of: fn(&(f64, f64)) -> f64| points.iter().map(of).sum::<f64>() / points.len() as f64;
         let x = mean(|point| point.0);
@@ -211,7 +215,9 @@ impl Case {
     fn exporter_fires(&self, seconds: f64) -> bool {
         let mut since = None;
         let mut last = 0.0;
-        for &(time, used) in self.end.usage.iter().filter(|sample| (-HOUR..=seconds).contains(&(sample.0 - self.start.now))) {
+        for &(time, used) in
+            self.end.usage.iter().filter(|sample| (-HOUR..=seconds).contains(&(sample.0 - self.start.now)))
+        {
             if time - last >= 900.0 {
                 let (level, slope) = self.trend(time);
                 since =
@@ -260,7 +266,10 @@ fn simulate(seeds: Range<u64>, events: &[Event], days: &[f64]) -> [(&'static str
         let miss_unless = |is_right: bool| (!is_right).then(|| describe(last));
         let is_close = |shown: f64, truth: f64| (shown - truth).abs() <= 0.2 * truth;
         if case.fills() {
-            filling.add(miss_unless(seen.iter().any(|moment| case.has_right_cause(&moment.1))), case.exporter_fires(last.0));
+            filling.add(
+                miss_unless(seen.iter().any(|moment| case.has_right_cause(&moment.1))),
+                case.exporter_fires(last.0),
+            );
         } else {
             calm.add(seen.iter().find(|moment| moment.1.is_tight()).map(describe), !case.exporter_fires(last.0));
         }

@@ -147,7 +147,8 @@ impl View<'_> {
     /// Dates the copied segments by their time indexes, and projects the volume.
     pub(super) fn pressure(&self, mut load: VolumeLoad) -> Pressure {
         let volume = volume_of(&load.dirs[0]);
-        let logs: BTreeMap<_, _> = self.replicas(volume).map(|replica| (replica_path(replica), replica.log.segments())).collect();
+        let logs: BTreeMap<_, _> =
+            self.replicas(volume).map(|replica| (replica_path(replica), replica.log.segments())).collect();
         load.date_by_records(|replica, base_offset| {
             let segments = logs.get(&replica.path)?;
             let at = segments.binary_search_by_key(&base_offset, |segment| segment.base_offset).ok()?;
@@ -293,7 +294,8 @@ impl View<'_> {
 
     /// Returns the segments of a volume that a cleanup may delete.
     pub(super) fn freeable_logs(&self, volume: usize) -> Vec<FreeableLog> {
-        let deletable = self.replicas(volume).filter(|replica| self.cluster.topics[replica.id.topic].limits.keys.is_none());
+        let deletable =
+            self.replicas(volume).filter(|replica| self.cluster.topics[replica.id.topic].limits.keys.is_none());
         let log = |replica: &Replica| {
             let kept_from = (self.retained(replica).start() / 1_024.0).round() as i64;
             let segments = replica.log.segments().into_iter().filter(|segment| segment.bytes > 0.0);

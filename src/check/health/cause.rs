@@ -34,8 +34,13 @@ impl StartupProgress {
             phase: report.phase,
             is_recovery: report.dirs.iter().any(|dir| dir.unclean == Some(true)),
             partitions,
-            percent: bytes.map_or_else(|| percent_of(done, partitions), |progress| percent_of(progress.bytes_done, progress.bytes_total)),
-            seconds_left: bytes.and_then(|progress| u64::try_from(progress.left?.likely_ms).ok()).map(|ms| ms.div_ceil(1000)),
+            percent: bytes.map_or_else(
+                || percent_of(done, partitions),
+                |progress| percent_of(progress.bytes_done, progress.bytes_total),
+            ),
+            seconds_left: bytes
+                .and_then(|progress| u64::try_from(progress.left?.likely_ms).ok())
+                .map(|ms| ms.div_ceil(1000)),
         }
     }
 }

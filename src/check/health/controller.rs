@@ -319,7 +319,8 @@ pub(crate) mod tests {
     #[test]
     fn a_voter_that_has_not_fetched_since_the_election_has_no_lag() {
         let members = sample(1, &[(3, -1, 0, 0), LEADER, (2, 480, 2, 2)], &[]).members();
-        let figures: Vec<_> = members.iter().map(|member| (member.id, member.lag_records, member.last_fetch_age_ms)).collect();
+        let figures: Vec<_> =
+            members.iter().map(|member| (member.id, member.lag_records, member.last_fetch_age_ms)).collect();
         assert_eq!(figures, [(1, Some(0), Some(0)), (2, Some(20), Some(2_000)), (3, None, None)]);
     }
 

@@ -77,5 +77,7 @@ impl Diagnosis {
 
 /// Checks whether someone else has replaced the values that the plan `hash` had set.
 pub(crate) fn is_replaced(diagnoses: &[Diagnosis], hash: &str) -> bool {
-    diagnoses.iter().any(|diagnosis| diagnosis.code == Diagnosis::SETTING_REPLACED && diagnosis.plan.as_deref() == Some(hash))
+    diagnoses
+        .iter()
+        .any(|diagnosis| diagnosis.code == Diagnosis::SETTING_REPLACED && diagnosis.plan.as_deref() == Some(hash))
 }

@@ -131,8 +131,10 @@ impl HealthFacts<'_> {
 
     /// Returns why the cluster does not use this broker.
     pub(super) fn absence(&self) -> Option<Membership> {
-        if self.is_remote { return None; }
-let membership = self.answer()?.membership;
+        if self.is_remote {
+            return None;
+        }
+        let membership = self.answer()?.membership;
         matches!(membership, Membership::Fenced | Membership::Silent).then_some(membership)
     }
 
@@ -159,11 +161,13 @@ impl Known<'_> {
     /// Returns the free bytes of `dir` if they are too few. Until the preflight rules have run, only the least that
     /// any startup needs is known. A failed write leaves a little more, so a dir that is not served is full with that too.
     pub(super) fn full_at(self, dir: &DirSample) -> Option<u64> {
-        let lacks_space =
-            |problem: &Problem| problem.finding.code == FindingCode::NoSpace && problem.finding.severity > Severity::Routine;
+        let lacks_space = |problem: &Problem| {
+            problem.finding.code == FindingCode::NoSpace && problem.finding.severity > Severity::Routine
+        };
         let is_unserved =
             self.state(dir) == DirState::Offline || self.facts.absence().is_some() || self.facts.is_startup_in_doubt();
-        let least = if is_unserved && let Some(pressure) = &dir.pressure { freed_threshold(pressure.space.total) } else { 0 };
+        let least =
+            if is_unserved && let Some(pressure) = &dir.pressure { freed_threshold(pressure.space.total) } else { 0 };
         dir.free.filter(|free| *free < least || self.reports(dir, lacks_space).unwrap_or_else(|| is_exhausted(*free)))
     }
 

@@ -87,7 +87,9 @@ impl Health {
         let mut found = RULES.iter().filter_map(|(area, rule)| Some((*area, rule(known)?)));
         let (cause, also, startup_losses) = match found.next() {
             Some((Area::Process, worst)) => (worst, None, facts.startup_losses),
-            Some((area, worst)) => (worst, found.find(|(other, _)| !area.explains(*other)).map(|(_, cause)| cause), facts.startup_losses),
+            Some((area, worst)) => {
+                (worst, found.find(|(other, _)| !area.explains(*other)).map(|(_, cause)| cause), facts.startup_losses)
+            }
             None if facts.startup_losses > 0 => (HealthCause::StartupLosses(facts.startup_losses), None, 0),
             None => (without_problems(facts), None, 0),
         };
@@ -119,8 +121,9 @@ impl Health {
             cause,
             writes,
             also,
-            before_restart: lost_quorum(known)
-                .or_else(|| missed_peer(known).filter(|cause| matches!(cause, HealthCause::PeerFault { dir: None, .. }))),
+            before_restart: lost_quorum(known).or_else(|| {
+                missed_peer(known).filter(|cause| matches!(cause, HealthCause::PeerFault { dir: None, .. }))
+            }),
             startup_losses,
         }
     }
@@ -148,7 +151,8 @@ fn forbidden_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 
 /// A timeout or a probe ends the recovery before it is done. Each startup begins it again.
 fn doomed_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
-    let Startup { report, history, .. } = facts.starting().filter(|startup| may_recover(startup.report, facts.check))?;
+    let Startup { report, history, .. } =
+        facts.starting().filter(|startup| may_recover(startup.report, facts.check))?;
     let stop = facts.check.and_then(|check| check.stop_command.clone());
     let history =
         match (forecast_report(report, history, OfflineReads::default()).killed, crash_loop_of(report, history)) {
@@ -165,8 +169,10 @@ fn doomed_recovery(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
             (None, _) if report.progress.is_some_and(|progress| progress.left.is_some()) => return None,
             (None, _) => {
                 let is_ahead = is_kill_ahead(history, report.at.0.saturating_sub(report.began?.0));
-                if !is_ahead { return None; }
-recovery_killer(history)?
+                if !is_ahead {
+                    return None;
+                }
+                recovery_killer(history)?
             }
         };
     Some(HealthCause::DoomedLoop { history, stop })
@@ -193,8 +199,10 @@ fn cannot_register(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
 
 fn awaits_quorum(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let is_waiting = facts.phase == ProcessPhase::Launching || facts.starting()?.report.phase != BootPhase::Loading;
-    if !is_waiting { return None; }
-Some(HealthCause::AwaitsQuorum(Box::new(facts.check?.lost_quorum.clone()?)))
+    if !is_waiting {
+        return None;
+    }
+    Some(HealthCause::AwaitsQuorum(Box::new(facts.check?.lost_quorum.clone()?)))
 }
 
 fn stalled_startup(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
@@ -213,7 +221,14 @@ fn after_failures(Known { facts, .. }: Known<'_>) -> Option<HealthCause> {
     let was_ended =
         matches!(history.failed.as_slice(), [.., before, last] if last.was_killed() && !before.was_killed());
     Some(
-        if history.failed.iter().rev().take(2).skip(was_ended.into()).all(|attempt| is_overcome(attempt, startup, facts.check)) {
+        if history
+            .failed
+            .iter()
+            .rev()
+            .take(2)
+            .skip(was_ended.into())
+            .all(|attempt| is_overcome(attempt, startup, facts.check))
+        {
             HealthCause::FailuresOvercome { failed: history.failed.len(), progress: StartupProgress::of(report) }
         } else {
             HealthCause::CrashLoop { history: description }
@@ -246,8 +261,10 @@ fn failed_volume(known: Known<'_>) -> Option<HealthCause> {
 
 /// The files of a dead disk may show nothing, but the broker knows what it has taken offline.
 fn dir_reported_offline(known: Known<'_>) -> Option<HealthCause> {
-    if full_volume(known).is_some() { return None; }
-let id = known.facts.answer()?.node_id?;
+    if full_volume(known).is_some() {
+        return None;
+    }
+    let id = known.facts.answer()?.node_id?;
     let path = &offline_volumes(known.facts).find(|volume| volume.broker == id)?.dir;
     let local = known.facts.dirs.iter().find(|dir| dir.path.as_os_str() == path.as_str());
     Some(HealthCause::FailedDir { dir: local.map_or(path, |dir| &dir.name).clone(), state: DirState::Offline })
@@ -281,7 +298,9 @@ fn soon_full(known: Known<'_>) -> Option<HealthCause> {
 
 /// Returns the first diagnosis with this `harm`. An outage ranks as a risk beside a filling volume.
 fn diagnosed(known: Known<'_>, harm: Harm) -> Option<HealthCause> {
-    diagnosis(known, |candidate| !candidate.is_symptom() && (candidate.harm == harm || (candidate.harm, harm) == (Harm::Outage, Harm::Risk)))
+    diagnosis(known, |candidate| {
+        !candidate.is_symptom() && (candidate.harm == harm || (candidate.harm, harm) == (Harm::Outage, Harm::Risk))
+    })
 }
 
 fn diagnosis(Known { facts, .. }: Known<'_>, matches: impl Fn(&Diagnosis) -> bool) -> Option<HealthCause> {
@@ -302,14 +321,22 @@ fn missed_peer(known: Known<'_>) -> Option<HealthCause> {
 
 /// Returns the other broker that is down or has lost a log dir, if partitions suffer from it.
 fn peer_fault(Known { facts, .. }: Known<'_>, effect: PartitionState) -> Option<HealthCause> {
-    if effect == PartitionState::UnderReplicated(0) { return None; }
-let health = facts.answer()?;
+    if effect == PartitionState::UnderReplicated(0) {
+        return None;
+    }
+    let health = facts.answer()?;
     let is_missed = |id| {
         Some(id) != health.node_id
-            && facts.replicas.iter().any(|row| row.broker == id && row.concerns(health.node_id) && row.needs_attention())
+            && facts
+                .replicas
+                .iter()
+                .any(|row| row.broker == id && row.concerns(health.node_id) && row.needs_attention())
     };
-    let with_dir =
-        || offline_volumes(facts).find(|volume| is_missed(volume.broker)).map(|volume| (volume.broker, Some(volume.dir.clone())));
+    let with_dir = || {
+        offline_volumes(facts)
+            .find(|volume| is_missed(volume.broker))
+            .map(|volume| (volume.broker, Some(volume.dir.clone())))
+    };
     let (peer, dir) = health.dead_peer.map(|id| (id, None)).or_else(with_dir)?;
     Some(HealthCause::PeerFault { peer, dir, effect })
 }

@@ -52,7 +52,8 @@ impl StartupCheck {
 /// Counts the losses of a startup. An offline log dir or a dead cleaner is none, and has its own rule.
 pub(crate) fn count_losses(problems: &[BootProblem]) -> u64 {
     let losses = problems.iter().filter(|problem| problem.is_loss());
-    losses.filter(|problem| !matches!(problem.event, BootEvent::DirOffline { .. } | BootEvent::CleanerDead)).count() as u64
+    losses.filter(|problem| !matches!(problem.event, BootEvent::DirOffline { .. } | BootEvent::CleanerDead)).count()
+        as u64
 }
 
 /// Checks whether a log recovery may be ahead or under way.

@@ -69,7 +69,8 @@ pub(super) fn with_hint(mut error: clap::Error, root: &clap::Command, words: &[O
 
 fn path_hint(word: &str) -> Option<String> {
     let path = Some(Path::new(word)).filter(|path| word.contains('/') || path.exists())?;
-    let is_config = path.extension().is_some_and(|extension| extension == "properties") && !path.ends_with("meta.properties");
+    let is_config =
+        path.extension().is_some_and(|extension| extension == "properties") && !path.ends_with("meta.properties");
     let start = if is_config {
         "to open the broker of this file: krescue --config"
     } else if path.is_file() {

@@ -24,8 +24,10 @@ fn has_value_name(word: &Word<'_>, names: &[&str]) -> bool {
 /// Removes the commas between the thousands of a whole number.
 pub(super) fn ungroup_digits(word: &mut Word<'_>) {
     let is_number = has_value_name(word, &["N", "OFFSET", "EPOCH", "OFFSET=commit|abort"]);
-    if !is_number { return; }
-let Some(text) = word.text.to_str() else {
+    if !is_number {
+        return;
+    }
+    let Some(text) = word.text.to_str() else {
         return;
     };
     let mut groups = text.split('=').next().unwrap_or(text).split(',');
@@ -74,7 +76,8 @@ pub(super) fn expand_log_dirs(words: &mut [Word<'_>]) -> Result<(), clap::Error>
 
 /// Returns the options among `words` that say where the broker is.
 pub(super) fn broker_options(words: &[Word<'_>]) -> GlobalArgs {
-    let values = |long: &'static str| words.iter().filter(move |word| word.is_value_of(long)).map(|word| word.text.as_os_str());
+    let values =
+        |long: &'static str| words.iter().filter(move |word| word.is_value_of(long)).map(|word| word.text.as_os_str());
     let log_dirs: Vec<_> = values("log-dirs").flat_map(items).map(PathBuf::from).collect();
     GlobalArgs {
         config: values("config").next().map(PathBuf::from),

@@ -90,7 +90,9 @@ fn write_jobs(context: &Context, state_dir: &Path, jobs: &[JobSummary], out: &mu
         {
             table.under(format!("  {}", title(&stored.plan)));
         }
-        if job.state == JobState::Running && let Some(progress) = &job.progress {
+        if job.state == JobState::Running
+            && let Some(progress) = &job.progress
+        {
             let done = progress.steps_done;
             let total = progress.steps_total;
             let steps = plural(total, "step", "steps");

@@ -211,10 +211,14 @@ impl Observer for Printer<'_, '_> {
 
 impl CheckObserver for Printer<'_, '_> {
     fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
-        if let Some(note) = self.early_step.take() && outlasts(&handle, EARLY_STEP_DELAY) {
+        if let Some(note) = self.early_step.take()
+            && outlasts(&handle, EARLY_STEP_DELAY)
+        {
             self.run.note(&printable(&note))?;
             flush_keeping(self.run.out, 0)?;
-        } else if let Some(risk) = self.start_risk && outlasts(&handle, EARLY_STEP_DELAY) {
+        } else if let Some(risk) = self.start_risk
+            && outlasts(&handle, EARLY_STEP_DELAY)
+        {
             // Like the progress, it is no part of the result, and a closed stderr must not end the scan.
             let _ = writeln!(crate::cli::output::stderr(), "{}", risk.text());
         }

@@ -162,7 +162,7 @@ pub(in crate::cli) fn quarantine_ls(context: &Context, args: &LsArgs, out: &mut 
 fn quarantine_purge(context: &Context, args: &PurgeArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     if !args.dry_run {
         let yes_to_all = if args.yes_to_all { context.settings.policy.forbids_yes_to_all() } else { None };
-check_may_change(context, "quarantine purge", yes_to_all)?;
+        check_may_change(context, "quarantine purge", yes_to_all)?;
         if !args.yes_to_all {
             check_answer()?;
         }

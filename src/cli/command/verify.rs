@@ -112,8 +112,10 @@ pub(in crate::cli) fn verify(context: &Context, args: &VerifyArgs, out: &mut dyn
         true => host.with_access(HostAccess::PREFLIGHT),
         false => host,
     };
-    let report =
-        is_judged.then(|| check(&host, Depth::Batches, &mut Verified(&result))).transpose()?.map(|checked| checked.report);
+    let report = is_judged
+        .then(|| check(&host, Depth::Batches, &mut Verified(&result)))
+        .transpose()?
+        .map(|checked| checked.report);
     if args.json {
         write_json(run.out, &result)?;
     } else {
@@ -223,9 +225,9 @@ fn next_step(
     }
     // A salvage rewrites the indexes of its segments, so the damage comes first.
     let of_broker = match report {
-Some(report) if wrong.is_empty() || result.unrepairable() > 0 => report.next_step().clone(),
-_ => NextStep::NOTHING,
-};
+        Some(report) if wrong.is_empty() || result.unrepairable() > 0 => report.next_step().clone(),
+        _ => NextStep::NOTHING,
+    };
     if of_broker.arguments().is_some() {
         return of_broker;
     }

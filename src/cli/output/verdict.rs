@@ -31,7 +31,9 @@ pub(crate) fn write(out: &mut dyn Write, style: Style, text: impl Display) -> io
 /// Writes a verdict that has styles of its own. Of several verdicts, the first with the gravest `style` is repeated.
 pub(crate) fn write_styled(out: &mut dyn Write, style: Style, text: impl Display) -> io::Result<()> {
     let gravity = |style| (style == Style::Danger, style == Style::Warning);
-    if let Some(size) = rustix::termios::tcgetwinsize(io::stdout()).ok().filter(|size| size.ws_col > 0 && size.ws_row > 0) {
+    if let Some(size) =
+        rustix::termios::tcgetwinsize(io::stdout()).ok().filter(|size| size.ws_col > 0 && size.ws_row > 0)
+    {
         let mut verdict = current();
         if verdict.as_ref().is_none_or(|earlier| gravity(style) > gravity(earlier.style)) {
             let columns = size.ws_col.into();
@@ -50,7 +52,8 @@ pub(crate) fn withdraw() {
 /// Counts the rows that `bytes` take on the terminal.
 pub(super) fn scroll(bytes: &[u8]) {
     if let Some(verdict) = current().as_mut().filter(|verdict| verdict.rows_left > 0) {
-        let rows = String::from_utf8_lossy(bytes).lines().map(|line| width(line).div_ceil(verdict.columns).max(1)).sum();
+        let rows =
+            String::from_utf8_lossy(bytes).lines().map(|line| width(line).div_ceil(verdict.columns).max(1)).sum();
         verdict.rows_left = verdict.rows_left.saturating_sub(rows);
     }
 }

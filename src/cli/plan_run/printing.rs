@@ -65,7 +65,11 @@ impl PlanRun<'_> {
             self.print_skipped(&host.plan_ledger.measured(plan))?;
         }
         let unit = host.candidate.unit.as_ref();
-        if let Some(unit) = unit && has_work(plan) && !plan.beside_broker && !is_unattended() {
+        if let Some(unit) = unit
+            && has_work(plan)
+            && !plan.beside_broker
+            && !is_unattended()
+        {
             let hold = UnitCommands::of(unit).hold;
             self.note(&format!("Warning: systemd could start the broker during the apply. Prevent that: {hold}"))?;
         }
@@ -78,8 +82,10 @@ impl PlanRun<'_> {
 
     /// Says how much the saved scan spared, and offers a full scan. JSON has the number in its summary.
     pub(in crate::cli) fn print_skipped(&mut self, used: &SavedScanUse) -> Result<(), OpError> {
-        if self.json { return Ok(()); }
-if let Some(text) = unused_text(used) {
+        if self.json {
+            return Ok(());
+        }
+        if let Some(text) = unused_text(used) {
             writeln!(self.out)?;
             output::paragraph(self.out, 0, text.as_str())?;
         }

@@ -131,7 +131,8 @@ fn write_details(out: &mut dyn Write, log: &PartitionPlan) -> io::Result<()> {
     let mut findings = log.findings.clone();
     if matches!(log.verdict, Verdict::Ask(_)) {
         // Each damaged segment advises choosing a repair. The options are explained once, after the plan.
-        let damaged = findings.iter_mut().filter(|finding| finding.file.is_some() && finding.severity == Severity::Loss);
+        let damaged =
+            findings.iter_mut().filter(|finding| finding.file.is_some() && finding.severity == Severity::Loss);
         damaged.for_each(|finding| finding.next.clear());
     }
     write_findings(out, 4, &findings)?;
@@ -143,8 +144,9 @@ fn write_details(out: &mut dyn Write, log: &PartitionPlan) -> io::Result<()> {
 
 fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> io::Result<()> {
     // The heading of a log dir says how it was shut down.
-    let is_shown =
-        |finding: &&Finding| finding.code != FindingCode::UncleanStop && (finding.severity > Severity::Routine || output::verbose());
+    let is_shown = |finding: &&Finding| {
+        finding.code != FindingCode::UncleanStop && (finding.severity > Severity::Routine || output::verbose())
+    };
     for (code, group) in group_by(findings.iter().filter(is_shown), |finding| finding.code) {
         for (index, finding) in group.into_iter().enumerate() {
             let rank = match code {

@@ -145,6 +145,9 @@ fn convert(answer: PartitionData) -> Fetched {
     let aborted = answer.aborted_transactions.unwrap_or_default();
     Fetched {
         records: answer.records.unwrap_or_default(),
-        aborted: aborted.iter().map(|transaction| (ProducerId(transaction.producer_id.0), Offset(transaction.first_offset))).collect(),
+        aborted: aborted
+            .iter()
+            .map(|transaction| (ProducerId(transaction.producer_id.0), Offset(transaction.first_offset)))
+            .collect(),
     }
 }

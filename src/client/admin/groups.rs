@@ -143,7 +143,8 @@ impl Client {
         let mut all = Subscriptions::new();
         for broker in self.brokers() {
             let mut groups = self.groups(broker).await?;
-            groups.retain(|group| group.has_members() && matches!(group.protocol_type.as_str(), "consumer" | "streams"));
+            groups
+                .retain(|group| group.has_members() && matches!(group.protocol_type.as_str(), "consumer" | "streams"));
             let mut found: Subscriptions = groups.into_iter().map(|group| (group.id, None)).collect();
             if !found.is_empty() {
                 self.describe_subscriptions(broker, &mut found).await;

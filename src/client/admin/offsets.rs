@@ -124,10 +124,14 @@ impl Client {
         let time = Timestamp(time.0.max(0));
         let answers = self.offsets(id, OffsetSpec::Since(time.0), partitions).await?.into_iter();
         let mut found: BTreeMap<_, _> = answers
-            .filter_map(|(partition, answer)| Some((partition, answer.ok()?.map_or(FirstSince::Unknown, FirstSince::At))))
+            .filter_map(|(partition, answer)| {
+                Some((partition, answer.ok()?.map_or(FirstSince::Unknown, FirstSince::At)))
+            })
             .collect();
         let newest = self.newest(id, &unknown(&found)).await.unwrap_or_default();
-        found.extend(newest.iter().filter(|answer| *answer.1 < time).map(|answer| (answer.0.clone(), FirstSince::AllOlder)));
+        found.extend(
+            newest.iter().filter(|answer| *answer.1 < time).map(|answer| (answer.0.clone(), FirstSince::AllOlder)),
+        );
         let open = unknown(&found);
         let starts = self.offsets(id, OffsetSpec::LogStart, &open).await?;
         let ends = self.offsets(id, OffsetSpec::HighWatermark, &open).await?;
@@ -157,7 +161,8 @@ impl Client {
                 break;
             }
             let partitions: Vec<_> = searches.keys().cloned().collect();
-            let middle = |partition: &TopicPartition| OffsetSpec::Since(searches.get(partition).map_or(0, Bisection::middle));
+            let middle =
+                |partition: &TopicPartition| OffsetSpec::Since(searches.get(partition).map_or(0, Bisection::middle));
             let answers = convert(self.list_each(id, CONSUMER, READ_UNCOMMITTED, &partitions, middle).await?);
             for (partition, answer) in answers {
                 let Some(search) = searches.get_mut(&partition) else { continue };

@@ -54,7 +54,9 @@ pub(super) fn decrypt(algorithm: Element<'_>, data: &[u8], password: &str) -> Re
         cipher(&bytes(Purpose::Key, key_len), &bytes(Purpose::Vector, 8), data)
     };
     // One wrong password in 256 gives valid padding.
-    Ok(plain.filter(|plain| Element::first_in(plain).is_some_and(|element| element.tag == SEQUENCE && element.encoded == plain)))
+    Ok(plain.filter(|plain| {
+        Element::first_in(plain).is_some_and(|element| element.tag == SEQUENCE && element.encoded == plain)
+    }))
 }
 
 /// Decrypts a PKCS8 `EncryptedPrivateKeyInfo`.

@@ -135,10 +135,9 @@ impl RecordedBroker<'_> {
     fn configs(self, request: &DescribeConfigsRequest) -> Option<DescribeConfigsResponse> {
         let all = self.response::<DescribeConfigsRequest>("")?;
         let results = request.resources.iter().map(|wanted| {
-            let found = all
-                .results
-                .iter()
-                .find(|result| result.resource_type == wanted.resource_type && result.resource_name == wanted.resource_name);
+            let found = all.results.iter().find(|result| {
+                result.resource_type == wanted.resource_type && result.resource_name == wanted.resource_name
+            });
             let mut result = found?.clone();
             if let Some(keys) = &wanted.configuration_keys {
                 result.configs.retain(|config| keys.contains(&config.name));

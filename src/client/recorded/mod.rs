@@ -141,11 +141,9 @@ impl RecordedBroker<'_> {
     fn response<A: Api>(self, query: &str) -> Option<A::Response> {
         let now = (self.cluster.clock)().0;
         let changes = self.cluster.changes();
-        let mut frames = self
-            .cluster
-            .frames
-            .iter()
-            .filter(|frame| frame.broker == self.id && frame.api == A::NAME && frame.query == query && frame.changes <= changes);
+        let mut frames = self.cluster.frames.iter().filter(|frame| {
+            frame.broker == self.id && frame.api == A::NAME && frame.query == query && frame.changes <= changes
+        });
         let first = frames.next()?;
         // The answers after a change hold whenever that change is made.
         let frame = frames.rfind(|frame| frame.at <= now || frame.changes > 0);

@@ -122,7 +122,8 @@ impl Fragments {
             walk(segment.bytes, read, |_, item| match (item, expected) {
                 (Item::Batch(batch), _) => {
                     let header = batch.header();
-                    let offset = if header.base_offset == claimed { claimed } else { expected.unwrap_or(header.base_offset) };
+                    let offset =
+                        if header.base_offset == claimed { claimed } else { expected.unwrap_or(header.base_offset) };
                     let end = offset.plus(i64::from(header.last_offset_delta) + 1);
                     let mut contents = Contents::default();
                     contents.add(batch);

@@ -345,7 +345,9 @@ impl Replay {
                 let older = records.image.topic(name).map(|topic| topic.topic_id);
                 // A damaged snapshot repeats the topics of an older one.
                 let is_repeated = records.image.topic_name(*topic_id).is_some();
-                if (!is_repeated || records.losses.is_empty()) && let Some(first) = older {
+                if (!is_repeated || records.losses.is_empty())
+                    && let Some(first) = older
+                {
                     let name = name.clone();
                     let second = *topic_id;
                     records.created_twice.push(CreatedTwice { name, first, second });

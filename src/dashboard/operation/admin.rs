@@ -216,9 +216,9 @@ fn whole_path(name: &str, broker: i32, volumes: &[BrokerVolume]) -> String {
     let mut found =
         volumes.iter().filter(|volume| volume.broker == broker && std::path::Path::new(&volume.dir).ends_with(name));
     match (found.next(), found.next()) {
-(Some(volume), None) => volume.dir.clone(),
-_ => name.to_owned(),
-}
+        (Some(volume), None) => volume.dir.clone(),
+        _ => name.to_owned(),
+    }
 }
 
 /// Returns the partition that is named before one of `verbs`, else the selected one.
@@ -287,7 +287,9 @@ pub(crate) fn items(state: &State) -> Vec<MenuItem> {
         let text = "Abort the open transaction, if it hangs".to_owned();
         add('A', Operation::Change(request.into()), text, class_word(Some(Class::C)));
     }
-    if subject.topic.is_none() && let Some(broker) = subject.broker {
+    if subject.topic.is_none()
+        && let Some(broker) = subject.broker
+    {
         let text = "Limit the producers with a quota".to_owned();
         add('Q', Operation::AskCommand("quota ".to_owned()), text, class_word(Some(Class::A)));
         let text = format!("Cordon a log dir of broker {broker}");
@@ -307,9 +309,9 @@ fn leaderless(state: &State) -> Option<TopicPartition> {
 /// Returns the request to abort the oldest open transaction of the partition that the Segments pane shows.
 fn abort_request(state: &State) -> Option<AdminRequest> {
     if state.view.pane != PaneId::Segments {
-return None;
-}
-let facts = state.shown().retention.as_ref()?;
+        return None;
+    }
+    let facts = state.shown().retention.as_ref()?;
     let (_, log) = state.view.segments.open_log(facts)?;
     Some(AdminRequest::AbortTransaction {
         partition: log.facts.topic_partition.clone(),
@@ -342,7 +344,10 @@ pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
             Some("it was made to another cluster".to_owned())
         } else {
             let is_covered = newer.any(|newer_change| {
-                state.made_with(&change.plan).iter().any(|part| part.restore_request() == newer_change.plan.restore_request())
+                state
+                    .made_with(&change.plan)
+                    .iter()
+                    .any(|part| part.restore_request() == newer_change.plan.restore_request())
             });
             is_covered.then(|| "restore the newer change first".to_owned())
         };
@@ -356,7 +361,12 @@ pub(crate) fn restorable(state: &State) -> Vec<BackupFacts> {
         }
     };
     // A plan for several topics has one row.
-    changes.iter().enumerate().filter(|(_, change)| state.made_with(&change.plan).last() == Some(&change.plan)).map(row).collect()
+    changes
+        .iter()
+        .enumerate()
+        .filter(|(_, change)| state.made_with(&change.plan).last() == Some(&change.plan))
+        .map(row)
+        .collect()
 }
 
 /// Returns the change to the running cluster that a row of the undo list stands for, if any.

@@ -275,10 +275,12 @@ impl Dashboard {
 
     /// Shows the problems that the rows of the partitions do not show, and counts them if the operator asked for them.
     fn list_problems(&mut self, problems: &[Problem]) {
-        let is_listed = |problem: &&Problem| problem.kind != ProblemKind::Log && problem.finding.severity > Severity::Routine;
+        let is_listed =
+            |problem: &&Problem| problem.kind != ProblemKind::Log && problem.finding.severity > Severity::Routine;
         let problems: Vec<_> = problems.iter().filter(is_listed).cloned().collect();
         if std::mem::take(&mut self.check.is_requested) {
-            let count = |severity| problems.iter().filter(|problem| problem.finding.severity == severity).count() as u64;
+            let count =
+                |severity| problems.iter().filter(|problem| problem.finding.severity == severity).count() as u64;
             let counts = [Severity::Fatal, Severity::Loss, Severity::Warning].map(count);
             self.update(Event::Preflight(counts));
         }
@@ -351,7 +353,8 @@ impl Dashboard {
     pub(super) fn watch_space(&mut self) {
         let world = &self.state.world;
         let rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
-        let needs_step = |row| !self.is_broker_down() && pressure(&self.state, row).is_some_and(|pressure| is_at_risk(&pressure));
+        let needs_step =
+            |row| !self.is_broker_down() && pressure(&self.state, row).is_some_and(|pressure| is_at_risk(&pressure));
         let short = rows.filter(|&row| row.is_exhausted() || row.state == DirState::Offline || needs_step(row));
         let short: Vec<_> = short.map(|row| (row.facts.dir.clone(), row.is_exhausted())).collect();
         let is_free = world.running().is_none() && !self.is_inspecting() && self.replay.is_none();

@@ -38,9 +38,9 @@ impl Dashboard {
     pub(super) fn start_inspection(&mut self, purpose: Purpose) {
         // The job that the gate starts would be mistaken for a broker. An inspection follows in any case.
         if self.gate.is_some() {
-return;
-}
-let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
+            return;
+        }
+        let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
             return;
         };
         self.discard_check_result();

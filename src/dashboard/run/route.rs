@@ -55,8 +55,8 @@ impl Dashboard {
             }
             RouteTask::ForgetLimits(topics) => {
                 let host = if context.forbidden().is_none() { self.host.as_ref() } else { None };
-                let forgotten =
-                    host.map(|host| topics.iter().try_for_each(|topic| pending::forget(&context, host, topic).map(drop)));
+                let forgotten = host
+                    .map(|host| topics.iter().try_for_each(|topic| pending::forget(&context, host, topic).map(drop)));
                 self.warn_about(forgotten, "Cannot drop the limit for after the start.");
             }
             RouteTask::Save(record) => self.save_run(record.as_ref()),
@@ -134,7 +134,7 @@ impl Dashboard {
 
 fn state_dir(context: &Arc<Context>) -> Option<PathBuf> {
     if context.forbidden().is_some() {
-return None;
-}
-context.settings.state_dir.as_ref().map(|dir| dir.value.clone())
+        return None;
+    }
+    context.settings.state_dir.as_ref().map(|dir| dir.value.clone())
 }

@@ -77,13 +77,15 @@ impl Dashboard {
 
 impl Sampling {
     fn is_waiting(&self) -> bool {
-        self.dirs.iter().any(|dir| dir.thread.is_some()) && self.started_at.is_some_and(|at| at.elapsed() < SLOW_DIR_WAIT)
+        self.dirs.iter().any(|dir| dir.thread.is_some())
+            && self.started_at.is_some_and(|at| at.elapsed() < SLOW_DIR_WAIT)
     }
 
     /// Returns the newest sample of each log dir, if there is something new to show.
     fn collect(&mut self) -> Option<Vec<Arc<SampledDir>>> {
         for dir in &mut self.dirs {
-            if let Some(Ok((sampler, sample))) = dir.thread.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
+            if let Some(Ok((sampler, sample))) = dir.thread.take_if(|thread| thread.is_finished()).map(JoinHandle::join)
+            {
                 self.has_new_sample |= sample.is_some();
                 (dir.sampler, dir.newest) = (Some(sampler), sample.map(Arc::new).or(dir.newest.take()));
             }
@@ -93,7 +95,8 @@ impl Sampling {
     }
 
     fn start_if_due(&mut self, detail: SampleDetail) {
-        let partitions: usize = self.dirs.iter().flat_map(|dir| &dir.newest).map(|sample| sample.files.partitions.len()).sum();
+        let partitions: usize =
+            self.dirs.iter().flat_map(|dir| &dir.newest).map(|sample| sample.files.partitions.len()).sum();
         let interval = MIN_INTERVAL.max(INTERVAL_PER_PARTITION * partitions.try_into().unwrap_or(u32::MAX));
         let lacks_detail = detail != SampleDetail::Nothing && detail != self.detail;
         // Without the margin, a tick that comes slightly early would delay the sample until the next one.
@@ -134,7 +137,8 @@ fn sample(
     // The files of the open partition must add up to its size, so both come from one listing.
     let at = now();
     let disk = if open.is_some() { Snapshot::remembering() } else { Snapshot::default() };
-    let files = sampler.sample(&disk, request).inspect_err(|error| tracing::debug!(target: "volumes", "{}", error.message()));
+    let files =
+        sampler.sample(&disk, request).inspect_err(|error| tracing::debug!(target: "volumes", "{}", error.message()));
     let shows_cost = *detail == SampleDetail::CrashCost && host.presence.is_running();
     let result = files.ok().map(|files| SampledDir {
         at,

@@ -124,12 +124,12 @@ fn fit_step(verdict: &HostVerdict, theme: &Theme, (width, rows): (u16, u16)) -> 
         prose
     };
     let opens_plan = verdict.key == Some('R');
-let mut parts: Vec<_> = beginnings(text, ". ").chain(beginnings(text, ": ").last()).collect();
-// The plan that R opens repeats what a limit deletes.
+    let mut parts: Vec<_> = beginnings(text, ". ").chain(beginnings(text, ": ").last()).collect();
+    // The plan that R opens repeats what a limit deletes.
     if opens_plan {
-parts.extend(beginnings(text, ", which ").chain(beginnings(text, ", beyond which ")));
-}
-let shortened = parts.into_iter().map(|part| step(&format!("{part}. Press {VERDICT_KEY} for the rest.")));
+        parts.extend(beginnings(text, ", which ").chain(beginnings(text, ", beyond which ")));
+    }
+    let shortened = parts.into_iter().map(|part| step(&format!("{part}. Press {VERDICT_KEY} for the rest.")));
     // The plan that the key opens repeats a remark in brackets.
     let without_remark = if opens_plan && text.ends_with(").") { beginnings(text, " (").next() } else { None };
     let fitting = std::iter::once(step(text))
@@ -146,7 +146,10 @@ fn fit_reason(text: &str, rows: u16, height: impl Fn(&str) -> u16) -> String {
     }
     let mut sentences = beginnings(text, ". ").map(|beginning| format!("{beginning}."));
     let mut words = beginnings(text, " ").map(|beginning| format!("{beginning} …"));
-    sentences.find(|candidate| height(candidate) == rows).or_else(|| words.find(|candidate| height(candidate) <= rows)).unwrap_or_default()
+    sentences
+        .find(|candidate| height(candidate) == rows)
+        .or_else(|| words.find(|candidate| height(candidate) <= rows))
+        .unwrap_or_default()
 }
 
 /// Shortens each name or path that would take much of a row of `width` cells.

@@ -36,7 +36,7 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     // The first hint describes the host as it was at launch.
     let hint = match state.world.ended {
         None if view.notice.is_some() => None,
-None => view.hint.as_ref(),
+        None => view.hint.as_ref(),
         Some(_) => view.hint_after_job.as_ref(),
     };
     let clickable = |text: &mut Prose, shown: &str| {
@@ -75,9 +75,9 @@ pub(crate) fn render_keys(state: &State, of_pane: &[KeyHint], theme: &Theme, are
         // While the next step is a repair, this key must not take the place of the main actions.
         let after_repairs = optional.iter().rposition(|hint| matches!(hint.key, "T" | "W" | "F")).map(|at| at + 1);
         let place = match after_repairs {
-Some(place) if HostVerdict::of(state).key == Some('R') => place.max(of_pane.len()),
-_ => of_pane.len(),
-};
+            Some(place) if HostVerdict::of(state).key == Some('R') => place.max(of_pane.len()),
+            _ => of_pane.len(),
+        };
         optional.insert(
             place,
             match state.world.presence() {

@@ -20,7 +20,9 @@ impl State {
     /// Checks whether krescue has set a quota for all producers, and has not lifted it.
     pub(crate) fn has_temporary_quota(&self) -> bool {
         let mut changes = self.world.changes.all.iter().filter(|change| !self.world.is_of_another_cluster(change));
-        changes.any(|change| matches!(change.plan.act, LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. }))
+        changes.any(|change| {
+            matches!(change.plan.act, LiveAction::ProducerQuota { client_id: None, bytes_per_s: Some(_), .. })
+        })
     }
 
     /// Checks whether the check may replace its results. It does not under a dialog that rests on them.
@@ -33,9 +35,9 @@ impl State {
         let world = &self.world;
         let logs = &self.world.logs;
         if !matches!(world.presence(), Some(Presence::Running { .. })) {
-return None;
-}
-let check = logs.startup_check()?;
+            return None;
+        }
+        let check = logs.startup_check()?;
         if let Some(boot) = world.booting() {
             return if logs.is_after_own_stop(boot.seen) { check.hazard_at(&boot.report) } else { None };
         }

@@ -14,7 +14,9 @@ impl State {
         let open = match self.view.pane {
             PaneId::Recovery if self.world.booting().is_none() => return SampleDetail::CrashCost,
             PaneId::Segments => self.view.segments.open.clone(),
-            PaneId::Volumes => self.view.volumes.files.as_ref().map(|listing| (listing.dir.clone(), listing.name.clone())),
+            PaneId::Volumes => {
+                self.view.volumes.files.as_ref().map(|listing| (listing.dir.clone(), listing.name.clone()))
+            }
             _ => None,
         };
         open.map_or(SampleDetail::Nothing, SampleDetail::Partition)

@@ -25,8 +25,8 @@ pub(super) fn on_row(state: &mut State, pane: PaneId, index: usize, name: &str, 
         PaneId::Segments if let Some(facts) = &world.retention => {
             let log = facts.host.logs.iter().find(|log| log.facts.dir_name == name);
             let key = match log {
-Some(log) if world.logs.topics().iter().all(|topic| topic != name) => HostKey::Log(log_key(log)),
-_ => HostKey::Topic(name.to_owned()),
+                Some(log) if world.logs.topics().iter().all(|topic| topic != name) => HostKey::Log(log_key(log)),
+                _ => HostKey::Topic(name.to_owned()),
             };
             view.segments.select(facts, key);
         }

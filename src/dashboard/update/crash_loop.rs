@@ -121,7 +121,8 @@ fn still_looping(state: &State, known: CrashLoop) -> Option<CrashLoop> {
     let logs = &state.world.logs;
     let is_quiet = state.now.0 - known.seen_at.0 >= QUIET_MS;
     if world.presence() == Some(&Presence::Down) {
-        let is_cured = known.is_forbidden && logs.start_verdict().is_some_and(|verdict| verdict != StartVerdict::DoNotStart);
+        let is_cured =
+            known.is_forbidden && logs.start_verdict().is_some_and(|verdict| verdict != StartVerdict::DoNotStart);
         let has_step = logs.advice().is_some();
         return if has_step && (is_quiet || is_cured) { None } else { Some(known) };
     }

@@ -62,10 +62,9 @@ pub(crate) fn join_volumes(state: &mut State) {
     let of = |dirs: Vec<VolumeFacts>| VolumeReport::of(dirs, &[], report.at, report.full_at);
     let dirs = report.rows.iter_mut().map(|row| {
         if matches!(row.state, DirState::Missing | DirState::Unknown) {
-return row.facts.clone();
-}
-let Some(dir) = sample.dir(&row.facts.dir)
-        else {
+            return row.facts.clone();
+        }
+        let Some(dir) = sample.dir(&row.facts.dir) else {
             return row.facts.clone();
         };
         row.facts.usage.logs.clear();

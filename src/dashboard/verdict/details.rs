@@ -19,7 +19,8 @@ pub(crate) fn details(state: &State) -> Overlay {
         lines.extend([String::new(), format!("Next: {}", verdict.step)]);
     }
     if let (Label::Start(_), Some(report)) = (verdict.kind, state.shown().logs.report()) {
-        let mut problems: Vec<_> = report.problems_and_skipped().filter(|problem| Impact::of(problem) < Impact::Note).collect();
+        let mut problems: Vec<_> =
+            report.problems_and_skipped().filter(|problem| Impact::of(problem) < Impact::Note).collect();
         problems.order_by_key(|problem| Impact::of(problem));
         if !problems.is_empty() {
             lines.extend([String::new(), "# Problems".to_owned()]);

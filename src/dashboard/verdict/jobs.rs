@@ -31,7 +31,8 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         }
         Some((work, _)) => format!("krescue is {action}{}.", work_progress(work)),
     };
-    let label = Label::during_job(plan.map(|shown| &**shown), matches!(world.presence(), Some(Presence::Running { .. })));
+    let label =
+        Label::during_job(plan.map(|shown| &**shown), matches!(world.presence(), Some(Presence::Running { .. })));
     Some(HostVerdict::new(label, reason).with_words("wait for the job.", None).with_urgency(Urgency::Busy))
 }
 
@@ -48,9 +49,9 @@ pub(crate) struct Unfinished {
 /// Returns the last job if it did not finish. A refused one has not begun.
 pub(crate) fn unfinished(world: &World) -> Option<Unfinished> {
     if refusal(world).is_some() {
-return None;
-}
-let killed = world.killed.as_ref().and_then(|job| killed(world, job));
+        return None;
+    }
+    let killed = world.killed.as_ref().and_then(|job| killed(world, job));
     killed.or_else(|| interrupted(world, world.ended.as_ref()?))
 }
 

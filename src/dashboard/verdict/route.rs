@@ -62,7 +62,8 @@ fn countdown(state: &State) -> Option<String> {
     if !matches!(world.presence(), Some(Presence::Running { .. })) {
         return None;
     }
-    let limits = world.changes.all.iter().filter(|change| change.plan.frees().is_some() && !world.is_of_another_cluster(change));
+    let limits =
+        world.changes.all.iter().filter(|change| change.plan.frees().is_some() && !world.is_of_another_cluster(change));
     let change = limits.max_by_key(|change| change.since)?;
     let freeing = world.freeing.iter().find(|freeing| *freeing.plan == change.plan);
     let left = |ms: u64| {
@@ -72,9 +73,9 @@ fn countdown(state: &State) -> Option<String> {
     if let Some(freeing) = freeing {
         let so_far = &freeing.so_far;
         if freeing.stays.is_some() {
-return None;
-}
-let every_ms = so_far.every_ms?;
+            return None;
+        }
+        let every_ms = so_far.every_ms?;
         return match left(every_ms) {
             Some(time) if change.plan.act.cleaner_wait_ms().is_some() => {
                 Some(format!("The log cleaner begins within {time}."))

@@ -122,7 +122,9 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     };
     let verdict = verdict.with_urgency(health.urgency);
     let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);
-    if health.label == Label::Stopping && let Some(Phase::Stopping(at)) = phase(state) {
+    if health.label == Label::Stopping
+        && let Some(Phase::Stopping(at)) = phase(state)
+    {
         let time = clock(at, &state.setup.zone);
         let ago = recent_age(at, state.now);
         let slow = (state.now.0 - at.0 > SLOW_STOP_MS).then_some(Urgency::Work);
@@ -152,9 +154,9 @@ fn sources(world: &World) -> Option<CheckSources> {
         return Some(CheckSources::read(HEALTH_SOURCES));
     }
     if world.logs.awaits_step() {
-return None;
-}
-let diagnosed = world.logs.diagnosed()?;
+        return None;
+    }
+    let diagnosed = world.logs.diagnosed()?;
     Some(diagnosed.sources.clone())
 }
 

@@ -39,9 +39,9 @@ pub(crate) fn failure(state: &State) -> Option<(Label, String)> {
     let settled_at: Option<Timestamp> = repaired.map(|ended| ended.at).max(world.logs.failures_dismissed_at());
     let Some(boot) = world.boot.as_ref().filter(|boot| !boot.is_up()) else {
         if settled_at.is_some() {
-return None;
-}
-let history = world.failed_boots()?;
+            return None;
+        }
+        let history = world.failed_boots()?;
         return Some((Label::CrashLoop, sentence(&failures_in_a_row(history)?)));
     };
     if settled_at.is_some_and(|at| at >= boot.report.at) {

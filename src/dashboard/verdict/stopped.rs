@@ -94,10 +94,12 @@ pub(crate) fn of_disk(state: &State) -> HostVerdict {
 /// Returns why the startups of a crash loop fail, in full sentences.
 pub(crate) fn cause_of_loop(state: &State) -> String {
     let logs = &state.world.logs;
-    if let Some(judged) = logs.judged() && logs.start_verdict() == Some(StartVerdict::DoNotStart) {
-return of_report(&state.world, judged).brief;
-}
-logs.last_stop().and_then(|stop| stop.brief.clone()).unwrap_or_default()
+    if let Some(judged) = logs.judged()
+        && logs.start_verdict() == Some(StartVerdict::DoNotStart)
+    {
+        return of_report(&state.world, judged).brief;
+    }
+    logs.last_stop().and_then(|stop| stop.brief.clone()).unwrap_or_default()
 }
 
 /// Returns the verdict of a finished check.
@@ -121,7 +123,10 @@ fn assessed(state: &State, (report, text): (&HostReport, &StartText)) -> HostVer
 
 fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVerdict {
     let fatal = report.assessment.problem.as_ref().filter(|problem| Impact::of(problem) == Impact::Fatal);
-    let brief = match fatal.filter(|problem| problem.finding.code == FindingCode::NoSpace).and_then(|problem| problem.dir.as_ref()) {
+    let brief = match fatal
+        .filter(|problem| problem.finding.code == FindingCode::NoSpace)
+        .and_then(|problem| problem.dir.as_ref())
+    {
         Some(dir) => {
             let mut rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
             let state = if rows.any(|row| row.facts.dir == *dir && row.is_exhausted()) {
@@ -136,7 +141,8 @@ fn of_report(world: &World, (report, text): (&HostReport, &StartText)) -> HostVe
     HostVerdict {
         brief,
         cause: Some(CauseKind::of_start(&report.assessment)),
-        has_more_problems: fatal.is_some() && report.problems.iter().any(|problem| Impact::of(problem) == Impact::DataLoss),
+        has_more_problems: fatal.is_some()
+            && report.problems.iter().any(|problem| Impact::of(problem) == Impact::DataLoss),
         ..HostVerdict::of_sentences(
             Label::of_check(Some(report.assessment.verdict), CheckProgress::Done),
             text.sentences.clone(),
@@ -185,7 +191,8 @@ fn problem_text(logs: &Logs, report: &HostReport) -> Option<String> {
     let problem = report.assessment.problem.as_ref()?;
     let is_in_account = problem.at_boot != StartupEffect::MarksStray
         && logs.start_loss().is_some_and(|account| account.entries.iter().any(LossEntry::is_data_loss));
-    let is_refetched = |name: &String| logs.start_loss().is_some_and(|account| account.refetched_partitions().contains(name));
+    let is_refetched =
+        |name: &String| logs.start_loss().is_some_and(|account| account.refetched_partitions().contains(name));
     let text = finding_sentence(problem.finding.statement());
     match (problem.kind, Impact::of(problem), place(problem)) {
         (ProblemKind::Log, Impact::DataLoss | Impact::Damage, _) | (ProblemKind::LastStop, ..) => None,
@@ -206,7 +213,8 @@ fn startup_cost(logs: &Logs) -> Option<String> {
 fn filled_volume(report: &HostReport) -> Option<String> {
     let volume = report.filled_volume()?;
     let mut cause = report.assessment.problem.iter();
-    let refills = cause.any(|problem| problem.kind == ProblemKind::Refills && problem.dir.iter().any(|dir| volume.holds(dir)));
+    let refills =
+        cause.any(|problem| problem.kind == ProblemKind::Refills && problem.dir.iter().any(|dir| volume.holds(dir)));
     if refills && volume.fastest().is_some() {
         return None;
     }
@@ -219,7 +227,9 @@ fn filled_volume(report: &HostReport) -> Option<String> {
 fn second_problem(report: &HostReport) -> Option<String> {
     let first = report.assessment.problem.as_ref()?;
     let second = report.problems.iter().find(|problem| {
-        Impact::of(problem) == Impact::Fatal && problem.kind != ProblemKind::Log && problem.finding.code != first.finding.code
+        Impact::of(problem) == Impact::Fatal
+            && problem.kind != ProblemKind::Log
+            && problem.finding.code != first.finding.code
     })?;
     let place = place(second).map_or_else(String::new, |place| format!(" in {place}"));
     Some(format!("Also{place}: {}", gist(&second.finding)))
@@ -229,7 +239,9 @@ fn second_problem(report: &HostReport) -> Option<String> {
 pub(crate) fn progress(state: &State) -> Option<String> {
     let world = state.shown();
     let scan = world.running().filter(|work| work.kind != WorkKind::Preflight);
-    if let Some(work) = scan && world.logs.reaches_all() {
+    if let Some(work) = scan
+        && world.logs.reaches_all()
+    {
         return Some(work_progress(work));
     }
     let is_due = state.setup.subject == Subject::Host || world.listed.is_none();

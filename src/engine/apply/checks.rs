@@ -427,7 +427,9 @@ fn sync_paths(
 ) -> Result<BTreeMap<u64, PathBuf>, String> {
     let mut paths = BTreeMap::new();
     for (dir, volume) in plan.log_dirs.iter().zip(volumes) {
-        if let Some(volume) = volume && is_changed(dir) {
+        if let Some(volume) = volume
+            && is_changed(dir)
+        {
             // A simulated volume has another number than its files.
             let device = super::space::device_of(&dir.path).unwrap_or(volume.device);
             paths.insert(device, dir.path.clone());
@@ -451,7 +453,9 @@ fn sync_paths(
             paths.entry(stat.device).or_insert(path);
         }
     }
-    if let Some(quarantine) = quarantine && plan.log_dirs.iter().any(is_changed) {
+    if let Some(quarantine) = quarantine
+        && plan.log_dirs.iter().any(is_changed)
+    {
         let changed = ChangedFiles::new(storage, false);
         let created = changed.create_dir(quarantine).and_then(|()| changed.sync(std::iter::empty()));
         created.map_err(|error| error.message())?;

@@ -41,9 +41,9 @@ impl SpaceMeter {
         let volume = Volume::of(path).ok()?;
         let backup_pool = quarantine.and_then(|dir| dir.ancestors().find_map(pool_of));
         let free = free_bytes(path)?;
-if backup_pool == Some(volume.pool()) {
-return None;
-}
+        if backup_pool == Some(volume.pool()) {
+            return None;
+        }
         Some(Self {
             path: path.to_owned(),
             releases_late: volume.is_network() || matches!(volume.fs_type.as_str(), "btrfs" | "zfs" | "bcachefs"),

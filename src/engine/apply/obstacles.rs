@@ -63,10 +63,10 @@ pub(crate) fn check_obstacles(
                     || check_partition(&RealStorage, &path, &log.stamps).is_ok()
             };
             let refusal = match permitted {
-Err(refusal) if is_unchanged() => Some(refusal),
-_ => None,
-};
-Some((log.dir_name.as_str(), device, refusal))
+                Err(refusal) if is_unchanged() => Some(refusal),
+                _ => None,
+            };
+            Some((log.dir_name.as_str(), device, refusal))
         });
         for (dir_name, device, refusal) in checked.into_iter().flatten() {
             refusal.map_or(Ok(()), Err)?;

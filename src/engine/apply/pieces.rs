@@ -97,7 +97,8 @@ impl<'s, 'a> Pieces<'s, 'a> {
             job.run_stage(&slots, ready)?;
             job.sync(ready)?;
             self.waiting.retain(|log| !lock(&log.slot.2).is_done());
-            let loses_records = self.waiting.iter().filter_map(|log| deletion(log.slot.1)).any(|deletion| deletion.lost_bytes > 0);
+            let loses_records =
+                self.waiting.iter().filter_map(|log| deletion(log.slot.1)).any(|deletion| deletion.lost_bytes > 0);
             if self.waiting.iter().flat_map(|log| &log.stages).any(|stage| stage.allocated > 0) {
                 self.meters.values_mut().flatten().try_for_each(|meter| meter.confirm(shared, loses_records))?;
             }

@@ -138,8 +138,9 @@ pub(in crate::engine) fn rename_dir(
     from: &Path,
     to: &Path,
 ) -> Result<(), DiskError> {
-    let is_source = relocation(plan)
-        .is_some_and(|relocation| to.file_name().is_some_and(|name| name == relocation.aside.as_str()) && !to.starts_with(&relocation.to));
+    let is_source = relocation(plan).is_some_and(|relocation| {
+        to.file_name().is_some_and(|name| name == relocation.aside.as_str()) && !to.starts_with(&relocation.to)
+    });
     for removes_segments in [false, true] {
         match storage.rename(from, to) {
             Err(error) if is_source && error.is_out_of_space() => {}

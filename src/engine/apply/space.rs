@@ -410,8 +410,9 @@ fn whole_copy_sizes(
 
 /// Returns the space that a copy of the range `from..until` takes. A copy keeps holes.
 fn copy_size(storage: &dyn Storage, path: &Path, from: u64, until: u64) -> u64 {
-    data_ranges(storage, path, from, until)
-        .map_or(until.saturating_sub(from), |ranges| ranges.iter().map(|range| range.end.saturating_sub(range.start)).sum())
+    data_ranges(storage, path, from, until).map_or(until.saturating_sub(from), |ranges| {
+        ranges.iter().map(|range| range.end.saturating_sub(range.start)).sum()
+    })
 }
 
 pub(super) fn device_of(path: &Path) -> std::io::Result<u64> {

@@ -240,9 +240,9 @@ fn is_link(kept: &SavedFile) -> bool {
 /// Verifies the length and the hash of a backup.
 pub(in crate::engine) fn verify_backup(storage: &dyn Storage, kept: &SavedFile) -> Result<(), EngineError> {
     if is_link(kept) {
-return Ok(());
-}
-let Some(path) = &kept.path else {
+        return Ok(());
+    }
+    let Some(path) = &kept.path else {
         return Ok(());
     };
     let len = storage.stat(path)?.len;

@@ -95,7 +95,8 @@ impl Save {
             RealStorage.stat(&dir.join(PARTITION_METADATA)).is_ok_and(|stat| stat.mtime_ns / 1_000_000 > self.at.0);
         let missed = self.removed.iter().filter(|segment| segment.0 == dir && is_missed(Offset(segment.1)));
         let mut names = missed.map(|segment| segment_file_name(Offset(segment.1), FileKind::Log));
-        (!is_recreated && names.any(|name| copy.join(&name).exists() && !dir.join(&name).exists())).then_some((self.at, copy))
+        (!is_recreated && names.any(|name| copy.join(&name).exists() && !dir.join(&name).exists()))
+            .then_some((self.at, copy))
     }
 
     /// Returns whether the copy of `segment` is up to date, or `None` if there is no copy.
@@ -117,7 +118,8 @@ impl Save {
         if current.filter_map(|save| save.path_of(segment)).any(|path| RealStorage.link(&path, &to).is_ok()) {
             return true;
         }
-        let is_same = |metadata: std::fs::Metadata| (metadata.dev(), metadata.ino()) == (segment.stat.device, segment.stat.inode);
+        let is_same =
+            |metadata: std::fs::Metadata| (metadata.dev(), metadata.ino()) == (segment.stat.device, segment.stat.inode);
         let is_linked = RealStorage.link(&segment.last_path(), &to).is_ok() && to.symlink_metadata().is_ok_and(is_same);
         if !is_linked {
             let _ = RealStorage.remove(&to);
@@ -146,7 +148,8 @@ impl Save {
 
     /// Saves the markers of the transactions that end in segments which are not deleted. Returns the failures.
     pub(crate) fn keep_markers(&self, held: &HeldSegments, limiter: &ReadRateLimiter) -> Vec<DiskError> {
-        let saved: BTreeSet<_> = held.iter().map(|held| (held.segment.dir.as_path(), held.segment.base_offset)).collect();
+        let saved: BTreeSet<_> =
+            held.iter().map(|held| (held.segment.dir.as_path(), held.segment.base_offset)).collect();
         let keep = |dir: &Path, name: &str| {
             let source = ExportSource::list(held, dir, TopicPartition::new("", 0), &ExportCheckpoints::default())?;
             let found = source.later_markers(held, limiter, |base| saved.contains(&(dir, base)));

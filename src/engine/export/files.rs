@@ -170,8 +170,8 @@ impl ExportSource {
             Some((dir.join(file), (stat.inode, stat.len)))
         });
         let is_superseded = checkpoints.superseded.contains(&partition);
-Ok(Self {
-files: files.collect(),
+        Ok(Self {
+            files: files.collect(),
             dir: dir.to_owned(),
             pieces,
             keeps_ambiguous: false,

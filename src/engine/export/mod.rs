@@ -155,7 +155,8 @@ pub(crate) trait ExportSink {
 impl ExportSource {
     /// Returns the indexes of the pieces that can hold the wanted offsets.
     fn wanted_pieces(&self, filter: &ExportFilter) -> Range<usize> {
-        let ends_before = |index: &usize| self.next_base(*index).is_some_and(|next_base| next_base <= filter.offsets.start);
+        let ends_before =
+            |index: &usize| self.next_base(*index).is_some_and(|next_base| next_base <= filter.offsets.start);
         let end = self.pieces.partition_point(|piece| piece.base_offset < filter.offsets.end);
         (0..end).take_while(ends_before).count()..end
     }
@@ -254,7 +255,8 @@ impl Export<'_> {
             Part::Batch { header, position, bytes } => (self.batch(piece, header, bytes)?, position, bytes),
             Part::Legacy { header, position, bytes } => (self.message(header, bytes)?, position, bytes),
             Part::Lost { skipped, .. } => {
-                if skipped.reason == SkipReason::Unreadable && skipped.first_offset.is_some_and(|offset| self.moves_on(offset))
+                if skipped.reason == SkipReason::Unreadable
+                    && skipped.first_offset.is_some_and(|offset| self.moves_on(offset))
                 {
                     return Ok(ControlFlow::Break(()));
                 }
@@ -327,7 +329,9 @@ impl Export<'_> {
         } else {
             None
         };
-        if excluded.as_ref().is_some_and(|excluded| excluded.why == Uncommitted::Unknown) && self.moves_on(header.base_offset) {
+        if excluded.as_ref().is_some_and(|excluded| excluded.why == Uncommitted::Unknown)
+            && self.moves_on(header.base_offset)
+        {
             return Ok(None);
         }
         for record in Records::new(header, &plain).flatten() {

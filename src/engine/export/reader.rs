@@ -290,7 +290,7 @@ impl<'a> Reader<'a> {
     /// Reports the offsets that were lost between the segment of a finished walk and the next one.
     fn end_piece(&mut self, walk: &BatchWalk<'_>, file: &mut SegmentFile, visit: &mut Visit<'_>) -> Result<(), Stop> {
         if self.overlapping == 0
-&& let Some(next) = self.source.pieces.get(self.next)
+            && let Some(next) = self.source.pieces.get(self.next)
             && walk.lacks_end(file)
             && let Some(lost) = self.missing_before(next.base_offset)
         {
@@ -340,14 +340,15 @@ impl<'a> Reader<'a> {
         if range.end() == piece.len && (is_torn || loses_no_offset) && is_readable && is_zeros(file, range) {
             return None;
         }
-        let is_one_data_batch = BatchHeader::decode(file.read(range.position, HEADER_LEN as u64)).is_some_and(|header| {
-            header.size() == range.len
-                && range.len != MARKER_LEN
-                && !header.attributes.is_control()
-                && header.base_offset == range.first_offset
-                && !range.starts_foreign()
-                && (!range.is_dense || range.resume_offset.is_none_or(|at| at == header.next_offset()))
-        });
+        let is_one_data_batch =
+            BatchHeader::decode(file.read(range.position, HEADER_LEN as u64)).is_some_and(|header| {
+                header.size() == range.len
+                    && range.len != MARKER_LEN
+                    && !header.attributes.is_control()
+                    && header.base_offset == range.first_offset
+                    && !range.starts_foreign()
+                    && (!range.is_dense || range.resume_offset.is_none_or(|at| at == header.next_offset()))
+            });
         let first_offset = (piece.has_start() || range.position > 0).then_some(range.first_offset);
         self.next_offset = range.resume_offset;
         let reason = if is_torn && is_readable { SkipReason::TornTail } else { SkipReason::Corrupt };

@@ -292,24 +292,20 @@ impl Dir<'_> {
 
 fn metadata(image: &MetadataImage) -> ClusterMetadata {
     let topics = image.topics().map(|(name, topic)| {
-        let replicas =
-            topic.partitions.numbered().iter().map(|(partition, state)| (*partition, state.replicas.to_vec())).collect();
+        let replicas = topic
+            .partitions
+            .numbered()
+            .iter()
+            .map(|(partition, state)| (*partition, state.replicas.to_vec()))
+            .collect();
         let directories = if InternalTopic::of(name).is_some() {
-topic.partitions.numbered().iter().map(|(partition, state)| (*partition, directories(state))).collect()
-} else {
-BTreeMap::new()
-};
+            topic.partitions.numbered().iter().map(|(partition, state)| (*partition, directories(state))).collect()
+        } else {
+            BTreeMap::new()
+        };
         let configs: BTreeMap<String, String> =
             image.topic_configs(name).map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-        (
-            name.to_owned(),
-            TopicMetadata {
-                replicas,
-                configs,
-                directories,
-                in_force: dynamic_retention(image, topic),
-            },
-        )
+        (name.to_owned(), TopicMetadata { replicas, configs, directories, in_force: dynamic_retention(image, topic) })
     });
     ClusterMetadata {
         timestamp: Some(image.timestamp).filter(|at| at.0 >= 0),

@@ -392,7 +392,9 @@ impl CleanupDir {
     fn plan(&self, storage: &dyn Storage, spec: &CleanupSpec, choice: &Choice<'_>) -> LogDirPlan {
         let path = self.facts.path.clone();
         let new_start = |plan: &PartitionPlan| match &plan.verdict {
-            Verdict::Delete(deletion) if deletion.deleted_segments > 0 => plan.topic_partition.clone().zip(plan.log_start_offset),
+            Verdict::Delete(deletion) if deletion.deleted_segments > 0 => {
+                plan.topic_partition.clone().zip(plan.log_start_offset)
+            }
             _ => None,
         };
         let has_plan = |log: &&CleanupLog| {

@@ -52,7 +52,9 @@ impl Roll {
             base_offset,
             end: end.filter(|end| *end > base_offset).unwrap_or(active.next_offset),
             is_dir_inline: dir.metadata().is_ok_and(|metadata| metadata.len() < MIN_BLOCK),
-            owns_index: path(FileKind::Index).symlink_metadata().is_ok_and(|metadata| metadata.is_file() && metadata.nlink() == 1),
+            owns_index: path(FileKind::Index)
+                .symlink_metadata()
+                .is_ok_and(|metadata| metadata.is_file() && metadata.nlink() == 1),
         }
     }
 

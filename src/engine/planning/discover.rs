@@ -64,8 +64,9 @@ pub(super) fn facts_of(dirs: &[DirReading]) -> impl Iterator<Item = (usize, &Dir
 }
 
 fn locations(dirs: &[DirReading]) -> Locations {
-    let all =
-        facts_of(dirs).flat_map(|(index, facts)| facts.listing.sub_dirs().map(move |sub_dir| (sub_dir.parsed, (index, sub_dir.name))));
+    let all = facts_of(dirs).flat_map(|(index, facts)| {
+        facts.listing.sub_dirs().map(move |sub_dir| (sub_dir.parsed, (index, sub_dir.name)))
+    });
     let groups = duplicates(all).into_iter();
     groups.flat_map(|(_, copies)| copies.clone().into_iter().map(move |copy| (copy, copies.clone()))).collect()
 }

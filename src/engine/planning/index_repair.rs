@@ -154,7 +154,8 @@ fn plan_rebuild(
     for (base, len) in &target.segments {
         let of_it = [FileKind::Index, FileKind::TimeIndex].map(|kind| {
             let name = segment_file_name(*base, kind);
-            let can_write = target.entry(&name).map_or(kind == FileKind::TimeIndex, |file| file.kind == EntryKind::File);
+            let can_write =
+                target.entry(&name).map_or(kind == FileKind::TimeIndex, |file| file.kind == EntryKind::File);
             (can_write && files.contains(&name)).then_some(name)
         });
         let has_wrong_txn_index = files.contains(&segment_file_name(*base, FileKind::TxnIndex));

@@ -79,9 +79,9 @@ impl LogDriver<'_> {
             && inputs.truncation.is_none()
             && ends.is_some_and(|(end, flushed)| end.0.abs_diff(flushed.0).is_power_of_two());
         if !is_suspect {
-return Ok(());
-}
-let Some(&(base, len)) = self.target.segments.last() else {
+            return Ok(());
+        }
+        let Some(&(base, len)) = self.target.segments.last() else {
             return Ok(());
         };
         let request = self.target.scan_of(base, len);

@@ -49,10 +49,10 @@ fn note_accepted_end(target: &LogTarget, plan: &mut PartitionPlan) {
     let is_accepted =
         target.accepted_end.is_some() && target.accepted_end == plan.log_end_offset && !plan.verdict.is_unresolved();
     if is_accepted {
-for tail in plan.findings.iter_mut().filter(|finding| has_lost_tail(finding)) {
-*tail = tail.accepted();
-}
-}
+        for tail in plan.findings.iter_mut().filter(|finding| has_lost_tail(finding)) {
+            *tail = tail.accepted();
+        }
+    }
 }
 
 /// Reports segment names that are not regular files. Kafka ignores them at startup.
@@ -79,9 +79,9 @@ fn note_gaps(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &
         let [before, next] = pair else { return None };
         let is_whole = before.valid_bytes == Some(before.bytes);
         if !is_whole {
-return None;
-}
-let from = before.next_offset?;
+            return None;
+        }
+        let from = before.next_offset?;
         let after = before.base_offset;
         let to = next.base_offset;
         (from < to && !target.may_have_compacted(storage, from)).then_some(OffsetGap { after, from, to })

@@ -153,7 +153,8 @@ impl LogTarget {
 
     /// Fills in the fields that depend on the directory listing.
     pub(in crate::engine) fn take_listing(&mut self, dir: Option<&FileStat>, listed: Vec<Listed>) {
-        let files = listed.iter().filter(|file| file.stat.kind == EntryKind::File).map(|file| (file.name.as_str(), &file.stat));
+        let files =
+            listed.iter().filter(|file| file.stat.kind == EntryKind::File).map(|file| (file.name.as_str(), &file.stat));
         let mut all = dir.map(|stat| (".", stat)).into_iter().chain(files);
         self.is_denied = self
             .broker_user
@@ -246,10 +247,10 @@ impl LogTarget {
     pub(super) fn startup_reads(&self, scans: Option<&ScanStore>) -> Reads {
         const BYTES_PER_INDEX_BYTE: u64 = 400;
         let reads = Reads::of(self.scan_estimate);
-if reads != Reads::Long {
-return reads;
-}
-let Some(scans) = scans else { return reads };
+        if reads != Reads::Long {
+            return reads;
+        }
+        let Some(scans) = scans else { return reads };
         let paths =
             self.scanned_at_startup().map(|(base, _)| self.path().join(segment_file_name(*base, FileKind::Log)));
         let covered: u64 = paths.map(|path| scans.covered_bytes(&path)).sum();

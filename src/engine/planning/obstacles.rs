@@ -37,7 +37,9 @@ pub(super) fn find_obstacles(
         let (bytes, inodes) = most_needed(space.block, logs, segments, scanned);
         space.free_user < bytes || space.free_inodes.is_some_and(|free| free < inodes)
     };
-    if !targets.iter().any(|target| target.is_denied) && !listed().any(|dir| VolumeSpace::of(&dir.path).is_ok_and(may_be_short)) {
+    if !targets.iter().any(|target| target.is_denied)
+        && !listed().any(|dir| VolumeSpace::of(&dir.path).is_ok_and(may_be_short))
+    {
         return Vec::new();
     }
     // As if every topic were compacted, so that no gap between segments is examined.

@@ -41,9 +41,9 @@ impl<'a> Reusable<'a> {
             && spec.beside == BrokerActivity::Nobody;
         let mut plans = HashMap::new();
         if !is_same_kind {
-return Self { plans, is_for_gate: earlier.is_for_gate };
-}
-for (index, dir) in dirs.iter().enumerate() {
+            return Self { plans, is_for_gate: earlier.is_for_gate };
+        }
+        for (index, dir) in dirs.iter().enumerate() {
             let DirReading::Facts(facts) = dir else {
                 continue;
             };

@@ -92,7 +92,7 @@ impl ScanJob<'_> {
         // The rate limit, and not the disk, is what a scan of a running broker waits for.
         let is_limited = self.is_live() && self.spec.reading != Reading::Structure;
         let default_threads = if is_limited { NonZeroUsize::new(cores()) } else { None };
-let threads = self.spec.threads.or(default_threads);
+        let threads = self.spec.threads.or(default_threads);
         let volumes = Volumes::of(
             dirs.iter().map(|dir| match dir {
                 DirReading::Facts(facts) => facts.volume.as_ref(),
@@ -221,7 +221,9 @@ let threads = self.spec.threads.or(default_threads);
                             let dir = user.and_then(|_| self.storage.stat(&path).ok());
                             slot.0.take_listing(dir.as_ref(), listed);
                             slot.0.reads = self.expected_reads(slot.0);
-                            if !slot.0.has_named_repair && let Some(proof) = &proof {
+                            if !slot.0.has_named_repair
+                                && let Some(proof) = &proof
+                            {
                                 slot.0.shortcuts = proof.shortcuts(self.storage, slot.0);
                             }
                         }

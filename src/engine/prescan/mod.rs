@@ -140,7 +140,8 @@ impl Prescanner {
         let mut outcome = PassOutcome::default();
         let mut saved_at = Instant::now();
         // A start script may have formatted the mount point while its volume was missing.
-        let mut unread: Vec<_> = dirs.iter().filter(|dir| dir.partitions.is_empty()).map(|dir| dir.path.clone()).collect();
+        let mut unread: Vec<_> =
+            dirs.iter().filter(|dir| dir.partitions.is_empty()).map(|dir| dir.path.clone()).collect();
         for index in 0..dirs.len() {
             for partition in self.begin(dirs.get_mut(index)?) {
                 let dir = dirs.get_mut(index)?;
@@ -180,7 +181,9 @@ impl Prescanner {
         outcome.unscanned_bytes = unscanned.sum();
         outcome.failures = dirs.into_iter().filter_map(|dir| Some((dir.path, dir.failure?))).collect();
         let corrupt = self.scans.corrupt_partitions().into_iter();
-        outcome.failures.extend(corrupt.filter_map(|path| Some((path.parent()?.to_owned(), PassFailure::Corrupt(path)))));
+        outcome
+            .failures
+            .extend(corrupt.filter_map(|path| Some((path.parent()?.to_owned(), PassFailure::Corrupt(path)))));
         Some(outcome)
     }
 

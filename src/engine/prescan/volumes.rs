@@ -62,7 +62,7 @@ impl SyncedVolumes {
     pub(super) fn store_errors(&self) {
         for volume in self.by_device.values() {
             if let Some(cause) = &volume.error
-&& !volume.marker.exists()
+                && !volume.marker.exists()
                 && let Err(error) = files::write(&volume.marker, format!("{cause}\n"))
             {
                 tracing::warn!(target: "engine", path = ?volume.marker, %error, "Cannot record a disk error");

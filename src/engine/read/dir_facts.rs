@@ -328,13 +328,13 @@ pub(in crate::engine) fn read_start(
     let error = |source| DiskError::new(Read, path, source);
     let len = file.opened_len().map_err(error)?;
     let size = match usize::try_from(wanted(&*file, len)) {
-Ok(size) if len <= limit => size,
-_ => {
-        let limit = limits::Limit(usize::try_from(limit).unwrap_or(usize::MAX));
-        let text = format!("{len} bytes exceed the limit of {limit} for this kind of file");
-        return Err(DiskError::new(Read, path, std::io::Error::other(text)));
-}
-};
+        Ok(size) if len <= limit => size,
+        _ => {
+            let limit = limits::Limit(usize::try_from(limit).unwrap_or(usize::MAX));
+            let text = format!("{len} bytes exceed the limit of {limit} for this kind of file");
+            return Err(DiskError::new(Read, path, std::io::Error::other(text)));
+        }
+    };
     let mut bytes = vec![0; size];
     let read = file.fill(&mut bytes, 0).map_err(error)?;
     bytes.truncate(read);

@@ -82,12 +82,13 @@ pub(crate) fn read_histories(
         let dirs = distinct.map(|(_, dir)| dir.join(partition.to_string()));
         let mut dirs = dirs.filter(|dir| storage.stat(dir).is_ok());
         let dir = dirs.next()?;
-if dirs.next().is_some() {
-return None;
-}
+        if dirs.next().is_some() {
+            return None;
+        }
         let epochs = epochs(storage, &dir)?;
         let is_empty = epochs.latest().is_none()
-            && (storage.list(&dir).ok()?.iter()).all(|file| file.stat.len == 0 || !PartitionFile::parse(&file.name).is_log());
+            && (storage.list(&dir).ok()?.iter())
+                .all(|file| file.stat.len == 0 || !PartitionFile::parse(&file.name).is_log());
         Some(ReplicaHistory { topic_id: topic_id(storage, &dir), epochs, is_empty })
     }
 }

@@ -85,7 +85,7 @@ impl LogReader<'_> {
         let stored_bytes = scanner.position().0;
         source.counter.fetch_add(stored_bytes, Ordering::Relaxed);
         let shortcut = if stored_bytes == 0 { shortcut } else { None };
-let tried = match shortcut {
+        let tried = match shortcut {
             Some(Ok(segment)) => Some(self.scan_skipping(source, request, segment, buffer)),
             Some(Err(reason)) => Some(Err(*reason)),
             None => None,
@@ -214,7 +214,10 @@ let tried = match shortcut {
         fed?;
         let scan = scanner.finish();
         let is_suspect = scan.is_irregular() || scan.signs.has_odd_header;
-        if is_suspect && is_whole && let Some(scans) = self.scans {
+        if is_suspect
+            && is_whole
+            && let Some(scans) = self.scans
+        {
             scans.forget(&source.dir.join(&log.file), &scan, writer.is_some());
         }
         Ok(scan)

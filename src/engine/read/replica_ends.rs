@@ -93,7 +93,8 @@ fn read_batches(
     for segment in scanned {
         end.end_offset = segment.base_offset;
         let path = path_of(segment);
-        let known = stored.and_then(|scans| scans.peek(&path, segment.base_offset)?.last_indexed_and_highest_producer());
+        let known =
+            stored.and_then(|scans| scans.peek(&path, segment.base_offset)?.last_indexed_and_highest_producer());
         let (start, producer_id) = known.unwrap_or((0, -1));
         end.highest_producer_id = end.highest_producer_id.max(producer_id);
         if segment.bytes > 0 && !read(segment, Some(start), end)? {

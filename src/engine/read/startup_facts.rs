@@ -234,7 +234,8 @@ fn read_partition(
             if facts.is_gapless
                 && let Some(&(_, next)) = facts.emptied_segments().first()
             {
-                let segments: Vec<_> = facts.segments().iter().map(|segment| (segment.base_offset, segment.bytes)).collect();
+                let segments: Vec<_> =
+                    facts.segments().iter().map(|segment| (segment.base_offset, segment.bytes)).collect();
                 facts.is_gapless = !was_compacted(storage, &path, &segments, next);
             }
         }

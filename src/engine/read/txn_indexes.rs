@@ -157,7 +157,8 @@ impl IndexCheck {
         let with = |wanted| suspects.iter().zip(&outcomes).filter(move |(_, outcome)| **outcome == wanted);
         Self {
             problems: with(Outcome::Wrong).map(|(suspect, _)| suspect.wrong()).collect(),
-            unread_segments: with(Outcome::Incomplete).filter(|(suspect, _)| suspect.extent == Extent::Nothing).count() as u64,
+            unread_segments: with(Outcome::Incomplete).filter(|(suspect, _)| suspect.extent == Extent::Nothing).count()
+                as u64,
         }
     }
 }
@@ -271,8 +272,8 @@ fn skip_recovered(
             }
             let rebuilt = rebuilt_segments(then);
             suspects.retain(|suspect| {
-                let was_rebuilt =
-                    suspect.log_dir == now.path && rebuilt.contains(&(suspect.log.dir_name.as_str(), suspect.offsets.start));
+                let was_rebuilt = suspect.log_dir == now.path
+                    && rebuilt.contains(&(suspect.log.dir_name.as_str(), suspect.offsets.start));
                 !was_rebuilt || suspect.suspicion == Suspicion::Malformed || suspect.has_changed(storage, marked_at)
             });
         }
@@ -392,7 +393,8 @@ fn is_malformed(bytes: &[u8], offsets: &Range<Offset>) -> bool {
     bytes.is_empty()
         || !bytes.len().is_multiple_of(txn_index::ENTRY_LEN)
         || !txn_index::decode(bytes).is_sorted_by(|a, b| a.last_offset < b.last_offset)
-        || txn_index::decode(bytes).any(|abort| abort.first_offset >= abort.last_offset || !offsets.contains(&abort.last_offset))
+        || txn_index::decode(bytes)
+            .any(|abort| abort.first_offset >= abort.last_offset || !offsets.contains(&abort.last_offset))
 }
 
 impl Suspect<'_> {

@@ -76,9 +76,9 @@ struct PackedRun {
 impl PackedRun {
     fn of(headers: &[(u64, BatchHeader)], end: u64) -> Option<Self> {
         if HELD_BYTES.load(Ordering::Relaxed) >= MAX_BYTES {
-return None;
-}
-let (start, _) = headers.first()?;
+            return None;
+        }
+        let (start, _) = headers.first()?;
         let mut columns = vec![0; headers.len() * HEADER_LEN];
         let mut previous = [0; HEADER_LEN];
         for (mut at, (_, header)) in headers.iter().enumerate() {

@@ -65,9 +65,9 @@ fn last_position_where(file: &dyn ReadAt, len: u64, is_before: impl Fn(&OffsetEn
         let mut bytes = [0; offset_index::ENTRY_LEN];
         file.fill(&mut bytes, slot * offset_index::ENTRY_LEN as u64)?;
         if bytes == [0; offset_index::ENTRY_LEN] {
-return Ok(None);
-}
-let entry = offset_index::decode(&bytes).next();
+            return Ok(None);
+        }
+        let entry = offset_index::decode(&bytes).next();
         Ok(entry.filter(&is_before).map(|entry| entry.position))
     })?;
     Ok(Position(last.and_then(|position| u64::try_from(position).ok()).unwrap_or(0)))

@@ -129,10 +129,10 @@ pub(in crate::engine) fn log_facts(
         _ => HighWatermark::Unknown,
     };
     let active_since = if end.is_some() && frontier.is_none() {
-groups.last().and_then(|active| reader.first_timestamp(active))
-} else {
-None
-};
+        groups.last().and_then(|active| reader.first_timestamp(active))
+    } else {
+        None
+    };
     let open_transaction = match frontier {
         Some(_) => None,
         None => reader.open_transaction(listed, &groups, log_end_offset, &context, earlier),
@@ -287,7 +287,7 @@ impl<'a> LogRead<'a> {
             TimestampMethod::Headers => None,
         };
         let by_headers = if way == TimestampMethod::TimeIndex { None } else { tail.map(|tail| tail.largest_timestamp) };
-let by_headers = by_headers.filter(|timestamp| timestamp.0 >= 0);
+        let by_headers = by_headers.filter(|timestamp| timestamp.0 >= 0);
         let by_index = by_index.filter(|timestamp| timestamp.0 >= 0);
         let (largest_timestamp, time_source) = match (by_index, by_headers) {
             (Some(index), Some(headers)) if headers > index => (headers, TimeSource::Batches),

@@ -44,10 +44,10 @@ pub(super) fn without_compaction_gaps(
 /// Returns the gap that names and sizes prove. Any other takes the end of a segment to prove.
 pub(in crate::engine) fn listed_gaps(listed: &[Listed]) -> GapSearch {
     let gaps = match gap_at_start(listed) {
-Some(gap) if !listed.iter().any(is_swap) => vec![gap],
-_ => Vec::new(),
-};
-GapSearch { gaps, unread: 0 }
+        Some(gap) if !listed.iter().any(is_swap) => vec![gap],
+        _ => Vec::new(),
+    };
+    GapSearch { gaps, unread: 0 }
 }
 
 /// Checks, without reading a batch, whether the indexes of a suspect segment end too far before the next segment.

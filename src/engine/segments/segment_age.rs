@@ -128,7 +128,9 @@ impl LogRead<'_> {
         // The last headers clear a healthy segment. Only an alarm needs the checksums, and so the whole batches.
         if segment.bytes > SMALL_SEGMENT {
             let tail = self.tail(group, TimestampMethod::Tail);
-            if tail.is_none_or(|tail| tail.end.0 == segment.bytes && tail.largest_timestamp <= segment.largest_timestamp) {
+            if tail
+                .is_none_or(|tail| tail.end.0 == segment.bytes && tail.largest_timestamp <= segment.largest_timestamp)
+            {
                 return Ok(None);
             }
         }

@@ -139,7 +139,8 @@ impl LiveStore {
     pub(crate) fn by_plan(&self, changes: &[ActiveChange]) -> Vec<Vec<LivePlan>> {
         let mut groups: Vec<(String, Vec<LivePlan>)> = Vec::new();
         for change in changes {
-            let hash = self.combination(&change.hash).map_or_else(|| change.hash.clone(), |combination| combination.plan);
+            let hash =
+                self.combination(&change.hash).map_or_else(|| change.hash.clone(), |combination| combination.plan);
             match groups.iter_mut().find(|group| group.0 == hash) {
                 Some((_, parts)) => parts.push(change.plan.clone()),
                 None => groups.push((hash, vec![change.plan.clone()])),

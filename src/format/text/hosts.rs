@@ -189,13 +189,15 @@ impl<'a> Collector<'a> {
                     self.note(host, text);
                 }
                 for (key, value) in fields {
-                    if key == "hosts" && let Some(hosts) = value.as_object() {
-                            is_used = true;
-                            for (host, result) in hosts {
-                                self.note(host, "");
-                                self.search(result, Some(host));
-                            }
-                        } else {
+                    if key == "hosts"
+                        && let Some(hosts) = value.as_object()
+                    {
+                        is_used = true;
+                        for (host, result) in hosts {
+                            self.note(host, "");
+                            self.search(result, Some(host));
+                        }
+                    } else {
                         is_used |= self.search(value, host);
                     }
                 }

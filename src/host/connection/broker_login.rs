@@ -113,7 +113,8 @@ struct Jvm {
 impl Jvm {
     fn of(launch: &Launch, candidate: &Candidate, config: &Path) -> Result<Self, String> {
         let proc = Path::new("/proc");
-        let process = candidate.pid.and_then(|pid| find_brokers(proc).brokers.into_iter().find(|process| process.pid == pid));
+        let process =
+            candidate.pid.and_then(|pid| find_brokers(proc).brokers.into_iter().find(|process| process.pid == pid));
         let named = process.as_ref().and_then(process_user).or_else(|| {
             let user = launch.container_user().or_else(|| launch.supervisor_user(candidate))?;
             Some(User::with_groups(user.uid, user.gids))

@@ -69,9 +69,9 @@ impl ExpectedCluster {
     /// Returns the id, if exactly one is expected.
     pub(crate) fn id(&self) -> Option<&str> {
         if self.ids.len() != 1 {
-return None;
-}
-self.ids.first().map(String::as_str)
+            return None;
+        }
+        self.ids.first().map(String::as_str)
     }
 
     /// Restricts `client` to this cluster.

@@ -84,7 +84,8 @@ impl<'a> Login<'a> {
     pub(crate) fn registered(&self, image: &MetadataImage, wanted: impl Fn(i32) -> bool) -> Vec<Address> {
         let endpoints = image.brokers().filter(|(id, _)| wanted(*id)).flat_map(|(_, broker)| &broker.endpoints);
         let fits = |endpoint: &&EndPoint| self.fits(&endpoint.name, endpoint.protocol().unwrap_or_default());
-        let addresses = endpoints.filter(fits).map(|endpoint| Address { host: endpoint.host.clone(), port: endpoint.port });
+        let addresses =
+            endpoints.filter(fits).map(|endpoint| Address { host: endpoint.host.clone(), port: endpoint.port });
         let mut addresses: Vec<Address> = addresses.collect();
         addresses.sort();
         addresses.dedup();

@@ -153,8 +153,11 @@ fn connector_for_named(
     let Login::Broker(node, listener) = login else {
         return login.connector(context);
     };
-    let own = BrokerListener::all_of(&node.broker).into_iter().filter(|listener| login.fits(&listener.name, &listener.protocol));
-    let mut known: Vec<Address> = own.flat_map(|listener| listener.addresses).filter_map(|address| Address::parse(&address).ok()).collect();
+    let own = BrokerListener::all_of(&node.broker)
+        .into_iter()
+        .filter(|listener| login.fits(&listener.name, &listener.protocol));
+    let mut known: Vec<Address> =
+        own.flat_map(|listener| listener.addresses).filter_map(|address| Address::parse(&address).ok()).collect();
     if !list.iter().all(|address| known.contains(address)) {
         known.extend(stored_image(context, node, image).iter().flat_map(|stored| login.registered(stored, |_| true)));
     }
@@ -193,7 +196,8 @@ fn listener_addresses(
             login.registered(&*stored_image(context, node, image)?, |broker_id| broker_id == id).pop()
         };
         let configured = |key: &str| {
-            let mut entries = node.broker.properties.get(key)?.split(',').filter_map(|listener| listener.trim().split_once("://"));
+            let mut entries =
+                node.broker.properties.get(key)?.split(',').filter_map(|listener| listener.trim().split_once("://"));
             Some(entries.find(|(name, _)| name.eq_ignore_ascii_case(&listener.name))?.1)
         };
         let advertised = configured("advertised.listeners").or_else(|| configured("listeners"));
@@ -359,7 +363,8 @@ fn local_listener<'a>(
     let matching = listeners.iter().filter(|listener| login.fits(&listener.name, &listener.protocol));
     // The other listeners of a container are often for clients outside, whose addresses need not work here.
     let between_brokers = candidate.broker.properties.get("inter.broker.listener.name").map_or(wanted, String::as_str);
-    let matching = matching.min_by_key(|listener| is_in_container && !listener.name.eq_ignore_ascii_case(between_brokers));
+    let matching =
+        matching.min_by_key(|listener| is_in_container && !listener.name.eq_ignore_ascii_case(between_brokers));
     let Some(listener) = matching else {
         let error = OpError::usage(format!("the broker configured in {} has no {wanted} listener", path.display()))
             .code(ErrorCode::BrokerNotFound)

@@ -53,7 +53,10 @@ impl Launches {
     /// Adds the containers in which no broker process is visible.
     pub(super) fn add_idle_containers(&mut self) {
         let mut docker = DockerContainer::all(&self.root, &mut self.notes);
-        docker.retain(|container| container.is_kafka() && self.found.iter().flat_map(|launch| &launch.docker).all(|busy| busy.id != container.id));
+        docker.retain(|container| {
+            container.is_kafka()
+                && self.found.iter().flat_map(|launch| &launch.docker).all(|busy| busy.id != container.id)
+        });
         // An older container may have the same volume.
         docker.order_by_cached_key(|container| Reverse((container.is_starting(), container.state.finished_at())));
         let pod = if self.found.is_empty() { Pod::of_session() } else { None };
@@ -76,17 +79,20 @@ impl Launches {
         launches.add_idle_containers();
         let dirs = candidate.real_log_dirs();
         let has_dirs = |launch: &Launch| {
-            launch.candidate(BrokerConfig::read_leniently_in).is_ok_and(|other| !other.real_log_dirs().is_disjoint(&dirs))
+            launch
+                .candidate(BrokerConfig::read_leniently_in)
+                .is_ok_and(|other| !other.real_log_dirs().is_disjoint(&dirs))
         };
-        let mounts_dirs =
-            |launch: &Launch| launch.container.as_ref().is_some_and(|files| dirs.iter().any(|dir| files.is_mounted(dir)));
+        let mounts_dirs = |launch: &Launch| {
+            launch.container.as_ref().is_some_and(|files| dirs.iter().any(|dir| files.is_mounted(dir)))
+        };
         let mut configured = launches.found.into_iter().filter(|launch| launch.pod.is_some() || has_dirs(launch));
         let mut others = launches.unconfigured.into_iter().filter(mounts_dirs);
         let only_other = || {
-let first = others.next()?;
-others.next().is_none().then_some(first)
-};
-configured.next().or_else(only_other).filter(Launch::is_in_container)
+            let first = others.next()?;
+            others.next().is_none().then_some(first)
+        };
+        configured.next().or_else(only_other).filter(Launch::is_in_container)
     }
 
     pub(in crate::host) fn container_name(&self, pid: u32) -> Option<&str> {
@@ -95,7 +101,12 @@ configured.next().or_else(only_other).filter(Launch::is_in_container)
 
     /// Returns the volumes of the containers whose configuration is unknown.
     pub(in crate::host) fn unconfigured_volumes(&self) -> Vec<PathBuf> {
-        self.unconfigured.iter().flat_map(|launch| &launch.container).flat_map(|files| &files.mounts).map(|mount| mount.1.clone()).collect()
+        self.unconfigured
+            .iter()
+            .flat_map(|launch| &launch.container)
+            .flat_map(|files| &files.mounts)
+            .map(|mount| mount.1.clone())
+            .collect()
     }
 }
 
@@ -123,7 +134,8 @@ fn of_docker(found: DockerContainer) -> Launch {
 
 /// krescue's container has the broker's image and variables.
 fn of_pod(pod: &'static Pod) -> Option<Launch> {
-    let variables = std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let launch = pod.read(|spec| {
         let idle = IdleContainer {
             files: ContainerFiles::new(pod.mounts(spec), vec!["/".into()]),
@@ -166,7 +178,8 @@ impl Launch {
 
     /// Makes this process use the container's network and paths, and distrust the links that it can place.
     pub(super) fn enter(&self, candidate: &Candidate) {
-        let route = |container: DockerContainer| -> network::Router { Arc::new(move |host, port| container.route(host, port)) };
+        let route =
+            |container: DockerContainer| -> network::Router { Arc::new(move |host, port| container.route(host, port)) };
         network::set_router(self.docker.clone().map(route));
         ENTERED.write().unwrap_or_else(PoisonError::into_inner).clone_from(&self.container);
         self.distrust_links(&candidate.broker);
@@ -174,9 +187,16 @@ impl Launch {
 
     /// Keeps root from following the links in the volumes that have the log dirs of `broker`.
     pub(super) fn distrust_links(&self, broker: &BrokerConfig) {
-        let places = if self.pod.is_none() && let Some(files) = &self.container { files.places() } else { Vec::new() };
-        let is_volume =
-            |dir: &Path| dir.ends_with("_data") && dir.ancestors().nth(2).is_some_and(|ancestor| ancestor.ends_with("volumes"));
+        let places = if self.pod.is_none()
+            && let Some(files) = &self.container
+        {
+            files.places()
+        } else {
+            Vec::new()
+        };
+        let is_volume = |dir: &Path| {
+            dir.ends_with("_data") && dir.ancestors().nth(2).is_some_and(|ancestor| ancestor.ends_with("volumes"))
+        };
         let dirs = broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|dir| &dir.value));
         for dir in dirs.flat_map(|dir| dir.ancestors()) {
             // A volume outlasts its container.
@@ -188,7 +208,8 @@ impl Launch {
 
     /// Checks whether a connection of krescue to `address` ends as one of the broker would.
     pub(crate) fn reaches_alike(&self, address: &Address) -> bool {
-        let shares_network = self.pod.is_some() || self.docker.as_ref().is_some_and(|container| container.is_on("host"));
+        let shares_network =
+            self.pod.is_some() || self.docker.as_ref().is_some_and(|container| container.is_on("host"));
         !self.is_in_container() || shares_network || network::is_routed(address)
     }
 
@@ -255,7 +276,9 @@ impl Launch {
         let own = account(&users, user);
         let primary = group.or_else(|| field(own?, 3)).unwrap_or("0");
         let is_member = |line: &&str| {
-            field(line, 3).is_some_and(|list| list.split(',').any(|member| Some(member) == own.and_then(|user_line| field(user_line, 0))))
+            field(line, 3).is_some_and(|list| {
+                list.split(',').any(|member| Some(member) == own.and_then(|user_line| field(user_line, 0)))
+            })
         };
         let listed = groups.lines().filter(is_member).filter_map(|line| field(line, 2));
         let names = [primary].into_iter().chain(listed).chain(added.iter().map(String::as_str));

@@ -30,7 +30,8 @@ impl ContainerFiles {
 
     /// Returns the directories that may hold Kafka's jars. A layer that adds a plug-in has none of Kafka's own.
     pub(super) fn jar_dirs(&self) -> Vec<PathBuf> {
-        let dirs = IMAGE_HOMES.iter().flat_map(|home| jar_dirs_in(Path::new(home))).filter_map(|dir| self.resolve(&dir));
+        let dirs =
+            IMAGE_HOMES.iter().flat_map(|home| jar_dirs_in(Path::new(home))).filter_map(|dir| self.resolve(&dir));
         dirs.flat_map(|dir| self.copies(&dir)).filter(|copy| !copy.is_symlink()).collect()
     }
 
@@ -57,14 +58,17 @@ impl ContainerFiles {
 
     /// Returns this host's path of a path in the container. Symbolic links are resolved inside the container.
     pub(super) fn on_host(&self, path: &Path) -> PathBuf {
-        self.resolve(path)
-            .map_or_else(|| open_under(Path::new(NOWHERE), path), |resolved| self.place(&resolved).components().collect())
+        self.resolve(path).map_or_else(
+            || open_under(Path::new(NOWHERE), path),
+            |resolved| self.place(&resolved).components().collect(),
+        )
     }
 
     /// Returns the container's path without links, or `None` if it has too many.
     fn resolve(&self, path: &Path) -> Option<PathBuf> {
         let parts = |path: &Path| -> Vec<OsString> {
-            let named = path.components().filter(|component| matches!(component, Component::Normal(_) | Component::ParentDir));
+            let named =
+                path.components().filter(|component| matches!(component, Component::Normal(_) | Component::ParentDir));
             named.rev().map(|component| component.as_os_str().to_owned()).collect()
         };
         let mut done = PathBuf::from("/");

@@ -84,7 +84,8 @@ impl IdleContainer {
     /// Returns the launch. Its configuration is the empty path if that is unknown.
     pub(super) fn launch(self, found_by: String) -> Launch {
         let named = Script::of_container(&self.command, &self.variables);
-        let named = named.and_then(|command| Some((self.file(command.config.as_ref()?)?, command.overrides, command.cwd)));
+        let named =
+            named.and_then(|command| Some((self.file(command.config.as_ref()?)?, command.overrides, command.cwd)));
         let (config, overrides, cwd) = named.unwrap_or_else(|| (self.config().unwrap_or_default(), Vec::new(), None));
         let mut launch = Launch {
             overrides,
@@ -102,8 +103,9 @@ impl IdleContainer {
 
     fn config(&self) -> Option<PathBuf> {
         // A file of the image is a sample.
-        let is_own =
-            |file: &PathBuf| self.files.is_mounted(file) || self.written.as_ref().is_some_and(|top| file.starts_with(top));
+        let is_own = |file: &PathBuf| {
+            self.files.is_mounted(file) || self.written.as_ref().is_some_and(|top| file.starts_with(top))
+        };
         let generated = GENERATED_CONFIGS.iter().filter_map(|config| self.file(config)).find(is_own);
         let is_final = self.files.mounts.iter().any(|(_, host)| Some(host) == generated.as_ref());
         let Some(layout) = LAYOUTS.iter().find(|layout| !is_final && self.file(layout.start_script).is_some()) else {
@@ -131,12 +133,13 @@ impl IdleContainer {
         let mounted = self.mounted_config(layout);
         let has_variables = mounted.is_none() || layout.replacement.is_none();
         let base = mounted.map_or(Some(Properties::default()), |file| read(&file))?;
-        let mut settings: BTreeMap<_, _> = base.entries.into_iter().map(|property| (property.key, property.value)).collect();
+        let mut settings: BTreeMap<_, _> =
+            base.entries.into_iter().map(|property| (property.key, property.value)).collect();
         for (name, value) in variables_after(&self.command, &self.variables)? {
             if !has_variables {
-continue;
-}
-match (key_of(&name, layout.prefix), value) {
+                continue;
+            }
+            match (key_of(&name, layout.prefix), value) {
                 (Some(key), Some(value)) => settings.insert(key, value),
                 (Some(key), None) if COMPUTED_KEYS.contains(&key.as_str()) => settings.remove(&key),
                 (Some(_), None) => return None,
@@ -157,7 +160,8 @@ fn derived(mut settings: BTreeMap<String, String>, layout: &Layout) -> Propertie
         settings.entry("log.dirs".to_owned()).or_insert_with(|| dirs.to_owned());
     }
     if let Some(advertised) = settings.get("advertised.listeners") {
-        let bound = |listener: &str| Some(format!("{}://:{}", listener.split_once("://")?.0, listener.rsplit_once(':')?.1));
+        let bound =
+            |listener: &str| Some(format!("{}://:{}", listener.split_once("://")?.0, listener.rsplit_once(':')?.1));
         let listeners = advertised.split(',').filter_map(bound).collect::<Vec<_>>().join(",");
         settings.entry("listeners".to_owned()).or_insert(listeners);
     }

@@ -49,7 +49,8 @@ fn ask_for_containers(engine: ContainerEngine, root: &Path) -> Answer {
             Some(EngineVolume { is_anonymous, ..volume })
         };
         let mounts = container.mounts.iter().flatten();
-        container.mounts = Some(mounts.map(|mount| DockerMount { volume: volume_of(mount), ..mount.clone() }).collect());
+        container.mounts =
+            Some(mounts.map(|mount| DockerMount { volume: volume_of(mount), ..mount.clone() }).collect());
     }
     Some(all)
 }
@@ -102,7 +103,8 @@ impl DockerContainer {
         if namespace("self").as_ref() == Some(&theirs) {
             return None;
         }
-        let has_process = |container: &Self| container.pid().and_then(|pid| namespace(&pid.to_string())).as_ref() == Some(&theirs);
+        let has_process =
+            |container: &Self| container.pid().and_then(|pid| namespace(&pid.to_string())).as_ref() == Some(&theirs);
         let find = |max_age| all_within(root, max_age, &mut Vec::new()).into_iter().find(has_process);
         // The container may have started since the last list.
         find(MAX_AGE).or_else(|| find(Duration::ZERO))

@@ -129,7 +129,8 @@ impl DockerContainer {
         let namespace = |pid: u32| proc.join(format!("{pid}/ns/mnt")).read_link().ok();
         let may_be_inside = |other| namespace(other).zip(namespace(pid)).is_none_or(|(theirs, ours)| theirs == ours);
         let search = find_brokers(&proc);
-        let has_kafka = search.brokers.iter().any(|broker| may_be_inside(broker.pid) && may_catch_sigterm(&proc, broker.pid));
+        let has_kafka =
+            search.brokers.iter().any(|broker| may_be_inside(broker.pid) && may_catch_sigterm(&proc, broker.pid));
         Some(ContainerProcess { pid, may_have_kafka: has_kafka || search.hidden > 0 })
     }
 }
@@ -178,7 +179,9 @@ impl Launch {
     pub(in crate::host) fn is_in_entry_script(&self, pid: u32) -> bool {
         let Some(own) = &self.docker else { return false };
         DockerContainer::of_process(&own.root, pid).is_some_and(|container| {
-            container.id == own.id && container.is_starting() && container.process().is_some_and(|process| !process.may_have_kafka)
+            container.id == own.id
+                && container.is_starting()
+                && container.process().is_some_and(|process| !process.may_have_kafka)
         })
     }
 

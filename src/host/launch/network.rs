@@ -71,7 +71,7 @@ impl DockerContainer {
         let address = |line: &str| {
             let mut words = line.split('#').next()?.split_whitespace();
             let ip = words.next()?.parse().ok()?;
-words.any(|name| name.eq_ignore_ascii_case(host)).then_some(ip)
+            words.any(|name| name.eq_ignore_ascii_case(host)).then_some(ip)
         };
         read_text(&self.hosts_file()).unwrap_or_default().lines().filter_map(address).collect()
     }
@@ -81,12 +81,16 @@ words.any(|name| name.eq_ignore_ascii_case(host)).then_some(ip)
         let mut all = Self::all(&self.root, &mut Vec::new());
         all.retain(|container| container.engine == self.engine);
         // Compose gives a recreated container the same name.
-        let own = all.iter().find(|container| container.name() == self.name()).filter(|container| !container.is_on("host"))?;
+        let own = all
+            .iter()
+            .find(|container| container.name() == self.name())
+            .filter(|container| !container.is_on("host"))?;
         let path = |ips: Vec<IpAddr>, namespace| {
             let addresses: Vec<_> = ips.into_iter().map(|ip| SocketAddr::new(ip, port)).collect();
             (!addresses.is_empty()).then_some(Ok(NetworkPath { addresses, namespace }))
         };
-        let endpoints = all.iter().flat_map(|peer| peer.endpoints().map(move |(network, endpoint)| (peer, network, endpoint)));
+        let endpoints =
+            all.iter().flat_map(|peer| peer.endpoints().map(move |(network, endpoint)| (peer, network, endpoint)));
         let mut peers = endpoints.filter(|(_, network, _)| own.is_on(network));
         let literal = if host == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { host.parse::<IpAddr>().ok() };
         if let Some(ip) = literal.filter(IpAddr::is_loopback) {
@@ -108,9 +112,9 @@ words.any(|name| name.eq_ignore_ascii_case(host)).then_some(ip)
             };
         }
         if literal.is_some() || self.engine != ContainerEngine::Docker {
-return None;
-}
-let namespace = own.namespace()?;
+            return None;
+        }
+        let namespace = own.namespace()?;
         path(namespace.look_up(DOCKER_DNS, host).ok()?, namespace)
     }
 }

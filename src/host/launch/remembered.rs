@@ -107,7 +107,9 @@ impl LastBroker {
 fn open_log(launch: &Launch, known: Option<&LastBroker>) -> Option<PathBuf> {
     let known = known.filter(|last| last.config == launch.config);
     let before = known.and_then(|last| last.server_log.clone());
-    if known.is_some_and(|last| last.pid == launch.pid) && before.as_ref().is_some_and(|log| log.ends_with("server.log")) {
+    if known.is_some_and(|last| last.pid == launch.pid)
+        && before.as_ref().is_some_and(|log| log.ends_with("server.log"))
+    {
         return before;
     }
     let pid = launch.pid?;

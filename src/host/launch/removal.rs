@@ -47,8 +47,9 @@ impl Launch {
         let is_replaced = is_automatic || unit.is_some_and(ContainerUnit::removes_container);
         let prunes = unit.is_some_and(ContainerUnit::prunes_containers);
         let others = std::cell::LazyCell::new(|| container.others());
-        let is_neighbor =
-            |other: &DockerContainer| unit.is_some_and(|unit| unit.runs_project) && other.project() == container.project();
+        let is_neighbor = |other: &DockerContainer| {
+            unit.is_some_and(|unit| unit.runs_project) && other.project() == container.project()
+        };
         let removed = |on_host: &PathBuf| {
             let inside = self.as_seen_by_broker(on_host);
             let storage = container.storage_of(&inside);
@@ -57,8 +58,8 @@ impl Launch {
                 Storage::Memory => (container.pid().is_some(), true),
                 Storage::Layer => (is_replaced, true),
                 Storage::Volume { name, is_anonymous, .. } => {
-                    let is_asked =
-                        is_automatic && *is_anonymous || unit.is_some_and(|unit| unit.removes_volume(name, *is_anonymous));
+                    let is_asked = is_automatic && *is_anonymous
+                        || unit.is_some_and(|unit| unit.removes_volume(name, *is_anonymous));
                     // Docker deletes no volume that another container has.
                     let keeps = |other: &DockerContainer| other.has_volume(name) && !is_neighbor(other) && !prunes;
                     let is_deleted = is_replaced && is_asked && !others.iter().any(keeps);
@@ -82,7 +83,10 @@ impl Launch {
             prunes,
             unit: unit.map(|unit| unit.name.clone()),
             dirs: configured.iter().chain(metadata_dir).filter_map(removed).collect(),
-            neighbors: project.filter(|other| is_neighbor(other) && other.pid().is_some()).map(|other| other.name().into()).collect(),
+            neighbors: project
+                .filter(|other| is_neighbor(other) && other.pid().is_some())
+                .map(|other| other.name().into())
+                .collect(),
         })
     }
 

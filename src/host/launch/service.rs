@@ -47,8 +47,9 @@ impl BrokerService {
 impl Launch {
     /// Sets the service of a broker that is or was in a container, and adds the output that only its engine has.
     pub(super) fn add_container_service(&mut self, root: &Path) {
-        self.server_logs
-            .extend(self.docker.as_ref().filter(|container| container.log_file().is_none()).and_then(DockerContainer::output));
+        self.server_logs.extend(
+            self.docker.as_ref().filter(|container| container.log_file().is_none()).and_then(DockerContainer::output),
+        );
         self.service = self.pod.map(BrokerService::Pod);
         let Some(names) = self.docker.as_ref().map(DockerContainer::names).or_else(|| self.last_container.clone())
         else {

@@ -111,10 +111,10 @@ impl Pod {
         let selection = self.read(|pod| {
             let has_others = items(pod.json, "/spec/containers").len() > 1;
             let mut words = vec![pod.name.to_owned()];
-if has_others {
-words.extend(["-c", &self.container].map(str::to_owned));
-}
-Some(words)
+            if has_others {
+                words.extend(["-c", &self.container].map(str::to_owned));
+            }
+            Some(words)
         });
         let program = ["kubectl", "krescue"].map(str::to_owned).into();
         let selection = selection.unwrap_or_else(|| vec!["POD".to_owned()]);
@@ -174,7 +174,9 @@ Some(words)
     }
 
     fn own_container<'a>(&self, pod: &BrokerPod<'a>) -> Option<&'a Value> {
-        items(pod.json, "/spec/ephemeralContainers").iter().find(|container| text(container, "/name") == Some(&self.own_container))
+        items(pod.json, "/spec/ephemeralContainers")
+            .iter()
+            .find(|container| text(container, "/name") == Some(&self.own_container))
     }
 
     /// Returns the volume mounts of krescue's container.

@@ -202,7 +202,9 @@ impl<'a> BrokerPod<'a> {
 
     /// Returns what the kubelet reports about the broker's container.
     pub(crate) fn status(&self) -> Option<&'a Value> {
-        items(self.json, "/status/containerStatuses").iter().find(|status| status.get("name") == self.container.get("name"))
+        items(self.json, "/status/containerStatuses")
+            .iter()
+            .find(|status| status.get("name") == self.container.get("name"))
     }
 
     /// Returns the volume of a container's `mount`.

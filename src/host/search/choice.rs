@@ -90,7 +90,8 @@ pub(crate) struct ClusterEntry {
 
 /// Returns the only node, or any broker if all nodes belong to one cluster. A running one is preferred.
 pub(crate) fn cluster_entry(found: SearchResult) -> Result<ClusterEntry, OpError> {
-    let clusters: BTreeSet<Option<String>> = found.candidates.iter().map(|candidate| identity(candidate).cluster_id).collect();
+    let clusters: BTreeSet<Option<String>> =
+        found.candidates.iter().map(|candidate| identity(candidate).cluster_id).collect();
     let is_one_cluster = clusters.len() == 1 && !clusters.contains(&None);
     let is_broker = |candidate: &&Candidate| !is_dedicated_controller(&candidate.broker);
     let rank =

@@ -102,6 +102,7 @@ fn log_dirs_below(start: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
 fn have_a_partition_twice(log_dirs: &[PathBuf]) -> bool {
     let mut names = BTreeSet::new();
     let entries = log_dirs.iter().flat_map(|dir| dir.read_dir().into_iter().flatten().flatten());
-    let mut dirs = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()) && entry.file_name() != "lost+found");
+    let mut dirs =
+        entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()) && entry.file_name() != "lost+found");
     dirs.any(|dir| !names.insert(dir.file_name()))
 }

@@ -78,7 +78,10 @@ impl Host {
                 other => controllers(broker, other),
             };
             let refused = facts.config.controllers.iter().filter(|controller| controller.refused.is_some());
-            if !refused.flat_map(|controller| Address::parse(&controller.address)).all(|address| self.launch.reaches_alike(&address)) {
+            if !refused
+                .flat_map(|controller| Address::parse(&controller.address))
+                .all(|address| self.launch.reaches_alike(&address))
+            {
                 facts.config.controllers.clear();
             }
         }

@@ -113,7 +113,8 @@ impl Broker {
         assert_eq!(scan.next_offset, Offset(BASE + i64::from(self.records)));
         let mut state = ProducerState::default();
         state.apply_summary(scan.producers.as_ref().unwrap(), &[]).unwrap();
-        let found: BTreeMap<_, _> = state.snapshot().into_iter().map(|producer| (producer.producer_id.0, producer)).collect();
+        let found: BTreeMap<_, _> =
+            state.snapshot().into_iter().map(|producer| (producer.producer_id.0, producer)).collect();
         assert_eq!(found, self.producers);
         let mut times = self.times.clone();
         times.extend(self.newest.filter(|newest| self.times.last() != Some(newest)));

@@ -61,7 +61,8 @@ impl SegmentContext {
     /// Checks whether a batch has the segment's base offset, and no other epoch is listed for that.
     pub(super) fn starts_with(&self, header: &BatchHeader) -> bool {
         let listed = self.epoch_at(self.base_offset);
-        header.base_offset == self.base_offset && listed.is_none_or(|entry| entry.epoch == header.partition_leader_epoch)
+        header.base_offset == self.base_offset
+            && listed.is_none_or(|entry| entry.epoch == header.partition_leader_epoch)
     }
 
     pub(super) fn lists_epoch(&self, epoch: LeaderEpoch) -> bool {

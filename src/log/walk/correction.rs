@@ -206,7 +206,8 @@ fn base_offset(
     }
     // Where the leader epoch disagrees too, either field can be the wrong one.
     let listed = segment.epoch_at(stored).map(|entry| entry.epoch);
-    let has_its_epoch = |offset| segment.epoch_at(offset).map(|entry| entry.epoch) == Some(header.partition_leader_epoch);
+    let has_its_epoch =
+        |offset| segment.epoch_at(offset).map(|entry| entry.epoch) == Some(header.partition_leader_epoch);
     let may_have_moved = !(is_gapless && stored == first)
         && range.defect == Defect::Invalid
         && listed != Some(header.partition_leader_epoch)
@@ -220,8 +221,9 @@ fn epoch(segment: &SegmentContext, range: &DamagedRange, header: &BatchHeader) -
         return Some(right);
     }
     let after = range.after.map(|next| next.partition_leader_epoch);
-    let fits =
-        |epoch: &LeaderEpoch| range.epoch_before.is_none_or(|before| before <= *epoch) && after.is_none_or(|after| *epoch <= after);
+    let fits = |epoch: &LeaderEpoch| {
+        range.epoch_before.is_none_or(|before| before <= *epoch) && after.is_none_or(|after| *epoch <= after)
+    };
     let listed = segment.epoch_at(header.base_offset).map(|entry| entry.epoch);
     let stored = Some(header.partition_leader_epoch).filter(fits);
     let is_confirmed = stored.is_some() && [listed, range.epoch_before, after].contains(&stored);

@@ -42,8 +42,9 @@ pub(super) fn right_epoch(
     }
     let is_doubted = listed != Some(stored);
     let is_dip = before.is_some_and(|b| stored < b && after.map_or(is_doubted, |a| a >= b));
-    let is_spike = after
-        .is_some_and(|a| a < stored && before.is_none_or(|b| b <= a) && third.map_or(is_doubted, |third| third < stored));
+    let is_spike = after.is_some_and(|a| {
+        a < stored && before.is_none_or(|b| b <= a) && third.map_or(is_doubted, |third| third < stored)
+    });
     let nearest = match (before, after) {
         (Some(b), Some(a)) if a != b && is_one_bit(&a) == is_one_bit(&b) => Err([b, a]),
         _ => Ok(after.filter(is_one_bit).or(before).or(after)?),

@@ -98,15 +98,16 @@ impl<'a> BatchWalk<'a> {
             self.search.survey(source, 0, self.next_offset);
         }
         let header = valid_at(source, position, len);
-        let may_be_foreign = header.is_some_and(|header| is_spliced(source, self.segment, position, &header, self.next_offset));
+        let may_be_foreign =
+            header.is_some_and(|header| is_spliced(source, self.segment, position, &header, self.next_offset));
         if may_be_foreign {
             self.search.survey(source, position, self.next_offset);
         }
         let is_excluded = (position == 0 || may_be_foreign) && self.search.is_excluded(position);
         if is_excluded {
-return Some(self.not_a_batch(source));
-}
-let Some(header) = header else {
+            return Some(self.not_a_batch(source));
+        }
+        let Some(header) = header else {
             return Some(self.not_a_batch(source));
         };
         let end = position + header.size();
@@ -297,9 +298,9 @@ let Some(header) = header else {
         // A lost sector can end inside the base offset.
         let is_split = position % SECTOR + LOG_OVERHEAD_I64.unsigned_abs() > SECTOR;
         let stored = header.base_offset;
-        let Some(other) = right
-            .filter(|base| *base >= self.next_offset && (is_one_bit_from(stored, base.0, base.0) || is_split && *base != stored))
-        else {
+        let Some(other) = right.filter(|base| {
+            *base >= self.next_offset && (is_one_bit_from(stored, base.0, base.0) || is_split && *base != stored)
+        }) else {
             return Placement::Unopposed;
         };
         // A checkpoint can be older than the last batch, and a gap after a batch can be the cleaner's.
@@ -371,7 +372,7 @@ let Some(header) = header else {
         let mut others = self.placed(self.position, header).alternatives(source).into_iter();
         let may_have_moved = !(self.is_gapless() && is_in_sequence) && placement != Placement::Confirmed;
         Some(match others.find(has_its_epoch) {
-Some(other) if may_have_moved => {
+            Some(other) if may_have_moved => {
                 let doubt = Doubt::OffsetOrEpoch { stored, other, epoch };
                 (Defect::Unplaced, end, Some(doubt))
             }

@@ -108,8 +108,9 @@ impl<'a> Survey<'a> {
     /// At position 0, the result is `None` as soon as the first run is proven. A healthy segment is not read twice.
     pub(super) fn run(mut self, source: &mut impl SegmentSource, position: u64, expected: Offset) -> Option<Origins> {
         let mut left = self.seam(source, position, expected);
-        if let Some(next) =
-            left.next.filter(|header| left.end == position && is_spliced(source, self.segment, position, header, expected))
+        if let Some(next) = left
+            .next
+            .filter(|header| left.end == position && is_spliced(source, self.segment, position, header, expected))
         {
             left = Seam::abrupt(position, next);
         }
@@ -285,7 +286,8 @@ impl<'a> Survey<'a> {
         // Partitions with the same producer can share timestamps, offsets and sequence numbers.
         let needs_index = is_suspect && !left.is_explained && end < segment.len;
         let ends_exactly = end == segment.len
-            && (!segment.is_dense_at(segment.base_offset) || segment.next_base.is_none_or(|next_base| next_base == run.next_offset));
+            && (!segment.is_dense_at(segment.base_offset)
+                || segment.next_base.is_none_or(|next_base| next_base == run.next_offset));
         let is_cut_file = start == 0 && right.next.is_none() && segment.next_base.is_some();
         let starts_exactly = start == 0 && segment.starts_with(&run.first);
         match run.votes.result() {
@@ -351,7 +353,8 @@ impl<'a> Survey<'a> {
                 && (crc_of(source, 0, start + CHECKED_FROM as u64..end) == header.crc
                     || start + header.size() == end && flipped_bit(source, &header, start..end).is_some())
         });
-        let is_torn = next.is_none() && header.is_none_or(|header| header.magic == MAGIC && start + header.size() > len);
+        let is_torn =
+            next.is_none() && header.is_none_or(|header| header.magic == MAGIC && start + header.size() > len);
         Seam {
             end,
             next,
@@ -372,8 +375,9 @@ impl<'a> Survey<'a> {
         records_end: u64,
     ) -> (u64, Option<BatchHeader>) {
         let len = self.segment.len;
-        let is_plausible =
-            |at, header: &BatchHeader| fits(header, at, len) && (0..=span(header)).contains(&i64::from(header.records_count));
+        let is_plausible = |at, header: &BatchHeader| {
+            fits(header, at, len) && (0..=span(header)).contains(&i64::from(header.records_count))
+        };
         while self.budget > 0
             && let Some((found, _)) = next_header(source, position, len, is_plausible)
         {

@@ -67,8 +67,8 @@ impl Placed<'_> {
         if end == segment.len {
             return segment.next_base;
         }
-        let next =
-            header_at(source, end).filter(|next| next.magic == MAGIC && fits(next, end, segment.len) && segment.can_hold(next));
+        let next = header_at(source, end)
+            .filter(|next| next.magic == MAGIC && fits(next, end, segment.len) && segment.can_hold(next));
         next.map(|next| next.base_offset)
     }
 

@@ -57,13 +57,18 @@ impl SegmentContext {
         let missing = end..self.next_base.unwrap_or(end);
         let Witnesses { times, aborts, .. } = &self.witnesses;
         let leftover = self.leftovers.get(self.leftovers.partition_point(|offset| *offset < end));
-        if leftover.into_iter().chain(aborts.last().map(|abort| &abort.last_offset)).any(|offset| missing.contains(offset)) {
+        if leftover
+            .into_iter()
+            .chain(aborts.last().map(|abort| &abort.last_offset))
+            .any(|offset| missing.contains(offset))
+        {
             return true;
         }
         let is_missing = |relative| missing.contains(&self.absolute(relative));
         let is_past_end = |position: i32| u64::from(position.unsigned_abs()) >= self.len;
-        let is_named = self.index.last().is_some_and(|entry| is_past_end(entry.position) && is_missing(entry.relative_offset))
-            || times.last().is_some_and(|entry| is_missing(entry.relative_offset));
+        let is_named =
+            self.index.last().is_some_and(|entry| is_past_end(entry.position) && is_missing(entry.relative_offset))
+                || times.last().is_some_and(|entry| is_missing(entry.relative_offset));
         is_named && (self.is_gapless || self.misfits(source) == Misfits::default())
     }
 
@@ -174,7 +179,9 @@ impl Votes {
                 && first.base_offset < segment.base_offset
                 && header.base_offset < segment.base_offset.plus(span(&first));
         }
-        if after == header.base_offset && let Some((at, previous)) = self.previous {
+        if after == header.base_offset
+            && let Some((at, previous)) = self.previous
+        {
             // Kafka names a new segment after its first batch. Compaction explains a later start, but no other epoch.
             let has_other_epoch = |batch: &BatchHeader| {
                 let listed = segment.epoch_at(batch.base_offset);

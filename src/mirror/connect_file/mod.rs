@@ -284,7 +284,8 @@ impl Found {
 
 /// Returns the flow that a connector belongs to.
 fn flow_of(config: &Config) -> FlowName {
-    let alias = |role: &'static str| config.get(&format!("{role}.cluster.alias")).map_or(role, |(value, _)| value.trim());
+    let alias =
+        |role: &'static str| config.get(&format!("{role}.cluster.alias")).map_or(role, |(value, _)| value.trim());
     FlowName::new(alias("source"), alias("target"))
 }
 

@@ -41,7 +41,8 @@ pub(super) fn factors(rules: &mut Rules<'_>, flow: &Flow) {
         }
     }
     for (key, factor, alias) in factors {
-        let brokers = rules.cluster(alias).and_then(|cluster| cluster.metadata.as_ref()).map(|metadata| metadata.brokers.len());
+        let brokers =
+            rules.cluster(alias).and_then(|cluster| cluster.metadata.as_ref()).map(|metadata| metadata.brokers.len());
         let Some(brokers) = brokers.filter(|brokers| *brokers > 0) else {
             rules.skip(&["E-RF"], format!("the brokers of {source} and {target} (pass their metadata logs)"));
             continue;

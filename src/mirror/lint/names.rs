@@ -142,7 +142,9 @@ fn collisions(rules: &mut Rules<'_>, flow: &Flow, topics: &[&str]) {
             continue;
         };
         let same = taken.get(&remote.replace('.', "_")).filter(|other| **other != remote);
-        if reported < SHOWN && let Some(other) = same {
+        if reported < SHOWN
+            && let Some(other) = same
+        {
             reported += 1;
             let text = format!(
                 "The remote topic {remote} cannot be created: it collides with {other}, because . \

@@ -47,7 +47,9 @@ pub(crate) fn lagging(facts: &Facts, flow: &Flow) -> Vec<PartitionLag> {
         Some(read_at.0.saturating_sub(first.timestamp.0))
     };
     let mut all = flow_status(facts, flow).partitions;
-    all.retain(|lag| lag.behind > Some(USUAL_LAG) && waited_ms(lag).is_none_or(|ms| ms > i64::from(USUAL_DELAY_S) * 1000));
+    all.retain(|lag| {
+        lag.behind > Some(USUAL_LAG) && waited_ms(lag).is_none_or(|ms| ms > i64::from(USUAL_DELAY_S) * 1000)
+    });
     all
 }
 
@@ -85,7 +87,8 @@ impl FlowRate {
     /// Returns the finding with the description `text`.
     pub(crate) fn lint(&self, flow: &Flow, text: String) -> Lint {
         let tasks = if matches!(flow.origin, ConfigOrigin::Defaults) { None } else { flow.number("tasks.max", 1) };
-        let tasks = tasks.and_then(|count| u64::try_from(count).ok()).filter(|count| (1..self.partitions).contains(count));
+        let tasks =
+            tasks.and_then(|count| u64::try_from(count).ok()).filter(|count| (1..self.partitions).contains(count));
         let (code, next) = match (self.trend(), tasks) {
             (LagTrend::Shrinking, _) => ("I-LAG-SHRINKS", "Wait.".to_owned()),
             (LagTrend::Stalled, _) => (

@@ -113,7 +113,9 @@ impl DirMeter {
         self.done_bytes += bytes;
         self.done_cost += as_float(bytes) * cost;
         self.in_progress.remove(&at);
-        if work < SMALL_PARTITION_BYTES && let Some(ms) = done.took_ms {
+        if work < SMALL_PARTITION_BYTES
+            && let Some(ms) = done.took_ms
+        {
             self.estimator.add_load_time(ms);
         }
         if let Some(lane) = done.lane.and_then(|lane| self.lane(lane)) {
@@ -132,9 +134,9 @@ impl DirMeter {
         }
         for (name, work) in &boot.working {
             if work.dir != self.path {
-continue;
-}
-let Some(&at) = self.by_name.get(name) else {
+                continue;
+            }
+            let Some(&at) = self.by_name.get(name) else {
                 continue;
             };
             let Some(log) = self.logs.get(at) else {

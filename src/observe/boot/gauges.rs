@@ -45,6 +45,6 @@ impl Gauges {
         let left = self.latest.segments_left.iter();
         let mut left = left.filter(|left| left.dir == work.dir && left.segments > 0);
         let only = left.next()?;
-(left.next().is_none() && others.count() == 1).then_some(work.segments_done + only.segments)
+        (left.next().is_none() && others.count() == 1).then_some(work.segments_done + only.segments)
     }
 }

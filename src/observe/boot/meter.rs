@@ -128,7 +128,9 @@ impl BootMeter {
             let progress = dir.progress;
             all.bytes_done += progress.bytes_done;
             all.bytes_total += progress.bytes_total;
-            if let Some(rate) = progress.bytes_per_s && dir.is_busy() {
+            if let Some(rate) = progress.bytes_per_s
+                && dir.is_busy()
+            {
                 all.bytes_per_s = Some(all.bytes_per_s.unwrap_or(0) + rate);
             }
             left = Some(match (left, progress.left) {

@@ -93,8 +93,13 @@ impl ClusterChanges {
     /// Only the start and the end of a problem are reported, because the counts change with every sample in between.
     /// ACLs may hide topics, so the texts speak only of the partitions that krescue sees.
     fn compare_partitions(&mut self, sample: &ClusterSample, notices: &mut Vec<Notice>) {
-        let partitions =
-            || sample.metadata.partitions.values().filter(|partition| concerns(self.focus, &partition.replicas, partition.leader));
+        let partitions = || {
+            sample
+                .metadata
+                .partitions
+                .values()
+                .filter(|partition| concerns(self.focus, &partition.replicas, partition.leader))
+        };
         let leaderless = partitions().filter(|partition| partition.leader.is_none()).count();
         let under_replicated = partitions().filter(|partition| partition.isr.len() < partition.replicas.len()).count();
         for (before, now, problem) in [
@@ -112,7 +117,8 @@ impl ClusterChanges {
 
 /// A broker without a failure may not have been asked.
 fn has_answered(sample: &ClusterSample, id: i32) -> bool {
-    sample.brokers.get(&id).is_some_and(|broker| broker.log_dirs.is_some()) || sample.replicas.keys().any(|(_, holder)| *holder == id)
+    sample.brokers.get(&id).is_some_and(|broker| broker.log_dirs.is_some())
+        || sample.replicas.keys().any(|(_, holder)| *holder == id)
 }
 
 #[cfg(test)]

@@ -105,7 +105,8 @@ impl BrokerFocus {
     async fn refresh(&mut self, client: &Client, now: Timestamp) -> Result<(), ClientError> {
         if let Some(topics) = self.due_topics(now) {
             let answer = client.metadata(Some(&topics.iter().cloned().collect::<Vec<_>>())).await?;
-            let ids = |metadata: &ClusterMetadata| metadata.brokers.iter().map(|broker| broker.id).collect::<BTreeSet<_>>();
+            let ids =
+                |metadata: &ClusterMetadata| metadata.brokers.iter().map(|broker| broker.id).collect::<BTreeSet<_>>();
             // A broker that comes or goes changes leaders and ISRs in any topic.
             if ids(&answer) == ids(&self.metadata) {
                 return self.replace(client, answer, |topic| topics.contains(topic), now).await;
@@ -154,7 +155,8 @@ impl BrokerFocus {
             }
         }
         // Only a replica outside the ISR can be in the ELR.
-        let incomplete = answer.partitions.iter().filter(|(_, partition)| partition.isr.len() < partition.replicas.len());
+        let incomplete =
+            answer.partitions.iter().filter(|(_, partition)| partition.isr.len() < partition.replicas.len());
         let incomplete = Vec::from_iter(topics_of(incomplete.map(|(partition, _)| partition)));
         if !incomplete.is_empty() {
             add_eligible(client, &mut answer, Some(&incomplete)).await?;
@@ -162,7 +164,9 @@ impl BrokerFocus {
         let ours = topics_of(answer.partitions.keys());
         answer.topic_ids.retain(|topic, _| ours.contains(topic));
         let before = std::mem::replace(&mut self.metadata, answer);
-        self.metadata.partitions.extend(before.partitions.into_iter().filter(|(partition, _)| !was_requested(&partition.topic)));
+        self.metadata
+            .partitions
+            .extend(before.partitions.into_iter().filter(|(partition, _)| !was_requested(&partition.topic)));
         self.metadata.topic_ids.extend(before.topic_ids.into_iter().filter(|(topic, _)| !was_requested(topic)));
         self.topics.retain(|topic, _| !was_requested(topic));
         self.topics.extend(described);

@@ -235,7 +235,8 @@ fn lag_bytes(replica: &ReplicaSample, leader: Option<&ReplicaSample>, lag_record
     if leader.is_some() && lag_records == Some(0) {
         return (Some(0), true);
     }
-    let leader = leader.and_then(|log| Some(LeaderLog { start: log.log_start?, end: log.log_end?.0, bytes: log.bytes? }));
+    let leader =
+        leader.and_then(|log| Some(LeaderLog { start: log.log_start?, end: log.log_end?.0, bytes: log.bytes? }));
     let (Some(leader), Some((end, _))) = (leader, replica.log_end) else {
         return (None, false);
     };
@@ -309,10 +310,10 @@ fn causes(row: &ReplicaRow, track: &Track, sample: &ClusterSample) -> Vec<Cause>
         let dirs = itself.and_then(|broker| broker.log_dirs.as_ref());
         let mut gone = dirs.into_iter().flatten().filter(|dir| dir.error.is_some());
         let dir = match (gone.next(), gone.next()) {
-(Some(only), None) => Some(only.path.clone()),
-_ => None,
-};
-causes.push(Cause::DirOffline { dir });
+            (Some(only), None) => Some(only.path.clone()),
+            _ => None,
+        };
+        causes.push(Cause::DirOffline { dir });
     } else if row.log_end.is_none()
         && let Some(error) = sample.replicas.get(&(row.partition.clone(), row.broker)).and_then(|replica| replica.error)
     {
@@ -344,7 +345,10 @@ causes.push(Cause::DirOffline { dir });
         (ms >= LASTING_MS).then(|| u64::try_from(ms / 1000).unwrap_or(0))
     };
     let lags = row.lag_records.is_some_and(|lag| lag > 0);
-    if lags && row.log_end_at >= Some(sample.at) && let Some(seconds) = since(track.stalled_since) {
+    if lags
+        && row.log_end_at >= Some(sample.at)
+        && let Some(seconds) = since(track.stalled_since)
+    {
         causes.push(Cause::StandsStill { seconds });
     } else if let (true, false, Some(takes), Some(appends)) =
         (lags, row.is_in_sync(), row.records_per_s, row.leader_records_per_s)
@@ -457,7 +461,9 @@ mod tests {
         let [mut sample, other] = ends.map(|end| sample_at(s, 1000 + 10 * s, end, &[1]));
         let name = TopicPartition::new("orders", 8);
         sample.metadata.partitions.extend(other.metadata.partitions.into_values().map(|known| (name.clone(), known)));
-        sample.replicas.extend(other.replicas.into_iter().map(|((_, broker), replica)| ((name.clone(), broker), replica)));
+        sample
+            .replicas
+            .extend(other.replicas.into_iter().map(|((_, broker), replica)| ((name.clone(), broker), replica)));
         meter.take(&sample).into_iter().filter(|row| row.broker == 2).collect()
     }
 

@@ -98,7 +98,9 @@ impl ContainerEngine {
         match self {
             // systemd starts a stopped dockerd for its first client, and dockerd then starts the broker.
             Self::Docker => is_dockerd_running(root),
-            Self::Podman => nix::unistd::geteuid().is_root() && PODMAN_TRACES.iter().any(|trace| root.join(trace).is_dir()),
+            Self::Podman => {
+                nix::unistd::geteuid().is_root() && PODMAN_TRACES.iter().any(|trace| root.join(trace).is_dir())
+            }
         }
     }
 

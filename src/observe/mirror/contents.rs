@@ -27,9 +27,9 @@ pub(super) async fn read_contents(
 ) -> Result<(), ClientError> {
     for (partition, known) in &described.partitions {
         if partition.topic == GROUPS_TOPIC {
-continue;
-}
-let topic = InternalTopic::of(&partition.topic);
+            continue;
+        }
+        let topic = InternalTopic::of(&partition.topic);
         let (Some(topic), Some(leader)) = (topic, known.leader) else {
             continue;
         };
@@ -51,7 +51,9 @@ let topic = InternalTopic::of(&partition.topic);
             add_finding(facts, partition.to_string(), text);
         }
         let content = reader.content;
-        if topic != InternalTopic::Heartbeats && let Some(error) = &content.first_error {
+        if topic != InternalTopic::Heartbeats
+            && let Some(error) = &content.first_error
+        {
             let text = format!(
                 "{} of {} records could not be decoded; first error: {error}",
                 content.undecodable, content.records

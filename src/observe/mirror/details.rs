@@ -50,9 +50,10 @@ pub(crate) async fn read_details(
     for (leader, partitions) in copies {
         let response = client.producers(leader, &partitions).await;
         for (partition, producers) in response.unwrap_or_default() {
-            let producers = producers
-                .iter()
-                .map(|producer| ProducerFact { producer_id: producer.producer_id, last_timestamp: producer.last_timestamp });
+            let producers = producers.iter().map(|producer| ProducerFact {
+                producer_id: producer.producer_id,
+                last_timestamp: producer.last_timestamp,
+            });
             let here = live.producers.entry(partition.topic).or_default();
             here.insert(partition.partition, producers.collect());
         }

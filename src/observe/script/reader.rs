@@ -111,9 +111,9 @@ impl Reader {
         };
         for command in tokens(&text).split_inclusive(ends_command) {
             if command == ["\n"] {
-continue;
-}
-let Some((&after, mut words)) = command.split_last() else {
+                continue;
+            }
+            let Some((&after, mut words)) = command.split_last() else {
                 continue;
             };
             if let (["function", name, rest @ ..], _) | ([name, rest @ ..], "()") = (words, after) {
@@ -347,7 +347,8 @@ let Some((&after, mut words)) = command.split_last() else {
 
     /// Notes the files that a command may change, if it has not started the broker.
     fn note_changes(&mut self, words: &[String]) {
-        let only_reads = |word: &String| is_start(word) || [READERS, INERT].iter().any(|list| is_in(list, base_name(word)));
+        let only_reads =
+            |word: &String| is_start(word) || [READERS, INERT].iter().any(|list| is_in(list, base_name(word)));
         if matches!(words, [program, _, ..] if base_name(program) == "mount") {
             self.written.push("/".into());
         } else if !words.iter().any(only_reads) {

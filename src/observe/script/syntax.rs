@@ -181,7 +181,13 @@ impl Expansion<'_> {
 }
 
 fn dir_name(path: &str) -> String {
-    if is_known(path) && let Some(dir) = Path::new(path).parent() { dir.display().to_string() } else { UNKNOWN.into() }
+    if is_known(path)
+        && let Some(dir) = Path::new(path).parent()
+    {
+        dir.display().to_string()
+    } else {
+        UNKNOWN.into()
+    }
 }
 
 pub(super) fn base_name(path: &str) -> &str {

@@ -65,8 +65,8 @@ impl Excerpt {
             (None, Some((exception, true))) => self.add(BootEvent::Cause(exception.to_owned())),
             (None, Some((exception, false))) => self.add(BootEvent::Error(exception.to_owned())),
             (None, None) => match needed_frame(text) {
-Some(frame) if !self.events.is_empty() => self.add(BootEvent::Cause(frame)),
-_ => self.script_output(text),
+                Some(frame) if !self.events.is_empty() => self.add(BootEvent::Cause(frame)),
+                _ => self.script_output(text),
             },
         }
     }

@@ -58,7 +58,8 @@ fn output_lines(file: &Path) -> Vec<(Timestamp, String)> {
     let bytes = log_end(file, OUTPUT_BYTES).unwrap_or_default().0.concat();
     let split = |line: &str| {
         let record = serde_json::from_str::<Value>(line).ok();
-        let (time, text) = record.as_ref().map(|record| (field(record, "time"), field(record, "log"))).or(line.split_once(' '))?;
+        let (time, text) =
+            record.as_ref().map(|record| (field(record, "time"), field(record, "log"))).or(line.split_once(' '))?;
         let text = STREAM_TAGS.iter().find_map(|tag| text.strip_prefix(tag)).unwrap_or(text);
         Some((
             Timestamp(time.parse::<jiff::Timestamp>().ok()?.as_millisecond()),
@@ -105,7 +106,8 @@ impl FailedStart {
     }
 
     fn in_entries(entries: &[Value]) -> Option<Self> {
-        let start = entries.iter().rposition(|entry| [STARTING_ID, STARTED_ID].contains(&field(entry, "MESSAGE_ID")))?;
+        let start =
+            entries.iter().rposition(|entry| [STARTING_ID, STARTED_ID].contains(&field(entry, "MESSAGE_ID")))?;
         let (start, since) = entries.get(start..)?.split_first()?;
         let exit = since.iter().find(|entry| {
             field(entry, "MESSAGE_ID") == EXIT_ID

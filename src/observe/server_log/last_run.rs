@@ -108,7 +108,14 @@ impl LastRun {
         let failed = all().take_while(|boot| !is_dated || is_unfinished(boot));
         let named = all().find(|boot| !boot.dirs.is_empty());
         let was_ended = !matches!(end, RunEnd::Error(_)) && boots.last().is_some_and(is_unfinished);
-        let earlier_error = if was_ended && let Some(boot) = all().nth(1) && let RunEnd::Error(cause) = end_of_boot(boot, false).0 { Some(cause) } else { None };
+        let earlier_error = if was_ended
+            && let Some(boot) = all().nth(1)
+            && let RunEnd::Error(cause) = end_of_boot(boot, false).0
+        {
+            Some(cause)
+        } else {
+            None
+        };
         Some(Self {
             earlier_error,
             end,

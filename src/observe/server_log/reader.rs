@@ -204,9 +204,9 @@ impl Events {
     fn flush_excerpt(&mut self, emit: &mut impl FnMut(TimedEvent)) {
         let events = std::mem::take(&mut self.excerpt).into_events();
         if self.has_reported {
-return;
-}
-for event in events {
+            return;
+        }
+        for event in events {
             let time = *self.last.get_or_insert(LineTime::UNKNOWN);
             emit(TimedEvent { time, event });
         }

@@ -182,9 +182,9 @@ impl LogSource {
             return None;
         };
         let last = self.reader.last_time()?;
-if self.is_silent() {
-return None;
-}
+        if self.is_silent() {
+            return None;
+        }
         Some(LineTime::zone_of(last, tail.written_at().ok()?))
     }
 

@@ -142,7 +142,8 @@ impl Symptoms {
         found.close_line();
         let zone = found.last.and_then(|last| zone_ms(last, written_at)).unwrap_or(0);
         let fetches = found.failed_fetches.values_mut().map(|fetch| &mut fetch.times);
-        let writes = found.refused_writes.values_mut().map(|write| &mut write.times).chain(found.failed_appends.values_mut());
+        let writes =
+            found.refused_writes.values_mut().map(|write| &mut write.times).chain(found.failed_appends.values_mut());
         let errors = found.errors.iter_mut().map(|error| &mut error.times);
         let failed = found.failed_partitions.values_mut().map(|partition| &mut partition.times);
         for times in found.isr_exits.times_mut().chain(failed).chain(fetches).chain(writes).chain(errors) {

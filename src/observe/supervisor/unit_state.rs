@@ -52,7 +52,10 @@ impl UnitState {
         let last = |keys: &[&str]| all.iter().rfind(|assignment| keys.contains(&assignment.key.as_str()));
         let mut lines = Vec::new();
         for key in ["Requires", "Requisite", "BindsTo", "Wants", "After"] {
-            let names = all.iter().filter(|assignment| assignment.key == key).flat_map(|assignment| assignment.value.split_whitespace());
+            let names = all
+                .iter()
+                .filter(|assignment| assignment.key == key)
+                .flat_map(|assignment| assignment.value.split_whitespace());
             let names: Vec<_> = names.filter(|name| !name.contains('%')).collect();
             lines.push(format!("{key}={}", names.join(" ")));
         }

@@ -65,7 +65,8 @@ impl ContainerUnit {
     fn read(root: &Path, dirs: &UnitDirs, name: String, container: &ContainerName) -> Option<Self> {
         let files = UnitFiles::read_in(dirs, &name);
         // The environment files and scripts of other services are not read.
-        let may_run = |text: &str| ["docker", "podman", "kafka", &container.name].iter().any(|word| text.contains(word));
+        let may_run =
+            |text: &str| ["docker", "podman", "kafka", &container.name].iter().any(|word| text.contains(word));
         if !may_run(&name) && !files.assignments.iter().any(|assignment| may_run(&assignment.value)) {
             return None;
         }
@@ -151,7 +152,11 @@ impl Call {
     }
 
     fn values_of(&self, options: &'static [&str]) -> impl Iterator<Item = &str> {
-        self.words.iter().zip(self.words.iter().skip(1)).filter(|pair| options.contains(&pair.0.as_str())).map(|pair| &**pair.1)
+        self.words
+            .iter()
+            .zip(self.words.iter().skip(1))
+            .filter(|pair| options.contains(&pair.0.as_str()))
+            .map(|pair| &**pair.1)
     }
 
     fn concerns(&self, container: &ContainerName, is_unit_active: bool) -> bool {

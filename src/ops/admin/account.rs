@@ -46,7 +46,8 @@ pub(super) async fn name_offline_replicas(client: &Client, metadata: &ClusterMet
         dirs.insert(*broker, BrokerDirs::of(reports));
     }
     let partitions = metadata.partitions.iter();
-    let by_name: BTreeMap<_, _> = partitions.map(|(partition, known)| (partition.to_string(), (partition, known))).collect();
+    let by_name: BTreeMap<_, _> =
+        partitions.map(|(partition, known)| (partition.to_string(), (partition, known))).collect();
     for entry in &mut loss.entries {
         let Some((partition, known)) = by_name.get(&entry.partition) else {
             continue;

@@ -215,7 +215,8 @@ impl Apply<'_> {
         let Deletions { done, error } = self.gate.client.delete_records(&cuts).await;
         let mut result = deletion_result(&done);
         if let Some(error) = error {
-            let failed: Vec<_> = cuts.keys().filter(|partition| !done.contains_key(partition)).map(ToString::to_string).collect();
+            let failed: Vec<_> =
+                cuts.keys().filter(|partition| !done.contains_key(partition)).map(ToString::to_string).collect();
             if error.is_definite() {
                 loss.entries.retain(|entry| !failed.contains(&entry.partition));
             }
@@ -290,7 +291,8 @@ impl Apply<'_> {
             None => format!("The brokers have confirmed {done} of {} topics.", plan.parts.len()),
         };
         self.audit_failure(&format!("{}. {progress}", error.in_one_line()), Some(&self.gate.plan.loss));
-        let hashes: Vec<_> = plan.parts.iter().map(|part| part.restores.clone().unwrap_or_else(|| part.hash())).collect();
+        let hashes: Vec<_> =
+            plan.parts.iter().map(|part| part.restores.clone().unwrap_or_else(|| part.hash())).collect();
         let saved = LiveStore::new(self.state_dir).active_changes().into_iter();
         let saved: Vec<_> = saved.filter(|change| hashes.contains(&change.hash)).map(|change| change.plan).collect();
         let Some(restore) = ChangeRequest::restoring(&saved) else {
@@ -430,7 +432,8 @@ async fn read_back(client: &Client, configs: &[(ConfigResource, Vec<ConfigChange
     };
     let mut has = Vec::new();
     let begin = Instant::now();
-    let keys: BTreeSet<&str> = configs.iter().flat_map(|(_, changes)| changes).map(|change| change.key.as_str()).collect();
+    let keys: BTreeSet<&str> =
+        configs.iter().flat_map(|(_, changes)| changes).map(|change| change.key.as_str()).collect();
     let keys = Vec::from_iter(keys);
     loop {
         let mut still = Vec::new();
@@ -442,7 +445,8 @@ async fn read_back(client: &Client, configs: &[(ConfigResource, Vec<ConfigChange
                     if let ConfigResource::Broker(_) = resource { ConfigOrigin::Broker } else { ConfigOrigin::Topic };
                 changes.iter().all(|change| {
                     let own = entries.get(&change.key).filter(|setting| setting.origin == level);
-                    own.and_then(|setting| setting.value.as_ref()).filter(|value| !value.is_empty()) == change.value.as_ref()
+                    own.and_then(|setting| setting.value.as_ref()).filter(|value| !value.is_empty())
+                        == change.value.as_ref()
                 })
             });
             if is_there {

@@ -49,8 +49,9 @@ pub(crate) struct FreedSample {
 impl FreedSample {
     /// Checks whether the deletion has finished and its files are gone. A topic under load always has some that wait.
     pub(crate) fn is_over(&self) -> bool {
-        let waits =
-            |broker: &BrokerResult| broker.freed == Some(0) && broker.pending.is_some_and(|pending| pending.until.is_some());
+        let waits = |broker: &BrokerResult| {
+            broker.freed == Some(0) && broker.pending.is_some_and(|pending| pending.until.is_some())
+        };
         self.so_far.is_over() && !self.brokers.iter().any(waits)
     }
 }

@@ -69,8 +69,7 @@ impl Gate<'_> {
         let policy = &self.context.settings.policy;
         let class = self.plan.class();
         let yes_to_all = if confirmed == Confirmed::YesToAll { policy.forbids_yes_to_all() } else { None };
-        self.context.forbidden().or(yes_to_all)
-            .or_else(|| policy.forbids_class(class))
+        self.context.forbidden().or(yes_to_all).or_else(|| policy.forbids_class(class))
     }
 
     fn replan_hint(&self) -> String {

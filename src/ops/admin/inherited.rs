@@ -17,7 +17,8 @@ pub(super) async fn resolve_inherited(
     values: &mut BTreeMap<String, ConfigEntry>,
     changes: &[KeyChange],
 ) {
-    let is_removed = |key: &&ConfigKey| changes.iter().any(|change| change.key == key.topic && change.removes_own_value());
+    let is_removed =
+        |key: &&ConfigKey| changes.iter().any(|change| change.key == key.topic && change.removes_own_value());
     let keys: Vec<&ConfigKey> = ConfigKey::ALL.iter().filter(is_removed).collect();
     let names: Vec<&str> = keys.iter().flat_map(|key| key.broker).map(|(name, _)| *name).collect();
     if names.is_empty() {

@@ -224,7 +224,8 @@ pub(crate) async fn loss_of(
 ) -> Result<Loss, ClientError> {
     let settings = Settings { values, changes };
     // A partition without a leader loses an unknown amount once it has a leader again.
-    let mut deletions: BTreeMap<_, Option<Deletion>> = metadata.partitions.keys().map(|partition| (partition, None)).collect();
+    let mut deletions: BTreeMap<_, Option<Deletion>> =
+        metadata.partitions.keys().map(|partition| (partition, None)).collect();
     let Limits { time, size, is_partial, compacts_sooner } = settings.limits();
     // ACLs can hide the partitions of a topic whose config they show.
     let is_partial = is_partial || (deletions.is_empty() && time.or(size).is_some());

@@ -87,7 +87,8 @@ fn unread(facts: &ClusterFacts, topic: &str) -> Vec<String> {
         return Vec::new();
     }
     let missing = unread_syncs(facts).into_iter();
-    let missing = missing.map(|partition| format!("no leader of {}-{} responded", partition.topic, partition.partition));
+    let missing =
+        missing.map(|partition| format!("no leader of {}-{} responded", partition.topic, partition.partition));
     let findings = facts.findings.iter();
     let findings = findings.map(|finding| format!("{}: {}", finding.place, finding.text));
     let hidden = hidden_mirrors(facts).into_iter();

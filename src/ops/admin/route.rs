@@ -69,7 +69,9 @@ impl<'a> Route<'a> {
             ChangeRequest::Live(request) if request.deletion_parts().is_some() => {
                 plan_deletions(self.client, std::slice::from_ref(request)).await?
             }
-            ChangeRequest::Topics(requests) if requests.first().is_some_and(|request| request.deletion_parts().is_some()) => {
+            ChangeRequest::Topics(requests)
+                if requests.first().is_some_and(|request| request.deletion_parts().is_some()) =>
+            {
                 plan_deletions(self.client, requests).await?
             }
             ChangeRequest::Topics(requests) => plan_topics(self.context, self.client, requests).await?,

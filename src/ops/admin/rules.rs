@@ -71,7 +71,8 @@ pub(crate) async fn largest_fetch(client: &Client) -> Option<u64> {
         let resource = [ConfigResource::Broker(broker)];
         let found = client.configs(Recipient::Broker(broker), &resource, &[REPLICA_FETCH_MAX_BYTES]).await;
         let entries = found.unwrap_or_default().into_values().flatten().next().unwrap_or_default();
-        largest = largest.max(entries.get(REPLICA_FETCH_MAX_BYTES).and_then(|setting| setting.value.as_ref()?.parse().ok()));
+        largest =
+            largest.max(entries.get(REPLICA_FETCH_MAX_BYTES).and_then(|setting| setting.value.as_ref()?.parse().ok()));
     }
     largest
 }
@@ -95,7 +96,10 @@ mod tests {
     /// Returns what `check` says about setting `set` on a topic with the settings `has`.
     fn breaks(has: &str, set: &str, check: impl Fn(&Settings<'_>) -> Option<String>) -> bool {
         let pairs = |text: &str| -> Vec<(String, String)> {
-            text.split(' ').map(|pair| pair.split_once('=').unwrap()).map(|(a, b)| (a.to_owned(), b.to_owned())).collect()
+            text.split(' ')
+                .map(|pair| pair.split_once('=').unwrap())
+                .map(|(a, b)| (a.to_owned(), b.to_owned()))
+                .collect()
         };
         let entry =
             |value| ConfigEntry { value: Some(value), origin: ConfigOrigin::Topic, read_only: false, weaker: None };

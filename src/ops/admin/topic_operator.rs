@@ -20,7 +20,8 @@ pub(super) fn commands(host: Option<&HostBroker>, plan: &AdminPlan) -> Vec<Strin
         let LiveAction::TopicConfigs { topic, changes } = action else {
             return None;
         };
-        let config: Map<_, _> = changes.iter().map(|change| (change.key.clone(), change.value.clone().into())).collect();
+        let config: Map<_, _> =
+            changes.iter().map(|change| (change.key.clone(), change.value.clone().into())).collect();
         let resource = format!("kafkatopic/{topic}");
         let patch = json!({ "spec": { "config": config } }).to_string();
         let words = ["kubectl"].into_iter().chain(options.iter().map(String::as_str));

@@ -93,7 +93,12 @@ impl<'a> Turns<'a> {
     }
 
     /// Starts a move if it still fits. Only the failure of the very first one is an error.
-    async fn start(&mut self, client: &Client, dirs: &[LogDirReport], replica_move: &'a ReplicaMove) -> Result<(), ClientError> {
+    async fn start(
+        &mut self,
+        client: &Client,
+        dirs: &[LogDirReport],
+        replica_move: &'a ReplicaMove,
+    ) -> Result<(), ClientError> {
         let places = places(dirs);
         let to = Path::new(&replica_move.to);
         // An earlier apply of this plan has started or finished the move.

@@ -70,7 +70,9 @@ impl Bans {
         let bans = problems.values().filter_map(|problems| Ban::of(host, problems, report));
         let partitions: Vec<_> = bans.take(MAX_BANS).collect();
         let bans = (!partitions.is_empty()).then(|| Self { job: last_job(host), partitions });
-        if let Some(file) = file(host) && host.context().forbidden().is_none() {
+        if let Some(file) = file(host)
+            && host.context().forbidden().is_none()
+        {
             // Without the file, only the preflight rules judge a startup.
             let _ = files::remove_file(&file);
             if let Some(Ok(bytes)) = bans.as_ref().map(serde_json::to_vec) {
@@ -103,8 +105,14 @@ impl Bans {
             };
             let cut =
                 CutAhead { partition: ban.name.clone(), first_offset: lost.first_offset, finding: finding.clone() };
-            if listing.partitions().any(|log| log.findings.iter().any(|finding| cut.removes(Some(&log.dir_name), finding))) {
-                facts.loss.entries.retain(|entry| entry.partition != ban.name || entry.first_offset < lost.first_offset);
+            if listing
+                .partitions()
+                .any(|log| log.findings.iter().any(|finding| cut.removes(Some(&log.dir_name), finding)))
+            {
+                facts
+                    .loss
+                    .entries
+                    .retain(|entry| entry.partition != ban.name || entry.first_offset < lost.first_offset);
                 facts.loss.merge([lost.clone()]);
                 facts.cuts_ahead.push(cut);
             }

@@ -92,9 +92,11 @@ impl OpenDecisions {
     pub(super) fn count_in(&self, loss: &mut LossAccount) {
         let mut listed = std::mem::replace(&mut loss.entries, self.loss.clone());
         // A listing gives a cut no end, so a merge would keep it next to the counted one.
-        let counted: BTreeSet<_> = self.loss.iter().map(|entry| (&entry.partition, entry.cause, entry.first_offset)).collect();
-        listed
-            .retain(|entry| entry.count != Count::Unknown || !counted.contains(&(&entry.partition, entry.cause, entry.first_offset)));
+        let counted: BTreeSet<_> =
+            self.loss.iter().map(|entry| (&entry.partition, entry.cause, entry.first_offset)).collect();
+        listed.retain(|entry| {
+            entry.count != Count::Unknown || !counted.contains(&(&entry.partition, entry.cause, entry.first_offset))
+        });
         for cut in &mut listed {
             if let Some(trim) = self.trims.get(&cut.partition)
                 && (cut.cause, cut.count) == (Cause::StartupRecovery, Count::Unknown)
@@ -128,7 +130,9 @@ impl OpenDecisions {
 
 /// Returns each sole replica with a lost tail that a job has cut on the operator's decision, and accepts that in `loss`.
 pub(super) fn confirmed_cuts(host: &Host, scan: &RecoveryPlan, loss: &mut LossAccount) -> Option<BTreeSet<String>> {
-    scan.partitions().flat_map(|log| &log.findings).find(|finding| has_lost_tail(finding) && finding.severity == Severity::Loss)?;
+    scan.partitions()
+        .flat_map(|log| &log.findings)
+        .find(|finding| has_lost_tail(finding) && finding.severity == Severity::Loss)?;
     let store = PlanStore::new(&host.context().settings.state_dir.as_ref()?.value);
     // A broker that has run since, and an undo, have changed one of these offsets.
     let ends = |log: &PartitionPlan| (log.dir_name.clone(), log.log_end_offset, log.high_watermark);

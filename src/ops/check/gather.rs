@@ -58,7 +58,10 @@ pub(crate) fn rule_facts(host: &Host, startup: &StartupFacts) -> CheckFacts {
     }
     let problems = &mut facts.by_rules;
     problems.splice(0..0, half_splits(context, host).unwrap_or_default());
-    if !problems.iter().any(|problem| problem.finding.code == FindingCode::MetadataLog && problem.finding.severity >= Severity::Loss) {
+    if !problems
+        .iter()
+        .any(|problem| problem.finding.code == FindingCode::MetadataLog && problem.finding.severity >= Severity::Loss)
+    {
         problems.extend(forgotten_topics(context, host, startup));
     }
     problems.extend(left_behind_warning(host, startup));
@@ -110,7 +113,9 @@ pub(super) fn add_scan(facts: &mut CheckFacts, books: &Books<'_>, scan: Scan<'_>
         _ => (Leadership::assess(context, (host, &startup), Some(plan), facts.last_stop.as_ref()), Effort::Full),
     };
     let (mut loss, indexes) = books.account_of_start(plan, effort);
-    if !host.presence.is_running() && let Some(decisions) = scan.decisions {
+    if !host.presence.is_running()
+        && let Some(decisions) = scan.decisions
+    {
         facts.planned = decisions.problems();
         decisions.count_in(&mut loss);
     }
@@ -157,8 +162,12 @@ pub(super) fn add_commits(facts: &mut CheckFacts, host: &Host, plan: &RecoveryPl
 
 /// Returns the listed partitions of a stopped broker whose leaders have what startup would delete, and says so in `loss`.
 fn prove_copies(host: &Host, listing: &RecoveryPlan, loss: &mut LossAccount) -> BTreeSet<String> {
-    let Some(cluster) = host.cluster() else { return BTreeSet::new(); };
-if !host.presence.is_down() { return BTreeSet::new(); }
+    let Some(cluster) = host.cluster() else {
+        return BTreeSet::new();
+    };
+    if !host.presence.is_down() {
+        return BTreeSet::new();
+    }
     let copied = listing.partitions().filter(|log| has_copy(log, loss, cluster) == Some(true));
     let copied: BTreeSet<_> = copied.map(|log| log.dir_name.clone()).collect();
     for entry in &mut loss.entries {
@@ -173,8 +182,11 @@ if !host.presence.is_down() { return BTreeSet::new(); }
 fn problems_on_host(host: &Host, startup: &StartupFacts, plan: &RecoveryPlan) -> Vec<Problem> {
     // The rules check each key of the configuration, with its line number.
     let encoding = host.candidate.broker.path.as_deref().and_then(hidden_settings);
-    let of_topics =
-        host.topics().findings.iter().filter(|finding| finding.severity > Severity::Routine && encoding.as_ref() != Some(*finding));
+    let of_topics = host
+        .topics()
+        .findings
+        .iter()
+        .filter(|finding| finding.severity > Severity::Routine && encoding.as_ref() != Some(*finding));
     let mut unscanned: HashSet<_> =
         startup.dirs.iter().filter_map(|dir| dir.logs().next().and(Some(&dir.path))).collect();
     for dir in plan.log_dirs.iter().filter(|dir| !dir.partitions.is_empty()) {

@@ -65,8 +65,9 @@ impl ProcessSample {
         let cluster_id = host.identity.cluster_id.as_deref();
         let changes =
             host.context().settings.state_dir.iter().flat_map(|dir| LiveStore::new(&dir.value).temporary_changes());
-        let mut settings: Vec<_> =
-            changes.filter(|change| change.plan.restore_request().is_none() || !change.plan.is_for_another(cluster_id)).collect();
+        let mut settings: Vec<_> = changes
+            .filter(|change| change.plan.restore_request().is_none() || !change.plan.is_for_another(cluster_id))
+            .collect();
         // A quota that was lowered is one setting, with its newest rate.
         settings.reverse();
         settings.dedup_by(|older, newer| {
@@ -183,7 +184,8 @@ fn phase(host: &Host, probe: &StartupProbe, check: Option<&StartupCheck>) -> Pro
         ProcessPhase::StoppingInRecovery(pid)
     } else if process.is_some_and(|process| ShutdownWatch::new(process).poll()) {
         ProcessPhase::Stopping
-    } else if matches!(probe, StartupProbe::Unknown) && check.is_some_and(|check| is_young || !check.hazards.is_empty()) {
+    } else if matches!(probe, StartupProbe::Unknown) && check.is_some_and(|check| is_young || !check.hazards.is_empty())
+    {
         ProcessPhase::Launching
     } else {
         ProcessPhase::Running
@@ -199,7 +201,7 @@ fn ask_cluster(host: &Host) -> Result<Answer, OpError> {
     let mut sampler = ClusterSampler::of_broker(host.node_id());
     // For a broker that the cluster does not list, the sample would read the end of every log.
     let is_listed = live.host.is_some() && catch_up(host).is_some_and(|progress| progress.fenced == Some(false));
-let local = if is_listed { live.host.as_ref() } else { None };
+    let local = if is_listed { live.host.as_ref() } else { None };
     let ask = async {
         let report = sample_with_rates(&mut sampler, &live.client, local).await?;
         let features = finalized_features(&live.client, &report.sample).await;

@@ -22,14 +22,17 @@ pub(super) fn add_series(host: &Host, stop: &mut LastStop, problems: &mut [Probl
     let by_rhythm = || is_next_due(&stop.series.failed, clock::now().0 - stop.series.written_at?.0);
     stop.series.pending = host.launch.pending_start();
     let is_pending = if stop.series.pending.is_some() { Some(true) } else { host.launch.is_start_pending() };
-    let by_engine = is_pending.filter(|pending| *pending || !matches!(host.launch.service, Some(BrokerService::Systemd(_))));
+    let by_engine =
+        is_pending.filter(|pending| *pending || !matches!(host.launch.service, Some(BrokerService::Systemd(_))));
     let by_manager = || match &host.launch.service {
         Some(BrokerService::Supervisord(program)) => is_program_due(program),
         _ => unit.and_then(is_restart_pending),
     };
     stop.series.is_restarting = by_engine.or_else(by_manager).or_else(by_rhythm) == Some(true);
-    if stop.series.failed.len() <= 1 { return; }
-let Some(problem) = problems.iter_mut().find(|problem| problem.kind == ProblemKind::LastStop) else {
+    if stop.series.failed.len() <= 1 {
+        return;
+    }
+    let Some(problem) = problems.iter_mut().find(|problem| problem.kind == ProblemKind::LastStop) else {
         return;
     };
     let mut history = History::of_stopped(stop.series.failed.clone(), unit);

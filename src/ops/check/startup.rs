@@ -106,8 +106,9 @@ impl StartupChecker {
 }
 
 fn check_once(context: &Context, candidate: Candidate, bans: Option<&Bans>) -> Option<StartupCheck> {
-    let host =
-        Host::open_in_any_state(context, candidate, HostAccess::STATUS).ok().filter(|host| host.presence.is_running())?;
+    let host = Host::open_in_any_state(context, candidate, HostAccess::STATUS)
+        .ok()
+        .filter(|host| host.presence.is_running())?;
     let _startup = host.startup();
     Some(check_startup(&host, &check_rules(&host).problems, bans))
 }

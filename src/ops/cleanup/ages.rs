@@ -46,9 +46,11 @@ impl CleanupInspection {
         mut missing: u64,
         may_lose: impl Fn(&FreeableLog) -> bool,
     ) {
-if missing == 0 { return; }
-let sources = self.sources();
-let taken = lossless.plan.segments();
+        if missing == 0 {
+            return;
+        }
+        let sources = self.sources();
+        let taken = lossless.plan.segments();
         let whole = lossless.marked().filter_map(Remedy::partition);
         let whole: BTreeSet<_> = whole.map(|(_, partition)| partition).collect();
         let mut rank = |log: usize, index: usize, before: Timestamp| {

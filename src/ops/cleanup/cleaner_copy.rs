@@ -50,8 +50,10 @@ fn shortage(host: &Host, facts: &StartupFacts, volume: &Pressure, max_read: u64)
     let dirs = facts.dirs.iter().filter(|dir| volume.holds(&dir.path));
     let listed: Vec<&PartitionFacts> = dirs.flat_map(LogDirFacts::logs).collect();
     let settings = host.topics().lookup();
-    let is_compacted = |log: &&&PartitionFacts| log.parsed.partition().is_some_and(|partition| settings(&partition.topic).compact);
-    let most: u64 = listed.iter().filter(is_compacted).flat_map(|log| log.segments()).map(|segment| segment.bytes).sum();
+    let is_compacted =
+        |log: &&&PartitionFacts| log.parsed.partition().is_some_and(|partition| settings(&partition.topic).compact);
+    let most: u64 =
+        listed.iter().filter(is_compacted).flat_map(|log| log.segments()).map(|segment| segment.bytes).sum();
     // A volume that a small copy would fill is almost full, which has a warning of its own.
     if most < VolumeBudget::of(volume).least_step() || most <= volume.space.free / 2 {
         return None;

@@ -201,7 +201,7 @@ impl<'a> Selection<'a> {
         let limits = log.limits.what_if(what_if.unwrap_or_default());
         let judged = plan_retention(&log.facts, &limits, self.clock.now);
         let is_policy_unknown = limits.evidence.policy == PolicyEvidence::Unknown;
-let found = if is_policy_unknown { None } else { past_retention(&log.facts, &judged, what_if.is_none()) };
+        let found = if is_policy_unknown { None } else { past_retention(&log.facts, &judged, what_if.is_none()) };
         let count = found.as_ref().map_or(0, |found| found.segments.len());
         if self.assumed_expired(log, &limits) > count {
             self.left_out.insert(topic(log));

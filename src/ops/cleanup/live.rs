@@ -82,14 +82,16 @@ pub(crate) fn ways_for(context: &Context, host: &Host, request: &Request) -> Opt
     let dir = on.as_ref().filter(|dir| is_served(host, dir))?;
     // The plan reports an unknown topic. No row may come before that, because it would not spare the one that was meant.
     let volumes = pressures(context, host);
-    let is_known =
-        |topic: &String| volumes.iter().flat_map(|volume| volume.shares.iter()).any(|share| share.cause.topic() == Some(topic));
+    let is_known = |topic: &String| {
+        volumes.iter().flat_map(|volume| volume.shares.iter()).any(|share| share.cause.topic() == Some(topic))
+    };
     if !choices.topics.keys().all(is_known) {
         return None;
     }
     let mut ways = read_ways(context, host, dir, Some(*target), choices).ok()?;
     let by_hand = super::alternatives::without_data_loss(context, host, dir);
-    ways.warnings.extend(by_hand.iter().map(|alternative| format!("{}: {}", capitalized(&alternative.text), alternative.next)));
+    ways.warnings
+        .extend(by_hand.iter().map(|alternative| format!("{}: {}", capitalized(&alternative.text), alternative.next)));
     Some(ways)
 }
 
@@ -142,7 +144,9 @@ fn read_ways(
         };
         let count = image.topic(topic).map_or(0, |topic| topic.partitions.numbered().len());
         let all = (0..).take(count).map(|number| TopicPartition::new(topic, number));
-        let known = all.filter(|partition| only.is_none_or(|only| only == partition)).filter_map(|partition| image.partition(&partition));
+        let known = all
+            .filter(|partition| only.is_none_or(|only| only == partition))
+            .filter_map(|partition| image.partition(&partition));
         let ids: BTreeSet<i32> = known.flat_map(|partition| partition.replicas.to_vec()).collect();
         ids.into_iter().collect()
     };

@@ -45,14 +45,15 @@ impl SegmentQuery<'_> {
         };
         let mut read = ask_and_read(context, host, None, Extent::Cleanup(shortened, limits, self.ends))?;
         let is_here = |topic: &str| read.host.logs.iter().any(|log| log.facts.topic_partition.topic == topic);
-        if let Some(topic) = self.topics().chain(self.choices.topics.keys().map(String::as_str)).find(|topic| !is_here(topic))
+        if let Some(topic) =
+            self.topics().chain(self.choices.topics.keys().map(String::as_str)).find(|topic| !is_here(topic))
         {
             return Err(OpError::usage(format!("this broker has no partition of topic {topic}"))
                 .hint(format!("{} lists its topics.", CommandLine::segments())));
         }
         let mut unnamed = self.unknown_topics(context, host, &read.host.logs);
         let shortened = if limits.is_empty() { &[] } else { shortened };
-let requested = shortened.iter().map(|name| name.trim_end_matches(':')).chain(self.topics());
+        let requested = shortened.iter().map(|name| name.trim_end_matches(':')).chain(self.topics());
         let named: BTreeSet<&str> = requested.filter(|topic| unnamed.remove(*topic).is_some()).collect();
         let mut notes = BTreeSet::new();
         for RetainedLog { facts, limits, .. } in &mut read.host.logs {
@@ -98,7 +99,8 @@ let requested = shortened.iter().map(|name| name.trim_end_matches(':')).chain(se
             let has_no_policy = limits.evidence.policy == PolicyEvidence::Unknown;
             // A name overrules neither a sign of compaction nor a mistake in the settings.
             let has_settings = || {
-                topics.named.contains_key(topic) || topics.image.as_ref().is_some_and(|image| image.topic(topic).is_some())
+                topics.named.contains_key(topic)
+                    || topics.image.as_ref().is_some_and(|image| image.topic(topic).is_some())
             };
             if has_no_policy && (facts.cleaner_offset.is_some() || topics.damage.is_none() || has_settings()) {
                 protected.insert(topic);
@@ -107,7 +109,8 @@ let requested = shortened.iter().map(|name| name.trim_end_matches(':')).chain(se
                 && let closed = freeable(facts, limits, &plan_retention(facts, limits, context.now))
                 && let Some(log) = with_active_segment(retained, closed.as_ref(), false).or(closed)
             {
-                *found.entry(topic.clone()).or_default() += log.segments.iter().map(|segment| segment.freed).sum::<u64>();
+                *found.entry(topic.clone()).or_default() +=
+                    log.segments.iter().map(|segment| segment.freed).sum::<u64>();
             }
         }
         found.retain(|topic, _| !protected.contains(topic));

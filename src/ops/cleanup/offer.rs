@@ -41,8 +41,9 @@ impl CleanupInspection {
         }
         notes.extend(made.groups.gaps());
         let volumes = self.parts.iter().map(|part| &part.others.budget).zip(self.gains(&self.selection, &self.choices));
-        let first_full =
-            volumes.filter(|(budget, _)| budget.wanted() > 0).min_by_key(|(budget, gain)| budget.lasts(*gain).unwrap_or(u64::MAX));
+        let first_full = volumes
+            .filter(|(budget, _)| budget.wanted() > 0)
+            .min_by_key(|(budget, gain)| budget.lasts(*gain).unwrap_or(u64::MAX));
         notes.extend(first_full.and_then(|(budget, gain)| lasts_sentence(budget, gain)));
         if host.presence != Presence::Down && !spec.beside_broker {
             notes.push(running_broker_text(dir, target, &planning_options(context)));

@@ -83,7 +83,8 @@ pub(super) fn files(context: &Context, host: &Host, dir: &Path, warnings: &mut V
     // The garbage collector's current log can have the name of a rotated one.
     single.extend(logs);
     warnings.extend(discount_held(&mount_point, &mut single));
-    let (mut logs, mut single): (Vec<_>, Vec<_>) = single.into_iter().partition(|file| file.kind == OtherFileKind::OldLogs);
+    let (mut logs, mut single): (Vec<_>, Vec<_>) =
+        single.into_iter().partition(|file| file.kind == OtherFileKind::OldLogs);
     drop_open_files(&mut single);
     // A rotated log can be the only evidence of a loss. A session that cannot delete it need not store that.
     if !logs.is_empty()

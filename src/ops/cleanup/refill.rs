@@ -48,7 +48,9 @@ pub(super) fn budget_on(context: &Context, host: &Host, needs: &[SpaceNeed], dir
 pub(crate) fn refill_problems(host: &Host, facts: &StartupFacts, volumes: &[Pressure]) -> Vec<Problem> {
     let is_almost_full = |volume: &Pressure| volume.space.used_percent() >= ALMOST_FULL;
     // Retention keeps up with the writes to the other volumes.
-    let filling = volumes.iter().filter(|volume| host.presence.is_down() && (volume.fastest().is_some() || is_almost_full(volume)));
+    let filling = volumes
+        .iter()
+        .filter(|volume| host.presence.is_down() && (volume.fastest().is_some() || is_almost_full(volume)));
     let problem = |pressure: &Pressure| {
         let needs = space_needs(host, facts);
         // A volume that is too full for the start has a problem of its own.
@@ -100,8 +102,9 @@ pub(crate) fn cleaned_up_topics(context: &Context, host: &Host) -> BTreeSet<Stri
         let is_here = std::cell::LazyCell::new(|| record.entry.plan.as_deref().is_some_and(is_cleanup));
         let lost = record.loss_account.iter().flat_map(|account| &account.entries);
         // On a running cluster, a cleanup is a lower retention or a deletion of records.
-        let taken = lost
-            .filter(|entry| entry.cause == Cause::Plan && entry.state == RecordState::Valid && (entry.on_all_replicas || *is_here));
+        let taken = lost.filter(|entry| {
+            entry.cause == Cause::Plan && entry.state == RecordState::Valid && (entry.on_all_replicas || *is_here)
+        });
         topics.extend(taken.filter_map(|entry| Some(DirName::parse(&entry.partition).partition()?.topic.clone())));
     }
     topics

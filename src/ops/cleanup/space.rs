@@ -37,7 +37,8 @@ pub(super) fn followers(host: &Host, facts: &StartupFacts) -> Followers {
         let ours = log.topic_id();
         let theirs = cluster.metadata.topic_ids.get(&partition.topic);
         let segments = log.segments().into_iter();
-        let segments: Vec<_> = segments.map(|segment| LogPart { start: segment.base_offset, bytes: segment.bytes }).collect();
+        let segments: Vec<_> =
+            segments.map(|segment| LogPart { start: segment.base_offset, bytes: segment.bytes }).collect();
         let follower = Follower {
             leader,
             catch_up: bytes_to_fetch(&segments, FollowerEnd::AtLeast(log.recovery_point), leader.log()).bytes,
@@ -103,8 +104,10 @@ pub(crate) fn still_missing(
     program: &str,
     is_for_amount: bool,
 ) -> Option<Finding> {
-    if missing == 0 { return None; }
-let dir = need.dirs.first()?;
+    if missing == 0 {
+        return None;
+    }
+    let dir = need.dirs.first()?;
     let text = format!("{lead} the volume of {} is still {} short. {}.", dir.display(), bytes(missing), need.text());
     let command = if is_for_amount {
         CommandLine::preflight().build()

@@ -124,8 +124,9 @@ impl StaleDirCheck {
             let records = read_valid_records(&RealStorage, self.metadata_log.as_ref()?).ok()?;
             let names = obsolete_strays(&RealStorage, &records, &self.log_dirs, broker);
             let dirs = self.log_dirs.iter().flat_map(|dir| names.iter().map(move |name| dir.join(name)));
-            let expired =
-                dirs.filter_map(|dir| topic_id(&RealStorage, &dir)).filter(|id| records.image.topic_name(*id).is_none());
+            let expired = dirs
+                .filter_map(|dir| topic_id(&RealStorage, &dir))
+                .filter(|id| records.image.topic_name(*id).is_none());
             Some(expired.chain(records.deleted_topics.iter().copied()).collect::<BTreeSet<_>>())
         };
         self.deleted_topics.get_or_init(|| read().unwrap_or_default()).contains(&id)

@@ -35,8 +35,10 @@ pub(super) fn add_deleted_by_leader(
     let known: BTreeMap<_, _> = known.map(|(at, log)| ((log.log_dir.clone(), log.dir_name.clone()), at)).collect();
     let mut partitions = BTreeSet::new();
     for RetainedLog { facts, limits, .. } in logs {
-        if facts.role != LogRole::Current { continue; }
-let Some(follower) = followers.get(&facts.topic_partition) else {
+        if facts.role != LogRole::Current {
+            continue;
+        }
+        let Some(follower) = followers.get(&facts.topic_partition) else {
             continue;
         };
         let at = known.get(&(facts.log_dir.clone(), facts.dir_name.clone()));
@@ -117,7 +119,9 @@ impl WayFinder<'_> {
             ways.extend(of_kind);
         }
         let partitions = self.files.logs.iter().map(|log| &log.topic_partition);
-        let is_sole = |partition: &&TopicPartition| (spec.replicas)(partition).is_none_or(|known| known.others().next().is_none());
+        let is_sole = |partition: &&TopicPartition| {
+            (spec.replicas)(partition).is_none_or(|known| known.others().next().is_none())
+        };
         VolumeRemedies {
             ways,
             file_in_use,

@@ -60,7 +60,8 @@ impl LeaderChecks {
 fn is_stalled(row: &ReplicaRow) -> bool {
     let has = |is_it: fn(&Cause) -> bool| row.causes.iter().any(is_it);
     // A throttled follower pauses between its fetches.
-    let is_idle = row.records_per_s.is_some_and(|rate| rate <= 0.0) && !has(|cause| matches!(cause, Cause::Throttled { .. }));
+    let is_idle =
+        row.records_per_s.is_some_and(|rate| rate <= 0.0) && !has(|cause| matches!(cause, Cause::Throttled { .. }));
     row.catches_up() && (is_idle || has(|cause| matches!(cause, Cause::StandsStill { .. })))
 }
 
@@ -78,8 +79,12 @@ fn first_corrupt(mut records: &[u8], from: Offset, leader_epoch: Option<LeaderEp
             Err(_) => return Some(expected),
         };
         let (batch, rest) = records.split_at_checked(size)?;
-        let Some(header) = BatchHeader::decode(batch) else { return Some(expected); };
-if !crc_matches(batch) { return Some(expected); }
+        let Some(header) = BatchHeader::decode(batch) else {
+            return Some(expected);
+        };
+        if !crc_matches(batch) {
+            return Some(expected);
+        }
         // No checksum covers the base offset and the leader epoch.
         let goes_back = previous.is_some_and(|previous| {
             header.base_offset < expected || header.partition_leader_epoch < previous.partition_leader_epoch

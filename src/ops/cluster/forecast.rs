@@ -40,8 +40,10 @@ pub(super) async fn forecast_truncations(
         let Some(known) = sample.metadata.partitions.get(&partition) else {
             continue;
         };
-        if is_stray(&sample.metadata, host.node_id, &partition, &local) { continue; }
-let Some(leader) = known.leader else {
+        if is_stray(&sample.metadata, host.node_id, &partition, &local) {
+            continue;
+        }
+        let Some(leader) = known.leader else {
             continue;
         };
         let replica = sample.replicas.get(&(partition.clone(), leader));

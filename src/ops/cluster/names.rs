@@ -17,7 +17,9 @@ pub(crate) async fn scope_of(client: &Client, names: &[String]) -> ReplicaScope 
     if !asked.is_empty() {
         asked.extend_from_slice(names);
         // The command asks again, and reports a failure.
-        known.extend(client.metadata(Some(&asked)).await.into_iter().flat_map(|metadata| metadata.partitions.into_keys()));
+        known.extend(
+            client.metadata(Some(&asked)).await.into_iter().flat_map(|metadata| metadata.partitions.into_keys()),
+        );
     }
     let mut scope = ReplicaScope::default();
     for name in names {
@@ -73,7 +75,9 @@ fn electable(
     let request = ClusterRequest::elect(Vec::new(), broker);
     let mut partitions = Vec::new();
     if let ClusterAction::Elect { elections, .. } = live.run(live.route(context).plan_cluster(&request))?.0.action {
-        partitions.extend(elections.into_iter().map(|election| election.partition).filter(|partition| partition.topic == topic));
+        partitions.extend(
+            elections.into_iter().map(|election| election.partition).filter(|partition| partition.topic == topic),
+        );
     }
     if partitions.is_empty() {
         return Err(OpError::refused(format!("no partition of {topic} can be elected now"))

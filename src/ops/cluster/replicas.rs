@@ -98,8 +98,10 @@ fn check_scope_exists(context: &Context, report: &ReplicaReport, scope: &Replica
     if let Some((topic, error)) = refused.find(|(topic, _)| scope.topics.contains(topic)) {
         return failed(format!("cannot describe topic {topic}: {error}"));
     }
-    if !report.rows.is_empty() { return Ok(()); }
-let Some(broker) = scope.broker else {
+    if !report.rows.is_empty() {
+        return Ok(());
+    }
+    let Some(broker) = scope.broker else {
         return Ok(());
     };
     if !scope.topics.is_empty() {

@@ -180,11 +180,12 @@ impl ClusterSampler {
     async fn refresh_configs(&mut self, client: &Arc<Client>, sample: &mut ClusterSample) -> Result<(), ClientError> {
         let mut partitions = sample.metadata.partitions.values();
         let has_new_partitions = partitions.len() > self.partitions_with_configs;
-        let interval = if !has_new_partitions && partitions.all(|partition| partition.isr.len() >= partition.replicas.len()) {
-            CONFIGS_INTERVAL
-        } else {
-            CONFIGS_INTERVAL_LAGGING
-        };
+        let interval =
+            if !has_new_partitions && partitions.all(|partition| partition.isr.len() >= partition.replicas.len()) {
+                CONFIGS_INTERVAL
+            } else {
+                CONFIGS_INTERVAL_LAGGING
+            };
         if self.configs_read.is_some_and(|at| at.elapsed() < interval) {
             return Ok(());
         }

@@ -25,12 +25,15 @@ pub(crate) async fn inspect_transactions(client: &Client, selection: &[String]) 
     let scope = super::names::scope_of(client, selection).await;
     let named = Some(scope.topics.as_slice()).filter(|topics| !topics.is_empty());
     let metadata = client.metadata(named).await?;
-    if named.is_some() && let Some((topic, error)) = metadata.refused.first() {
+    if named.is_some()
+        && let Some((topic, error)) = metadata.refused.first()
+    {
         return Err(
             OpError::failed(format!("cannot describe topic {topic}: {error}")).code(ErrorCode::PartitionNotFound)
         );
     }
-    let all: Vec<TopicPartition> = metadata.partitions.keys().filter(|partition| scope.includes(partition)).cloned().collect();
+    let all: Vec<TopicPartition> =
+        metadata.partitions.keys().filter(|partition| scope.includes(partition)).cloned().collect();
     let may_miss_topics = named.is_none() && !client.sees_all_topics().await?;
     Ok(TransactionReport { may_miss_topics, ..transactions_of(client, &metadata, &all).await })
 }
@@ -47,7 +50,9 @@ pub(crate) async fn transactions_of(
     if !first.is_empty() {
         let producers: BTreeSet<_> = first.iter().map(|transaction| transaction.open.producer_id).collect();
         let coordinators = Coordinators::ask(client, &producers).await;
-        let key = |transaction: &OnLeader| (transaction.partition.clone(), transaction.open.producer_id, transaction.open.start_offset);
+        let key = |transaction: &OnLeader| {
+            (transaction.partition.clone(), transaction.open.producer_id, transaction.open.start_offset)
+        };
         let seen: BTreeSet<_> = first.iter().map(key).collect();
         let mut again: Vec<_> = first.into_iter().map(|transaction| transaction.partition).collect();
         again.dedup();

@@ -16,7 +16,8 @@ use crate::terms::{Offset, shell};
 ///
 /// `problems` are those of the rules, which show whether the only voter lacks a part of its metadata log.
 pub(crate) fn copy_back(host: &Host, loss: &LossAccount, problems: &[Problem]) -> Option<(Problem, BTreeSet<String>)> {
-    let mut missing = loss.entries.iter().filter(|entry| entry.state == RecordState::Missing && !entry.accepted).peekable();
+    let mut missing =
+        loss.entries.iter().filter(|entry| entry.state == RecordState::Missing && !entry.accepted).peekable();
     let startup = host.startup();
     let lacks_metadata =
         startup.config.metadata == MetadataStore::HereAlone && problems.iter().any(Problem::is_metadata_loss);

@@ -53,8 +53,9 @@ pub(super) fn diagnose(context: &Context, host: &Host, image: &MetadataImage) ->
         for dir in names.flat_map(|name| host.log_dirs.iter().map(move |log_dir| log_dir.join(&name))) {
             let entries = host.disk().list(&dir).unwrap_or_default();
             let size: u64 = entries.iter().filter(|file| file.name.contains(".log")).map(|file| file.stat.len).sum();
-            segments
-                .extend(DeletedSegment::of_dir(&dir, &entries, &[]).into_iter().filter(|segment| is_cut(&segment.stat, size)));
+            segments.extend(
+                DeletedSegment::of_dir(&dir, &entries, &[]).into_iter().filter(|segment| is_cut(&segment.stat, size)),
+            );
             let served = entries.iter().filter(|file| PartitionFile::parse(&file.name).is_log());
             let size = served.clone().map(|file| file.stat.len).sum();
             is_due |= served.min_by_key(|file| &file.name).is_some_and(|oldest| is_cut(&oldest.stat, size));
@@ -85,5 +86,7 @@ fn is_own_change(context: &Context, topic: &str) -> bool {
         .active_changes()
         .iter()
         .filter(|change| clock::now().0.saturating_sub(change.since) < RECENT_MS || !store.is_lasting(&change.hash))
-        .any(|change| !change.plan.only_keeps_more() && change.plan.description().split([' ', ',', ':']).any(|word| word == topic))
+        .any(|change| {
+            !change.plan.only_keeps_more() && change.plan.description().split([' ', ',', ':']).any(|word| word == topic)
+        })
 }

@@ -32,7 +32,7 @@ fn save_command(context: &Context, topic: Option<&str>) -> String {
 /// Returns the command that saves `topics`, and nothing else if there is only one.
 fn command_for(context: &Context, topics: &BTreeSet<String>) -> String {
     let only = if topics.len() == 1 { topics.first() } else { None };
-save_command(context, only.map(String::as_str))
+    save_command(context, only.map(String::as_str))
 }
 
 fn copies(context: &Context, segments: &[DeletedSegment]) -> Copies {
@@ -70,7 +70,8 @@ fn removed_segments(context: &Context, host: &Host, image: Option<&MetadataImage
     let mut segments = DeletedSegment::open_in(host.presence.pid()?, &dirs);
     segments.retain(DeletedSegment::is_served);
     segments.first()?;
-    let partitions: BTreeSet<_> = segments.iter().filter_map(|segment| segment.dir_name().partition().cloned()).collect();
+    let partitions: BTreeSet<_> =
+        segments.iter().filter_map(|segment| segment.dir_name().partition().cloned()).collect();
     let has_peer = |partition: &TopicPartition| {
         let known = image.and_then(|image| image.partition(partition));
         known.zip(host.node_id()).is_some_and(|(known, node)| known.has_other_in_sync(node))
@@ -93,7 +94,8 @@ pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&Meta
     let mut deleted = Vec::new();
     let mut current = BTreeMap::new();
     let mut strays = BTreeSet::new();
-    let replayed = host.topics().inspected.iter().flat_map(|log| &log.result).flat_map(|log| &log.replayed.deleted_topics);
+    let replayed =
+        host.topics().inspected.iter().flat_map(|log| &log.result).flat_map(|log| &log.replayed.deleted_topics);
     let (ids, gone): (BTreeSet<&Uuid>, BTreeSet<&String>) = replayed.unzip();
     let is_gone = |dir: &Path| topic_id(disk, dir).is_some_and(|id| ids.contains(&id)) && has_records(disk, dir);
     for listing in host.log_dirs.iter().filter_map(|dir| LogDirListing::read(disk, dir).ok()) {
@@ -124,8 +126,9 @@ pub(crate) fn deleted_topics(context: &Context, host: &Host, image: Option<&Meta
             by_topic.entry(topic).or_default().extend(DeletedSegment::of_dir(&dir, &entries, &[]));
         }
     }
-    by_topic
-        .retain(|_, all| all.iter().any(|segment| segment.stat.len > 0) && !matches!(copies(context, all), Copies::Current(_)));
+    by_topic.retain(|_, all| {
+        all.iter().any(|segment| segment.stat.len > 0) && !matches!(copies(context, all), Copies::Current(_))
+    });
     // A stray dir stays, so it must not hide a topic that has only seconds left.
     strays.retain(|topic| by_topic.keys().all(|urgent| urgent == topic));
     let has_stray = !strays.is_empty() && (by_topic.is_empty() || host.presence.is_down());

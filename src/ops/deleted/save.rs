@@ -127,8 +127,10 @@ fn hold(log_dirs: &[PathBuf], open: &[DeletedSegment], topic: Option<&str>) -> (
             Err(error) => errors.push(error),
         }
     }
-    named.retain(|(name, _)| matches!(name, DirName::Normal(partition) | DirName::Delete(partition)
-        if topic.is_none_or(|name| is_named(partition, name))));
+    named.retain(|(name, _)| {
+        matches!(name, DirName::Normal(partition) | DirName::Delete(partition)
+        if topic.is_none_or(|name| is_named(partition, name)))
+    });
     // Listing every partition can take long, so the `-delete` dirs come first.
     let dirs: BTreeSet<_> = named.into_iter().map(|(name, dir)| (matches!(name, DirName::Normal(_)), dir)).collect();
     for (is_current, dir) in dirs {
@@ -142,8 +144,8 @@ fn hold(log_dirs: &[PathBuf], open: &[DeletedSegment], topic: Option<&str>) -> (
 }
 
 fn check_space(context: &Context, quarantine: &Path, needed: u64) -> Result<(), OpError> {
-    let spare =
-        VolumeSpace::of(quarantine).map_or(needed, |space| space.free_user.saturating_sub(MAX_RESERVE.min(space.total / 20)));
+    let spare = VolumeSpace::of(quarantine)
+        .map_or(needed, |space| space.free_user.saturating_sub(MAX_RESERVE.min(space.total / 20)));
     let spare = usable_bytes(context, quarantine, spare);
     if needed <= spare {
         return Ok(());

@@ -25,10 +25,9 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         return Some(off);
     }
     let began = facts.started_at.map(|time| time.0);
-    let log = facts
-        .log_file
-        .as_ref()
-        .map(|path| CleanerLog::read_last(path, began, RECENT_BYTES, &|partition, at| exists_since(facts, partition, at)));
+    let log = facts.log_file.as_ref().map(|path| {
+        CleanerLog::read_last(path, began, RECENT_BYTES, &|partition, at| exists_since(facts, partition, at))
+    });
     let CleanerLog { given_up, died } = log.unwrap_or_default();
     if died.is_some() || lacks_thread(facts) == Some(true) {
         return Some(dead(facts, died.or_else(|| cleaner_log(facts.host).died).as_deref()));

@@ -126,7 +126,8 @@ impl Predecessor {
         let is_same_history = old.topics().any(|(_, topic)| image.topic_name(topic.topic_id).is_some());
         let is_only_replica = |partition: &TopicPartition| {
             let topic_id = |of: &MetadataImage| Some(of.topic(&partition.topic)?.topic_id);
-            topic_id(&old) == topic_id(image) && image.partition(partition).is_some_and(|state| *state.replicas == [node])
+            topic_id(&old) == topic_id(image)
+                && image.partition(partition).is_some_and(|state| *state.replicas == [node])
         };
         let mut sizes = Vec::new();
         for path in entries(dir) {
@@ -177,5 +178,8 @@ fn segment_bytes(dir: &Path) -> u64 {
 fn addresses(endpoints: &[EndPoint]) -> Vec<(&str, &str, u16)> {
     let is_made_up = |host: &str| host.len() == MADE_UP_HOST_LEN && host.bytes().all(|byte| byte.is_ascii_hexdigit());
     let all = endpoints.iter();
-    all.map(|endpoint| (endpoint.name.as_str(), if is_made_up(&endpoint.host) { "" } else { endpoint.host.as_str() }, endpoint.port)).collect()
+    all.map(|endpoint| {
+        (endpoint.name.as_str(), if is_made_up(&endpoint.host) { "" } else { endpoint.host.as_str() }, endpoint.port)
+    })
+    .collect()
 }

@@ -50,7 +50,8 @@ pub(super) fn cannot_connect(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
 /// Returns the flapping brokers that share a partition with this one. The server log shows only the partitions that
 /// this broker leads, and the metadata log only the time since its last snapshot.
 fn flappers<'a>(facts: &'a RunningFacts<'_>) -> BTreeMap<i32, &'a Recurrence> {
-    let shares = |id: i32| facts.image.is_none() || facts.own_partitions().any(|(_, _, state)| state.replicas.contains(&id));
+    let shares =
+        |id: i32| facts.image.is_none() || facts.own_partitions().any(|(_, _, state)| state.replicas.contains(&id));
     let by_metadata = facts.image.iter().flat_map(|image| image.isr_exits.all());
     // The server log does not show a follower's restart, so it also counts the stalls of the former process.
     let has_restarted = |id| facts.image.iter().any(|image| image.isr_exits.has_restarted(id));
@@ -84,8 +85,9 @@ pub(crate) fn cause_in_sample(context: &Context, report: &ReplicaReport) -> Opti
         return Some(lost);
     }
     let found = flapping(&RunningFacts::read(context, &host));
-    let is_shown =
-        |cause: &FollowerCause| report.rows.iter().any(|row| Some(row.broker) == cause.follower && row.replicas.len() > 1);
+    let is_shown = |cause: &FollowerCause| {
+        report.rows.iter().any(|row| Some(row.broker) == cause.follower && row.replicas.len() > 1)
+    };
     found.into_iter().find(is_shown).map(|cause| cause.diagnosis)
 }
 
@@ -101,8 +103,11 @@ pub(super) fn stalled(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
         let partition = TopicPartition::new(topic, number);
         let written = served.iter().find_map(|dir| last_write(&dir.join(partition.to_string())))?;
         // The mtime of a file and the time of a log line come from clocks of different precision.
-        let failed =
-            facts.log.failed_partitions.get(&partition).filter(|failure| written.seconds_since(failure.times.last()) == 0);
+        let failed = facts
+            .log
+            .failed_partitions
+            .get(&partition)
+            .filter(|failure| written.seconds_since(failure.times.last()) == 0);
         let idle_seconds = facts.now.seconds_since(written.max(able_since));
         Some(OutOfSyncReplica { failure: failed.map(|failure| failure.error.clone()), partition, idle_seconds })
     });
@@ -151,7 +156,8 @@ pub(crate) fn flapping_before_stop(context: &Context, host: &Host, min_isr: Opti
     flappers.iter().filter(|(id, _)| **id != node).find_map(|(id, stalls)| {
         let exposed = facts.own_partitions().filter(|(topic, _, state)| {
             let steady = state.isr.iter().filter(|other| **other != node && !flappers.contains_key(*other));
-            state.replicas.contains(id) && steady.count() < usize::try_from(min_isr_of(image, topic, min_isr)).unwrap_or(1)
+            state.replicas.contains(id)
+                && steady.count() < usize::try_from(min_isr_of(image, topic, min_isr)).unwrap_or(1)
         });
         let count = Some(exposed.count() as u64).filter(|count| *count > 0)?;
         let found = replication::flapping(*id, stalls);

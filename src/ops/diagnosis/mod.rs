@@ -107,8 +107,9 @@ impl<'a> RunningFacts<'a> {
     fn own_partitions(&self) -> impl Iterator<Item = (&str, i32, &PartitionImage)> {
         let node = self.host.node_id();
         let topics = self.image.iter().flat_map(|image| image.topics());
-        let all = topics
-            .flat_map(|(name, topic)| topic.partitions.numbered().iter().map(move |(number, state)| (name, *number, state)));
+        let all = topics.flat_map(|(name, topic)| {
+            topic.partitions.numbered().iter().map(move |(number, state)| (name, *number, state))
+        });
         all.filter(move |(_, _, state)| node.is_some_and(|id| state.replicas.contains(&id)))
     }
 

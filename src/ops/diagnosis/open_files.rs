@@ -23,8 +23,9 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
     } else {
         return None;
     };
-    let usage = open
-        .map(|open| format!(": {} of {}, including {} sockets", count(open), count(soft_limit), count(open_sockets(pid))));
+    let usage = open.map(|open| {
+        format!(": {} of {}, including {} sockets", count(open), count(soft_limit), count(open_sockets(pid)))
+    });
     let reason =
         format!("The broker {state}{}. At the limit, connections fail and Kafka can exit.", usage.unwrap_or_default());
     let least = soft_limit.saturating_mul(3);

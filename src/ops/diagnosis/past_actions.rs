@@ -53,8 +53,12 @@ pub(crate) fn unattended_losses(host: &Host) -> Vec<Diagnosis> {
 
 /// Compares the temporary changes that were made from this host with the cluster's metadata.
 pub(super) fn settings(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
-    let Some(image) = facts.image.as_deref() else { return Vec::new(); };
-if facts.host.topics().is_zookeeper { return Vec::new(); }
+    let Some(image) = facts.image.as_deref() else {
+        return Vec::new();
+    };
+    if facts.host.topics().is_zookeeper {
+        return Vec::new();
+    }
     let options = planning_options(facts.context);
     let state_dir = facts.context.settings.state_dir.iter();
     let mut changes: Vec<_> = state_dir.flat_map(|dir| LiveStore::new(&dir.value).temporary_changes()).collect();
@@ -66,19 +70,22 @@ if facts.host.topics().is_zookeeper { return Vec::new(); }
     });
     let replaced = replaced.into_iter().filter_map(|change| {
         let reason = format!("This temporary change is no longer in effect: {}.", readable_description(&change.plan));
-        let step =
-            format!("To plan the value from before it: {}", change.plan.restore_request()?.command_line().with(&options));
+        let step = format!(
+            "To plan the value from before it: {}",
+            change.plan.restore_request()?.command_line().with(&options)
+        );
         Some(Diagnosis {
             plan: Some(change.hash.clone()),
             ..Diagnosis::new(Diagnosis::SETTING_REPLACED, Harm::Note, reason, step)
         })
     });
     // krescue on another host may have set it, or the operator has kept it.
-    let is_listed = active.iter().any(|change| matches!(change.plan.act, LiveAction::ProducerQuota { client_id: None, .. }));
+    let is_listed =
+        active.iter().any(|change| matches!(change.plan.act, LiveAction::ProducerQuota { client_id: None, .. }));
     let quotas = producer_quotas(image);
     let is_set = quotas.get(&QuotaLevel::of_client(None)).is_some();
     let unlisted = if is_set && !is_listed { quotas.winner(None, None) } else { None };
-let quota = unlisted.map(|(_, limit)| {
+    let quota = unlisted.map(|(_, limit)| {
         let plugin = facts.host.candidate.broker.properties.get(QUOTA_PLUGIN).filter(|class| !class.trim().is_empty());
         let reason = match plugin {
             Some(_) => {

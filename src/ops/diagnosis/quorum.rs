@@ -74,7 +74,11 @@ pub(crate) fn outdated_seconds(host: &Host) -> Option<u64> {
 fn facts_of(all: Vec<ControllerFacts>) -> QuorumFacts {
     QuorumFacts {
         controllers: all.len(),
-        unreachable: all.into_iter().filter(|controller| controller.refused.is_some()).map(|controller| controller.address).collect(),
+        unreachable: all
+            .into_iter()
+            .filter(|controller| controller.refused.is_some())
+            .map(|controller| controller.address)
+            .collect(),
         ..QuorumFacts::default()
     }
 }

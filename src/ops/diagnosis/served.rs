@@ -146,10 +146,13 @@ fn ask<T>(
     question: impl AsyncFnOnce(&RunningFacts<'_>, &Client, i32, &mut Vec<Doubt>) -> Result<Vec<T>, Doubt>,
 ) -> Vec<T> {
     let host = facts.host;
-    let may_exist = host.topics().is_zookeeper || facts.image.as_ref().is_some_and(|image| image.topic(topic).is_some());
+    let may_exist =
+        host.topics().is_zookeeper || facts.image.as_ref().is_some_and(|image| image.topic(topic).is_some());
     let has_partitions = !facts.dirs.partitions.is_empty() && !is_dedicated_controller(&host.candidate.broker);
-    if !may_exist || !has_partitions { return Vec::new(); }
-let Some(id) = host.node_id() else {
+    if !may_exist || !has_partitions {
+        return Vec::new();
+    }
+    let Some(id) = host.node_id() else {
         return Vec::new();
     };
     // Such a broker accepts no connection, and its own diagnosis cannot wait for a timeout.
@@ -245,9 +248,12 @@ async fn hanging_transactions(
     idle.retain(|partition| metadata.partitions.contains_key(partition));
     let mut report = transactions_of(client, &metadata, &idle).await;
     let unknown = report.rows.iter().filter(|row| row.state == TransactionState::Unknown);
-    let causes =
-        unknown.map(|row| (&row.partition, &row.reason)).chain(report.unchecked.iter().map(|(partition, why)| (partition, why)));
-    doubts.extend(causes.map(|(partition, why)| Doubt::Failed(format!("a transaction is open in {partition}, and {why}"))));
+    let causes = unknown
+        .map(|row| (&row.partition, &row.reason))
+        .chain(report.unchecked.iter().map(|(partition, why)| (partition, why)));
+    doubts.extend(
+        causes.map(|(partition, why)| Doubt::Failed(format!("a transaction is open in {partition}, and {why}"))),
+    );
     report.rows.retain(|row| row.state == TransactionState::Hanging);
     Ok(report.rows)
 }

@@ -25,7 +25,8 @@ pub(super) fn holding_back(facts: &RunningFacts<'_>) -> Option<FollowerCause> {
     let image = facts.image.as_ref()?;
     let node = facts.host.node_id()?;
     let mut topics = Vec::new();
-    for (topic, number, state) in facts.own_partitions().filter(|(_, _, state)| state.isr.len() < state.replicas.len()) {
+    for (topic, number, state) in facts.own_partitions().filter(|(_, _, state)| state.isr.len() < state.replicas.len())
+    {
         let Some(leader) = state.leader else { continue };
         let applies = |list, rate, broker| {
             image.topic_config(topic, list).is_some_and(|replicas| lists_replica(replicas, number, broker))

@@ -18,7 +18,8 @@ const MAX_SILENCE_MS: i64 = 10_000;
 
 /// Returns the refused writes. If one of `causes` explains the missing replica, its step is used.
 pub(super) fn refused(facts: &RunningFacts<'_>, causes: &[FollowerCause]) -> Option<Diagnosis> {
-    let refusing = facts.log.refused_writes.iter().filter(|(partition, writes)| still_refuses(facts, partition, writes));
+    let refusing =
+        facts.log.refused_writes.iter().filter(|(partition, writes)| still_refuses(facts, partition, writes));
     let (partitions, refusals): (Vec<_>, Vec<_>) = refusing.unzip();
     let first = *partitions.first()?;
     let min_isr = refusals.first()?.min_isr;

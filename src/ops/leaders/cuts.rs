@@ -43,7 +43,9 @@ impl SavedCuts {
             // What a startup would delete is a forecast, and deleting the oldest records moves no log end.
             let entries = record.loss_account.into_iter().flat_map(|account| account.entries);
             for mut entry in entries.filter(|entry| {
-                matches!(entry.cause, Cause::Plan | Cause::AlreadyLost) && entry.is_data_loss() && !entry.on_all_replicas
+                matches!(entry.cause, Cause::Plan | Cause::AlreadyLost)
+                    && entry.is_data_loss()
+                    && !entry.on_all_replicas
             }) {
                 // An election is recorded before it happens, and may have failed.
                 if is_election {

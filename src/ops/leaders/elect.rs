@@ -148,7 +148,9 @@ fn election(
     let mut ranking = rank(&replicas.logs);
     let has_answered = |id: &i32| replicas.logs.iter().any(|(of, _)| of == id);
     let unanswered: Vec<_> = running(metadata, known).filter(|id| !has_answered(id)).collect();
-    if ranking.len() > 1 && let Some(error) = &replicas.epoch_error {
+    if ranking.len() > 1
+        && let Some(error) = &replicas.epoch_error
+    {
         return Err(leaders::no_epochs_text(error));
     }
     let leader = match (chosen, ranking.first().map(|best| best.broker)) {
@@ -275,7 +277,8 @@ async fn send(
     let mut attempt = 1;
     loop {
         let now = wait_until(client, &topics, |now| elections.iter().all(|election| is_first(now, election))).await?;
-        let ready = (elections.iter()).filter(|election| is_first(&now, election) && returned(&now, election).is_none());
+        let ready =
+            (elections.iter()).filter(|election| is_first(&now, election) && returned(&now, election).is_none());
         let ready: Vec<_> = ready.map(|election| election.partition.clone()).collect();
         match client.elect_unclean(&ready).await {
             Ok(mut refused) => {
@@ -304,9 +307,11 @@ async fn elect(
     let leader_of = |metadata: &ClusterMetadata, partition: &TopicPartition| {
         metadata.partitions.get(partition).and_then(|known| known.leader)
     };
-    let all_lead =
-        |now: &ClusterMetadata| (sent.iter()).all(|(partition, error)| error.is_some() || leader_of(now, partition).is_some());
-    let metadata = wait_until(client, &topic_names(elections.iter().map(|election| &election.partition)), all_lead).await?;
+    let all_lead = |now: &ClusterMetadata| {
+        (sent.iter()).all(|(partition, error)| error.is_some() || leader_of(now, partition).is_some())
+    };
+    let metadata =
+        wait_until(client, &topic_names(elections.iter().map(|election| &election.partition)), all_lead).await?;
     let mut count = 0;
     let mut left = Vec::new();
     let mut unchanged = BTreeSet::new();

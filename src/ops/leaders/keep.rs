@@ -31,9 +31,11 @@ pub(crate) async fn plan(
         one => vec![one.clone()],
     };
     changes.retain(|change| {
-        change.plan.cluster_id == metadata.cluster_id && change.plan.keep_request().is_some_and(|keep| requests.contains(&keep))
+        change.plan.cluster_id == metadata.cluster_id
+            && change.plan.keep_request().is_some_and(|keep| requests.contains(&keep))
     });
-    let (held, gone): (Vec<_>, Vec<_>) = changes.iter().map(|change| &change.plan).partition(|plan| has_its_topic(plan, metadata));
+    let (held, gone): (Vec<_>, Vec<_>) =
+        changes.iter().map(|change| &change.plan).partition(|plan| has_its_topic(plan, metadata));
     for request in &requests {
         let own: Vec<_> = held.iter().copied().filter(|plan| plan.keep_request().as_ref() == Some(request)).collect();
         check_still_set(route, &own).await?;
@@ -71,8 +73,10 @@ async fn check_still_set(route: Route<'_>, plans: &[&LivePlan]) -> Result<(), Op
         LiveAction::ProducerQuota { client_id, bytes_per_s, .. } => {
             let quotas = producer_quotas(route.client).await?;
             let others = LiveStore::new(&route.context.state_dir()?.value).combination(&newest.hash());
-            let reverted =
-                others.into_iter().flat_map(|combination| combination.quotas).find(|quota| quotas.get(&quota.level) != quota.bytes_per_s);
+            let reverted = others
+                .into_iter()
+                .flat_map(|combination| combination.quotas)
+                .find(|quota| quotas.get(&quota.level) != quota.bytes_per_s);
             let (level, planned) = reverted.map_or_else(
                 || (QuotaLevel::of_client(client_id.as_deref()), *bytes_per_s),
                 |quota| (quota.level, quota.bytes_per_s),
@@ -92,7 +96,9 @@ async fn check_still_set(route: Route<'_>, plans: &[&LivePlan]) -> Result<(), Op
         .hint(
             "Nothing was changed. If a tool such as Strimzi or Terraform manages this setting, make the change there.",
         );
-    let error = set_again.into_iter().fold(error, |error, request| error.hint(format!("To set it again: {}", command(request))));
+    let error = set_again
+        .into_iter()
+        .fold(error, |error, request| error.hint(format!("To set it again: {}", command(request))));
     let go_back = restoring(newest).map(|request| format!("To go back to the saved values: {}", command(request)));
     Err(go_back.into_iter().fold(error, OpError::hint))
 }
@@ -107,7 +113,8 @@ async fn config_difference(
         LiveAction::TopicConfigs { changes, .. } => changes.as_slice(),
         _ => &[],
     });
-    let expected: BTreeMap<&str, Option<&String>> = changes.map(|change| (change.key.as_str(), change.value.as_ref())).collect();
+    let expected: BTreeMap<&str, Option<&String>> =
+        changes.map(|change| (change.key.as_str(), change.value.as_ref())).collect();
     let values = topic_values(route.client, topic).await?;
     let mut texts = Vec::new();
     let mut line = CommandLine::retention().topic(shell::name_argument(topic));
@@ -116,7 +123,8 @@ async fn config_difference(
         if now.as_deref().map(normalized) == set.map(|value| normalized(value)) {
             continue;
         }
-        let text = |value: Option<&String>| value.map_or_else(|| "inherited".to_owned(), |value| value_text(key, value));
+        let text =
+            |value: Option<&String>| value.map_or_else(|| "inherited".to_owned(), |value| value_text(key, value));
         texts.push(format!("{key} of topic {topic} was {} and is now {}", text(set), text(now.as_ref())));
         line = match set {
             Some(value) => line.set(format!("{key}={value}")),
@@ -129,7 +137,9 @@ async fn config_difference(
 /// A broker reports a value as it has parsed it: a list without spaces, and a number in its plain form.
 fn normalized(value: &str) -> Vec<String> {
     let items = value.split(',').map(str::trim);
-    items.map(|part| part.parse::<f64>().map_or_else(|_| part.to_ascii_lowercase(), |number| number.to_string())).collect()
+    items
+        .map(|part| part.parse::<f64>().map_or_else(|_| part.to_ascii_lowercase(), |number| number.to_string()))
+        .collect()
 }
 
 pub(crate) fn apply(state_dir: &Path, plans: &[String], settings: &[String]) -> Result<ApplyResult, OpError> {

@@ -27,8 +27,10 @@ pub(super) async fn replica_logs(
 ) -> BTreeMap<TopicPartition, Replicas> {
     let assigned = |partition: &TopicPartition, broker: i32| {
         let known = metadata.partitions.get(partition)?;
-        if known.offline.contains(&broker) { return None; }
-known.replicas.iter().position(|id| *id == broker)
+        if known.offline.contains(&broker) {
+            return None;
+        }
+        known.replicas.iter().position(|id| *id == broker)
     };
     let mut found: BTreeMap<TopicPartition, Replicas> = BTreeMap::new();
     for broker in metadata.brokers.iter().map(|broker| broker.id) {
@@ -60,7 +62,10 @@ pub(super) async fn removed_replicas(
     };
     let removed = current.partitions.iter().flat_map(|(partition, now)| {
         let before = metadata.partitions.get(partition).into_iter();
-        before.flat_map(|known| &known.replicas).filter(|id| !now.replicas.contains(id)).map(|id| (partition.clone(), *id))
+        before
+            .flat_map(|known| &known.replicas)
+            .filter(|id| !now.replicas.contains(id))
+            .map(|id| (partition.clone(), *id))
     });
     removed.collect()
 }
@@ -100,8 +105,10 @@ pub(super) async fn with_epochs(
     let mut searches: Vec<(TopicPartition, EpochSearch, Option<String>)> = searches.collect();
     for _ in 0..MAX_ROUNDS {
         let questions = searches.iter().filter_map(|(partition, search, error)| {
-            if error.is_some() { return None; }
-Some(EpochRequest { epoch: search.question()?, partition: partition.clone() })
+            if error.is_some() {
+                return None;
+            }
+            Some(EpochRequest { epoch: search.question()?, partition: partition.clone() })
         });
         let questions: Vec<_> = questions.collect();
         if questions.is_empty() {

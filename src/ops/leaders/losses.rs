@@ -93,7 +93,8 @@ pub(super) async fn name_groups(client: &Client, elections: &[Election], loss: &
     let Ok(commits) = group_commits(client, &partitions).await else {
         return false;
     };
-    let ends = (elections.iter()).filter_map(|election| Some((election.partition.to_string(), election.leader_log()?.log_end_offset)));
+    let ends = (elections.iter())
+        .filter_map(|election| Some((election.partition.to_string(), election.leader_log()?.log_end_offset)));
     let ends: BTreeMap<String, Offset> = ends.collect();
     loss.name_groups_after_election(&commits, |name| ends.get(name).copied());
     commits.unread.is_empty()

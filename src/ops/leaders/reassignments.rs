@@ -64,7 +64,8 @@ pub(crate) async fn cancel(client: &Client, reassignments: &[Reassignment]) -> R
     };
     let sent = (reassignments.iter()).filter(|reassignment| !refused.contains_key(&reassignment.partition));
     let topics = topic_names(reassignments.iter().map(|reassignment| &reassignment.partition));
-    let metadata = wait_until(client, &topics, |now| sent.clone().all(|reassignment| has_ended(now, reassignment))).await?;
+    let metadata =
+        wait_until(client, &topics, |now| sent.clone().all(|reassignment| has_ended(now, reassignment))).await?;
     let left = reassignments.iter().filter_map(|reassignment| {
         let why = match refused.get(&reassignment.partition) {
             // A repeated request is refused if its first copy has worked.

@@ -52,7 +52,9 @@ pub(crate) async fn plan(route: Route<'_>, named: &[String], only: &[String]) ->
         notes.insert(format!("Not reset: {commits} whose state is unknown. {} shows why.", CommandLine::groups()));
     }
     let busy = members_text(&busy);
-    if changes.is_empty() && let Some(text) = &busy {
+    if changes.is_empty()
+        && let Some(text) = &busy
+    {
         return Err(OpError::refused("Kafka resets only a group without members").hint(text));
     }
     let unknown = report.unknown.iter().chain(&report.share_groups);

@@ -120,10 +120,13 @@ impl Leadership {
             Some(cluster) => broker.ask_brokers(cluster),
             None => (broker.without_brokers(), BTreeMap::new()),
         };
-        let (followed, mut open): (Vec<_>, Vec<_>) = (leaderless.into_iter()).partition(|leaderless| leaderless.role == Role::Follower);
+        let (followed, mut open): (Vec<_>, Vec<_>) =
+            (leaderless.into_iter()).partition(|leaderless| leaderless.role == Role::Follower);
         this.followed = followed.iter().map(|leaderless| leaderless.partition.to_string()).collect();
         this.followed.extend(host.cluster().into_iter().flat_map(|cluster| incomparable_followers(cluster, id)));
-        if !answers.is_empty() && let Some(cluster) = host.cluster() {
+        if !answers.is_empty()
+            && let Some(cluster) = host.cluster()
+        {
             let stopped = StoppedReplicas::read(host.disk(), id, &host.candidate.broker.log_dirs.value);
             let ends = recovered_ends(plan);
             open.retain_mut(|leaderless| {
@@ -142,7 +145,9 @@ impl Leadership {
         this.problems.extend(gaps_at_end(host, plan));
         if last_stop.is_some_and(|stop| stop.series.follows_full_volume) {
             // The last leader has lost no write. If it waited for the others, each full broker would wait for the next.
-            open.retain(|leaderless| leaderless.role != Role::Leader || broker.state_of(&leaderless.partition).is_none());
+            open.retain(|leaderless| {
+                leaderless.role != Role::Leader || broker.state_of(&leaderless.partition).is_none()
+            });
         }
         broker.report_uncompared(&open, &mut this);
         this
@@ -191,7 +196,8 @@ pub(crate) fn last_copies(context: &Context, plan: Option<&RecoveryPlan>, loss: 
     let cuts = cuts.filter(|entry| {
         (entry.state, entry.other_copies) == (RecordState::Valid, Copies::None) && !entry.partition.starts_with("__")
     });
-    let cuts: BTreeMap<&str, Offset> = cuts.filter_map(|entry| Some((entry.partition.as_str(), entry.first_offset?))).collect();
+    let cuts: BTreeMap<&str, Offset> =
+        cuts.filter_map(|entry| Some((entry.partition.as_str(), entry.first_offset?))).collect();
     let partitions = plan.into_iter().flat_map(RecoveryPlan::partitions);
     let problems = partitions.filter_map(|log| {
         let first = *cuts.get(log.dir_name.as_str())?;
@@ -354,8 +360,9 @@ impl Broker<'_> {
             found
         };
         let stored = self.facts.image.as_ref().map(|image| shared(image, false));
-        let is_at_risk =
-            stored.as_ref().map_or(self.on_disk.is_empty(), |all| all.iter().any(|leaderless| self.may_lack_records(leaderless)));
+        let is_at_risk = stored
+            .as_ref()
+            .map_or(self.on_disk.is_empty(), |all| all.iter().any(|leaderless| self.may_lack_records(leaderless)));
         let mut controllers = self.facts.config.controllers.iter();
         let can_ask = is_at_risk && controllers.any(|controller| !controller.is_self && controller.refused.is_none());
         let current = can_ask.then(|| committed_image(self.context, self.host));

@@ -187,7 +187,11 @@ pub(super) fn backups_in(dir: &Path, cluster_id: &str) -> io::Result<Vec<(LogEnd
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let end = entry.file_name().to_str().and_then(|name| Backup::end_in_name(cluster_id, name));
-if let Some(end) = end && entry.path().is_file() { found.push((end, entry.path())); }
+        if let Some(end) = end
+            && entry.path().is_file()
+        {
+            found.push((end, entry.path()));
+        }
     }
     found.sort();
     Ok(found)

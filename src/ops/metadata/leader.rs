@@ -131,7 +131,8 @@ async fn ask_broker(context: &Context, host: &Host, node: &LocalNode) -> Result<
     let metadata = client.metadata(None).await?;
     // A broker keeps answering from its old metadata when the leader has lost the log.
     let replicas = quorum.voters.iter().chain(&quorum.observers);
-    let following: BTreeSet<i32> = replicas.filter(|replica| replica.log_end_offset.0 > 0).map(|replica| replica.id).collect();
+    let following: BTreeSet<i32> =
+        replicas.filter(|replica| replica.log_end_offset.0 > 0).map(|replica| replica.id).collect();
     let mut brokers = metadata.brokers.iter().map(|broker| broker.id);
     if let Some(id) = brokers.find(|id| *id != node.id() && !following.contains(id)) {
         return Err(OpError::failed(format!(

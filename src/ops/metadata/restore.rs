@@ -111,8 +111,10 @@ pub(super) fn newest_backup(context: &Context, node: &LocalNode) -> Result<Optio
         let backup = read_backup(&path).ok().filter(|backup| backup.fits(node))?;
         Some((path, backup))
     });
-    if newest.is_none() && let Some(dir) = denied {
-return Err(OpError::refused(format!("this user may not list the metadata backups in {}", dir.display()))
+    if newest.is_none()
+        && let Some(dir) = denied
+    {
+        return Err(OpError::refused(format!("this user may not list the metadata backups in {}", dir.display()))
             .code(ErrorCode::FileUnreadable)
             .hint(format!("{}.", rights::unless_root("Run krescue as root")))
             .hint(format!(

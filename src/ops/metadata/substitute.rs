@@ -37,7 +37,8 @@ fn substitute_settings(context: &Context, host: &Host) -> Option<TopicSettings> 
     let is_better = |image: &MetadataImage| {
         let same_ids =
             on_disk.iter().filter_map(|(topic, dir)| Some(image.topic(topic)?.topic_id == topic_id(host.disk(), dir)?));
-        same_ids.min() == Some(true) && own.image.as_ref().is_none_or(|own_image| own_image.next_offset <= image.next_offset)
+        same_ids.min() == Some(true)
+            && own.image.as_ref().is_none_or(|own_image| own_image.next_offset <= image.next_offset)
     };
     let current = has_other_controllers(host).then(|| committed_image(context, host));
     if let Some(image) = current.flatten().filter(is_better) {

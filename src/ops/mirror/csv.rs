@@ -74,7 +74,8 @@ fn file_names<'a>(groups: impl Iterator<Item = &'a str>) -> BTreeMap<&'a str, St
 
 /// Returns the name of a group's file. Slashes and control characters become `_`, and a long name is shortened.
 fn file_name(group: &str) -> String {
-    let name: String = group.chars().map(|letter| if letter == '/' || is_unprintable(letter) { '_' } else { letter }).collect();
+    let name: String =
+        group.chars().map(|letter| if letter == '/' || is_unprintable(letter) { '_' } else { letter }).collect();
     let name = name.trim_start_matches('.');
     let name = name.split_at(name.floor_char_boundary(MAX_STEM)).0;
     format!("{}.csv", if name.is_empty() { "_" } else { name })

@@ -20,7 +20,8 @@ impl MirrorInspection {
     /// Returns at once if no flow lags.
     pub(crate) fn measure_rates(&self) -> Vec<(&Flow, FlowRate)> {
         let aliases = |flow: &Flow| [flow.name.source.clone(), flow.name.target.clone()];
-        let running = self.flows.iter().filter(|flow| aliases(flow).iter().all(|alias| self.clients.contains_key(alias)));
+        let running =
+            self.flows.iter().filter(|flow| aliases(flow).iter().all(|alias| self.clients.contains_key(alias)));
         let flows: Vec<_> = running.filter(|flow| !lagging(&self.facts, flow).is_empty()).collect();
         if flows.is_empty() {
             return Vec::new();

@@ -164,8 +164,11 @@ impl Advisor<'_> {
                 Ok(Some(plan)) => {
                     let mut proposal =
                         step.propose(&(action(&plan, volumes) + &kept), Some(FindingCode::NoSpace.name()));
-                    let moved: Vec<_> =
-                        volumes.iter().flat_map(|volume| volume.selection.marked()).filter(|remedy| remedy.is_move()).collect();
+                    let moved: Vec<_> = volumes
+                        .iter()
+                        .flat_map(|volume| volume.selection.marked())
+                        .filter(|remedy| remedy.is_move())
+                        .collect();
                     if let StepKind::Plan { action, .. } = &mut proposal.shown.kind
                         && !moved.is_empty()
                     {
@@ -256,7 +259,9 @@ impl Advisor<'_> {
         for way in moves {
             let mut logs =
                 (facts.dirs.iter()).flat_map(|dir| dir.logs().filter(|log| way.takes(&dir.path, &log.dir_name)));
-            if missing > 0 && let Some(log) = logs.next() {
+            if missing > 0
+                && let Some(log) = logs.next()
+            {
                 missing = missing.saturating_sub(log.entries.len() as u64 + 1);
                 choices.rows.extend(way.name());
             }
@@ -335,8 +340,8 @@ fn action(plan: &RecoveryPlan, volumes: &[VolumeCleanup]) -> String {
     // After a move, its destination may fill first. The next check judges both volumes.
     let first_full = volumes.iter().min_by_key(|volume| volume.budget.lasts(volume.selection.gain).unwrap_or(u64::MAX));
     let lasts = match first_full {
-Some(volume) if moves == 0 => refill_remark(&volume.budget, volume.selection.gain).unwrap_or_default(),
-_ => String::new(),
-};
+        Some(volume) if moves == 0 => refill_remark(&volume.budget, volume.selection.gain).unwrap_or_default(),
+        _ => String::new(),
+    };
     format!("free {} {place} {how}{lasts}", bytes(PlanSummary::of(plan).freed_bytes))
 }

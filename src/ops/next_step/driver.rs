@@ -135,7 +135,8 @@ impl Advisor<'_> {
         let mut budgets =
             if report.broker == BrokerState::Starting { Vec::new() } else { budgets(self.host, &startup) };
         for budget in &mut budgets {
-            budget.cleaner = report.cleaner_needs.iter().find(|need| budget.holds(&need.dir)).map_or(0, |need| need.wanted);
+            budget.cleaner =
+                report.cleaner_needs.iter().find(|need| budget.holds(&need.dir)).map_or(0, |need| need.wanted);
         }
         let choose =
             |space: Space<'_>, has_repair_needs| route::choose(Facts { report, is_scanned, has_repair_needs, space });
@@ -143,8 +144,8 @@ impl Advisor<'_> {
         let choices = RouteChoices { spared, keeps_unknown_files, pending: self.unmet_limits(report) };
         let mut known = Known::new(self.host, budgets, choices);
         let voters = &startup.config.controllers;
-        known.broker.lacks_voters =
-            voters.iter().any(|voter| voter.is_self) && voters.iter().any(|voter| !voter.is_self && voter.refused.is_some());
+        known.broker.lacks_voters = voters.iter().any(|voter| voter.is_self)
+            && voters.iter().any(|voter| !voter.is_self && voter.refused.is_some());
         let (first, mut proposal) = self.follow(&mut known, Some(found), &choose);
         if self.is_outlining {
             let outliner = Outliner { advisor: self, known, found, startup_bytes };
@@ -264,7 +265,8 @@ impl Advisor<'_> {
                 known.cluster.get_or_insert_default().commits = Some(commits);
             }
             Unread::OtherWrites(topic) => {
-                let rate = of_host::ask(&self.context, self.host, async |client| of_host::other_writes(client, &topic).await);
+                let rate =
+                    of_host::ask(&self.context, self.host, async |client| of_host::other_writes(client, &topic).await);
                 known.cluster.get_or_insert_default().other_writes = Some(rate.unwrap_or(0));
             }
         }

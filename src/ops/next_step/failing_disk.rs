@@ -37,7 +37,8 @@ impl Advisor<'_> {
         };
         let dirs = self.host.log_dirs.iter().map(PathBuf::as_path);
         let closed = cordoned(self.host, self.host.topics().image.as_deref(), &self.host.log_dirs);
-        let targets: Vec<_> = dirs.filter(|target| is_healthy(target) && closed.iter().all(|dir| dir != target)).collect();
+        let targets: Vec<_> =
+            dirs.filter(|target| is_healthy(target) && closed.iter().all(|dir| dir != target)).collect();
         targets.first()?;
         self.evacuate(problem, &targets, "copy the partitions off the read-only disk of", true)
     }
@@ -84,7 +85,11 @@ impl Advisor<'_> {
             }
         }
         // A finding says more than a refusal, unless it is about a copy that an evacuation has made.
-        if problem.kind == ProblemKind::Evacuation && let Some(refused) = refused { return Some(refused.into()); }
-Some(NextStep::fix(problem).into())
+        if problem.kind == ProblemKind::Evacuation
+            && let Some(refused) = refused
+        {
+            return Some(refused.into());
+        }
+        Some(NextStep::fix(problem).into())
     }
 }

@@ -32,7 +32,7 @@ impl Advisor<'_> {
         };
         plan.ok()??;
         let bytes_per_second = if skipped == 0 { stored.bytes_per_second } else { None };
-let action = faster_recovery(saved, bytes_per_second);
+        let action = faster_recovery(saved, bytes_per_second);
         Some(step.propose(&action, Some(FindingCode::UncleanStop.name())))
     }
 }

@@ -114,7 +114,9 @@ fn count(
             continue;
         };
         let losing = deletions.iter().filter(|(_, deletion)| deletion.start < new_start(deletion));
-        cost.loss.merge(losing.map(|(name, deletion)| entry(&name.to_string(), (Some(deletion.start), Some(new_start(deletion))))));
+        cost.loss.merge(
+            losing.map(|(name, deletion)| entry(&name.to_string(), (Some(deletion.start), Some(new_start(deletion))))),
+        );
         all.extend(deletions);
     }
     (cost, all)

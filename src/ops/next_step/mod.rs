@@ -112,8 +112,8 @@ impl Step {
 
     fn propose(self, action: &str, code: Option<String>) -> Proposal {
         let quarantine = self.context.settings.quarantine.as_ref();
-        let has_no_backup =
-            self.request.takes_quarantine() && quarantine.is_some_and(|quarantine| quarantine.value == Quarantine::None);
+        let has_no_backup = self.request.takes_quarantine()
+            && quarantine.is_some_and(|quarantine| quarantine.value == Quarantine::None);
         let action = format!("{action}{}", if has_no_backup { ", without a backup" } else { "" });
         let shown = NextStep { code, ..NextStep::plan(action, self.request.arguments(&self.context)) };
         Proposal { step: Some(self), ..shown.into() }

@@ -78,7 +78,8 @@ fn put_back(facts: &StartupFacts, partition: &TopicPartition, copy: &Path) -> Op
     // In the log dir with the highest checkpointed high watermark, the next check can count the records that it lacks.
     let last_place = facts.dirs.iter().max_by_key(|dir| {
         let checkpoint = dir.checkpoints.iter().find(|checkpoint| checkpoint.name == HIGH_WATERMARK_CHECKPOINT);
-        let watermark = checkpoint.and_then(|checkpoint| OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()?.get(partition));
+        let watermark =
+            checkpoint.and_then(|checkpoint| OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()?.get(partition));
         (watermark, copy.starts_with(&dir.path))
     })?;
     let place = last_place.path.join(partition.to_string());

@@ -80,7 +80,9 @@ fn added_bytes<'a>(moves: &[&'a Remedy]) -> BTreeMap<&'a Path, u64> {
     for remedy in moves {
         match &remedy.action {
             RemedyAction::Move { to, .. } => *added.entry(to).or_default() += remedy.gain(),
-            RemedyAction::Balance(all) => all.iter().for_each(|transfer| *added.entry(&transfer.to).or_default() += transfer.bytes),
+            RemedyAction::Balance(all) => {
+                all.iter().for_each(|transfer| *added.entry(&transfer.to).or_default() += transfer.bytes)
+            }
             _ => {}
         }
     }
@@ -88,7 +90,8 @@ fn added_bytes<'a>(moves: &[&'a Remedy]) -> BTreeMap<&'a Path, u64> {
 }
 
 fn fullest_destination<'a>(moves: &[&'a Remedy], budgets: &[VolumeBudget]) -> Option<(&'a Path, u64)> {
-    let usage =
-        |(dir, bytes): (&'a Path, u64)| Some((dir, budgets.iter().find(|budget| budget.holds(dir))?.percent_with(bytes)));
+    let usage = |(dir, bytes): (&'a Path, u64)| {
+        Some((dir, budgets.iter().find(|budget| budget.holds(dir))?.percent_with(bytes)))
+    };
     added_bytes(moves).into_iter().filter_map(usage).max_by_key(|(_, percent)| *percent)
 }

@@ -273,8 +273,11 @@ impl Outliner<'_, '_> {
             volumes.iter().flat_map(|volume| volume.selection.marked()).filter(|remedy| remedy.is_move()).collect();
         shown.seconds += copy_seconds(sum.moved_bytes + sum.quarantine_bytes);
         shown.effect = format!("frees {}", bytes(sum.freed_bytes));
-        let compacted: Vec<&Remedy> =
-            volumes.iter().flat_map(|volume| volume.selection.marked()).filter(|remedy| remedy.is_compaction()).collect();
+        let compacted: Vec<&Remedy> = volumes
+            .iter()
+            .flat_map(|volume| volume.selection.marked())
+            .filter(|remedy| remedy.is_compaction())
+            .collect();
         shown.seconds += compacted.iter().copied().map(compaction_seconds).sum::<u64>();
         shown.title = if topics.is_empty() && moves.is_empty() && !compacted.is_empty() {
             let topics: BTreeSet<&str> = compacted.iter().filter_map(|remedy| remedy.topic()).collect();
@@ -284,7 +287,9 @@ impl Outliner<'_, '_> {
         } else if topics.is_empty() {
             shown.effect = moves::brief(&moves, &self.known.budgets);
             move_title(&moves)
-        } else if let Some(seconds @ NOTABLE_SECONDS..) = age && volumes.iter().all(|volume| volume.emptied == 0) {
+        } else if let Some(seconds @ NOTABLE_SECONDS..) = age
+            && volumes.iter().all(|volume| volume.emptied == 0)
+        {
             format!("Delete records of {topics} older than {}", rough_duration(seconds))
         } else {
             format!("Delete the oldest records of {topics}")
@@ -340,7 +345,11 @@ impl Outliner<'_, '_> {
             && let RemedyAction::Files { dir, names, .. } = &remedy.action
         {
             shown.code = Some(SpaceStep::OTHER_FILES.to_owned());
-            shown.cost.files = if task == Task::DeleteFiles { names.iter().map(|name| dir.join(name)).collect() } else { BTreeSet::new() };
+            shown.cost.files = if task == Task::DeleteFiles {
+                names.iter().map(|name| dir.join(name)).collect()
+            } else {
+                BTreeSet::new()
+            };
         }
         let delay = self.known.budgets.iter().map(VolumeBudget::retention_delay_s).max();
         shown.seconds = match step {
@@ -355,7 +364,9 @@ impl Outliner<'_, '_> {
         shown.details.extend(limits.iter().map(|limit| ("Sets", limit_settings(limit))));
         shown.cost = limit_loss::bound(&self.advisor.context, self.advisor.host, limits);
         for limit in &shown.cost.limits {
-            let Some(size) = limit.value("retention.bytes").and_then(|bytes| u64::try_from(bytes).ok()) else { continue };
+            let Some(size) = limit.value("retention.bytes").and_then(|bytes| u64::try_from(bytes).ok()) else {
+                continue;
+            };
             let pressures = self.known.budgets.iter().filter_map(|budget| budget.pressure.as_ref());
             let seconds = pressures.filter_map(|pressure| pressure.projection.seconds_in(&limit.topic, size)).min();
             shown.cost.kept_seconds.extend(seconds.map(|seconds| (limit.topic.clone(), seconds)));

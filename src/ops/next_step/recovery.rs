@@ -195,11 +195,14 @@ impl Advisor<'_> {
             let answer = known.evidence.filter(|evidence| evidence.source == EvidenceSource::Cluster);
             let ends = answer.as_ref().map_or(&[][..], |answer| &answer.ends);
             // Once another broker leads without this one, waiting for that changes nothing.
-            let has_leader = answer.as_ref().is_some_and(|answer| ends.iter().any(|(id, _)| Some(*id) == answer.leader));
-            let is_out_of_sync = answer.as_ref().is_some_and(|answer| answer.broker.is_some_and(|id| !answer.isr.contains(&id)));
+            let has_leader =
+                answer.as_ref().is_some_and(|answer| ends.iter().any(|(id, _)| Some(*id) == answer.leader));
+            let is_out_of_sync =
+                answer.as_ref().is_some_and(|answer| answer.broker.is_some_and(|id| !answer.isr.contains(&id)));
             let follows = has_leader && is_out_of_sync;
             // A gap can be refetched as soon as an in-sync replica leads without this broker.
-            let can_give_back = |broker| is_at_end(entry) || answer.as_ref().is_some_and(|answer| answer.isr.contains(&broker));
+            let can_give_back =
+                |broker| is_at_end(entry) || answer.as_ref().is_some_and(|answer| answer.isr.contains(&broker));
             for broker in known.others.into_iter().flatten() {
                 let list = match ends.iter().find(|(id, _)| *id == broker) {
                     None => &mut silent,
@@ -253,7 +256,9 @@ fn fails_under_marker(scan: &RecoveryPlan) -> bool {
 
 /// Checks whether Kafka cannot load `log`, or would append after an incomplete batch.
 pub(super) fn is_untrimmed(log: &PartitionPlan) -> bool {
-    let stays = |finding: &Finding| finding.code == FindingCode::TornTail && finding.severity == Severity::Loss && !finding.is_cut();
+    let stays = |finding: &Finding| {
+        finding.code == FindingCode::TornTail && finding.severity == Severity::Loss && !finding.is_cut()
+    };
     is_unloadable(log) || log.findings.iter().any(stays)
 }
 

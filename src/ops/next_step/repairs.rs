@@ -196,7 +196,9 @@ impl Advisor<'_> {
             // Recovering the other partitions does not bring the start closer.
             Ok(RepairStep::Recover(..) | RepairStep::Wait(_)) if self.is_beyond_repair() => None,
             Ok(RepairStep::Recover(step, mut action) | RepairStep::Salvage(step, mut action)) => {
-                let salvages = |repairs: &PartitionRepairs| repairs.best().is_some_and(|repair| repair.decision == OnLoss::Salvage);
+                let salvages = |repairs: &PartitionRepairs| {
+                    repairs.best().is_some_and(|repair| repair.decision == OnLoss::Salvage)
+                };
                 let is_optional = report.serious().all(|problem| Impact::of(problem) > Impact::Damage);
                 if is_optional && self.repairs.iter().any(salvages) {
                     action.push_str(", which is faster than refetching");
@@ -213,7 +215,10 @@ impl Advisor<'_> {
         let code = report.blocking().next()?.finding.code;
         let mut open = report.loss.clone();
         open.entries.retain(|entry| {
-            entry.cause == Cause::AlreadyLost && entry.state == RecordState::Missing && !entry.accepted && entry.is_data_loss()
+            entry.cause == Cause::AlreadyLost
+                && entry.state == RecordState::Missing
+                && !entry.accepted
+                && entry.is_data_loss()
         });
         if let Some(wait) = self.wait_for_others(open.entries.iter(), CommandLine::accept_loss().build()) {
             return Some(wait.into());

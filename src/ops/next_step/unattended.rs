@@ -134,7 +134,8 @@ impl Advisor<'_> {
         if planned.loss.of_cause(Cause::StartupRetention).any(|entry| entry.state == RecordState::Valid) {
             let books = Books { context, host, inventory: Inventory::of(host, &host.startup()) };
             let found = books.account_of_start(scan, Effort::Full).1.problems;
-            let deletes = |finding: &Finding| finding.code == FindingCode::IndexCorrupt && finding.severity >= Severity::Loss;
+            let deletes =
+                |finding: &Finding| finding.code == FindingCode::IndexCorrupt && finding.severity >= Severity::Loss;
             problems.extend(found.into_iter().filter(|problem| deletes(&problem.finding)));
         }
         if problems.is_empty() {
@@ -152,7 +153,8 @@ impl Advisor<'_> {
         options: Option<&PartitionRepairs>,
         tried: &[Request],
     ) -> Option<Step> {
-        let is_tried = tried.iter().any(|request| matches!(request, Request::Salvage(salvaged, _) if salvaged == partition));
+        let is_tried =
+            tried.iter().any(|request| matches!(request, Request::Salvage(salvaged, _) if salvaged == partition));
         if is_tried || !is_truncated(log) || !self.is_last_copy(partition) || !needs_decided_salvage(log, options) {
             return None;
         }

@@ -127,7 +127,9 @@ pub(super) fn plan_acceptance(
     });
     let writes: Vec<Problem> = writes.collect();
     let mut made = plan_preflight_fixes(context, host, &facts, &writes)?;
-    if writes.is_empty() && let Some(dir) = made.plan.log_dirs.first_mut() {
+    if writes.is_empty()
+        && let Some(dir) = made.plan.log_dirs.first_mut()
+    {
         let text = "There is no loss to accept.";
         dir.findings.push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
     }

@@ -110,7 +110,8 @@ impl Books<'_> {
             known.extend(serious.map(|finding| (Some(log.dir_name.clone()), finding.code)));
         }
         problems.retain(|problem| {
-            problem.finding.severity == Severity::Loss || !known.contains(&(problem.partition.clone(), problem.finding.code))
+            problem.finding.severity == Severity::Loss
+                || !known.contains(&(problem.partition.clone(), problem.finding.code))
         });
         (account, IndexCheck { problems, ..of_transactions })
     }
@@ -128,7 +129,9 @@ impl Books<'_> {
         if plan.is_none() || !self.host.broken.is_empty() {
             account.unchecked.insert(Unchecked::Batches);
         }
-        if let Some(plan) = plan && !account.unchecked.contains(&Unchecked::Batches) {
+        if let Some(plan) = plan
+            && !account.unchecked.contains(&Unchecked::Batches)
+        {
             account.unchecked.extend(limits_of_scan(plan));
         }
         if plan.and_then(|plan| self.jobs_explain_signs(plan)) == Some(true) {
@@ -223,7 +226,8 @@ impl Books<'_> {
         let known = LossAccount::of_plan(&listed, Outlook::StartNow, &self.host.holders());
         let starts = offsets_of(Some(cleanup), |log| log.log_start_offset);
         let cluster = self.host.cluster();
-        let followed = listed.partitions().filter(|log| cluster.and_then(|cluster| has_copy(log, &known, cluster)) == Some(true));
+        let followed =
+            listed.partitions().filter(|log| cluster.and_then(|cluster| has_copy(log, &known, cluster)) == Some(true));
         let followed: BTreeSet<_> = followed.map(|log| &log.dir_name).collect();
         let cuts = known.of_cause(Cause::StartupRecovery).filter(|entry| !followed.contains(&entry.partition));
         let left = cuts.filter(|cut| cut.first_offset >= starts.get(&*cut.partition).copied());
@@ -233,7 +237,8 @@ impl Books<'_> {
     /// Adds the consumer groups that notice the losses. It reads no commit for records that have a proved copy, or for
     /// retention alone, which is due at most startups.
     pub(crate) fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
-        let is_noticed = |entry: &LossEntry| entry.cause != Cause::StartupRetention && entry.other_copies != Copies::Proved;
+        let is_noticed =
+            |entry: &LossEntry| entry.cause != Cause::StartupRetention && entry.other_copies != Copies::Proved;
         let (commits, is_complete) = if account.entries.iter().any(is_noticed) {
             // A truncation deletes the end of a log, where the groups are that were consuming.
             let needs_all =
@@ -272,10 +277,9 @@ impl Books<'_> {
 /// scan finds the log end, so this proves no copy for the loss account.
 pub(crate) fn has_copy(log: &PartitionPlan, loss: &LossAccount, cluster: &ClusterEvidence) -> Option<bool> {
     let proof = cluster.proof(log.topic_partition.as_ref()?)?;
-    let cuts = loss
-        .entries
-        .iter()
-        .filter(|entry| entry.partition == log.dir_name && (entry.cause == Cause::StartupRecovery || entry.last_offset.is_none()));
+    let cuts = loss.entries.iter().filter(|entry| {
+        entry.partition == log.dir_name && (entry.cause == Cause::StartupRecovery || entry.last_offset.is_none())
+    });
     let first = cuts.clone().map(|cut| cut.first_offset).min()??;
     let last = cuts.filter_map(|cut| cut.last_offset).max().unwrap_or(first);
     let unflushed = log.segments.iter().find(|segment| segment.scanned).or(log.segments.last())?;
@@ -301,10 +305,13 @@ fn add_retention(account: &mut LossAccount, plan: Option<&RecoveryPlan>, read: &
         }
         let planned = starts.get(facts.dir_name.as_str()).copied().unwrap_or_default();
         let first = facts.log_start_offset.max(planned);
-        let too_young = || facts.findings.iter().filter(|finding| is_wrong_age(finding) && finding.severity == Severity::Loss);
+        let too_young =
+            || facts.findings.iter().filter(|finding| is_wrong_age(finding) && finding.severity == Severity::Loss);
         // Retention stops at the first segment whose index the plan rebuilds.
         let kept = too_young().find(|finding| rebuilt.contains(&(&facts.dir_name, finding.file.as_ref())));
-        let end = kept.and_then(|finding| finding.offset).map_or(judged.log_start_offset, |offset| offset.min(judged.log_start_offset));
+        let end = kept
+            .and_then(|finding| finding.offset)
+            .map_or(judged.log_start_offset, |offset| offset.min(judged.log_start_offset));
         let expired_end = too_young().find_map(|finding| finding.offset).map_or(end, |offset| offset.min(end));
         // A plan that raises the log start deletes the segments below it. Otherwise retention does.
         let left_from = if planned > facts.log_start_offset { planned } else { Offset(i64::MIN) };
@@ -330,7 +337,8 @@ fn is_wrong_age(finding: &Finding) -> bool {
 
 /// Returns a problem for each segment whose age is wrong, or could not be read.
 fn age_problems(log: &LogFacts) -> impl Iterator<Item = Problem> {
-    let findings = log.findings.iter().filter(|finding| is_wrong_age(finding) || finding.code == FindingCode::Unreadable);
+    let findings =
+        log.findings.iter().filter(|finding| is_wrong_age(finding) || finding.code == FindingCode::Unreadable);
     findings.map(|finding| Problem::of_finding(finding, Some(&log.log_dir)).partition(&log.dir_name))
 }
 
@@ -353,11 +361,13 @@ pub(crate) fn commits_within(
     reach: CommitReach,
 ) -> (GroupCommits, CommitSource) {
     let (mut commits, source) = consumer_commits(context, host, partitions, reach);
-    if let Some(text) = unknown_share_groups(host) && source != CommitSource::Cluster {
-commits.unread.push(text);
-return (commits, CommitSource::Partial);
-}
-(commits, source)
+    if let Some(text) = unknown_share_groups(host)
+        && source != CommitSource::Cluster
+    {
+        commits.unread.push(text);
+        return (commits, CommitSource::Partial);
+    }
+    (commits, source)
 }
 
 /// Returns a phrase about share groups, if the cluster has had any.

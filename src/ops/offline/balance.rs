@@ -45,7 +45,9 @@ pub(crate) fn plan_balance(
         let specs = specs.map(|planned| RelocationSpec {
             partition: planned.partition.clone(),
             to: planned.to.clone(),
-            ..common.get_or_insert_with(|| relocation_spec(context, host, &planned.partition, planned.to.clone())).clone()
+            ..common
+                .get_or_insert_with(|| relocation_spec(context, host, &planned.partition, planned.to.clone()))
+                .clone()
         });
         let specs: Vec<_> = specs.collect();
         let Some((first, others)) = specs.split_first() else {

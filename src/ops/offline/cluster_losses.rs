@@ -35,7 +35,9 @@ pub(super) struct Truncations {
 pub(super) fn truncations(host: &Host, plan: Option<&RecoveryPlan>, partitions: &[&TopicPartition]) -> Truncations {
     let mut found = Truncations::default();
     let cluster = host.cluster();
-    if !host.presence.is_down() { return found; }
+    if !host.presence.is_down() {
+        return found;
+    }
     let Some((cluster, node_id)) = cluster.zip(host.node_id()) else {
         return found;
     };

@@ -87,7 +87,8 @@ impl EvacuationRequest {
         }
         let closed = cordoned(host, host.topics().image.as_deref(), &others);
         if targets.is_empty() {
-            let device = |dir: &Path| Volume::of(dir).ok().filter(|volume| !volume.read_only).map(|volume| volume.device);
+            let device =
+                |dir: &Path| Volume::of(dir).ok().filter(|volume| !volume.read_only).map(|volume| volume.device);
             let usable = others.iter().filter(|dir| host.log_dirs.contains(dir) && !closed.contains(dir));
             let usable = usable.filter(|dir| device(dir).is_some_and(|own_device| Some(own_device) != device(&source)));
             targets.extend(usable.cloned());
@@ -243,7 +244,8 @@ impl Dirs {
             return Err(wrong("log.dirs cannot hold this path"));
         }
         if let Some(meta) = read_meta(target) {
-            let is_same = identity.is_none_or(|ours| (&ours.cluster_id, ours.node_id) == (&meta.cluster_id, meta.node_id));
+            let is_same =
+                identity.is_none_or(|ours| (&ours.cluster_id, ours.node_id) == (&meta.cluster_id, meta.node_id));
             return (is_same || is_ours(&meta, host))
                 .then_some(())
                 .ok_or_else(|| wrong("its meta.properties is that of another broker"));
@@ -295,8 +297,10 @@ fn absolute(dir: &Path) -> PathBuf {
 
 /// Refuses a plan that copies nothing although partitions have no copy.
 fn check_useful(plan: &RecoveryPlan) -> Result<(), OpError> {
-    if has_work(plan) { return Ok(()); }
-let failure = plan.partitions().find_map(|log| match &log.verdict {
+    if has_work(plan) {
+        return Ok(());
+    }
+    let failure = plan.partitions().find_map(|log| match &log.verdict {
         Verdict::Refused { cause } | Verdict::Unreadable { cause } => Some((&log.dir_name, cause)),
         _ => None,
     });

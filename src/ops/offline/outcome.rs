@@ -25,8 +25,9 @@ pub(crate) fn exit_without_job(host: &Host, plan: &RecoveryPlan) -> Exit {
 
 /// Checks whether the plan leaves no selected partition and no log dir unresolved.
 fn is_complete(host: &Host, plan: &RecoveryPlan) -> bool {
-    let has_failed =
-        |dir: &LogDirPlan| dir.partitions.is_empty() && dir.findings.iter().any(|finding| finding.code == FindingCode::LogDir);
+    let has_failed = |dir: &LogDirPlan| {
+        dir.partitions.is_empty() && dir.findings.iter().any(|finding| finding.code == FindingCode::LogDir)
+    };
     host.broken.is_empty()
         && !plan.partitions().any(|log| log.verdict.is_unresolved())
         && !plan.log_dirs.iter().any(|dir| has_failed(dir) || misses_clean_marker(plan, dir))

@@ -140,8 +140,8 @@ pub(crate) fn check_before_planning(host: &Host, request: &Request, purpose: Pur
         _ => check_stopped(host)?,
     }
     match request.kind() {
-Some(kind) if purpose != Purpose::Review => check_version_before_planning(host, kind),
-_ => Ok(()),
+        Some(kind) if purpose != Purpose::Review => check_version_before_planning(host, kind),
+        _ => Ok(()),
     }
 }
 
@@ -341,7 +341,10 @@ impl Planner<'_> {
     /// Reads the batches that `spec` asks for.
     pub(crate) fn scan(&mut self, mut spec: PlanSpec) -> Result<DraftPlan, OpError> {
         spec.state_dir = writable_state_dir(self.context);
-if self.purpose == Purpose::Trial { spec.state_dir = None; spec.records_damage = false; }
+        if self.purpose == Purpose::Trial {
+            spec.state_dir = None;
+            spec.records_damage = false;
+        }
         let usage = match self.purpose {
             Purpose::Trial => PlanUse::Trial,
             Purpose::Review | Purpose::Apply => PlanUse::Apply,

@@ -117,9 +117,10 @@ pub(crate) fn check_stored(context: &Context, request: &Request, stored: &Stored
         Request::Evacuate(request) => check(request.has_made(plan))?,
         Request::Metadata(..) => {
             check(plan.undoes.is_none())?;
-            let is_own = matches!(plan.act, PlanKind::Metadata(repair) if repair.subcommand().name() == request.command());
+            let is_own =
+                matches!(plan.act, PlanKind::Metadata(repair) if repair.subcommand().name() == request.command());
             let kind = if is_own { plan.act } else { request.kind().unwrap_or(plan.act) };
-check_act(stored, kind)?;
+            check_act(stored, kind)?;
         }
         Request::Undo(undone) => check(is_undo(plan, undone))
             .map_err(|error| error.hint("An undo is a plan of its own, so --yes takes a new hash."))?,
@@ -194,14 +195,15 @@ fn check_decided(stored: &StoredPlan, decisions: &[(TopicPartition, OnLoss)], li
             return Err(contradicts(&option, stored, "was not made with that decision"));
         }
     }
-    let is_decided = |log: &PartitionPlan| decisions.iter().any(|(partition, _)| log.topic_partition.as_ref() == Some(partition));
+    let is_decided =
+        |log: &PartitionPlan| decisions.iter().any(|(partition, _)| log.topic_partition.as_ref() == Some(partition));
     let mut others = stored.plan.partitions().filter(|log| !is_decided(log));
     let different = others.find(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.decided != OnLoss::LikeKafka));
     if like_kafka && let Some(log) = different {
-let how = format!("does not repair {} as Kafka would", log.dir_name);
-return Err(contradicts("--like-kafka", stored, &how));
-}
-Ok(())
+        let how = format!("does not repair {} as Kafka would", log.dir_name);
+        return Err(contradicts("--like-kafka", stored, &how));
+    }
+    Ok(())
 }
 
 /// Checks `--decide rest=best`. A plan does not record the options that it passed over, so they are tried again.
@@ -277,8 +279,9 @@ fn check_partitions(stored: &StoredPlan, given: &[TopicPartition]) -> Result<(),
     if let Some(missing) = given.iter().find(|partition| !named(&stored.plan, partition).any(is_selected)) {
         return Err(contradicts("--partition", stored, &format!("does not include {missing}")));
     }
-    let is_extra =
-        |log: &&PartitionPlan| is_selected(log) && log.topic_partition.as_ref().is_some_and(|partition| !given.contains(partition));
+    let is_extra = |log: &&PartitionPlan| {
+        is_selected(log) && log.topic_partition.as_ref().is_some_and(|partition| !given.contains(partition))
+    };
     match stored.plan.partitions().find(is_extra) {
         Some(log) => Err(contradicts("--partition", stored, &format!("also includes {}", log.dir_name))),
         None => Ok(()),

@@ -38,9 +38,10 @@ pub(super) fn explain_engine_mounts(host: &Host, problems: &mut Vec<Problem>) {
     for (volume, point) in host.launch.volumes_to_mount() {
         let is_in_volume = |problem: &Problem| problem.dir.as_ref().is_some_and(|dir| dir.starts_with(point));
         let is_unmounted = |problem: &Problem| problem.finding.code == FindingCode::NotMounted && is_in_volume(problem);
-        if !problems.iter().any(is_unmounted) { continue; }
-let Some((engine, command)) = host.launch.mount_command(volume)
-        else {
+        if !problems.iter().any(is_unmounted) {
+            continue;
+        }
+        let Some((engine, command)) = host.launch.mount_command(volume) else {
             continue;
         };
         problems.retain(|problem| is_unmounted(problem) || !is_in_volume(problem));

@@ -25,7 +25,8 @@ pub(super) fn zookeeper_problem(host: &Host) -> Option<Problem> {
         )
     };
     let is_brokers_way = || {
-        Ensemble::parse(&reading.connect).is_ok_and(|ensemble| ensemble.servers().iter().all(|server| host.launch.reaches_alike(server)))
+        Ensemble::parse(&reading.connect)
+            .is_ok_and(|ensemble| ensemble.servers().iter().all(|server| host.launch.reaches_alike(server)))
     };
     let problem = match &reading.outcome {
         ZooKeeperOutcome::NotRead(_) | ZooKeeperOutcome::Unconfirmed(_) => unchecked(format!("{why}."))

@@ -80,7 +80,9 @@ impl ControllerSampler {
             node: self.node,
             leader_view,
             voters: addresses.into_iter().map(known).collect(),
-            stored_leader: state.filter(|state| state.leader_id >= 0).map(|state| (state.leader_id, state.leader_epoch)),
+            stored_leader: state
+                .filter(|state| state.leader_id >= 0)
+                .map(|state| (state.leader_id, state.leader_epoch)),
             log: dir.as_ref().zip(metadata.image).map(|(dir, image)| log_sample(dir, image)),
         }
     }

@@ -35,7 +35,8 @@ impl PartitionRecords {
     /// demo, a relative path starts at its folder.
     pub(crate) fn export(&self, from: Offset, file: &Path, log_dirs: &[PathBuf]) -> Result<String, OpError> {
         let failed = |error: io::Error| OpError::failed(format!("cannot write {}: {error}", file.display()));
-        let file = confined_to().map_or_else(|| std::path::absolute(file), |folder| Ok(folder.join(file))).map_err(failed)?;
+        let file =
+            confined_to().map_or_else(|| std::path::absolute(file), |folder| Ok(folder.join(file))).map_err(failed)?;
         let folder = file.parent().unwrap_or(&file).canonicalize().map_err(failed)?;
         if log_dirs.iter().flat_map(|dir| dir.canonicalize()).any(|dir| folder.starts_with(dir)) {
             return Err(OpError::refused("an export cannot be written into a log dir"));

@@ -104,9 +104,11 @@ impl<'a> Collector<'a> {
             (name, Payload::new(value, PREVIEW_LEN))
         };
         let payload = |shown: Option<&[u8]>, stored: Option<&[u8]>| {
-            Payload::new(shown, limit)
-                .of_topic(&self.source.partition.topic)
-                .decoded_from(if stored == shown { None } else { stored })
+            Payload::new(shown, limit).of_topic(&self.source.partition.topic).decoded_from(if stored == shown {
+                None
+            } else {
+                stored
+            })
         };
         RecordData {
             timestamp: record.timestamp,
@@ -189,7 +191,8 @@ fn mark_outcomes(entries: &mut [Entry], source: &ExportSource) {
     let aborted = source.aborted(&RealStorage, offsets);
     for entry in entries {
         if aborted.iter().any(|transaction| {
-            Some(transaction.producer_id.0) == producer(entry) && (transaction.first_offset..=transaction.last_offset).contains(&entry.first)
+            Some(transaction.producer_id.0) == producer(entry)
+                && (transaction.first_offset..=transaction.last_offset).contains(&entry.first)
         }) {
             entry.outcome = Some(Outcome::Aborted);
         }

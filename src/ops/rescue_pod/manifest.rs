@@ -83,7 +83,9 @@ pub(super) fn manifest(
     if let Some(affinity) = pod.json.pointer("/spec/affinity/nodeAffinity") {
         set("affinity", json!({ "nodeAffinity": affinity }));
     }
-    if storage.is_on_node() && let Some(node) = text(pod.json, "/spec/nodeName") {
+    if storage.is_on_node()
+        && let Some(node) = text(pod.json, "/spec/nodeName")
+    {
         set("nodeName", node.into());
     }
     let mut metadata = Map::new();

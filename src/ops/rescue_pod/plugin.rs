@@ -41,7 +41,9 @@ pub(crate) fn check_hold(context: &Context) -> Result<Vec<String>, OpError> {
     for dir in broker.log_dirs.value.iter().chain(broker.metadata_log_dir.iter().map(|dir| &dir.value)) {
         // The mount table also shows a volume of the image, which hides the pod's.
         let point = mount_of(&mounts, dir).map(|mount| mount.mount_point.as_path());
-        if pod.read(|spec| Some(pod.own_mounts(spec).iter().any(|mount| Some(mount_path(mount)) == point))) != Some(true) {
+        if pod.read(|spec| Some(pod.own_mounts(spec).iter().any(|mount| Some(mount_path(mount)) == point)))
+            != Some(true)
+        {
             let dir = host.launch.as_seen_by_broker(dir);
             return Err(OpError::refused(format!("the log dir {} is not on a volume of the pod", dir.display()))
                 .hint("A hold stops the container, which deletes that data. Copy it out with kubectl cp, and mount a claim there."));
@@ -62,7 +64,8 @@ pub(crate) fn release(context: &Context) -> Result<Option<String>, OpError> {
     // This comes first, so that no job passes the gate after the check.
     set_held(false)?;
     let busy = open(context).ok().and_then(|host| {
-        let job = host.last_job(context).filter(|job| job.state == JobState::Running).map(|job| format!("job {}", job.id));
+        let job =
+            host.last_job(context).filter(|job| job.state == JobState::Running).map(|job| format!("job {}", job.id));
         // A job with another state dir shows only by its locks.
         job.or_else(|| (was_held && host.presence.is_running()).then(|| "a job".to_owned()))
     });

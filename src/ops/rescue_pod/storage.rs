@@ -54,12 +54,11 @@ impl Storage {
         let configured = given.map(<[_]>::to_vec).or_else(|| dirs_of(&shown));
         let is_certain = configured.is_some() || is_strimzi;
         let has_default = shown == Shown::Unset || is_strimzi;
-        let dirs =
-            match (configured, vendor) {
-(Some(dirs), _) => dirs,
-(None, Some(vendor)) if has_default => vendor.default_log_dirs(pod),
-(None, _) => Vec::new(),
-};
+        let dirs = match (configured, vendor) {
+            (Some(dirs), _) => dirs,
+            (None, Some(vendor)) if has_default => vendor.default_log_dirs(pod),
+            (None, _) => Vec::new(),
+        };
         let log_dirs = match dirs.iter().find(|dir| !outlives_pod(dir)) {
             Some(dir) if is_certain => {
                 return Err(refusal(format!("the log dir {} is not on a persistent volume", dir.display())));
@@ -96,7 +95,7 @@ impl Storage {
         }
         // Kafka does not start with an unknown directory in a log dir, and a mount may itself be one.
         let other_mounts = if log_dirs.is_some() { mounts.as_slice() } else { &[] };
-let writable = other_mounts.iter().filter(|mount| mount.get("readOnly") != Some(&Value::Bool(true)));
+        let writable = other_mounts.iter().filter(|mount| mount.get("readOnly") != Some(&Value::Bool(true)));
         let lasting_state_dir = (data_mounts.iter().copied())
             .chain(writable)
             .map(|mount| mount_path(mount).join("krescue"))

@@ -85,8 +85,10 @@ impl Vendor {
 
     /// Returns the configuration, if the vendor mounts it complete. The others assemble it when the container starts.
     pub(super) fn config(self, pod: &BrokerPod<'_>) -> Option<MountedConfig> {
-        if self != Self::Strimzi { return None; }
-let mut mounts = items(pod.container, "/volumeMounts").iter();
+        if self != Self::Strimzi {
+            return None;
+        }
+        let mut mounts = items(pod.container, "/volumeMounts").iter();
         let dir = mounts.find_map(|mount| {
             let path = Path::new(text(mount, "/mountPath")?);
             path.ends_with(STRIMZI_CONFIG_DIR).then_some((mount.get("name")?, path))

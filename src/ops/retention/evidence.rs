@@ -82,7 +82,8 @@ pub(crate) fn assess(
     // A deleted topic has no settings, and retention no longer applies to it.
     let log = topics.inspected.iter().flat_map(|inspected| &inspected.result);
     let deleted: BTreeSet<_> = log.flat_map(|log| log.replayed.deleted_topics.values()).collect();
-    let exists = |name: &&String| !deleted.contains(name) || topics.image.iter().any(|image| image.topic(name).is_some());
+    let exists =
+        |name: &&String| !deleted.contains(name) || topics.image.iter().any(|image| image.topic(name).is_some());
     let unsure: Vec<_> = assessment.unsure.keys().filter(exists).map(String::as_str).collect();
     if !unsure.is_empty() {
         let names = topic_list(unsure.iter().copied());

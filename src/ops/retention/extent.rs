@@ -64,7 +64,9 @@ impl<'a> Extent<'a> {
             let topic = partition.topic.as_str();
             let what_if = match self {
                 Self::Everything | Self::Since(_) => return None,
-                Self::Cleanup(names, limits, _) if names.is_empty() || names.iter().any(|name| name.starts_with(topic)) => {
+                Self::Cleanup(names, limits, _)
+                    if names.is_empty() || names.iter().any(|name| name.starts_with(topic)) =>
+                {
                     limits
                 }
                 _ => WhatIf::default(),

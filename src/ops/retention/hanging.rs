@@ -41,11 +41,14 @@ pub(super) fn report_hanging(
     let options = kafka_options(context, bootstrap.as_deref().unwrap_or("HOST:PORT"));
     for log in &mut host.logs {
         let facts = &mut log.facts;
-        let is_overdue = |transaction: &OpenTransaction| observed.0.saturating_sub(transaction.timestamp.0) > max_timeout;
+        let is_overdue =
+            |transaction: &OpenTransaction| observed.0.saturating_sub(transaction.timestamp.0) > max_timeout;
         let open = facts.open_transaction.filter(is_overdue);
         let is_alive = live.is_some_and(|live| live.transactions.alive.contains(&facts.topic_partition));
-        if facts.role != LogRole::Current || is_alive { continue; }
-let Some(open) = open else {
+        if facts.role != LogRole::Current || is_alive {
+            continue;
+        }
+        let Some(open) = open else {
             continue;
         };
         let partition = &facts.topic_partition;

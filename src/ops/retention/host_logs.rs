@@ -256,8 +256,9 @@ fn add_late_writes(
         let alive = alive.and_then(|times| times.high_watermarks);
         let late = alive.and_then(|at| LateWrite::find(log, written, at));
         let topic = &log.facts.topic_partition.topic;
-        let is_late = late.is_some() && !*uses_broker_time.entry(topic.clone()).or_insert_with(|| settings.uses_broker_time(topic));
-log.limits.evidence.late_write = if is_late { late } else { None };
+        let is_late = late.is_some()
+            && !*uses_broker_time.entry(topic.clone()).or_insert_with(|| settings.uses_broker_time(topic));
+        log.limits.evidence.late_write = if is_late { late } else { None };
     }
 }
 

@@ -32,7 +32,7 @@ pub(super) fn add_uploads(
         log.limits.evidence.uploaded_until = reported.copied();
         let dir = facts.log_dir.join(&facts.dir_name);
         let lineage = read_lineage(host.disk(), &dir);
-let lineage = if reported.is_none() { lineage } else { None };
+        let lineage = if reported.is_none() { lineage } else { None };
         let first = facts.segments.first().map(|segment| segment.base_offset);
         let local_start = first.unwrap_or(Offset::ZERO).max(facts.log_start_offset);
         if let Some(lineage) = &lineage {

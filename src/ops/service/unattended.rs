@@ -57,5 +57,9 @@ pub(crate) fn await_stopped_broker(context: &Context) -> Result<bool, OpError> {
 
 fn is_booting() -> bool {
     let uptime = std::fs::read_to_string("/proc/uptime").unwrap_or_default();
-    uptime.split(' ').next().and_then(|seconds| seconds.parse::<f64>().ok()).is_some_and(|seconds| seconds < BOOT_SECONDS)
+    uptime
+        .split(' ')
+        .next()
+        .and_then(|seconds| seconds.parse::<f64>().ok())
+        .is_some_and(|seconds| seconds < BOOT_SECONDS)
 }

@@ -102,7 +102,8 @@ impl Broker {
     fn produce(&mut self, cluster: &mut Cluster) -> Outcome {
         let record_bytes: u64 = self.producers.iter().map(|producer| producer.1.record_bytes()).sum();
         let bytes = f64::from(u32::try_from(record_bytes)? * RECORDS_PER_TICK);
-        let quota = cluster.image.quotas().filter_map(|quota| quota.1.get("producer_byte_rate").copied()).reduce(f64::min);
+        let quota =
+            cluster.image.quotas().filter_map(|quota| quota.1.get("producer_byte_rate").copied()).reduce(f64::min);
         self.allowance += quota.map_or(bytes, |rate| bytes.min(rate * super::TICK.as_secs_f64()));
         if self.producers.is_empty() || self.allowance < bytes {
             return Ok(());
@@ -129,7 +130,8 @@ impl Broker {
             // A record is dated by the batch before it, which a real controller has written a moment ago.
             let no_op = NewRecord { value: Some(&NO_OP_RECORD), ..NewRecord::default() };
             self.metadata.append(std::iter::once(no_op), cluster.image.epoch, clock::now())?;
-            let records = cluster.unwritten.iter().map(|record| NewRecord { value: Some(record), ..NewRecord::default() });
+            let records =
+                cluster.unwritten.iter().map(|record| NewRecord { value: Some(record), ..NewRecord::default() });
             self.metadata.append(records, cluster.image.epoch, clock::now())?;
             cluster.unwritten.clear();
             cluster.image.next_offset = self.metadata.end;
@@ -173,12 +175,17 @@ fn open(cluster: &mut Cluster) -> Outcome {
         cluster.local.insert(partition.clone(), replica);
     }
     if cluster.image.broker(cluster.id).is_none() {
-        let own = cluster.addresses().into_iter().find(|listener| listener.1 == cluster.id).ok_or("the broker has no listener")?;
+        let own = cluster
+            .addresses()
+            .into_iter()
+            .find(|listener| listener.1 == cluster.id)
+            .ok_or("the broker has no listener")?;
         let address = Address::parse(&own.0)?;
         cluster.commit(encode::registration(cluster.id, cluster.image.next_offset.0, &address.host, address.port));
     }
     cluster.set_fenced(cluster.id, false);
-    let led: Vec<_> = cluster.local.keys().filter(|partition| !cluster.copies.contains_key(partition)).cloned().collect();
+    let led: Vec<_> =
+        cluster.local.keys().filter(|partition| !cluster.copies.contains_key(partition)).cloned().collect();
     for partition in &led {
         cluster.join(partition);
     }

@@ -84,11 +84,11 @@ impl Cluster {
 
     /// Returns the broker id for each address.
     pub(super) fn addresses(&self) -> BTreeMap<String, i32> {
-        let own = BrokerListener::all_of(&self.host.candidate.broker).into_iter().flat_map(|listener| listener.addresses);
-        let registered = self
-            .image
-            .brokers()
-            .flat_map(|(id, broker)| broker.endpoints.iter().map(move |endpoint| (format!("{}:{}", endpoint.host, endpoint.port), id)));
+        let own =
+            BrokerListener::all_of(&self.host.candidate.broker).into_iter().flat_map(|listener| listener.addresses);
+        let registered = self.image.brokers().flat_map(|(id, broker)| {
+            broker.endpoints.iter().map(move |endpoint| (format!("{}:{}", endpoint.host, endpoint.port), id))
+        });
         own.map(|address| (address, self.id)).chain(registered).collect()
     }
 
@@ -98,8 +98,12 @@ impl Cluster {
 
     pub(super) fn replica(&self, broker: i32, partition: &TopicPartition) -> Option<&Replica> {
         self.image.partition(partition).filter(|state| state.replicas.contains(&broker))?;
-        if broker != self.id && let Some(copy) = self.copies.get(partition) { return Some(copy); }
-self.local.get(partition)
+        if broker != self.id
+            && let Some(copy) = self.copies.get(partition)
+        {
+            return Some(copy);
+        }
+        self.local.get(partition)
     }
 
     pub(super) fn config(&self) -> EffectiveConfig {
@@ -145,8 +149,10 @@ self.local.get(partition)
     pub(super) fn join(&mut self, partition: &TopicPartition) {
         let id = self.id;
         let leads = !self.copies.contains_key(partition);
-        let meta =
-            self.local.get(partition).and_then(|replica| std::fs::read(replica.dir.with_file_name("meta.properties")).ok());
+        let meta = self
+            .local
+            .get(partition)
+            .and_then(|replica| std::fs::read(replica.dir.with_file_name("meta.properties")).ok());
         let directory = meta.and_then(|bytes| MetaProperties::parse(&bytes).ok()?.directory_id);
         self.change(partition, |record| {
             record.isr.clone_from(&record.replicas);

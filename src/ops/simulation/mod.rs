@@ -187,7 +187,9 @@ impl Simulation {
 
     fn start(&mut self) -> Outcome {
         let host = self.host()?;
-        if let Some(problem) = check_rules(&host).problems.iter().find(|problem| problem.finding.severity == Severity::Fatal) {
+        if let Some(problem) =
+            check_rules(&host).problems.iter().find(|problem| problem.finding.severity == Severity::Fatal)
+        {
             return Err(problem.finding.text.clone().into());
         }
         self.form_cluster(&host)?;
@@ -241,7 +243,9 @@ impl Simulation {
         // Like Kafka, the broker does not survive a failed write.
         if let Err(error) = worked.and_then(|()| cluster.check_retention()) {
             tracing::error!(target: "krescue", "The simulated broker has crashed: {error}");
-            report(self.broker.take().and_then(|broker| broker.interrupted(BootEnd::Died { cause: error.to_string() })));
+            report(
+                self.broker.take().and_then(|broker| broker.interrupted(BootEnd::Died { cause: error.to_string() })),
+            );
             cluster.fence();
         }
         if let Err(error) = shared::publish(self.folder, cluster, self.broker.is_some()) {

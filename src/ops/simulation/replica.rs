@@ -111,7 +111,9 @@ impl Replica {
     pub(super) fn find<T>(&self, offset: Offset, mut find: impl FnMut(&Batch<'_>) -> Option<T>) -> Option<T> {
         let first = self.segment_of(offset);
         self.segments().into_iter().filter(|base| *base >= first).find_map(|base| {
-            batches(&self.read(base)).filter(|batch| batch.header().next_offset() > offset).find_map(|batch| find(&batch))
+            batches(&self.read(base))
+                .filter(|batch| batch.header().next_offset() > offset)
+                .find_map(|batch| find(&batch))
         })
     }
 

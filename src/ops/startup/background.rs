@@ -141,8 +141,10 @@ impl BackgroundWatch<'_> {
     fn is_catching_up(&self, watch: Option<&mut CatchUpWatch>, incarnation: Option<&str>) -> bool {
         let began = self.process.began_ms(Path::new(PROC));
         let is_young = began.is_some_and(|began| now().0 - began < MAX_CATCH_UP_AGE_MS);
-        if !is_young { return false; }
-let seen = watch.and_then(|watch| watch.poll(incarnation));
+        if !is_young {
+            return false;
+        }
+        let seen = watch.and_then(|watch| watch.poll(incarnation));
         // A node that is only a controller never registers as a broker.
         seen.is_some_and(|seen| seen.partitions > 0 && seen.is_behind())
     }

@@ -20,8 +20,9 @@ pub(super) fn is_superseded(exit_at: Timestamp, logged_at: Timestamp) -> bool {
 
 /// Adds to `stop` what only the engine knows. `problems` are those of the preflight rules.
 pub(super) fn add_engine_cause(stop: &mut LastStop, run: &ContainerRun, problems: &[Problem]) {
-    let is_explained =
-        stop.problem.is_some() || stop.is_cause_gone || problems.iter().any(|problem| Impact::of(problem) == Impact::Fatal);
+    let is_explained = stop.problem.is_some()
+        || stop.is_cause_gone
+        || problems.iter().any(|problem| Impact::of(problem) == Impact::Fatal);
     let (text, next) = if run.is_out_of_memory {
         out_of_memory(run)
     } else if run.is_start_pending && run.is_repeated() && !is_explained {

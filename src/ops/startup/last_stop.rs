@@ -74,7 +74,7 @@ pub(crate) fn may_have_log(host: &Host) -> bool {
 fn unlogged_shutdown(facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     let closed_at = |dir: &LogDirFacts| {
         let at = modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER))?;
-dir.was_closed_by_kafka(facts.version).then_some(at)
+        dir.was_closed_by_kafka(facts.version).then_some(at)
     };
     let at = facts.dirs.iter().filter(|dir| dir.has_logs).map(closed_at).min()??;
     // A startup that is killed early leaves the markers of the run before it.

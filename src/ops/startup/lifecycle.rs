@@ -104,8 +104,10 @@ pub(crate) fn locking_krescue(presence: &Presence) -> Option<u32> {
     let own = program(&Path::new(PROC).join("self"));
     fs::read_dir(PROC).ok()?.flatten().find_map(|entry| {
         let pid: u32 = entry.file_name().to_str()?.parse().ok()?;
-        if pid == std::process::id() { return None; }
-let name = program(&entry.path())?;
+        if pid == std::process::id() {
+            return None;
+        }
+        let name = program(&entry.path())?;
         if name != "krescue" && Some(name) != own {
             return None;
         }

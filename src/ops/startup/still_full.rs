@@ -39,6 +39,7 @@ pub(super) fn has_cleanup_since(host: &Host, volume: &SpaceNeed, since: Timestam
     let jobs = host.jobs(context).take_while(|job| job.spec.started_at >= since && job.spec.undoes.is_none());
     let plans =
         jobs.filter_map(|job| PlanStore::new(&context.settings.state_dir.as_ref()?.value).find(&job.spec.plan).ok());
-    let mut cleaned = plans.filter(|stored| stored.plan.act == PlanKind::CleanUp).flat_map(|stored| stored.plan.log_dirs);
+    let mut cleaned =
+        plans.filter(|stored| stored.plan.act == PlanKind::CleanUp).flat_map(|stored| stored.plan.log_dirs);
     cleaned.any(|dir| volume.dirs.contains(&dir.path) && !dir.partitions.is_empty())
 }

@@ -43,10 +43,14 @@ fn is_harmless(logged: &str, log_dirs: &[PathBuf], known: &ReadableRecords, brok
     let Some(id) = topic_id(&RealStorage, &dir) else {
         let first = segment_file_name(Offset::ZERO, FileKind::Log);
         let files = RealStorage.list(&dir).ok()?;
-        let mut segments = files.iter().filter(|file| Path::new(&file.name).extension().is_some_and(|extension| extension == "log"));
+        let mut segments =
+            files.iter().filter(|file| Path::new(&file.name).extension().is_some_and(|extension| extension == "log"));
         return Some(segments.all(|segment| segment.name == first && segment.stat.len == 0));
     };
     let is_served = known.image.topic_name(id) == Some(partition.topic.as_str())
-        && known.image.partition(&partition).is_some_and(|state| state.leader.is_some() && !state.replicas.contains(&broker));
+        && known
+            .image
+            .partition(&partition)
+            .is_some_and(|state| state.leader.is_some() && !state.replicas.contains(&broker));
     Some(is_served || known.deleted_topics.contains(&id))
 }

@@ -22,8 +22,10 @@ pub(crate) fn crash_costs(context: &Context, host: &Host, facts: &StartupFacts) 
         |dir: &&LogDirFacts| dir.has_logs && host.log_dirs.contains(&dir.path) && !unreadable.contains(&dir.path);
     let of_dir = |dir: &LogDirFacts| {
         let is_unclean = host.presence.is_running() || !dir.is_clean();
-        if !is_unclean { return crash_cost(context, host, &dir.path, &[]); }
-let logs = dir.logs().map(|log| Unflushed {
+        if !is_unclean {
+            return crash_cost(context, host, &dir.path, &[]);
+        }
+        let logs = dir.logs().map(|log| Unflushed {
             dir_name: &log.dir_name,
             segments: log.scanned().iter().map(|segment| (segment.base_offset, segment.bytes)).collect(),
         });

@@ -81,8 +81,8 @@ pub(crate) fn inspect(
     let is_shown = |problem: &&Problem| problem.finding.severity > Severity::Routine && !report.is_own_lock(problem);
     let shown = report.problems.iter().filter(is_shown).cloned();
     let problems: Vec<_> = shown.chain(version_check(host)).collect();
-    let is_sick =
-        report.diagnoses.iter().any(|diagnosis| diagnosis.harm < Harm::Note) || report.health.iter().any(|health| health.needs_attention);
+    let is_sick = report.diagnoses.iter().any(|diagnosis| diagnosis.harm < Harm::Note)
+        || report.health.iter().any(|health| health.needs_attention);
     let exit = if is_sick { Exit::Findings } else { exit_of(&problems) };
     let of_start = (!host.presence.is_running()).then_some(report);
     let unreadable = host.unreadable_dirs(&facts);

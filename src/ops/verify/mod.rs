@@ -333,7 +333,8 @@ fn unread_dirs(host: &Host, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
     });
     let empty = listing.log_dirs.iter().filter(|dir| dir.partitions.is_empty());
     let failed = empty.filter_map(|dir| {
-        let is_failure = |finding: &&Finding| (finding.code, finding.severity) == (FindingCode::LogDir, Severity::Fatal);
+        let is_failure =
+            |finding: &&Finding| (finding.code, finding.severity) == (FindingCode::LogDir, Severity::Fatal);
         Some((dir.path.clone(), dir.findings.iter().find(is_failure)?.clone()))
     });
     broken.chain(failed).collect()

@@ -51,7 +51,8 @@ pub(super) fn add_key_samples(volume: &mut ListedVolume, host: &Host) {
     let load = &mut volume.load;
     let least = load.space.total / NOTABLE_DIVISOR;
     let mut sizes: BTreeMap<Cause, u64> = BTreeMap::new();
-    for replica in load.busiest().into_iter().filter(|replica| replica.limits.is_some_and(|limits| limits.is_compacted)) {
+    for replica in load.busiest().into_iter().filter(|replica| replica.limits.is_some_and(|limits| limits.is_compacted))
+    {
         *sizes.entry(replica.cause.clone()).or_default() += replica.log_bytes();
     }
     let mut topics: Vec<_> = sizes.into_iter().filter(|(_, bytes)| *bytes >= least).collect();
@@ -63,7 +64,8 @@ pub(super) fn add_key_samples(volume: &mut ListedVolume, host: &Host) {
         let replicas: Vec<_> = load.replicas_mut().filter(|replica| replica.cause == topic).collect();
         let largest = replicas.iter().max_by_key(|replica| replica.log_bytes());
         let first_dirty = |replica: &ReplicaLoad| replica.cleaned.map(|cleaned| cleaned.first_dirty);
-        let sample = largest.and_then(|replica| sample_keys(host, &replica.path, &segment_sizes(replica), first_dirty(replica)));
+        let sample =
+            largest.and_then(|replica| sample_keys(host, &replica.path, &segment_sizes(replica), first_dirty(replica)));
         let Some(sample) = sample else { continue };
         for replica in replicas {
             let first_dirty = first_dirty(replica).unwrap_or(Offset(0));

@@ -49,7 +49,9 @@ fn last_where(count: u64, holds: impl Fn(u64) -> bool) -> Option<u64> {
 /// Reads the first and the last entry of a time index.
 fn record_times(dir: &Path, base_offset: i64) -> Option<RecordTimes> {
     let (count, read) = open::<{ time_index::ENTRY_LEN }>(dir, base_offset, FileKind::TimeIndex)?;
-    let time = |number| time_index::decode(&read(number)?).next().map(|entry| entry.timestamp).filter(|timestamp| timestamp.0 > 0);
+    let time = |number| {
+        time_index::decode(&read(number)?).next().map(|entry| entry.timestamp).filter(|timestamp| timestamp.0 > 0)
+    };
     Some(RecordTimes { oldest: time(0)?, newest: time(count.checked_sub(1)?) })
 }
 
@@ -90,7 +92,13 @@ fn with_read_ahead(replicas: &[Ends], date: impl FnOnce(&dyn Fn(&ReplicaLoad, i6
         let (group, times) = groups.get(at / MAX_WAITING)?;
         let read =
             || map_while_waiting(group, |(dir, ends)| ends.map(|end| end.map(|base| (base, record_times(dir, base)))));
-        times.get_or_init(read).get(at % MAX_WAITING)?.iter().flatten().find(|dated| dated.0 == base_offset).map(|dated| dated.1)
+        times
+            .get_or_init(read)
+            .get(at % MAX_WAITING)?
+            .iter()
+            .flatten()
+            .find(|dated| dated.0 == base_offset)
+            .map(|dated| dated.1)
     };
     date(&|replica, base| {
         let mut times = read_ahead(&replica.path, base).unwrap_or_else(|| record_times(&replica.path, base))?;
@@ -137,8 +145,9 @@ fn indexed_sizes(replica: &ReplicaLoad, segment: SegmentTimes) -> Option<Vec<(Ti
     let distances = std::iter::successors(Some(1_u64), |distance| Some(distance + distance.div_ceil(2)));
     let sizes = distances.map_while(|distance| {
         let entry = time(last.checked_sub(distance)?)?;
-        let found =
-            last_where(offsets, |number| offset(number).is_some_and(|indexed| indexed.relative_offset <= entry.relative_offset))?;
+        let found = last_where(offsets, |number| {
+            offset(number).is_some_and(|indexed| indexed.relative_offset <= entry.relative_offset)
+        })?;
         offsets = found + 1;
         // The batch of that time ends where the next entry begins, to within one interval of the index.
         Some((entry.timestamp, u64::try_from(offset(found + 1)?.position).ok()?))

@@ -48,7 +48,12 @@ pub(super) fn add_replication(volume: &mut ListedVolume, image: &MetadataImage, 
 /// A catch-up ends at the size of the leader's log. The leaders are asked only while one is writing.
 pub(super) fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: &Host, image: &Arc<MetadataImage>) {
     let since = Some(Timestamp(volume.load.now.0.saturating_sub(60_000)));
-    if !volume.load.busiest().iter().any(|replica| replica.replication == Replication::CatchingUp && replica.written_at() > since) {
+    if !volume
+        .load
+        .busiest()
+        .iter()
+        .any(|replica| replica.replication == Replication::CatchingUp && replica.written_at() > since)
+    {
         return;
     }
     let mut wanted = ByLeader::new();
@@ -70,7 +75,8 @@ pub(super) fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: 
     };
     // The caller may be a task of another runtime. Without an answer, nothing shows that the catch-up will not fit.
     let _ = std::thread::scope(|scope| scope.spawn(ask).join());
-    for (partition, replica) in volume.replicas().filter(|(_, replica)| replica.replication == Replication::CatchingUp) {
+    for (partition, replica) in volume.replicas().filter(|(_, replica)| replica.replication == Replication::CatchingUp)
+    {
         if let Some(answer) = sizes.get(partition) {
             let segments = replica.segments.iter();
             let segments: Vec<_> =
@@ -84,9 +90,11 @@ pub(super) fn add_catch_ups(volume: &mut ListedVolume, context: &Context, host: 
 
 /// Gives the busiest replicas of a volume that is not served the rates and the limits that the cluster has now.
 pub(super) fn add_outage(volume: &mut ListedVolume, host: &Host) {
-    let busiest: BTreeSet<_> = volume.load.busiest().iter().take(MAX_REPLICAS).map(|replica| replica.path.clone()).collect();
+    let busiest: BTreeSet<_> =
+        volume.load.busiest().iter().take(MAX_REPLICAS).map(|replica| replica.path.clone()).collect();
     let Some(cluster) = busiest.first().and_then(|_| host.cluster()) else { return };
-    let topics: BTreeSet<_> = volume.replicas().map(|(partition, _)| ConfigResource::Topic(partition.topic.clone())).collect();
+    let topics: BTreeSet<_> =
+        volume.replicas().map(|(partition, _)| ConfigResource::Topic(partition.topic.clone())).collect();
     let mut wanted = ByLeader::new();
     for (partition, _) in volume.replicas().filter(|(_, replica)| busiest.contains(&replica.path)) {
         if let Some(copy) = cluster.leaders.get(partition) {
@@ -109,13 +117,17 @@ pub(super) fn add_outage(volume: &mut ListedVolume, host: &Host) {
     for (partition, replica) in volume.replicas() {
         // A leader that has had no write since the stop, or in the shortest window, may only be waiting for this replica.
         let has_grown = |sizes: &&Vec<(Timestamp, u64)>| {
-            let since =
-                sizes.iter().position(|sample| sample.0 > stop).unwrap_or(usize::MAX).min(sizes.len().saturating_sub(2));
+            let since = sizes
+                .iter()
+                .position(|sample| sample.0 > stop)
+                .unwrap_or(usize::MAX)
+                .min(sizes.len().saturating_sub(2));
             sizes.get(since).map(|sample| sample.1) < sizes.last().map(|sample| sample.1)
         };
         replica.leader =
             sizes.get(partition).map(|answer| &answer.sizes).filter(has_grown).map(|sizes| Trace::of_sizes(sizes));
-        let values = settings.get(&ConfigResource::Topic(partition.topic.clone())).and_then(|answer| answer.as_ref().ok());
+        let values =
+            settings.get(&ConfigResource::Topic(partition.topic.clone())).and_then(|answer| answer.as_ref().ok());
         // A negative value is no limit.
         let [ms, bytes, segment_bytes, segment_ms] =
             LIMITS.map(|key| values?.get(key)?.value.as_deref()?.parse::<i64>().ok().map(u64::try_from));

@@ -74,7 +74,8 @@ impl ListedVolume {
     fn add_dir(&mut self, disk: &dyn Storage, dir: &Path) -> Result<(), DiskError> {
         let device = disk.stat(dir)?.device;
         let is_here = |listed: &Listed| {
-            listed.stat.kind == EntryKind::Dir && (listed.stat.device == device || pool_of(&dir.join(&listed.name)) == pool_of(dir))
+            listed.stat.kind == EntryKind::Dir
+                && (listed.stat.device == device || pool_of(&dir.join(&listed.name)) == pool_of(dir))
         };
         let entries = disk.list(dir)?;
         let checkpoint = entries.iter().find(|file| !self.load.is_served && file.name == HIGH_WATERMARK_CHECKPOINT);

@@ -70,7 +70,7 @@ fn worst_first(volumes: &[ListedVolume]) -> Vec<Pressure> {
 fn read_volumes(context: &Context, host: &Host, examine: Examine, has_started: bool) -> Vec<ListedVolume> {
     let changes = active_changes(context, host);
     let active_quota = if host.presence.is_down() { None } else { quota(context, &changes) };
-let mut volumes = ListedVolume::all(host, context.now, active_quota);
+    let mut volumes = ListedVolume::all(host, context.now, active_quota);
     let started = process_start(host);
     for volume in &mut volumes {
         volume.load.started = if volume.load.is_served { started } else { None };
@@ -81,7 +81,8 @@ let mut volumes = ListedVolume::all(host, context.now, active_quota);
     let is_short = |load: &VolumeLoad| load.quota.is_some() || load.space.used_percent() >= NEARLY_FULL;
     let needs_samples = |load: &VolumeLoad| is_short(load) || has_history(load) || may_fill_by_other_files(load);
     let is_wanted = examine != Examine::IfTight || volumes.iter().any(|volume| needs_samples(&volume.load));
-    if is_wanted || host.topics().image.is_some() || volumes.iter_mut().any(|volume| !volume.load.busiest().is_empty()) {
+    if is_wanted || host.topics().image.is_some() || volumes.iter_mut().any(|volume| !volume.load.busiest().is_empty())
+    {
         let topics = host.current_topics();
         add_limits(&mut volumes, host, topics);
         if let Some((image, broker)) = topics.image.as_ref().zip(host.node_id()) {
@@ -95,7 +96,9 @@ let mut volumes = ListedVolume::all(host, context.now, active_quota);
         }
         // A startup may have to be stopped at once, so its verdict waits for no second sample and no leader.
         let may_wait = starting_process(host).is_err();
-        if is_live(context) && (is_wanted || volumes.iter().any(|volume| volume.load.is_served && may_fill(&volume.load))) {
+        if is_live(context)
+            && (is_wanted || volumes.iter().any(|volume| volume.load.is_served && may_fill(&volume.load)))
+        {
             let may_watch = may_wait || has_started || examine == Examine::UntilDecided;
             watch(&mut volumes, if may_watch { examine } else { Examine::Once });
         }
@@ -234,7 +237,8 @@ fn add_limits(volumes: &mut [ListedVolume], host: &Host, topics: &TopicSettings)
         for (partition, replica) in volume.replicas().filter(|(_, replica)| replica.cause != Cause::Move) {
             let topic = partition.topic.as_str();
             replica.limits = *by_topic.entry(topic).or_insert_with(|| limits_of(topic));
-            let is_given_up = || cleaner.died.is_some() || cleaner.given_up.iter().any(|given_up| given_up.partition == *partition);
+            let is_given_up =
+                || cleaner.died.is_some() || cleaner.given_up.iter().any(|given_up| given_up.partition == *partition);
             if is_at_risk
                 && replica.limits.is_some_and(|limits| limits.is_compacted)
                 && (!broker.cleaner_enabled || is_given_up())

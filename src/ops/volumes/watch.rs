@@ -176,7 +176,8 @@ fn written_folders(log_dirs: &[PathBuf]) -> Vec<PathBuf> {
 /// Measures the files of a folder together, so that a rotation is no growth. Returns `None` if none is being written.
 fn folder_sample(dir: PathBuf, now: Timestamp) -> Option<FolderSample> {
     let entries = std::fs::read_dir(&dir).ok()?.flatten().take(MAX_FOLDER_ENTRIES);
-    let files = entries.filter_map(|entry| Some((entry.path(), entry.metadata().ok().filter(std::fs::Metadata::is_file)?)));
+    let files =
+        entries.filter_map(|entry| Some((entry.path(), entry.metadata().ok().filter(std::fs::Metadata::is_file)?)));
     let files: Vec<_> = files.collect();
     let size = |metadata: &std::fs::Metadata| metadata.len().min(metadata.blocks().saturating_mul(512));
     let written = files.iter().filter(|file| file.1.mtime().saturating_mul(1000) >= now.0 - WRITING_MS);

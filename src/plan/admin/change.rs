@@ -89,7 +89,8 @@ impl ChangeRequest {
 
     /// Checks whether a stored plan does what was requested.
     pub(crate) fn is_met_by(&self, plan: &AdminPlan) -> bool {
-        let combines = |all: &[AdminRequest]| matches!(&plan.change, AdminChange::Combined(combined) if combined.meets(all));
+        let combines =
+            |all: &[AdminRequest]| matches!(&plan.change, AdminChange::Combined(combined) if combined.meets(all));
         match self {
             Self::Live(request @ AdminRequest::DeleteTopicRecords { .. }) => combines(std::slice::from_ref(request)),
             Self::Live(request) => matches!(plan.parts(), [only] if request.is_met_by(only)),

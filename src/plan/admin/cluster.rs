@@ -81,7 +81,8 @@ impl ClusterRequest {
     /// Returns the command that plans the change.
     pub(crate) fn command_line(&self) -> CommandLine {
         let elect = |partitions: &[TopicPartition]| {
-            CommandLine::elect().each(partitions, |line, partition| line.partition(shell::name_argument(&partition.to_string())))
+            CommandLine::elect()
+                .each(partitions, |line, partition| line.partition(shell::name_argument(&partition.to_string())))
         };
         match self {
             Self::Elect(partitions) => elect(partitions).build(),
@@ -93,9 +94,10 @@ impl ClusterRequest {
                 .reset()
                 .build(),
             Self::KeepConfigs(topic) => CommandLine::retention().topic(shell::name_argument(topic)).keep().build(),
-            Self::KeepTopics(topics) => {
-                CommandLine::retention().each(topics, |line, topic| line.topic(shell::name_argument(topic))).keep().build()
-            }
+            Self::KeepTopics(topics) => CommandLine::retention()
+                .each(topics, |line, topic| line.topic(shell::name_argument(topic)))
+                .keep()
+                .build(),
             Self::KeepQuota(client) => CommandLine::quota().each(client, Builder::<Quota>::client_id).keep().build(),
             Self::CancelReassignments(partitions) => {
                 CommandLine::replicas().each(partitions, Builder::<Replicas>::cancel_reassignment).build()

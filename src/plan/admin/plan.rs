@@ -373,7 +373,9 @@ impl LivePlan {
                 );
                 format!("kafka-configs.sh {options} --alter {entity} {change}")
             }
-            LiveAction::AbortTransaction(transaction) => kafka_abort_command(options, &transaction.partition, transaction.start_offset),
+            LiveAction::AbortTransaction(transaction) => {
+                kafka_abort_command(options, &transaction.partition, transaction.start_offset)
+            }
             LiveAction::Balance(moves) => moves.kafka_command(options),
             LiveAction::Cordon { broker, value, .. } => {
                 let change = value.as_ref().map_or_else(

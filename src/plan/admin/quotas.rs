@@ -113,7 +113,8 @@ impl ProducerQuotas {
     /// Returns every quota that applies to some producer with this client id, or to any producer without `client_id`.
     pub(crate) fn applying(&self, client_id: Option<&str>) -> Vec<(&QuotaLevel, u64)> {
         let all = self.0.iter().map(|(level, rate)| (level, *rate));
-        all.filter(|quota| self.winner(quota.0.name(USER), client_id.or(quota.0.name(CLIENT_ID))) == Some(*quota)).collect()
+        all.filter(|quota| self.winner(quota.0.name(USER), client_id.or(quota.0.name(CLIENT_ID))) == Some(*quota))
+            .collect()
     }
 
     /// Returns the highest rate at which any producer may write, or `None` if some have no limit.
@@ -154,7 +155,8 @@ mod tests {
             (vec![(USER, Some("u"), 9)], false),
             (vec![(USER, Some("u"), 1)], true),
         ] {
-            let quotas = ProducerQuotas(levels.iter().map(|level| (QuotaLevel::new([(level.0, level.1)]), level.2)).collect());
+            let quotas =
+                ProducerQuotas(levels.iter().map(|level| (QuotaLevel::new([(level.0, level.1)]), level.2)).collect());
             assert_eq!(quotas.lacks_only_a_default(|rate| rate < 5), is_due, "{levels:?}");
         }
     }

@@ -115,7 +115,11 @@ impl DeletionTimes {
         let is_gone = |entry: &&(Timestamp, u64)| gone_at(entry.0).is_some_and(|gone| gone <= sample.at);
         let freed = times.iter().rfind(is_gone).map_or(0, |entry| entry.1.min(deleted));
         let last = times.iter().find(|entry| entry.1 >= deleted);
-        let pending = if deleted > freed { last.map(|entry| PendingBytes { bytes: deleted - freed, until: gone_at(entry.0) }) } else { None };
+        let pending = if deleted > freed {
+            last.map(|entry| PendingBytes { bytes: deleted - freed, until: gone_at(entry.0) })
+        } else {
+            None
+        };
         let reason = if of.records > 0 && of.now > Some(of.before) {
             NothingFreed::Refilled
         } else if checked_by.is_none_or(|deadline| sample.at < deadline) {

@@ -80,7 +80,8 @@ impl Candidates<'_> {
                 u64::MAX
             }
             CleanupGoal::Strays => {
-                let is_stray = |files: &StaleFiles| files.kind == UsageKind::StrayDirs && files.proof == StaleProof::Proved;
+                let is_stray =
+                    |files: &StaleFiles| files.kind == UsageKind::StrayDirs && files.proof == StaleProof::Proved;
                 let strays = self.stale.iter().enumerate().filter(|(_, files)| is_stray(files));
                 marks.stale = strays.map(|(at, _)| at).collect();
                 0

@@ -252,7 +252,8 @@ pub(super) fn missing_for_copy(
     let copies = logs.iter().map(|log| runs(log).copies).fold(CleanerCopies::default(), CleanerCopies::and);
     let needed = logs.iter().map(|log| copies.space(log, delay)).max().unwrap_or(0);
     // A run that is under way has written some of its copy.
-    let written = logs.iter().flat_map(|log| &log.facts.leftovers).filter(|file| file.kind != StaleSegmentKind::Deleted);
+    let written =
+        logs.iter().flat_map(|log| &log.facts.leftovers).filter(|file| file.kind != StaleSegmentKind::Deleted);
     needed.saturating_sub(free).saturating_sub(written.map(|file| file.allocated).sum())
 }
 

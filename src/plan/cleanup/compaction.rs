@@ -148,7 +148,8 @@ pub(crate) fn finishing_step(base_offset: Offset) -> Step {
 impl PartitionPlan {
     /// Checks whether a cleanup compacts this partition.
     pub(crate) fn is_compaction(&self) -> bool {
-        self.config.compact && matches!(&self.verdict, Verdict::Delete(deletion) if deletion.cost == DeletionCost::PastRetention)
+        self.config.compact
+            && matches!(&self.verdict, Verdict::Delete(deletion) if deletion.cost == DeletionCost::PastRetention)
     }
 
     /// Returns the segments that its compaction rewrites, oldest first.

@@ -51,7 +51,9 @@ impl Candidates<'_> {
                 continue;
             }
             let (taken, offered) = counts.get(&facts.log_dir.join(&facts.dir_name)).copied().unwrap_or((0, 0));
-            for (index, segment) in facts.segments.iter().enumerate().skip(taken).filter(|(_, segment)| segment.bytes > 0) {
+            for (index, segment) in
+                facts.segments.iter().enumerate().skip(taken).filter(|(_, segment)| segment.bytes > 0)
+            {
                 let obstacle = match () {
                     () if limits.may_be_tiered() => Obstacle::Tiered,
                     () if is_protected(facts, limits) => Obstacle::Protected,

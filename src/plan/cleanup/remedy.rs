@@ -370,8 +370,10 @@ impl Fit {
     pub(crate) fn request(&self) -> Option<ChangeRequest> {
         let topics = self.shortened().map(|(topic, seconds)| {
             let mut set = vec![("retention.ms".to_owned(), seconds.saturating_mul(1000).to_string())];
-            let smaller =
-                self.segment_bytes.map(|bytes| bytes.max(topic.min_segment_bytes)).filter(|bytes| *bytes < topic.segment_bytes);
+            let smaller = self
+                .segment_bytes
+                .map(|bytes| bytes.max(topic.min_segment_bytes))
+                .filter(|bytes| *bytes < topic.segment_bytes);
             set.extend(smaller.map(|bytes| ("segment.bytes".to_owned(), bytes.to_string())));
             (topic.name.clone(), set)
         });

@@ -103,7 +103,8 @@ impl ServedVolume<'_> {
         }
         ways.extend(rows(&|topic| self.retention(topic, amount)));
         ways.extend(rows(&|topic| self.deleted_records(topic, amount)));
-        let is_spared = |remedy: &Remedy| choices.is_lossless || remedy.topic().is_some_and(|topic| choices.spares(topic));
+        let is_spared =
+            |remedy: &Remedy| choices.is_lossless || remedy.topic().is_some_and(|topic| choices.spares(topic));
         ways.retain(|remedy| !(remedy.loses_records() && is_spared(remedy)));
 
         let worth = budget.least_step().min(asked.unwrap_or_else(|| list.needed()).saturating_sub(pending));
@@ -290,7 +291,10 @@ impl ServedVolume<'_> {
     fn deleted_by(&self, logs: &[&RetainedLog], limit: Option<u64>) -> u64 {
         let limits = WhatIf { retention_ms: None, retention_bytes: limit.and_then(|bytes| i64::try_from(bytes).ok()) };
         let judged = logs.iter().map(|log| plan_retention(&log.facts, &log.limits.what_if(limits), self.host.now));
-        judged.zip(logs).map(|(retention, log)| retention.totals.delete.bytes.saturating_sub((self.held)(log, retention.deleted()))).sum()
+        judged
+            .zip(logs)
+            .map(|(retention, log)| retention.totals.delete.bytes.saturating_sub((self.held)(log, retention.deleted())))
+            .sum()
     }
 
     /// Returns the highest size limit, in whole MiB, that frees `amount` more bytes, or else as many as any limit does.
@@ -394,7 +398,8 @@ impl ServedVolume<'_> {
 
     /// Returns the roll of the active segments that hold most of their log, if Kafka can shrink them once closed.
     fn roll(&self, of: &TopicLogs<'_>, least: u64, floods: bool) -> Option<Remedy> {
-        let logs = of.logs.iter().filter(|log| log.limits.segment_ms > ROLL_MS && !(floods && is_past_segment_size(log)));
+        let logs =
+            of.logs.iter().filter(|log| log.limits.segment_ms > ROLL_MS && !(floods && is_past_segment_size(log)));
         let oversized = oversized_segments(of.logs.iter().copied(), self.pressure.space.total);
         let segment_bytes = oversized.first().map(|topic| topic.segment_bytes);
 
@@ -471,12 +476,14 @@ impl ServedVolume<'_> {
         let moves = Balance::plan(&loads, DEFAULT_TOLERANCE).moves;
         // That command does not know how the volumes grow.
         for volume in self.volumes {
-            let arriving: u64 = moves.iter().filter(|planned| volume.holds(&planned.to)).map(|planned| planned.bytes).sum();
+            let arriving: u64 =
+                moves.iter().filter(|planned| volume.holds(&planned.to)).map(|planned| planned.bytes).sum();
             if arriving > VolumeBudget::of(volume).move_room() {
                 return None;
             }
         }
-        let leaving = moves.iter().filter(|planned| self.pressure.holds(&planned.from) && !self.pressure.holds(&planned.to));
+        let leaving =
+            moves.iter().filter(|planned| self.pressure.holds(&planned.from) && !self.pressure.holds(&planned.to));
         let leaving: BTreeSet<_> = leaving.map(|planned| &planned.partition).collect();
         let logs = self.logs(LogRole::Current).filter(|log| leaving.contains(&log.facts.topic_partition));
         let freed = logs.map(|log| self.unheld(log)).sum();

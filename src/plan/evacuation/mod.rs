@@ -58,7 +58,8 @@ pub(crate) fn is_copy(source: &[FileStamp], copy: &[FileStamp]) -> bool {
     let is_copied = |file: &FileStamp| {
         let map = || find(copy, &format!("{}{MAP_SUFFIX}", file.name));
         find(copy, &file.name).is_some_and(|copied| {
-            (copied.len, copied.mtime_ns) == (file.len, file.mtime_ns) || map().is_some_and(|map| map.mtime_ns == file.mtime_ns)
+            (copied.len, copied.mtime_ns) == (file.len, file.mtime_ns)
+                || map().is_some_and(|map| map.mtime_ns == file.mtime_ns)
         })
     };
     segments(source).count() == segments(copy).count() && segments(source).all(is_copied)

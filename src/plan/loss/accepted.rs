@@ -142,7 +142,8 @@ impl RecoveryPlan {
     /// Checks whether this plan records that losses are accepted.
     pub(crate) fn accepts_losses(&self) -> bool {
         let mut repairs = self.log_dirs.iter().flat_map(|dir| &dir.mends);
-        self.undoes.is_none() && repairs.any(|repair| matches!(repair, Repair::Write { file, .. } if file == ACCEPTED_LOSSES))
+        self.undoes.is_none()
+            && repairs.any(|repair| matches!(repair, Repair::Write { file, .. } if file == ACCEPTED_LOSSES))
     }
 }
 

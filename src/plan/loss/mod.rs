@@ -426,7 +426,9 @@ impl LossAccount {
 /// Checks whether every offset of a log holds a record, as far as the settings and the scanned segments show.
 pub(crate) fn is_dense(log: &PartitionPlan) -> bool {
     let mut segments = log.segments.iter();
-    !log.config.compact && segments.all(|segment| segment.next_offset.is_none_or(|end| span(segment.base_offset, end) == segment.records))
+    !log.config.compact
+        && segments
+            .all(|segment| segment.next_offset.is_none_or(|end| span(segment.base_offset, end) == segment.records))
 }
 
 /// Returns the number of offsets in `first..end`.

@@ -109,8 +109,10 @@ impl<'a> LogLosses<'a> {
                     let entry = self.range(first, last.plus(1), Cause::Plan, RecordState::Damaged);
                     let ranges = salvage.ranges.iter();
                     let mut ranges = ranges.filter(|range| range.offsets.is_some_and(|[at, _]| at == first));
-                    let entry =
-                        LossEntry { bytes: ranges.next().map_or(0, |range| range.len), ..exact_if(salvage.is_exact, entry) };
+                    let entry = LossEntry {
+                        bytes: ranges.next().map_or(0, |range| range.len),
+                        ..exact_if(salvage.is_exact, entry)
+                    };
                     self.open_at_log_end(entry)
                 });
                 let hidden = salvage.markers().filter_map(|marker| {
@@ -246,7 +248,8 @@ impl<'a> LogLosses<'a> {
             bytes: cuts.map(|cut| cut.lost_bytes).sum(),
             count: Count::at_least(valid.unwrap_or(0)),
             other_copies: self.holders.copies_of_range(),
-            accepted: (log.findings.iter()).any(|finding| has_lost_tail(finding) && finding.severity == Severity::Routine),
+            accepted: (log.findings.iter())
+                .any(|finding| has_lost_tail(finding) && finding.severity == Severity::Routine),
             ..LossEntry::new(&log.dir_name, (first, None), cause, state)
         };
         let Some(first) = first else { return entry };
@@ -259,7 +262,8 @@ impl<'a> LogLosses<'a> {
         let known_end = on_disk.filter(|end| *end >= acknowledged && !ends_in_damage);
         let reached = on_disk.unwrap_or(first).max(acknowledged);
         // An emptied replica ends at offset 0, long before the records that retention has left.
-        let refill = (self.holders.proof).filter(|proof| state == RecordState::Missing && proof.refills(first, acknowledged));
+        let refill =
+            (self.holders.proof).filter(|proof| state == RecordState::Missing && proof.refills(first, acknowledged));
         let kept = refill.map_or(first, |proof| proof.leader_start.clamp(first, reached));
         let count = match known_end {
             Some(end) if self.is_dense() => Count::Exact(span(first, end)),

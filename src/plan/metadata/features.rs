@@ -33,7 +33,8 @@ pub(super) fn choose_levels(
     let release = releases.min();
     let (mut levels, source) = base_levels(node, inputs, records, release)?;
     let had_elr = levels.get(ELR_VERSION).is_some_and(|level| *level > 0);
-    let mut sentences = Vec::from_iter(source.map(|source| format!("The feature levels are lost, so the plan uses {source}.")));
+    let mut sentences =
+        Vec::from_iter(source.map(|source| format!("The feature levels are lost, so the plan uses {source}.")));
     levels.extend(inputs.features.clone());
     for (name, needed, reason) in needs(node, inputs, records, release) {
         let is_possible = supported_levels(release.unwrap_or(node.startup.version), name).contains(&needed);

@@ -158,7 +158,8 @@ impl LocalNode {
             return BTreeSet::new();
         }
         let was_created = |id| records.image.topic_name(id).is_some() || records.deleted_topics.contains(&id);
-        let strays = self.replicas.iter().map(|replica| &replica.facts).filter(|facts| facts.is_stray && !facts.is_empty());
+        let strays =
+            self.replicas.iter().map(|replica| &replica.facts).filter(|facts| facts.is_stray && !facts.is_empty());
         strays.filter(|stray| !was_created(stray.topic_id)).map(|stray| stray.topic.as_str()).collect()
     }
 

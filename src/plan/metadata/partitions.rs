@@ -58,8 +58,9 @@ pub(super) fn topics<'a>(
     // A lost record may have moved a partition to the node that now holds it as a stray.
     let may_have_moved = |replica: &ReplicaFacts| {
         authority == Authority::Dirs
-            && recorded_partition(replica)
-                .is_none_or(|partition| replica.end.highest_epoch > partition.leader_epoch.0 || !assigned.contains(&key(replica)))
+            && recorded_partition(replica).is_none_or(|partition| {
+                replica.end.highest_epoch > partition.leader_epoch.0 || !assigned.contains(&key(replica))
+            })
     };
     let is_wanted = |holder: &Holder<'_>| {
         !records.deleted_topics.contains(&holder.1.topic_id) && (is_assigned(holder) || may_have_moved(holder.1))
@@ -185,8 +186,10 @@ impl Topic<'_> {
         let has_holder_in_sync = in_sync.iter().any(|node| holder(node).is_some());
         let awaited = if has_holder_in_sync { None } else { in_sync.iter().find(|node| !reported.contains(*node)) };
         // The last of equal maxima wins, which is the first replica here.
-        let newest =
-            replicas.iter().rev().max_by_key(|node| holder(node).map(|replica| (replica.end.last_epoch, replica.end.end_offset)));
+        let newest = replicas
+            .iter()
+            .rev()
+            .max_by_key(|node| holder(node).map(|replica| (replica.end.last_epoch, replica.end.end_offset)));
         let leader = awaited.or(newest).copied().unwrap_or(-1);
         let epochs = holders.iter().map(|(_, replica)| replica.end.highest_epoch);
         let epoch = epochs.chain(recorded.map(|partition| partition.leader_epoch.0)).max().unwrap_or(0).max(0);

@@ -119,7 +119,8 @@ impl<'a> Protection<'a> {
         let records = self.records;
         // The configs of a topic can outlive its own record. Those of an older topic with the same name do not apply.
         let is_replaced = topic.recorded.is_none() && records.image.topic(name).is_some();
-        let mut configs: Configs<'a> = if is_replaced { Configs::new() } else { records.image.topic_configs(name).collect() };
+        let mut configs: Configs<'a> =
+            if is_replaced { Configs::new() } else { records.image.topic_configs(name).collect() };
         let given = self.inputs.topic_configs.get(name);
         configs.extend(given.into_iter().flatten().map(|(key, value)| (key.as_str(), value.as_str())));
         let known = if topic.recorded.is_some() {
@@ -164,7 +165,8 @@ impl<'a> Protection<'a> {
         if compacts && !is_given(MIN_LAG) && !COMPACTION_KEYS.iter().all(|key| known_keys.contains(key)) {
             wanted.push((MIN_LAG, FOREVER));
             // Kafka rejects every later change to a topic whose minimum lag exceeds its maximum lag.
-            if configs.contains_key(MAX_LAG) || self.any_default(|config| config.max_compaction_lag_ms.value < i64::MAX) {
+            if configs.contains_key(MAX_LAG) || self.any_default(|config| config.max_compaction_lag_ms.value < i64::MAX)
+            {
                 wanted.push((MAX_LAG, FOREVER));
             }
         }

@@ -20,7 +20,8 @@ pub(super) fn reconcile(
     inputs: &MergeInputs<'_>,
     brokers: &BTreeSet<i32>,
 ) -> Vec<Finding> {
-    let on_disk: BTreeSet<Uuid> = inputs.nodes().flat_map(|node| &node.replicas).map(|replica| replica.topic_id).collect();
+    let on_disk: BTreeSet<Uuid> =
+        inputs.nodes().flat_map(|node| &node.replicas).map(|replica| replica.topic_id).collect();
     let [mut created, mut recreated, mut deleted, mut grown, mut moved] = [const { Vec::<String>::new() }; 5];
     topics.retain(|name, topic| {
         let Some(recorded) = topic.recorded else {

@@ -130,7 +130,7 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
             let at_boot = offline(facts, &dir.path);
             let fixable = if is_log_dir { top_level.as_slice() } else { &[] };
             problems.push(
-            Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, top_level.len(), at_boot))
+                Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, top_level.len(), at_boot))
                     .dir(&dir.path)
                     .file(first.name)
                     .next(next_step(user, &dir.path, &top_level, is_log_dir))
@@ -156,7 +156,7 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
             };
             let fixable = if is_log_dir { refused.as_slice() } else { &[] };
             problems.push(
-            Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, refused.len(), at_boot))
+                Problem::new(FindingCode::WrongOwner, at_boot, text(user, first, refused.len(), at_boot))
                     .dir(&dir.path)
                     .partition(&log.dir_name)
                     .file(first.name)

@@ -107,7 +107,8 @@ fn partitions_in(dir: &LogDirFacts) -> BTreeSet<TopicPartition> {
 /// Gives the `problem` of a checkpoint with a bad sector its fix. `bytes` has zeros where the file cannot be read.
 pub(crate) fn rewrite_unreadable_checkpoint(dir: &LogDirFacts, bytes: &[u8], problem: &mut Problem) {
     let mut checkpoints = dir.checkpoints.iter();
-    let Some(checkpoint) = checkpoints.find(|checkpoint| Some(checkpoint.name) == problem.finding.file.as_deref()) else {
+    let Some(checkpoint) = checkpoints.find(|checkpoint| Some(checkpoint.name) == problem.finding.file.as_deref())
+    else {
         return;
     };
     let here = partitions_in(dir);

@@ -71,7 +71,9 @@ fn progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evac
 
 /// Gives the step for each evacuated log dir in the broker's own paths, which a rule does not know.
 pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, problems: &mut [Problem]) {
-    for problem in problems.iter_mut().filter(|problem| problem.kind == ProblemKind::Evacuation && problem.partition.is_none()) {
+    for problem in
+        problems.iter_mut().filter(|problem| problem.kind == ProblemKind::Evacuation && problem.partition.is_none())
+    {
         let sources = evacuated(facts);
         if let Some(found) = sources.iter().find(|evacuated| Some(&evacuated.source.path) == problem.dir.as_ref()) {
             problem.finding = still_in_use(facts, found, view).finding;
@@ -82,7 +84,8 @@ pub(crate) fn advise_evacuated_in(facts: &StartupFacts, view: &BrokerView, probl
 /// Reports each evacuated log dir that is still in use, and each copy that waits for its salvage.
 pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
     let sources = evacuated(facts);
-    let mut problems: Vec<_> = sources.iter().map(|source| still_in_use(facts, source, &BrokerView::default())).collect();
+    let mut problems: Vec<_> =
+        sources.iter().map(|source| still_in_use(facts, source, &BrokerView::default())).collect();
     for dir in &facts.dirs {
         let has_map = |log: &&PartitionFacts| log.entries.iter().any(|file| file.name.ends_with(MAP_SUFFIX));
         let logs = dir.logs().filter(|log| matches!(log.parsed, DirName::Normal(_)));

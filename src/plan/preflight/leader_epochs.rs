@@ -35,7 +35,9 @@ pub(super) fn leader_epochs(facts: &StartupFacts) -> Vec<Problem> {
                     let problem =
                         unreadable(facts, &dir.path, cause).partition(&log.dir_name).file(LEADER_EPOCH_CHECKPOINT);
                     let file = log.entries.iter().find(|file| file.name == LEADER_EPOCH_CHECKPOINT);
-                    if cause.failure == Some(IoFailure::BAD_SECTOR) && let Some(file) = file {
+                    if cause.failure == Some(IoFailure::BAD_SECTOR)
+                        && let Some(file) = file
+                    {
                         problems.push(with_rebuild(problem, log, (&[], file.len), "has a bad sector"));
                     } else {
                         problems.push(problem);

@@ -20,9 +20,9 @@ pub(crate) fn startup_obstacles(
     let mut obstacles = Vec::new();
     for problems in [access::owner(&facts), space::inodes(&facts), space::blocks(&facts)] {
         for dir in &facts.dirs {
-            let mut fatal = problems
-                .iter()
-                .filter(|problem| problem.finding.severity == Severity::Fatal && problem.dir.as_ref() == Some(&dir.path));
+            let mut fatal = problems.iter().filter(|problem| {
+                problem.finding.severity == Severity::Fatal && problem.dir.as_ref() == Some(&dir.path)
+            });
             let Some(first) = fatal.next() else { continue };
             let others = match fatal.count() {
                 0 => String::new(),

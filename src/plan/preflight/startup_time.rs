@@ -49,13 +49,13 @@ pub(crate) struct StartupTime {
 pub(crate) fn dir_reads(facts: &StartupFacts, unclean: impl Fn(&LogDirFacts) -> bool) -> Vec<DirReads> {
     let dirs = facts.dirs.iter().filter(|dir| dir.has_logs);
     dirs.map(|dir| DirReads {
-    dir: dir.path.clone(),
-    logs: if unclean(dir) {
-    let logs = dir.logs();
-    logs.map(|log| (log.dir_name.clone(), log.scanned().iter().map(|segment| segment.bytes).sum())).collect()
-    } else {
-    Vec::new()
-    },
+        dir: dir.path.clone(),
+        logs: if unclean(dir) {
+            let logs = dir.logs();
+            logs.map(|log| (log.dir_name.clone(), log.scanned().iter().map(|segment| segment.bytes).sum())).collect()
+        } else {
+            Vec::new()
+        },
         count: dir.logs().count() as u64,
     })
     .collect()

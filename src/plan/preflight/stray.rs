@@ -54,10 +54,10 @@ pub(super) fn stray_except(
                 continue;
             };
             let Some(why) = why(facts, image, log, partition) else {
-            continue;
+                continue;
             };
             if skip(log) {
-            continue;
+                continue;
             }
             let is_missing = log.metadata == SmallFile::Missing;
             let at_boot = if is_missing && facts.version < MISSING_ID_IS_STRAY {
@@ -73,7 +73,9 @@ pub(super) fn stray_except(
             } else {
                 image.filter(|image| is_reassigned(image, log, partition)).map(|_| "it was reassigned to other brokers")
             };
-            if at_boot == StartupEffect::MarksStray && let Some(cause) = routine {
+            if at_boot == StartupEffect::MarksStray
+                && let Some(cause) = routine
+            {
                 let text = format!("Kafka will rename the directory to -stray, because {cause}.");
                 let note = Problem::new(FindingCode::StrayPartition, StartupEffect::Nothing, text);
                 problems.push(note.dir(&dir.path).partition(&log.dir_name));
@@ -122,9 +124,9 @@ fn is_reassigned(image: &MetadataImage, log: &PartitionFacts, partition: &TopicP
         return false;
     };
     log.topic_id().and_then(|id| image.topic_name(id)) == Some(partition.topic.as_str())
-        && image
-            .partition(partition)
-            .is_some_and(|state| !state.isr.is_empty() && epochs.last().map_or(0, |last| last.epoch.0) < state.leader_epoch.0)
+        && image.partition(partition).is_some_and(|state| {
+            !state.isr.is_empty() && epochs.last().map_or(0, |last| last.epoch.0) < state.leader_epoch.0
+        })
 }
 
 /// Checks whether the partition was created during this check, and so after the metadata was read.

@@ -48,8 +48,8 @@ impl Recovery {
         state.log_end_offset = Some(log_end);
         self.truncate(state, &mut producers, Ends { log_start, log_end })?;
         self.check_high_watermark(state, log_end);
-        let is_cut =
-            state.log_end_offset < Some(log_end) || state.findings.iter().any(|finding| finding.severity == Severity::Loss);
+        let is_cut = state.log_end_offset < Some(log_end)
+            || state.findings.iter().any(|finding| finding.severity == Severity::Loss);
         if is_cut && let Some(open) = producers.state.first_undecided_offset() {
             state.findings.push(findings::open_at_cut(open));
         }

@@ -77,12 +77,12 @@ impl Recovery {
         let aborted = self.apply_events(state, &mut producers, scan, segment)?;
         let skips_epochs = self.is_kafka_2() && matches!(state.phase, Phase::Load(_));
         if !skips_epochs {
-        for entry in &scan.epochs {
-            let known = state.epochs.latest();
-            if known < Some(entry.epoch) {
-                Arc::make_mut(&mut state.epochs).on_recovered_batch(*entry);
-            }
-            state.adds_epochs |= state.epochs.latest() != known;
+            for entry in &scan.epochs {
+                let known = state.epochs.latest();
+                if known < Some(entry.epoch) {
+                    Arc::make_mut(&mut state.epochs).on_recovered_batch(*entry);
+                }
+                state.adds_epochs |= state.epochs.latest() != known;
             }
         }
         state.note_scan(scan);

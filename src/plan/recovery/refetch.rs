@@ -57,7 +57,8 @@ impl Recovery {
 
     /// Checks whether the replica is undamaged, and its leader is proved to have all of it.
     fn is_redundant(&self) -> bool {
-        self.state.loss.reasons.is_empty() && self.proof.zip(self.state.log_end_offset).is_some_and(|(proof, end)| proof.covers(end))
+        self.state.loss.reasons.is_empty()
+            && self.proof.zip(self.state.log_end_offset).is_some_and(|(proof, end)| proof.covers(end))
     }
 
     /// Returns whether `partition.metadata` exists but is malformed.

@@ -156,7 +156,9 @@ mod tests {
     /// Reads one in ten batches of the `offsets`.
     fn read(offsets: Range<u64>, key_at: &dyn Fn(u64) -> u64) -> Vec<SampledRecord> {
         let chosen = offsets.filter(|offset| random(u64::MAX - offset / BATCH).is_multiple_of(10));
-        chosen.map(|offset| SampledRecord { key_hash: key_at(offset), bytes: float(RECORD), place: offset / BATCH }).collect()
+        chosen
+            .map(|offset| SampledRecord { key_hash: key_at(offset), bytes: float(RECORD), place: offset / BATCH })
+            .collect()
     }
 
     /// Judges a log whose first `cleaned` records have keys of their own. The cleaner's history shows `lasting`.

@@ -51,7 +51,9 @@ impl Passes<'_> {
             return victims;
         }
         let first = victims.count();
-        if !self.is_compacted_first && let Some(mut budget) = self.budget(first) {
+        if !self.is_compacted_first
+            && let Some(mut budget) = self.budget(first)
+        {
             victims.over_size = self.take(first, |index| {
                 let bytes = self.bytes(index);
                 budget -= bytes;

@@ -48,7 +48,8 @@ pub(crate) fn oversized_segments<'a>(
         topics.entry(&log.facts.topic_partition.topic).or_default().push(log);
     }
     let oversized = topics.into_iter().filter_map(|(topic, logs)| {
-        let active_bytes: u64 = logs.iter().filter_map(|log| log.facts.segments.last()).map(|segment| segment.allocated).sum();
+        let active_bytes: u64 =
+            logs.iter().filter_map(|log| log.facts.segments.last()).map(|segment| segment.allocated).sum();
         let config = &logs.first()?.config;
         let current = u64::try_from(config.segment_bytes.value).ok()?;
         let segment_bytes = fitting_segment_bytes(volume_bytes, logs.len() as u64, current, config.min_segment_bytes)?;

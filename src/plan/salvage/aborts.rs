@@ -41,7 +41,8 @@ impl Aborts {
     /// Adds the transactions that are open before the first batch that is read.
     pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
         self.open.extend(entries.iter().map(|entry| {
-            let open = Transaction { producer_id: entry.producer_id, after: None, first: entry.current_txn_first_offset };
+            let open =
+                Transaction { producer_id: entry.producer_id, after: None, first: entry.current_txn_first_offset };
             (entry.producer_id, open)
         }));
     }

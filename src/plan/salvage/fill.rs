@@ -78,7 +78,9 @@ impl Gap {
 
     fn empty_header(&self, log: &SegmentContext, offset: Offset) -> BatchHeader {
         let [before, after] = self.epochs;
-        let fits = |epoch: &LeaderEpoch| before.is_none_or(|before| before <= *epoch) && after.is_none_or(|after| *epoch <= after);
+        let fits = |epoch: &LeaderEpoch| {
+            before.is_none_or(|before| before <= *epoch) && after.is_none_or(|after| *epoch <= after)
+        };
         let listed = log.epoch_at(offset).map(|entry| entry.epoch).filter(fits);
         BatchHeader {
             base_offset: offset,

@@ -100,7 +100,8 @@ fn loss_effects(lost: &[[Offset; 2]], effects: &Effects<'_>) -> Vec<String> {
 
 fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
     let size = size_text(range.len);
-    let place = range.offsets.map_or("between two batches".to_owned(), |offsets| format!("at {}", offsets_text(offsets)));
+    let place =
+        range.offsets.map_or("between two batches".to_owned(), |offsets| format!("at {}", offsets_text(offsets)));
     let lost = range.lost(salvage.log_start);
     let text = match &range.repair {
         RangeRepair::Copy { donor, .. } => format!("Copies the batches {place} from {donor}."),

@@ -150,7 +150,8 @@ impl Transactions {
     /// skip the producer's later records.
     fn listed_aborts(&self, evidence: &Evidence<'_>) -> BTreeMap<Offset, RestoredMarker> {
         let crossings = self.crossings.iter();
-        let states: BTreeMap<_, _> = crossings.map(|crossing| ((crossing.producer_id, crossing.gaps.start), crossing.before)).collect();
+        let states: BTreeMap<_, _> =
+            crossings.map(|crossing| ((crossing.producer_id, crossing.gaps.start), crossing.before)).collect();
         let entries = evidence.indexes.values().flat_map(|index| &index.entries);
         let lost = entries.filter_map(|entry| {
             let id = entry.producer_id;
@@ -228,7 +229,8 @@ impl Transactions {
             return Fate::Continues;
         }
         let is_not_aborted = covering.is_none()
-            && gaps.all(|gap| !gap.may_lack_segment && complete.get(&gap.segment).is_some_and(|until| gap.last < *until));
+            && gaps
+                .all(|gap| !gap.may_lack_segment && complete.get(&gap.segment).is_some_and(|until| gap.last < *until));
         if is_not_aborted && ended_by.is_none() && crossing.commits_later {
             return Fate::Continues;
         }

@@ -102,10 +102,12 @@ impl Pressure {
         }
         let mut topics = self.projection.large_topics(&TopicChoices::new());
         topics.retain(|topic| topic.is_chosen);
-        (topics.iter().map(|topic| topic.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR).then(|| OrdinaryGrowth {
-            at: self.at,
-            kept: topics.into_iter().map(|topic| (topic.name, topic.before.min(topic.age))).collect(),
-            fit: self.projection.fit(&TopicChoices::new(), None).filter(|fit| fit.is_proportionate),
+        (topics.iter().map(|topic| topic.bytes).sum::<u64>() >= self.space.used() / CAUSE_DIVISOR).then(|| {
+            OrdinaryGrowth {
+                at: self.at,
+                kept: topics.into_iter().map(|topic| (topic.name, topic.before.min(topic.age))).collect(),
+                fit: self.projection.fit(&TopicChoices::new(), None).filter(|fit| fit.is_proportionate),
+            }
         })
     }
 }
@@ -190,7 +192,8 @@ impl Layout {
                 too_long = share;
             }
         }
-        if asked.is_none() && let Some(shared) = self.share_of_all_brokers(&fit)
+        if asked.is_none()
+            && let Some(shared) = self.share_of_all_brokers(&fit)
             && shared <= enough * f64::from(MAX_SHARED_FACTOR)
         {
             // Each host tries the same shares, so different estimates of the rates rarely give different limits.
@@ -229,7 +232,8 @@ impl Projection {
 
     fn smaller_segments(&self, topics: &[FitTopic]) -> Option<u64> {
         let chosen = || topics.iter().filter(|topic| topic.is_chosen);
-        let active: u64 = chosen().map(|topic| topic.segment_bytes.saturating_mul(topic.partitions).min(topic.level)).sum();
+        let active: u64 =
+            chosen().map(|topic| topic.segment_bytes.saturating_mul(topic.partitions).min(topic.level)).sum();
         if active <= self.capacity / SEGMENTS_DIVISOR {
             return None;
         }
@@ -239,7 +243,8 @@ impl Projection {
     }
 
     fn large_topics(&self, choices: &TopicChoices) -> Vec<FitTopic> {
-        let mut topics: Vec<FitTopic> = self.sources.iter().filter_map(|source| FitTopic::of(source, choices)).collect();
+        let mut topics: Vec<FitTopic> =
+            self.sources.iter().filter_map(|source| FitTopic::of(source, choices)).collect();
         topics.dedup_by(|a, b| a.name == b.name);
         topics.order_by_key(|topic| Reverse(topic.level));
         let largest = topics.iter().find(|topic| topic.protection.is_none()).or(topics.first());

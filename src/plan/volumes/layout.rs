@@ -260,7 +260,8 @@ impl Layout {
     pub(crate) fn end_paused_floods(&mut self) {
         for topic in self.floods.clone() {
             let continues = self.volumes.iter().any(|volume| volume.is_flooded_by(&topic));
-            let mut sources: Vec<_> = self.sources_mut().filter(|source| source.cause.topic() == Some(&topic)).collect();
+            let mut sources: Vec<_> =
+                self.sources_mut().filter(|source| source.cause.topic() == Some(&topic)).collect();
             sources.order_by(|a, b| b.rate.sustained().total_cmp(&a.rate.sustained()));
             if continues && sources.first().is_none_or(|fastest| fastest.if_ended.is_none()) {
                 continue;

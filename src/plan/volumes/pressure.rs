@@ -136,7 +136,11 @@ impl Pressure {
         let projection = Projection::of(load);
         let forecast = projection.forecast(&Change::default());
         let limits = load.replicas().filter_map(|replica| replica.limits?.bytes).fold(0, u64::saturating_add);
-        let slowed = projection.sources.iter().filter(|source| source.before_quota.is_some()).filter_map(|source| source.cause.topic());
+        let slowed = projection
+            .sources
+            .iter()
+            .filter(|source| source.before_quota.is_some())
+            .filter_map(|source| source.cause.topic());
         let limited_at = load.replicas().filter_map(|replica| load.limited.get(replica.cause.topic()?)).flatten();
         Self {
             dirs: load.dirs.clone(),
@@ -222,14 +226,18 @@ impl Pressure {
     /// topic whose segments are only deleted later.
     pub(crate) fn fastest(&self) -> Option<&Share> {
         self.time_left()?;
-        let first = self.shares.iter().rev().filter(|share| share.bytes_per_s > 0).max_by_key(|share| share.until_full)?;
+        let first =
+            self.shares.iter().rev().filter(|share| share.bytes_per_s > 0).max_by_key(|share| share.until_full)?;
         if !matches!(first.cause, Cause::Topic(_)) {
             return Some(first);
         }
         let is_uncleaned =
             |share: &&Share| matches!(share.cause, Cause::DeadCleaner(_)) && share.until_full > first.until_full / 4;
-        let unbounded =
-            self.flood().map(|flood| flood.1).filter(|share| share.bytes_per_s > 0).or(self.shares.iter().find(is_uncleaned));
+        let unbounded = self
+            .flood()
+            .map(|flood| flood.1)
+            .filter(|share| share.bytes_per_s > 0)
+            .or(self.shares.iter().find(is_uncleaned));
         Some(unbounded.unwrap_or(first))
     }
 
@@ -244,10 +252,9 @@ impl Pressure {
     /// hold a quarter of the used space each, or half of it together.
     pub(crate) fn growers(&self) -> Vec<String> {
         let used = self.space.used();
-        let grown = self
-            .shares
-            .iter()
-            .filter(|share| share.growth().min(share.bytes) > (self.space.total / MIN_FLOOD_DIVISOR).max(share.bytes / 2));
+        let grown = self.shares.iter().filter(|share| {
+            share.growth().min(share.bytes) > (self.space.total / MIN_FLOOD_DIVISOR).max(share.bytes / 2)
+        });
         let is_joint = grown.clone().map(|share| share.bytes).sum::<u64>() > used / 2;
         let mut grown: Vec<_> = grown.filter(|share| is_joint || share.bytes > used / 4).collect();
         grown.order_by_key(|share| Reverse(share.growth()));
@@ -297,7 +304,8 @@ impl Pressure {
 }
 
 fn shares(load: &VolumeLoad, projection: &Projection, full_in: Option<u64>) -> Vec<Share> {
-    let stale = Share { bytes: load.replicas().map(|replica| replica.stale_bytes).sum(), ..Share::new(Cause::StaleFiles) };
+    let stale =
+        Share { bytes: load.replicas().map(|replica| replica.stale_bytes).sum(), ..Share::new(Cause::StaleFiles) };
     let mut by_cause = BTreeMap::from([(&Cause::StaleFiles, stale)]);
     for replica in load.replicas() {
         let share = by_cause.entry(&replica.cause).or_insert_with(|| Share::new(replica.cause.clone()));

@@ -116,8 +116,9 @@ impl Projection {
         let files: Vec<_> = files.iter().map(|other| Source::new(other.0.clone(), Rate::current(&other.1))).collect();
         let named: f64 = files.iter().map(|source| source.rate.bytes_per_s).sum();
         let unexplained = rest.first().map(|other| Rate::current(&other.1));
-        let new_rate =
-            whole(sources.iter().map(|source| &source.rate).chain(&unexplained).map(|rate| rate.newer_than(NEW_WRITES)).sum());
+        let new_rate = whole(
+            sources.iter().map(|source| &source.rate).chain(&unexplained).map(|rate| rate.newer_than(NEW_WRITES)).sum(),
+        );
         // The rest includes the named files, so only one of the two counts.
         match rest.first().map(|other| Rate::persistent(&other.1)).filter(|rate| rate.bytes_per_s > 2.0 * named) {
             Some(rate) => sources.push(Source::new(Cause::Unexplained, rate)),
@@ -174,7 +175,8 @@ impl Projection {
     pub(super) fn view(&self) -> f64 {
         let rates = self.sources.iter().map(|source| source.rate.sustained());
         let least = (rates.clone().sum::<f64>() * MINOR_SHARE).min(rates.fold(0.0, f64::max));
-        let is_major = |source: &&Source| source.rate.sustained() >= least || source.bytes() > MINOR_SHARE * float(self.used);
+        let is_major =
+            |source: &&Source| source.rate.sustained() >= least || source.bytes() > MINOR_SHARE * float(self.used);
         let major = self.sources.iter().filter(is_major);
         major.map(|source| source.rate.horizon(Reach::Proved)).fold(HOUR, f64::max).min(MAX_VIEW)
     }
@@ -263,8 +265,8 @@ fn changed(limits: SizeLimits, new: WhatIf) -> SizeLimits {
         return limits;
     }
     let limit = |new: Option<i64>, old: Option<u64>| match new {
-    Some(new) if limits.is_tiered => u64::try_from(new).into_iter().chain(old).min(),
-    Some(new) => u64::try_from(new).ok(),
+        Some(new) if limits.is_tiered => u64::try_from(new).into_iter().chain(old).min(),
+        Some(new) => u64::try_from(new).ok(),
         None => old,
     };
     SizeLimits { ms: limit(new.retention_ms, limits.ms), bytes: limit(new.retention_bytes, limits.bytes), ..limits }

@@ -272,7 +272,8 @@ fn without_backlog(trace: &Trace, ages: Range<f64>) -> f64 {
     if own <= usual || ages.end - ages.start > MAX_FLUSH {
         return own;
     }
-    let earlier = trace.intervals().map(|interval| interval.0.end - ages.end).take_while(|seconds| *seconds <= MAX_BACKLOG);
+    let earlier =
+        trace.intervals().map(|interval| interval.0.end - ages.end).take_while(|seconds| *seconds <= MAX_BACKLOG);
     let missing = |seconds: f64| (usual - trace.rate(ages.end..ages.end + seconds)) * seconds;
     let backlog = earlier.filter(|seconds| *seconds > 0.0).map(missing).fold(0.0, f64::max);
     let risen = (own - usual) * (ages.end - ages.start);

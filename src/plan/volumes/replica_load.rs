@@ -168,9 +168,16 @@ impl VolumeLoad {
     fn recently_written(&mut self) -> Vec<&mut ReplicaLoad> {
         let at = self.measured_at();
         let recent = |replica: &ReplicaLoad| -> u64 {
-            replica.segments.iter().rev().take_while(|segment| age(segment.written_at, at) < DAY).map(|segment| segment.bytes).sum()
+            replica
+                .segments
+                .iter()
+                .rev()
+                .take_while(|segment| age(segment.written_at, at) < DAY)
+                .map(|segment| segment.bytes)
+                .sum()
         };
-        let mut all: Vec<_> = self.replicas_mut().map(|replica| (recent(replica), replica)).filter(|pair| pair.0 > 0).collect();
+        let mut all: Vec<_> =
+            self.replicas_mut().map(|replica| (recent(replica), replica)).filter(|pair| pair.0 > 0).collect();
         all.order_by_key(|pair| std::cmp::Reverse(pair.0));
         all.into_iter().map(|pair| pair.1).collect()
     }
@@ -302,7 +309,8 @@ impl ReplicaLoad {
             return false;
         };
         let due = now.0.saturating_sub_unsigned(limits.delay_ms.saturating_mul(2));
-        let settled = || later.iter().filter(|segment| segment.written_at.0 < due).map(|segment| segment.bytes).sum::<u64>();
+        let settled =
+            || later.iter().filter(|segment| segment.written_at.0 < due).map(|segment| segment.bytes).sum::<u64>();
         limits.ms.is_some_and(|ms| first.bytes > 0 && first.written_at.0.saturating_add_unsigned(ms) < due)
             || limits.bytes.is_some_and(|bytes| settled() > bytes)
     }
@@ -360,14 +368,16 @@ impl ReplicaLoad {
         let Some((active, closed)) = self.segments.split_last() else { return Vec::new() };
         let first = self.samples.first().unwrap_or(active);
         let is_compacted = self.limits.is_some_and(|limits| limits.is_compacted);
-        let previous = closed.last().filter(|segment| !is_compacted && age(segment.written_at, active.written_at) < HOUR);
+        let previous =
+            closed.last().filter(|segment| !is_compacted && age(segment.written_at, active.written_at) < HOUR);
         let mut samples = Vec::new();
         for segment in previous.into_iter().chain([active]).filter(|segment| segment.base_offset <= first.base_offset) {
             let earlier = sizes(*segment).into_iter().rev();
             samples.extend(earlier.map(|(written_at, bytes)| SegmentTimes { bytes, written_at, ..*segment }));
         }
         samples.retain(|sample| {
-            sample.written_at < first.written_at && (sample.base_offset, sample.bytes) < (first.base_offset, first.bytes)
+            sample.written_at < first.written_at
+                && (sample.base_offset, sample.bytes) < (first.base_offset, first.bytes)
         });
         samples
     }
@@ -438,7 +448,8 @@ impl ReplicaLoad {
         let took = age(self.begun.unwrap_or(first.written_at), self.written_at()?);
         let is_late = tail_lag.is_some_and(|lag| lag > MAX_LAG);
         let is_copy = is_late || lag - tail_lag.unwrap_or(0.0) > (took / 4.0).clamp(2.0 * MIN_PERIOD, MAX_LAG);
-        let begun = Some(head.oldest).filter(|oldest| *oldest < head.newest.unwrap_or(first.written_at).min(first.written_at));
+        let begun =
+            Some(head.oldest).filter(|oldest| *oldest < head.newest.unwrap_or(first.written_at).min(first.written_at));
         if !is_copy {
             // A startup deletes the snapshot that showed when the oldest segment began.
             let shift = head.newest.map_or(0, |newest| first.written_at.0.saturating_sub(newest.0).max(0));
@@ -457,7 +468,8 @@ impl ReplicaLoad {
         let known: Vec<_> = earlier.filter_map(newest).chain(tail).collect();
         for (&(from, start), &(to, end)) in known.iter().zip(known.iter().skip(1).chain(known.last())) {
             // Segments that came after the copy have their own times.
-            let is_original = self.segments.get(from).is_some_and(|segment| age(start, segment.written_at) < MIN_PERIOD);
+            let is_original =
+                self.segments.get(from).is_some_and(|segment| age(start, segment.written_at) < MIN_PERIOD);
             if is_original && !is_late {
                 continue;
             }
@@ -488,10 +500,13 @@ impl ReplicaLoad {
                 pauses.push((pause, index + 1));
             }
         }
-        let latest =
-            pauses.first().filter(|pause| self.segments.get(pause.1).is_some_and(|segment| age(segment.written_at, now) < MAX_LAG));
-        let longest =
-            pauses.iter().filter(|pause| pause.0 > MAX_LAG && Some(*pause) != latest).max_by(|a, b| a.0.total_cmp(&b.0));
+        let latest = pauses
+            .first()
+            .filter(|pause| self.segments.get(pause.1).is_some_and(|segment| age(segment.written_at, now) < MAX_LAG));
+        let longest = pauses
+            .iter()
+            .filter(|pause| pause.0 > MAX_LAG && Some(*pause) != latest)
+            .max_by(|a, b| a.0.total_cmp(&b.0));
         for &(pause, first) in latest.into_iter().chain(longest) {
             self.date_catch_up(first, pause, read);
         }

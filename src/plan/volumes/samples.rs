@@ -82,7 +82,11 @@ impl VolumeSamples {
             push(&mut log.active, active, |sample| sample.written_at);
             replica.samples.clone_from(&log.active);
             // A limit that was just lowered leaves overdue segments too, but only until the next retention check.
-            let first = if replica.is_overdue(now) { replica.segments.first().map(|segment| segment.base_offset) } else { None };
+            let first = if replica.is_overdue(now) {
+                replica.segments.first().map(|segment| segment.base_offset)
+            } else {
+                None
+            };
             log.overdue = first.map(|first| log.overdue.filter(|overdue| overdue.0 == first).unwrap_or((first, now)));
             let grace = replica.limits.map_or(0.0, |limits| float(limits.delay_ms) / 500.0).max(MAX_RECENT);
             replica.is_blocked = log.overdue.is_some_and(|overdue| age(overdue.1, now) > grace);

@@ -155,8 +155,9 @@ impl Layout {
             Horizon::Rescue(_) => {
                 // It can use another percent if the settings, and so the growth, of all topics are known.
                 let mut sources = self.volumes.iter().flat_map(|volume| &volume.sources);
-                let is_unknown =
-                    |source: &Source| source.cause.topic().is_some() && !source.limits.deletes && !source.limits.is_compacted;
+                let is_unknown = |source: &Source| {
+                    source.cause.topic().is_some() && !source.limits.deletes && !source.limits.is_compacted
+                };
                 let goal = if sources.any(is_unknown) { goal } else { goal + self.part(volume, 1) };
                 let written = self.written_until_check(volume);
                 RATE_MARGIN_PERCENTS.map(|percent| goal.saturating_sub(written / 100 * percent)).into()
@@ -166,7 +167,8 @@ impl Layout {
 
     /// Returns the limit that all brokers of `topic` can hold, if each partition exceeds it by `excess` bytes.
     fn fullest_broker_limit(&self, topic: &str, excess: u64) -> Option<u64> {
-        let limits = self.brokers.iter().filter_map(|broker| broker.size_limit(topic, excess, self.horizon.goal_percent()));
+        let limits =
+            self.brokers.iter().filter_map(|broker| broker.size_limit(topic, excess, self.horizon.goal_percent()));
         limits.min().map(|bytes| self.rounded(bytes))
     }
 

@@ -73,7 +73,9 @@ impl Source {
 
     /// Returns the producers of a topic. Its rate is the one at the time `until`.
     pub(super) fn of_topic(cause: Cause, replicas: &[&ReplicaLoad], load: &VolumeLoad, until: Timestamp) -> Self {
-        let own = |replica: &&ReplicaLoad| if replica.is_copying() { Trace::new([]) } else { replica.trace_before_cleaning(until) };
+        let own = |replica: &&ReplicaLoad| {
+            if replica.is_copying() { Trace::new([]) } else { replica.trace_before_cleaning(until) }
+        };
         let mut traces: Vec<Trace> = replicas.iter().map(own).collect();
         let limits = limits_of(replicas, until);
         let grown = replicas.iter().zip(&traces).map(|(replica, trace)| grown(replica, trace, limits, until)).sum();
@@ -104,21 +106,25 @@ impl Source {
             log
         };
         let mut logs: Vec<Log> = replicas.iter().zip(&traces).map(log).collect();
-        let cleaned: f64 = logs.iter().filter_map(|log| log.compaction).map(|compaction| compaction.cleaned_bytes).sum();
+        let cleaned: f64 =
+            logs.iter().filter_map(|log| log.compaction).map(|compaction| compaction.cleaned_bytes).sum();
         if cleaned < float(load.space.total) * SMALL_KEY_SET {
             for compaction in logs.iter_mut().filter_map(|log| log.compaction.as_mut()) {
                 compaction.kept.at_most = compaction.kept.lasting;
             }
         }
         // A topic that had stopped before the quota was set was not stopped by it.
-        let quota =
-            load.quota.filter(|quota| quota.first_set > load.now || sum.idle() < age(quota.first_set, load.now) + QUOTA_SLACK);
+        let quota = load
+            .quota
+            .filter(|quota| quota.first_set > load.now || sum.idle() < age(quota.first_set, load.now) + QUOTA_SLACK);
         let slowed = quota.and_then(|quota| held_back(&sum, &rate, quota, load.now));
-        let before_quota = if slowed.is_some() && let Some(quota) = quota {
-        let since = age(quota.first_set, load.now);
-        Some(sum.rate(since..sum.span().clamp(since, since + COPY_WINDOW)).max(sum.rate(0.0..COPY_WINDOW)))
+        let before_quota = if slowed.is_some()
+            && let Some(quota) = quota
+        {
+            let since = age(quota.first_set, load.now);
+            Some(sum.rate(since..sum.span().clamp(since, since + COPY_WINDOW)).max(sum.rate(0.0..COPY_WINDOW)))
         } else {
-        None
+            None
         };
         let mut rate = slowed.unwrap_or(rate);
         if cause.topic().is_some_and(|topic| load.cleaned_up.contains(topic)) {
@@ -286,7 +292,9 @@ impl Source {
             return;
         }
         let bytes_per_s = log.share * rate.newer_than(f64::MAX);
-        if limits.is_compacted && let Some(compaction) = cleaning.on_schedule {
+        if limits.is_compacted
+            && let Some(compaction) = cleaning.on_schedule
+        {
             let runs = log.cleaner_runs(compaction, cleaning.kept, limits, bytes_per_s);
             let has_retention = limits.ms.is_some() || limits.bytes.is_some();
             log.add_runs(runs, has_retention, moments, effects);
@@ -482,8 +490,9 @@ pub(super) fn grown(replica: &ReplicaLoad, trace: &Trace, limits: SizeLimits, un
     let trace = cleaned.as_ref().unwrap_or(trace);
     let span = trace.span();
     // A limit that was just set has not deleted anything yet.
-    let is_at_limit =
-        limits.bytes.is_some_and(|limit| replica.log_bytes() >= limit) && replica.is_trimmed() && !replica.is_overdue(until);
+    let is_at_limit = limits.bytes.is_some_and(|limit| replica.log_bytes() >= limit)
+        && replica.is_trimmed()
+        && !replica.is_overdue(until);
     if replica.is_copying() || is_at_limit {
         0.0
     } else if replica.is_trimmed() && limits.ms.is_some_and(|ms| span >= float(ms) / 2000.0) {

@@ -110,7 +110,8 @@ impl Log {
             let parts = (1..=COPY_SEGMENTS).map(|number| f64::from(number) / f64::from(COPY_SEGMENTS));
             segments.extend(parts.map(|part| Segment { end: bytes * part, age: span * (1.0 - part) }));
         }
-        let oldest = replica.begun.map(|at| age(at, load.now)).or(segments.first().map(|segment| segment.age)).unwrap_or(0.0);
+        let oldest =
+            replica.begun.map(|at| age(at, load.now)).or(segments.first().map(|segment| segment.age)).unwrap_or(0.0);
         Self {
             path: replica.path.clone(),
             allocated: float(replica.bytes),
@@ -145,7 +146,8 @@ impl Log {
         let compaction = Compaction { kept: progress.kept, cleaned_bytes, copied, is_overdue: false };
         let waiting = downtime + CLEANER_TIMEOUT + float(limits.cleaner.min_lag_ms) / 1000.0;
         let closed = self.segments.split_last().map_or(&[][..], |(_, closed)| closed);
-        let waited = closed.iter().rfind(|segment| segment.age > waiting).map_or(0.0, |segment| segment.end - cleaned_bytes);
+        let waited =
+            closed.iter().rfind(|segment| segment.age > waiting).map_or(0.0, |segment| segment.end - cleaned_bytes);
         let mut runs = self.cleaner_runs(compaction, 1.0, limits, self.share * bytes_per_s);
         runs.ends.closed = waited;
         let is_overdue = waited > 0.0 && runs.next_end() <= waited && copied == 0.0;

@@ -55,7 +55,9 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
     let all = |state| deleted.clone().all(|entry| entry.state == state);
     match lost.clone().next() {
         Some(first) if first.on_all_replicas => format!("All replicas delete {count}."),
-        Some(_) if lost.clone().all(|entry| entry.state == RecordState::Replica) => "Deleted this broker's copy.".to_owned(),
+        Some(_) if lost.clone().all(|entry| entry.state == RecordState::Replica) => {
+            "Deleted this broker's copy.".to_owned()
+        }
         Some(_) => format!("Deleted {count}."),
         None if !account.lower_limits.is_empty() => lower_limit::result_text(account).to_owned(),
         None if deleted.clone().next().is_none() => "Deleted no record.".to_owned(),

@@ -222,7 +222,8 @@ fn cause_lines(account: &LossAccount) -> Vec<PlanLine> {
         let Some(cause) = of_cause.first().map(|entry| entry.cause) else {
             continue;
         };
-        let (expired, others): (Vec<_>, Vec<_>) = (of_cause.iter()).partition(|entry| entry.state == RecordState::Expired);
+        let (expired, others): (Vec<_>, Vec<_>) =
+            (of_cause.iter()).partition(|entry| entry.state == RecordState::Expired);
         let what = capitalized(&match (others.as_slice(), expired.as_slice()) {
             ([], all) | (all, []) => entries_text(all),
             (others, expired) => format!("{}, and {}", entries_text(others), entries_text(expired)),

@@ -36,7 +36,8 @@ pub(crate) fn audit_text(plan: &CombinedPlan) -> String {
 
 pub(super) fn confirmation(plan: &CombinedPlan, loss: &LossAccount) -> Confirmation {
     let is_known = plan.parts.iter().all(|part| part.loss.bytes.is_some());
-    let size = if is_known { bytes(loss.entries.iter().map(|entry| entry.bytes).sum()) } else { "unknown loss".to_owned() };
+    let size =
+        if is_known { bytes(loss.entries.iter().map(|entry| entry.bytes).sum()) } else { "unknown loss".to_owned() };
     let phrase = match plan.class() {
         Class::A => Phrase::Yes,
         Class::B => Phrase::Exactly(object(plan)),

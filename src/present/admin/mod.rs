@@ -87,7 +87,11 @@ pub(crate) fn moves(plan: &LivePlan) -> Vec<String> {
         return Vec::new();
     };
     let moves = planned.moves.iter();
-    moves.map(|planned_move| move_text(&planned_move.partition, planned_move.bytes, &planned_move.from, &planned_move.to)).collect()
+    moves
+        .map(|planned_move| {
+            move_text(&planned_move.partition, planned_move.bytes, &planned_move.from, &planned_move.to)
+        })
+        .collect()
 }
 
 /// Returns what else the operator should know before applying a plan.
@@ -264,8 +268,8 @@ pub(crate) fn result_lines(
 /// Returns the reminder of a temporary change that is still in effect.
 pub(crate) fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> String {
     let (verb, command) = match plan.keep_request() {
-Some(keep) if plan.limits_size() => ("keep it", Some(keep.command_line())),
-_ => ("restore", restoring(plan)),
+        Some(keep) if plan.limits_size() => ("keep it", Some(keep.command_line())),
+        _ => ("restore", restoring(plan)),
     };
     let step = command.map_or_default(|command| format!(" To {verb}: {}", command.apply()));
     format!("Temporary change, set {}: {}.{step}", age(since, now), report::readable_description(plan))

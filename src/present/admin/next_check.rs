@@ -27,12 +27,12 @@ pub(crate) fn next_check_countdown(since: Timestamp, every_ms: Option<u64>, now:
 /// Works like [`next_check_countdown`], also for a change that waits for the log cleaner.
 pub(crate) fn wait_text(so_far: &FreeingProgress, waits_for_cleaner: bool, now: Timestamp) -> String {
     if waits_for_cleaner && let Some(wait_ms) = so_far.every_ms {
-return match time_left(so_far.since, wait_ms, now) {
-        Some(left) => format!("the log cleaner begins within {left}"),
-        None => "the closed segments are due for the log cleaner".to_owned(),
-};
-}
-next_check_countdown(so_far.since, so_far.every_ms, now)
+        return match time_left(so_far.since, wait_ms, now) {
+            Some(left) => format!("the log cleaner begins within {left}"),
+            None => "the closed segments are due for the log cleaner".to_owned(),
+        };
+    }
+    next_check_countdown(so_far.since, so_far.every_ms, now)
 }
 
 fn time_left(since: Timestamp, wait_ms: u64, now: Timestamp) -> Option<String> {

@@ -25,7 +25,8 @@ pub(crate) fn change_note(change: &QuotaChange) -> String {
 pub(crate) fn others_text(quotas: &ProducerQuotas, client_id: Option<&str>, limit: Option<u64>) -> Option<String> {
     let others = quotas.applying(client_id).into_iter().filter(|quota| Some(quota.1) != limit);
     let others: std::collections::BTreeSet<_> = others.map(|(level, other)| (other, level)).collect();
-    let names: Vec<_> = others.iter().rev().map(|quota| format!("{} ({})", level_text(quota.1), rate(quota.0))).collect();
+    let names: Vec<_> =
+        others.iter().rev().map(|quota| format!("{} ({})", level_text(quota.1), rate(quota.0))).collect();
     let verb = if limit.is_some() { "overrides it for" } else { "still limits" };
     (!names.is_empty()).then(|| format!("another quota {verb} {}", topic_list(names.iter().map(String::as_str))))
 }

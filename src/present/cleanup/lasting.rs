@@ -55,8 +55,9 @@ pub(crate) fn shared_cost_text(list: &Candidates<'_>, lines: &[FreeLine]) -> Opt
     let growth = list.others.budget.ordinary.as_ref()?;
     let mut newest = BTreeMap::new();
     let losses = lines.iter().filter(|line| line.cost == DeletionCost::Records);
-    let starts: BTreeMap<_, _> =
-        losses.filter_map(|line| Some((&line.dir_name, line.pieces.get(line.marked.checked_sub(1)?)?.next_offset?))).collect();
+    let starts: BTreeMap<_, _> = losses
+        .filter_map(|line| Some((&line.dir_name, line.pieces.get(line.marked.checked_sub(1)?)?.next_offset?)))
+        .collect();
     for log in list.logs.iter().filter(|log| growth.kept.contains_key(&log.topic_partition.topic)) {
         let start = starts.get(&log.dir_name);
         for segment in log.segments.iter().take_while(|segment| Some(&segment.next_offset) <= start) {
@@ -70,7 +71,8 @@ pub(crate) fn shared_cost_text(list: &Candidates<'_>, lines: &[FreeLine]) -> Opt
         Some(format!("{} of {topic} (now {})", duration(after), duration(before.max(after))))
     });
     let more = newest.len().checked_sub(MAX_TOPICS).filter(|count| *count > 0);
-    let more = more.map(|count| format!("the same percentage of {}", plural(count as u64, "more topic", "more topics")));
+    let more =
+        more.map(|count| format!("the same percentage of {}", plural(count as u64, "more topic", "more topics")));
     let list = kept.chain(more).collect::<Vec<_>>().join(", ");
     let size = growth.fit.as_ref().map(needed_size_text);
     (!newest.is_empty()).then(|| format!("This keeps {list}. {}", size.unwrap_or_default()).trim_end().to_owned())

@@ -114,12 +114,10 @@ impl Row<'_> {
         };
         match &way.action {
             RemedyAction::Backup { plan, .. } => format!("plan {}", short_hash(plan)),
-            RemedyAction::Files { dir, names, kind, .. } => {
-                match names.first() {
-Some(name) if *kind != OtherFileKind::OldLogs => name.clone(),
-_ => dir.display().to_string(),
-                }
-            }
+            RemedyAction::Files { dir, names, kind, .. } => match names.first() {
+                Some(name) if *kind != OtherFileKind::OldLogs => name.clone(),
+                _ => dir.display().to_string(),
+            },
             RemedyAction::Compact { partition, .. }
             | RemedyAction::Move { partition, .. }
             | RemedyAction::Replica { partition, .. } => partition.to_string(),
@@ -202,7 +200,8 @@ impl<'a> List<'a> {
         let way = match row {
             Row::Line(_, line) if line.cost == DeletionCost::Records && self.ends_with_active_segment(line) => {
                 return Some(
-                    self.line_remark(line).map_or_else(|| "all records".to_owned(), |remark| format!("all records, {remark}")),
+                    self.line_remark(line)
+                        .map_or_else(|| "all records".to_owned(), |remark| format!("all records, {remark}")),
                 );
             }
             Row::Line(_, line) => return self.line_remark(line).map(str::to_owned),
@@ -236,7 +235,8 @@ impl<'a> List<'a> {
     /// Checks whether the marked part of a line, or all of it if it is not marked, leaves its partition empty.
     fn ends_with_active_segment(&self, line: &FreeLine) -> bool {
         let name = DirName::parse(&line.dir_name);
-        let active = self.candidates.zip(name.partition()).and_then(|(all, partition)| all.others.active.get(partition));
+        let active =
+            self.candidates.zip(name.partition()).and_then(|(all, partition)| all.others.active.get(partition));
         let end = line.next_start().or_else(|| line.pieces.last()?.next_offset);
         active.is_some_and(|base_offset| end > Some(*base_offset))
     }
@@ -274,9 +274,9 @@ impl<'a> List<'a> {
 /// Ranks the marked segments of a line of valid records, or its first segment if none is marked.
 pub(super) fn record_risk(candidates: &Candidates<'_>, line: &FreeLine) -> Option<RecordRisk> {
     if line.cost != DeletionCost::Records {
-return None;
-}
-let end = line.next_start().or_else(|| line.pieces.first()?.next_offset)?;
+        return None;
+    }
+    let end = line.next_start().or_else(|| line.pieces.first()?.next_offset)?;
     let name = DirName::parse(&line.dir_name);
     let partition = name.partition()?;
     Some(candidates.risk(partition, end))
@@ -297,8 +297,8 @@ pub(crate) fn files_text(way: &Remedy, now: Timestamp) -> String {
         return live::what(way);
     };
     let path = match names.first() {
-Some(name) if *kind != OtherFileKind::OldLogs => dir.join(name),
-_ => dir.clone(),
+        Some(name) if *kind != OtherFileKind::OldLogs => dir.join(name),
+        _ => dir.clone(),
     };
     let owner = if *is_recognized { String::new() } else { format!(", owner {owner}") };
     format!(

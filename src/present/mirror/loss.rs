@@ -87,8 +87,9 @@ impl FlowFigures {
         let lags = flow.status.partitions.iter();
         let by_name = lags.clone().map(|lag| ((lag.topic.as_str(), lag.partition), lag));
         let by_name: HashMap<_, _> = by_name.collect();
-        let of_group =
-            |position: &FailoverPosition| Loss::of_group(position, by_name.get(&(position.topic.as_str(), position.partition)).copied());
+        let of_group = |position: &FailoverPosition| {
+            Loss::of_group(position, by_name.get(&(position.topic.as_str(), position.partition)).copied())
+        };
         let mut worst: Vec<_> = lags.clone().map(Loss::of_partition).enumerate().collect();
         worst.order_by_key(|(_, loss)| std::cmp::Reverse(loss.rank()));
         Self {

@@ -45,8 +45,9 @@ impl NextStep {
             }
             StepKind::StopNow { command, pid } => capitalized(&stop_now(command.as_deref(), *pid)),
             StepKind::RecoverOffline(stop) => {
-                let stop =
-                    stop.as_ref().map_or_else(|| " and whatever restarts it".to_owned(), |command| format!(" ({command})"));
+                let stop = stop
+                    .as_ref()
+                    .map_or_else(|| " and whatever restarts it".to_owned(), |command| format!(" ({command})"));
                 run(&format!("Stop the broker{stop}, then recover it offline"), CommandLine::recover().build())
             }
             StepKind::FollowStartup => run("Wait, and follow the startup", CommandLine::watch().build()),

@@ -31,7 +31,7 @@ pub(in crate::present) fn review(
     let fixes: usize = plan.log_dirs.iter().map(|dir| dir.mends.len()).sum();
     let (own, other_losses) = own_loss(plan, loss);
     let supervisor = if plan.beside_broker { None } else { context.supervisor };
-let hold = supervisor.map(|supervisor| {
+    let hold = supervisor.map(|supervisor| {
         let text = format!("{} may start the broker. To prevent that, run: {}", supervisor.name, supervisor.hold);
         line("", Tone::Warn, text)
     });

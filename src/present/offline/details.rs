@@ -75,11 +75,15 @@ fn outcome(log: &PartitionPlan) -> Vec<PlanLine> {
         let what = if log.is_compaction() { "overwritten records".to_owned() } else { deletion.cost.label() };
         let text = format!("Frees {freed} ({what}).");
         lines.push(line("", Tone::Plain, text));
-        if deletion.deleted_segments > 0 && let Some(start) = log.log_start_offset {
+        if deletion.deleted_segments > 0
+            && let Some(start) = log.log_start_offset
+        {
             let text = format!("The log start offset becomes {}.", text::offset(start));
             lines.push(line("", Tone::Plain, text));
         }
-    } else if let Some(end) = log.log_end_offset && shortens(log) {
+    } else if let Some(end) = log.log_end_offset
+        && shortens(log)
+    {
         let text = format!("The log end offset will be {}.", text::offset(end));
         lines.push(line("", Tone::Plain, text));
     }
@@ -95,10 +99,9 @@ fn dir_operations(dir: &LogDirPlan) -> Vec<String> {
         let steps = undo.checkpoints.iter().chain(&undo.marker);
         operations.extend(steps.chain(&undo.late).map(recovery::step));
     }
-    let lowers = dir
-        .lowered
-        .as_ref()
-        .is_some_and(|lowered| lowered.recovery_points.is_some() || lowered.high_watermarks.is_some() || lowered.cleaner_offsets.is_some());
+    let lowers = dir.lowered.as_ref().is_some_and(|lowered| {
+        lowered.recovery_points.is_some() || lowered.high_watermarks.is_some() || lowered.cleaner_offsets.is_some()
+    });
     let others = [
         (dir.empties_marker() && !dir.removes_marker, "empty the clean shutdown marker"),
         (dir.removes_marker, "delete the clean shutdown marker"),

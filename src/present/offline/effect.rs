@@ -85,10 +85,10 @@ fn metadata_repair(plan: &RecoveryPlan) -> Vec<PlanLine> {
 /// Returns what a repair of the metadata log cannot restore, and what the operator must do about it.
 pub(super) fn caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let is_repair = matches!(plan.act, PlanKind::Metadata(_)) && plan.undoes.is_none();
-if !is_repair {
-return Vec::new();
-}
-let mut lines = Vec::new();
+    if !is_repair {
+        return Vec::new();
+    }
+    let mut lines = Vec::new();
     let findings = plan.partitions().flat_map(|log| &log.findings);
     for finding in findings.filter(|finding| finding.severity > Severity::Routine) {
         let (label, tone) = match finding.code {

@@ -156,8 +156,8 @@ pub(crate) fn unresolved(plan: &RecoveryPlan) -> Vec<String> {
         _ if plan.evacuation().is_some() => format!("This plan does not copy {names}."),
         _ => format!("krescue cannot change {names} safely."),
     });
-    let unreadable =
-        names(|verdict| matches!(verdict, Verdict::Unreadable { .. })).map(|names| format!("krescue could not read {names}."));
+    let unreadable = names(|verdict| matches!(verdict, Verdict::Unreadable { .. }))
+        .map(|names| format!("krescue could not read {names}."));
     [undecided, refused, unreadable].into_iter().flatten().collect()
 }
 

@@ -144,7 +144,9 @@ fn group_value(kind: i16, epoch: Option<&'static str>, value: &[u8]) -> Option<R
         }
         2 => {
             let group = ClassicGroupValue::decode(value).ok()?;
-            row.with("generation", group.generation).with("protocol_type", group.protocol_type).with("client_ids", group.members)
+            row.with("generation", group.generation)
+                .with("protocol_type", group.protocol_type)
+                .with("client_ids", group.members)
         }
         // Only version 0 of these values exists.
         _ => row.with(epoch?, Cursor::new(value.strip_prefix(&[0, 0])?).i32().ok()?),

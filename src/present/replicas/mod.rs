@@ -303,7 +303,8 @@ pub(crate) fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Ve
     let notes = partition_notes(row).into_iter().map(|note| fact(&note));
     let truncation = forecast.map_or_default(truncation_advice);
     let causes = row.causes.iter();
-    let causes = causes.flat_map(|row_cause| [fact(&cause(row_cause)), (remedy_of(row, row_cause).to_owned(), Advice::Next)]);
+    let causes =
+        causes.flat_map(|row_cause| [fact(&cause(row_cause)), (remedy_of(row, row_cause).to_owned(), Advice::Next)]);
     let commands = leader_repair(row).into_iter().flatten();
     let commands = commands.map(|command| (command, Advice::Next));
     let all = notes.chain(truncation).chain(causes).chain(commands);

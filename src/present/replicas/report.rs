@@ -81,10 +81,12 @@ impl ReplicaReport {
 
     /// Returns the remedy for a cause of `row`, which differs on the host of its broker.
     pub(crate) fn remedy(&self, row: &ReplicaRow, cause: &Cause) -> &'static str {
-        if self.node_id == Some(row.broker) && let Some(remedy) = remedy_here(cause) {
-return remedy;
-}
-remedy_of(row, cause)
+        if self.node_id == Some(row.broker)
+            && let Some(remedy) = remedy_here(cause)
+        {
+            return remedy;
+        }
+        remedy_of(row, cause)
     }
 
     /// Describes a cluster whose only running broker has no replicas, as after a change of its id.

@@ -225,9 +225,9 @@ impl CompactedLog<'_> {
 fn fills_volume(log: &RetainedLog) -> Option<Advice> {
     let evidence = log.limits.evidence;
     if evidence.missing_without_delay != 0 {
-return None;
-}
-let assignments = evidence.cleaner_change?.assignments();
+        return None;
+    }
+    let assignments = evidence.cleaner_change?.assignments();
     let step = Step {
         text: format!("Set {}. Each key keeps its newest value.", assignments.join(", ")),
         change: Change::Setting { topic: log.facts.topic_partition.topic.clone(), assignment: assignments.join(",") },

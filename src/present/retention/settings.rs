@@ -142,9 +142,9 @@ pub(crate) fn sources(log: &RetainedLog, sources: &FactSources, now: Timestamp) 
 /// Returns the disk space that a partition's size limit allows for the whole topic, or `None` without such a limit.
 pub(crate) fn budget(log: &RetainedLog) -> Option<String> {
     if !log.limits.evidence.size_applies() {
-return None;
-}
-let budget = TopicBudget::of(log)?;
+        return None;
+    }
+    let budget = TopicBudget::of(log)?;
     Some(format!(
         "{} x {} x RF {} = {}. The peak is {}, plus up to {} in .deleted files.",
         text::bytes(budget.limit),

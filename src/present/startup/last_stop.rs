@@ -67,9 +67,8 @@ impl LastStop {
             problem,
             brief: (!is_outdated).then(|| format!("{}{more}", sentence(&short))),
             exception: match &run.end {
-                RunEnd::Error(cause) => {
-                    innermost_exception(&root_of(cause)).map(|exception| format!("Kafka failed: {}", sentence(exception)))
-                }
+                RunEnd::Error(cause) => innermost_exception(&root_of(cause))
+                    .map(|exception| format!("Kafka failed: {}", sentence(exception))),
                 RunEnd::Signal(_) | RunEnd::Silent | RunEnd::Clean => None,
             },
             is_cause_gone: *now == CauseNow::Gone || *now == CauseNow::NoFailure && run.failed_startups > 1,
@@ -219,8 +218,8 @@ fn next(run: &LastRun, source: &str) -> String {
     // The usual remedy for these kinds is a repair that the preflight rules have not found.
     let is_checked = matches!(CauseKind::of(cause), CauseKind::Files | CauseKind::Access);
     match remedy(cause) {
-Some(remedy) if !is_checked => sentence(remedy),
-_ => format!("Fix the cause of this error. The whole error is in {source}."),
+        Some(remedy) if !is_checked => sentence(remedy),
+        _ => format!("Fix the cause of this error. The whole error is in {source}."),
     }
 }
 

@@ -290,9 +290,9 @@ pub(crate) fn source_state(report: &BootReport) -> Vec<(&'static str, &'static s
 /// Returns the age of the byte progress once it is stale: `threads 12 s ago`.
 pub(crate) fn stale(report: &BootReport) -> Option<String> {
     if report.phase != BootPhase::Loading {
-return None;
-}
-let by = report.bytes_by?;
+        return None;
+    }
+    let by = report.bytes_by?;
     let source = report.sources.iter().find(|of| of.source == by)?;
     let at = source.at?;
     (report.at.0.saturating_sub(at.0) >= STALE_MS).then(|| format!("{} {}", by.name(), text::age(at, report.at)))

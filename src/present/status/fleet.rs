@@ -92,9 +92,9 @@ impl Host {
     /// Returns the host's Kafka release, unless krescue has only guessed it.
     pub(crate) fn release(&self) -> Option<KafkaVersion> {
         if self.version_source.as_deref().is_some_and(is_stored_guess) {
-return None;
-}
-self.kafka_version.as_ref()?.parse().ok()
+            return None;
+        }
+        self.kafka_version.as_ref()?.parse().ok()
     }
 
     /// Returns a sort key that is greater for a worse host. A startup that deletes valid records is worse than one that

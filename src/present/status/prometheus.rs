@@ -109,14 +109,19 @@ fn add_saved_scans(gauges: &mut Gauges, subject: &Subject<'_>) {
 fn add_projections(gauges: &mut Gauges, volumes: &[Pressure]) {
     let mut add = |name, help, value: fn(&Pressure) -> Option<u64>| {
         let served = volumes.iter().filter(|volume| volume.is_served);
-        let dirs =
-            served.flat_map(|volume| volume.dirs.iter().map(move |dir| (label("dir", &dir.to_string_lossy()), value(volume))));
+        let dirs = served.flat_map(|volume| {
+            volume.dirs.iter().map(move |dir| (label("dir", &dir.to_string_lossy()), value(volume)))
+        });
         gauges.add_labeled(name, help, dirs);
     };
     add("volume_write_bytes_per_second", "The writes to the volume of a log dir.", |volume| Some(volume.bytes_per_s()));
     add("volume_full_in_seconds", "The projected time until the volume is full.", Pressure::full_in);
-    add("volume_level_bytes", "The usage at which the volume levels off.", |volume| Some(volume.forecast.outlook.level()?.0));
-    add("volume_level_in_seconds", "The time until it reaches that level.", |volume| Some(volume.forecast.outlook.level()?.1));
+    add("volume_level_bytes", "The usage at which the volume levels off.", |volume| {
+        Some(volume.forecast.outlook.level()?.0)
+    });
+    add("volume_level_in_seconds", "The time until it reaches that level.", |volume| {
+        Some(volume.forecast.outlook.level()?.1)
+    });
     add("volume_capacity_bytes", "The usage at which the volume is full.", |volume| Some(volume.forecast.capacity));
 }
 

@@ -80,10 +80,10 @@ pub(in crate::route) fn add_steps_after_start(space: Space<'_>, steps: &mut Vec<
     let is_slowed = steps.iter().any(|step| matches!(step, Step::SlowProducers { .. }))
         || space.cluster.is_some_and(|cluster| cluster.quota.is_some());
     if !is_slowed {
-let mut budgets = space.budgets.iter();
-    let quota = budgets.find_map(|budget| producers::after_start(space, budget, room::gain_of(budget, steps)));
-    steps.extend(quota);
-}
+        let mut budgets = space.budgets.iter();
+        let quota = budgets.find_map(|budget| producers::after_start(space, budget, room::gain_of(budget, steps)));
+        steps.extend(quota);
+    }
     if !space.choices.pending.is_empty() && !steps.iter().any(|step| matches!(step, Step::SendLimits(_))) {
         steps.push(Step::SendLimits(space.choices.pending.clone()));
     }
@@ -157,7 +157,9 @@ pub(crate) fn hints(space: Space<'_>, steps: &[Step]) -> Vec<Hint> {
             hints.push(Hint::RootReserve { dir: dir.clone(), bytes: budget.reserved });
         }
         let found = budget.pressure.iter().flat_map(|pressure| pressure.projection.segment_savings());
-        savings.extend(found.filter(|saving| saving.bytes >= budget.total / SAVING_DIVISOR && !limited.contains(&saving.topic)));
+        savings.extend(
+            found.filter(|saving| saving.bytes >= budget.total / SAVING_DIVISOR && !limited.contains(&saving.topic)),
+        );
     }
     savings.order_by_key(|saving| std::cmp::Reverse(saving.bytes));
     let mut topics = BTreeSet::new();

@@ -66,7 +66,7 @@ impl<'a> Planner<'a> {
         }
         let limit = self.layout.size_limit(volume.index, topic);
         let untried = if self.space.attempts.contains_key(&Attempt::SizeLimit) { None } else { limit };
-let Some(limit) = untried else {
+        let Some(limit) = untried else {
             // Retention and compaction reach an active segment only once it is closed.
             let roll = volume.rows().find(|remedy| remedy.is_roll() && remedy.topic() == Some(topic));
             let new = roll.filter(|remedy| !self.relief.has(remedy));
@@ -112,7 +112,9 @@ let Some(limit) = untried else {
         let selection = candidates.select(bytes, &choices, &Marks::default());
         let mut cuts = Vec::new();
         for (log, (count, cost)) in selection.plan.segments() {
-            if cost == DeletionCost::Records && let Some(log) = logs.get(log) {
+            if cost == DeletionCost::Records
+                && let Some(log) = logs.get(log)
+            {
                 let newest = log.segments.iter().take(count).next_back();
                 cuts.extend(newest.map(|segment| (log.topic_partition.clone(), segment.next_offset)));
             }

@@ -120,7 +120,8 @@ impl Relief {
     }
 
     fn has(&self, remedy: &Remedy) -> bool {
-        let is_harmless = self.harmless.iter().any(|step| matches!(step, Step::Relieve(change) if change.remedy == *remedy));
+        let is_harmless =
+            self.harmless.iter().any(|step| matches!(step, Step::Relieve(change) if change.remedy == *remedy));
         is_harmless || self.losses.iter().any(|change| change.remedy == *remedy)
     }
 }
@@ -378,9 +379,9 @@ impl<'a> Planner<'a> {
         else {
             return false;
         };
-        let moves = planned
-            .iter()
-            .filter_map(|planned| Some(ReplicaMove { partition: planned.partition.clone(), to: self.index_of(&planned.to)? }));
+        let moves = planned.iter().filter_map(|planned| {
+            Some(ReplicaMove { partition: planned.partition.clone(), to: self.index_of(&planned.to)? })
+        });
         let moves: Vec<_> = moves.collect();
         let mut balanced = self.layout.clone();
         balanced.apply_moves(&moves);
@@ -401,14 +402,18 @@ impl<'a> Planner<'a> {
 
     /// A rescue has not ended before its limit, its deletion or its move has freed the space, or while the rates are unknown.
     fn await_rescue(&mut self, volume: Volume<'a>) {
-        if !volume.pressure.is_tight() { return; }
-let Some(list) = volume.list else { return };
+        if !volume.pressure.is_tight() {
+            return;
+        }
+        let Some(list) = volume.list else { return };
         let dir = list.dir.clone();
         let bytes = list.pending;
         let excess = self.peak(volume).saturating_sub(self.enough(volume));
         // Retention that only keeps up with the writes has less than this to delete.
         let is_unusual = bytes > volume.budget.headroom().max(2 * self.layout.written_until_check(volume.index));
-        if (bytes > 0 || excess > 0) && let Some(seconds) = volume.budget.limit_due_in() {
+        if (bytes > 0 || excess > 0)
+            && let Some(seconds) = volume.budget.limit_due_in()
+        {
             self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: seconds * 1000 });
         } else if list.is_moving_away || is_unusual || (1..=bytes).contains(&excess) {
             self.wait(SpaceStep::AwaitFreeing { dir, bytes, within_ms: list.pending_ms });

@@ -150,7 +150,8 @@ fn features_of_mode(config: &mut Config) -> Option<()> {
         if version.starts_with(['0', '1', '2']) || version == "3.0-IV0" {
             config.expect(PROTOCOL, "at least 3.0 in KRaft mode");
         }
-    } else if config.release.is_at_least(3, 8) && config.list(REBALANCE)?.iter().any(|protocol| protocol == "consumer") {
+    } else if config.release.is_at_least(3, 8) && config.list(REBALANCE)?.iter().any(|protocol| protocol == "consumer")
+    {
         config.expect(REBALANCE, "a list without consumer in ZooKeeper mode");
     }
     Some(())

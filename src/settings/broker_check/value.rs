@@ -154,9 +154,9 @@ pub(super) fn split_address(address: &str) -> Option<(&str, u16)> {
     let host = host.strip_prefix('[').unwrap_or(host);
     let host = host.strip_suffix(']').unwrap_or(host);
     if port.starts_with('+') {
-return None;
-}
-let port = port.parse().ok()?;
+        return None;
+    }
+    let port = port.parse().ok()?;
     is_host(host).then_some((host, port))
 }
 

@@ -71,8 +71,9 @@ fn evens_out(kafka: &Arc<Kafka>, folder: &Path) {
     let plan = krescue(kafka, &broker, "balance --json").exits(3);
     let plan = lines(&plan, "live_plan")[0];
     let moves = plan["moves"].as_array().unwrap().iter();
-    let mut planned: Vec<usize> =
-        moves.map(|planned_move| usize::try_from(planned_move["partition"]["partition"].as_u64().unwrap()).unwrap()).collect();
+    let mut planned: Vec<usize> = moves
+        .map(|planned_move| usize::try_from(planned_move["partition"]["partition"].as_u64().unwrap()).unwrap())
+        .collect();
     planned.sort_unstable();
     kafka_tool(kafka, folder, plan["kafka_line"].as_str().unwrap());
     eventually(|| moved(&after_offline, &in_first_dir(&mut admin)), |now| *now == planned);

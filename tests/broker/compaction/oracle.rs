@@ -118,7 +118,11 @@ fn assert_variety(originals: &Originals) {
     assert!(logs().any(|log| log.segments.len() > 3));
     assert!(logs().any(|log| log.segments.len() == 1 && log.bytes() > 500_000));
     assert!(originals.values().any(|original| original.cleaner_checkpoint > 0));
-    assert!(originals.values().any(|original| original.log.records().any(|record| record.timestamp > original.lag_timestamp)));
+    assert!(
+        originals
+            .values()
+            .any(|original| original.log.records().any(|record| record.timestamp > original.lag_timestamp))
+    );
 }
 
 struct Oracle<'a> {

@@ -104,7 +104,10 @@ impl Original {
             batches.take_while(|(batch, outcome)| *outcome != Outcome::Open && batch.header.last_offset < end_offset);
         let committed = stable.filter(|(_, outcome)| *outcome == Outcome::Committed);
         let records = committed.flat_map(|(batch, _)| &batch.records);
-        records.filter(|record| record.timestamp <= self.lag_timestamp).map(|record| (record.key.as_str(), record.offset)).collect()
+        records
+            .filter(|record| record.timestamp <= self.lag_timestamp)
+            .map(|record| (record.key.as_str(), record.offset))
+            .collect()
     }
 
     /// Measures what `result` still has of the overwritten records. As in Kafka, the lag protects whole segments.

@@ -102,7 +102,8 @@ pub(super) fn wait_for_cleaner(node: &Path, topics: &[String]) {
     wait_until("the cleaner has finished", || {
         let cleaned = checkpoints(node, CLEANER);
         let mut partitions = topics.iter().map(|topic| format!("{topic}-0"));
-        partitions.all(|partition| cleaned.get(&partition).copied().unwrap_or(0) >= active_base_offset(node, &partition))
+        partitions
+            .all(|partition| cleaned.get(&partition).copied().unwrap_or(0) >= active_base_offset(node, &partition))
     });
 }
 

@@ -166,7 +166,8 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
         failures.add(Check::VerdictIsTrue, format!("krescue has never named {code}"));
     }
     // A restart loop goes on emptying segments until the operator confirms its stop.
-    let at_confirmation = accounts.first().filter(|_| operator == Operator::Route).map(|account| account.intact.clone());
+    let at_confirmation =
+        accounts.first().filter(|_| operator == Operator::Route).map(|account| account.intact.clone());
     let intact = at_confirmation.unwrap_or(intact);
     if end.is_ok() && scene.rebalances_leaders {
         scene.cluster.client().run("elect-preferred");

@@ -143,7 +143,9 @@ fn is_whole(dir: &Path) -> bool {
         fs::read(file).is_ok_and(|bytes| {
             let last = batches(&bytes).pop();
             end = last.map_or(base_offset(file), |batch| batch.last_offset + 1);
-            last.map_or(bytes.is_empty() && Some(file) == files.last(), |batch| batch.position + batch.length == bytes.len())
+            last.map_or(bytes.is_empty() && Some(file) == files.last(), |batch| {
+                batch.position + batch.length == bytes.len()
+            })
         })
     });
     are_whole && checkpoint(dir, HIGH_WATERMARKS) <= Some(end)

@@ -42,7 +42,8 @@ fn listed_offsets_have_one_account(trio: &mut Trio) {
     let line = "delete-records orders:0=10,1=20 clicks:2=30";
     let summary = run(trio, line, 3).pop().unwrap();
     let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
-    let lost: Vec<_> = entries.map(|entry| json!([entry["partition"], entry["records"], entry["groups"][0]["group"]])).collect();
+    let lost: Vec<_> =
+        entries.map(|entry| json!([entry["partition"], entry["records"], entry["groups"][0]["group"]])).collect();
     assert_eq!(json!(lost), json!([["clicks-2", 30, null], ["orders-0", 10, null], ["orders-1", 20, "slow"]]));
     let hash = summary["plan"].as_str().unwrap();
     run(trio, &format!("delete-records orders:0=10,1=20 --apply --yes {hash}"), 2);

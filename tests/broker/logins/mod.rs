@@ -66,8 +66,8 @@ impl Site {
     fn start(mut self, settings: &[&str]) -> Self {
         let path = self.broker.properties();
         fs::write(&path, fs::read_to_string(&path).unwrap() + &settings.join("\n")).unwrap();
-        let users =
-            ["SCRAM-SHA-256", "SCRAM-SHA-512"].map(|mechanism| format!("--add-scram={mechanism}=[name=anna,password={PASSWORD}]"));
+        let users = ["SCRAM-SHA-256", "SCRAM-SHA-512"]
+            .map(|mechanism| format!("--add-scram={mechanism}=[name=anna,password={PASSWORD}]"));
         self.broker.format(&users.each_ref().map(String::as_str));
         self.broker.extras.options.clone_from(&self.options);
         self.broker.start();

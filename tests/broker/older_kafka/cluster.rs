@@ -114,8 +114,9 @@ fn only_zookeeper(host: NodeFolder<'_>) -> (i64, PathBuf) {
     let truncate = host.exits(&format!("truncate inherits-0 --to-offset 300 {APPLY}"), 0);
     assert!(truncate.ends()["inherits-0"] <= 300, "{}", truncate.tail());
     let found = problems(&truncate.lines);
-    let names_the_isr =
-        |problem: &String| problem.starts_with("other_replicas") && problem.contains("ZooKeeper") && problem.contains("broker 2");
+    let names_the_isr = |problem: &String| {
+        problem.starts_with("other_replicas") && problem.contains("ZooKeeper") && problem.contains("broker 2")
+    };
     assert!(found.iter().any(names_the_isr), "{found:#?}");
 
     let to = other_dir(host.folder, "forever-0");

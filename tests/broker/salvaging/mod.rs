@@ -222,8 +222,9 @@ impl Trial {
         for case in &self.cases {
             let log = segments(&dirs[&case.name]);
             lost += missing_records(&case.original, &log);
-            let is_prefix =
-                |(name, bytes): (&String, &Vec<u8>)| case.original.get(name).is_none_or(|original| original.starts_with(bytes));
+            let is_prefix = |(name, bytes): (&String, &Vec<u8>)| {
+                case.original.get(name).is_none_or(|original| original.starts_with(bytes))
+            };
             still_corrupt += usize::from(!log.iter().all(is_prefix));
         }
         self.counts.extend([

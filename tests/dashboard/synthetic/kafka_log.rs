@@ -159,7 +159,9 @@ fn the_cursor_follows_the_end_until_it_is_moved_or_the_screen_is_frozen() {
 fn the_log_is_read_only_while_its_page_is_open() {
     let follows = |session: &mut Session| -> Vec<bool> {
         let effects = session.take().into_iter();
-        effects.filter_map(|effect| if let Effect::FollowKafkaLog(is_open) = effect { Some(is_open) } else { None }).collect()
+        effects
+            .filter_map(|effect| if let Effect::FollowKafkaLog(is_open) = effect { Some(is_open) } else { None })
+            .collect()
     };
     for pane in PaneId::ALL.into_iter().filter(|pane| *pane != PaneId::KafkaLog) {
         let mut session = running();

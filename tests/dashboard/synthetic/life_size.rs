@@ -331,7 +331,8 @@ fn an_internal_partition_with_a_problem_or_an_unusual_size_has_its_own_row() {
     blocked.high_watermark = HighWatermark::Checkpoint(Offset(5));
     host.open();
     let mut listing = host.listing();
-    let damaged = listing[0].partitions.iter_mut().find(|partition| partition.dir_name == "__consumer_offsets-2").unwrap();
+    let damaged =
+        listing[0].partitions.iter_mut().find(|partition| partition.dir_name == "__consumer_offsets-2").unwrap();
     damaged.findings.push(Finding::new(FindingCode::CrcMismatch, Severity::Loss, "The checksum is wrong."));
     host.session.event(Event::Listed(listing));
     host.answer(|row| {

@@ -46,7 +46,8 @@ fn next_commands_lead_from_a_full_disk_to_a_start() {
 /// Keeps the times of the segments, as a crash does. A later time would mean that the other partitions had gone idle.
 fn keeping_times(broker: &Broker, damage: impl FnOnce() -> Damages) -> Damages {
     let segments = read_logs(broker).into_values().flat_map(|log| log.segments);
-    let times: Vec<_> = segments.map(|segment| (segment.path.metadata().unwrap().modified().unwrap(), segment.path)).collect();
+    let times: Vec<_> =
+        segments.map(|segment| (segment.path.metadata().unwrap().modified().unwrap(), segment.path)).collect();
     let done = damage();
     for (time, path) in times.into_iter().filter(|timed_file| timed_file.1.exists()) {
         File::open(path).unwrap().set_modified(time).unwrap();
@@ -144,7 +145,8 @@ impl Case {
         let left = batches(logs, Log::after_startup);
         // The judge does not know where Kafka takes a log with a wrong base offset to end.
         let is_known = |loss: &&Value| {
-            loss["cause"] != "startup_recovery" || !self.damages.misnumbered.contains(loss["partition"].as_str().unwrap())
+            loss["cause"] != "startup_recovery"
+                || !self.damages.misnumbered.contains(loss["partition"].as_str().unwrap())
         };
         let mut entries = losses(summary).iter().filter(is_known);
         entries.try_for_each(|loss| check_count(loss, (&self.written, &left)))

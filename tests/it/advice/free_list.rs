@@ -302,8 +302,9 @@ fn every_command_gives_one_figure_for_the_space_needed() {
     broker.fill_volume(0);
     let figure = regex::Regex::new(r"needs about (\S+ \S+) free").unwrap();
     let texts = [broker.run("preflight").out, cleanup(&broker, &[], "--free 1 --verbose").out];
-    let found: Vec<Vec<&str>> =
-        (texts.iter()).map(|text| figure.captures_iter(text).map(|captures| captures.get(1).unwrap().as_str()).collect()).collect();
+    let found: Vec<Vec<&str>> = (texts.iter())
+        .map(|text| figure.captures_iter(text).map(|captures| captures.get(1).unwrap().as_str()).collect())
+        .collect();
     assert!(!found[0].is_empty() && !found[1].is_empty(), "{texts:#?}");
     assert!(found.iter().flatten().all(|amount| *amount == found[0][0]), "{texts:#?}");
 }

@@ -205,7 +205,8 @@ fn the_untrimmed_time_index_of_a_stray_partition_is_no_fault() {
         tree.write("d1/.kafka_cleanshutdown", "");
         resize(&tree.path(&format!("d1/{name}/00000000000000000000.timeindex")), 16_380);
         let findings = run(&tree.path("."), &["--log-dirs", "d1", "scan", "--json"]).kind("finding");
-        let is_reported = findings.iter().any(|finding| finding["code"] == "index_corrupt" && finding["partition"] == name);
+        let is_reported =
+            findings.iter().any(|finding| finding["code"] == "index_corrupt" && finding["partition"] == name);
         assert_eq!(is_reported, is_fault, "{findings:?}");
     }
 }

@@ -137,7 +137,9 @@ fn a_cleanup_lists_what_the_other_brokers_delete_as_a_result() {
         let shown = broker.run_exactly(&arguments, "--json").summary();
         let ranges = |cause: &str| -> Vec<_> {
             let entries = losses(&shown).iter().filter(|loss| loss["cause"] == cause && loss["state"] == "valid");
-            entries.map(|loss| ["partition", "first_offset", "last_offset", "other_copies"].map(|key| &loss[key])).collect()
+            entries
+                .map(|loss| ["partition", "first_offset", "last_offset", "other_copies"].map(|key| &loss[key]))
+                .collect()
         };
         let own = ranges("plan");
         let others = ranges("other_brokers");

@@ -68,8 +68,9 @@ fn many_moves_for_inodes_have_one_name() {
     let before = broker.verdict();
     let step = broker.step(&before).unwrap();
     assert!(step.contains("move:@") && step.matches("--select").count() == 1, "{step}");
-    let partitions =
-        || fs::read_dir(&dir).unwrap().flatten().filter(|entry| entry.path().join("partition.metadata").exists()).count();
+    let partitions = || {
+        fs::read_dir(&dir).unwrap().flatten().filter(|entry| entry.path().join("partition.metadata").exists()).count()
+    };
     let count = partitions();
     broker.follow(&before);
     let moved = format!("by moving {} partitions", count - partitions());

@@ -22,8 +22,8 @@ fn each_command_has_one_module_with_its_arguments_help_and_action() {
     }
     let list = read("cli/args/command.rs");
     let (commands, _) = list.split_once("enum Incomplete").unwrap();
-    let [variant, arguments, word] =
-        [r"(?m)^    ([A-Z]\w+)(\(\w+\)| \{[^}]*\})?,", r"\b[A-Z]\w+", r"\B([A-Z])"].map(|pattern| Regex::new(pattern).unwrap());
+    let [variant, arguments, word] = [r"(?m)^    ([A-Z]\w+)(\(\w+\)| \{[^}]*\})?,", r"\b[A-Z]\w+", r"\B([A-Z])"]
+        .map(|pattern| Regex::new(pattern).unwrap());
     for found in variant.captures_iter(commands) {
         let name = word.replace_all(&found[1], "-$1").to_lowercase();
         let module = match name.as_str() {
@@ -50,7 +50,10 @@ fn no_command_uses_another_except_to_open_the_dashboard() {
     for file in all_files() {
         let Some(own) = command_of(&file.module()) else { continue };
         let used = file.paths().into_iter().filter_map(|path| command_of(&path));
-        wrong.extend(used.filter(|command| *command != own && command != "dashboard").map(|command| format!("{own} uses {command}")));
+        wrong.extend(
+            used.filter(|command| *command != own && command != "dashboard")
+                .map(|command| format!("{own} uses {command}")),
+        );
     }
     assert_none(wrong);
 }

@@ -50,7 +50,8 @@ impl Node {
     }
 
     fn problems(&self) -> Problems {
-        let findings = self.run("preflight").kind("finding").into_iter().filter(|finding| finding["severity"] != "routine");
+        let findings =
+            self.run("preflight").kind("finding").into_iter().filter(|finding| finding["severity"] != "routine");
         findings.map(|finding| (key(&finding), finding["text"].to_string())).collect()
     }
 
@@ -79,7 +80,9 @@ impl Node {
                 && losses.iter().any(|loss| loss["partition"] == **partition && loss["last_offset"].is_i64());
             // Without its marker, Kafka cuts at damage that it would have left. The plan warns of that.
             let is_exposed = plan.out.contains(REMOVES_MARKER)
-                && known.iter().any(|problems| problems.keys().any(|key| key[0] == "crc_mismatch" && key[1] == *partition));
+                && known
+                    .iter()
+                    .any(|problems| problems.keys().any(|key| key[0] == "crc_mismatch" && key[1] == *partition));
             let is_expected = known.iter().any(|problems| problems.contains_key(problem))
                 || announced.iter().any(|key| key[..2] == problem[..2])
                 || is_listed_gap

@@ -47,7 +47,8 @@ fn no_scenario_shows_the_viewers_disk() {
     for scenario in scenarios {
         let mut visit = Visit::of(&scenario.split(' ').collect::<Vec<_>>());
         visit.terminal.type_keys("4");
-        let volumes = visit.terminal.wait_for("a volume", |screen| screen.contains("┌ 4 Volumes") && screen.contains("LARGEST"));
+        let volumes =
+            visit.terminal.wait_for("a volume", |screen| screen.contains("┌ 4 Volumes") && screen.contains("LARGEST"));
         visit.terminal.type_keys("F");
         let form = visit.terminal.see_dialog();
         let folder = visit.folder();

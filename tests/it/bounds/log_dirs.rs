@@ -68,7 +68,10 @@ fn no_command_changes_a_directory_that_only_has_kafkas_kind_of_names() {
             assert_eq!(tree.fingerprint("other"), before, "{line}: {ran:#?}");
         }
         let refused = apply(&tree, "recover");
-        assert!([&refused.out, &refused.err].iter().any(|text| text.contains("not take it for a log dir")), "{refused:#?}");
+        assert!(
+            [&refused.out, &refused.err].iter().any(|text| text.contains("not take it for a log dir")),
+            "{refused:#?}"
+        );
         let is_recovered = fs::metadata(tree.t0(3000, "log")).unwrap().len() < SEGMENT as u64 - 100;
         assert_eq!(is_recovered, dirs.len() == 2, "the real log dir is still repaired");
     }

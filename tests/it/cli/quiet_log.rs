@@ -24,7 +24,8 @@ fn a_real_log_has_the_same_outcome_without_the_info_lines_of_kafka_server() {
         ("4.4.0-sigterm-during-recovery.log", "stopped"),
     ] {
         let whole = String::from_utf8_lossy(logs()[name].as_ref()).into_owned();
-        let quiet = whole.split_inclusive('\n').filter(|line| !(line.contains("] INFO ") && line.contains("(kafka.server.")));
+        let quiet =
+            whole.split_inclusive('\n').filter(|line| !(line.contains("] INFO ") && line.contains("(kafka.server.")));
         assert_eq!([outcome(&whole), outcome(&quiet.collect::<String>())], [expected; 2], "{name}");
     }
 }

@@ -234,7 +234,8 @@ pub(super) fn decode(files: &BTreeMap<PathBuf, Vec<u8>>) -> Vec<Batch> {
         let base: i64 = path.file_stem().unwrap().to_str().unwrap().parse().unwrap();
         let batches = decode_segment(bytes);
         for entry in files[&path.with_extension("index")].chunks(8) {
-            let [offset, position] = [&entry[..4], &entry[4..]].map(|field| u32::from_be_bytes(field.try_into().unwrap()));
+            let [offset, position] =
+                [&entry[..4], &entry[4..]].map(|field| u32::from_be_bytes(field.try_into().unwrap()));
             let batch = batches.iter().find(|(at, _)| *at == position as usize);
             assert_eq!(batch.map(|(_, batch)| batch.last), Some(base + i64::from(offset)), "{}", path.display());
         }
@@ -271,7 +272,12 @@ pub(super) fn assert_searches_work(dir: &Path) {
 }
 
 pub(crate) fn data_offsets(batches: &[Batch]) -> Vec<i64> {
-    batches.iter().filter(|batch| !batch.is_marker()).flat_map(|batch| &batch.records).map(|record| record.offset).collect()
+    batches
+        .iter()
+        .filter(|batch| !batch.is_marker())
+        .flat_map(|batch| &batch.records)
+        .map(|record| record.offset)
+        .collect()
 }
 
 /// Returns the newest committed record of each key, tombstones too.

@@ -157,7 +157,8 @@ fn only_a_committed_record_before_the_first_open_transaction_replaces_one() {
     compact(&host);
     // The abort leaves offset 1, and the open transaction at 9 leaves 3 and 5.
     assert_eq!(read_offsets(&host), [1, 3, 5, 8, 9, 11]);
-    let markers: Vec<_> = read_batches(&host).iter().filter(|batch| batch.is_marker()).map(|batch| batch.base).collect();
+    let markers: Vec<_> =
+        read_batches(&host).iter().filter(|batch| batch.is_marker()).map(|batch| batch.base).collect();
     assert_eq!(markers, [6, 7, 10]);
     assert_intact(&host);
 }
@@ -181,8 +182,10 @@ fn the_last_batches_of_a_producer_stay_without_their_records() {
     log.roll().plain("ab");
     let host = host_with(&log);
     compact(&host);
-    let left: Vec<_> =
-        read_batches(&host).iter().map(|batch| (batch.base, batch.last, batch.producer, batch.sequence, batch.records.len())).collect();
+    let left: Vec<_> = read_batches(&host)
+        .iter()
+        .map(|batch| (batch.base, batch.last, batch.producer, batch.sequence, batch.records.len()))
+        .collect();
     let empty = (2..6).map(|at| (2 * i64::from(at), 2 * i64::from(at) + 1, 9, 2 * at, 0));
     assert_eq!(left, empty.chain([(12, 13, 9, 12, 1), (14, 15, -1, -1, 2)]).collect::<Vec<_>>());
     assert_intact(&host);

@@ -167,7 +167,8 @@ fn inside_without_mounts() -> bool {
     if is_alone() {
         return true;
     }
-    let can_unshare = |kind| Command::new("unshare").args([kind, "true"]).output().is_ok_and(|output| output.status.success());
+    let can_unshare =
+        |kind| Command::new("unshare").args([kind, "true"]).output().is_ok_and(|output| output.status.success());
     if can_unshare("--user") {
         run_again(Command::new("unshare").arg("--user").arg(std::env::current_exe().unwrap()));
     } else if can_unshare("--mount") {

@@ -177,7 +177,8 @@ fn a_deleted_topic_is_named_until_it_is_saved_and_a_moved_replica_is_not() {
     };
     let verdict = || krescue("preflight --json").summary()["verdict_text"].clone();
     let names = || {
-        ["status", "preflight", "cleanup --stale-files"].map(|command| krescue(command).out.contains("quarantine save orders"))
+        ["status", "preflight", "cleanup --stale-files"]
+            .map(|command| krescue(command).out.contains("quarantine save orders"))
     };
     let before = verdict();
     let current = broker.log_dirs.iter().map(|dir| dir.join("orders-1")).find(|dir| dir.exists()).unwrap();

@@ -36,7 +36,8 @@ fn the_export_continues_in_the_segment_that_the_cleaner_has_merged() {
         let temp = tempfile::tempdir().unwrap();
         let home = temp.path();
         let old = [vec![large(0)], vec![plain(1), plain(2)], vec![plain(3), plain(4)]];
-        let old: Vec<_> = [0, 1, 3].iter().zip(&old).map(|(base, batches)| segment(home, "t-0", *base, batches)).collect();
+        let old: Vec<_> =
+            [0, 1, 3].iter().zip(&old).map(|(base, batches)| segment(home, "t-0", *base, batches)).collect();
         segment(home, "t-0", 5, &[plain(5)]);
         let ran = export_during(home, || {
             let kept = [large(0), plain(2), plain(3), plain(4)];

@@ -30,7 +30,9 @@ fn aborted_records_are_those_in_the_transaction_indexes_of_a_real_broker() {
         for batch in run(home.path(), &["dump", &path, "--json"]).kind("batch") {
             let number = |field: &str| batch[field].as_i64().unwrap();
             if batch["control"] == false {
-                producers.extend((number("base_offset")..=number("last_offset")).map(|offset| (offset, number("producer_id"))));
+                producers.extend(
+                    (number("base_offset")..=number("last_offset")).map(|offset| (offset, number("producer_id"))),
+                );
             }
         }
     }

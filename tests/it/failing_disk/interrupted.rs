@@ -40,7 +40,8 @@ fn kill_at_every_change(disk: &FailingDisk, target: &str, plans_again: bool) {
         // Kafka sees a partition whole and with its checkpoint entries, or not at all.
         for name in ["t-0", "u-0"].into_iter().filter(|name| tree.path(target).join(name).exists()) {
             let now = contents(&tree.path(target));
-            let mut needed = end.iter().filter(|(path, _)| path.starts_with(name) || path.parent() == Some("".as_ref()));
+            let mut needed =
+                end.iter().filter(|(path, _)| path.starts_with(name) || path.parent() == Some("".as_ref()));
             assert!(needed.all(|(path, bytes)| now.get(path) == Some(bytes)), "{name} after {changes} changes");
         }
         let new_plan = plans_again.then(|| plan(disk, target).unwrap());

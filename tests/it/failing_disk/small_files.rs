@@ -83,8 +83,9 @@ fn many_bad_indexes_have_one_name_that_selects_no_other_partition() {
         tree.add_partition("d1", name, 2);
     }
 
-    let bad =
-        names[1..].iter().map(|name| tree.path(&format!("d1/{name}/{}", file_name(1000, "index"))).canonicalize().unwrap());
+    let bad = names[1..]
+        .iter()
+        .map(|name| tree.path(&format!("d1/{name}/{}", file_name(1000, "index"))).canonicalize().unwrap());
     let bad = std::env::join_paths(bad).unwrap();
     let bad = std::cell::RefCell::new(bad);
     let run = |words: &str| {

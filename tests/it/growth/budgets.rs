@@ -191,8 +191,9 @@ fn time_indexes_are_opened_up_to_the_first_kept_segment() {
     }
     for words in ["preflight", "recover", TRUNCATE, PAST_RETENTION, FREE] {
         let (reads, output) = host.run(&format!("{words} --json"));
-        let opened =
-            |partition| (0..11).filter(|base| sum(&reads.opens, partition, &format!("{base:020}.timeindex")) > 0).count();
+        let opened = |partition| {
+            (0..11).filter(|base| sum(&reads.opens, partition, &format!("{base:020}.timeindex")) > 0).count()
+        };
         assert_eq!((opened("/t6-0/"), opened("/t7-0/")), (4, 1), "{words}");
         // A modification time that confirms the index spares the batches.
         assert_eq!(sum(&reads.opens, "/t6-0/", "01.log"), 0, "{words}");

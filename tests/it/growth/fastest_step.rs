@@ -112,7 +112,9 @@ fn assert_risk(isr: &[i32], missing: i64, risk: &str) {
         let command = test_host::for_terminal(&on_slow_disk(&cluster));
         let mut terminal = test_support::terminal::Terminal::open(command, (80, 24));
         assert!(terminal.see_wrapped(risk).contains("CHECKING"));
-        terminal.wait_for("verdict", |screen| test_support::growth::reads::shows_verdict(screen) && !screen.contains("Next: wait"));
+        terminal.wait_for("verdict", |screen| {
+            test_support::growth::reads::shows_verdict(screen) && !screen.contains("Next: wait")
+        });
         terminal.type_keys("q");
         assert!(terminal.end());
     }

@@ -39,7 +39,9 @@ pub(crate) fn events_of(log: &str) -> Vec<Event> {
         }
         let event = events.last_mut().unwrap();
         let split = event.message.strip_suffix(')').and_then(|text| text.rsplit_once(" ("));
-        if let Some((message, logger)) = split.filter(|(_, logger)| is_open && logger.contains('.') && !logger.contains(' ')) {
+        if let Some((message, logger)) =
+            split.filter(|(_, logger)| is_open && logger.contains('.') && !logger.contains(' '))
+        {
             (event.message, event.logger) = (message.to_owned(), logger.to_owned());
             is_open = false;
         }
@@ -182,7 +184,8 @@ fn thrown(trace: &str) -> Value {
     let first = trace.lines().find(|line| !line.starts_with('#'));
     let exceptions: Vec<&str> = first.into_iter().chain(causes).collect();
     exceptions.iter().rev().fold(Value::Null, |cause, exception| {
-        let (name, message) = exception.split_once(": ").map_or((*exception, None), |(name, message)| (name, Some(message)));
+        let (name, message) =
+            exception.split_once(": ").map_or((*exception, None), |(name, message)| (name, Some(message)));
         json!({"name": name, "message": message, "cause": cause, "extendedStackTrace": [{"class": "a.B", "line": 1}]})
     })
 }

@@ -120,7 +120,9 @@ fn the_files_that_the_properties_name_reach_the_pod() {
     assert!(ran.err.contains("ticketCache"), "{}", ran.err);
     assert_eq!(here.copy_count(), 5);
 
-    let lines = |properties: &Properties| properties.entries.iter().map(|entry| (entry.key.clone(), entry.line)).collect::<BTreeMap<_, _>>();
+    let lines = |properties: &Properties| {
+        properties.entries.iter().map(|entry| (entry.key.clone(), entry.line)).collect::<BTreeMap<_, _>>()
+    };
     assert_eq!(lines(&sent), lines(&original));
     assert_eq!((sent.get("ssl.key.password"), sent.get("other.location")), (Some("hunter2"), Some("unnamed")));
     assert!(!here.read("arguments").contains("hunter2"));

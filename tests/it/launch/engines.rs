@@ -225,7 +225,12 @@ fn the_brokers_user_recovers_a_log_dir_that_has_roots_user_or_group() {
     for (uid, gid, mode) in [(ROOT, KAFKA, 0o2775), (KAFKA, ROOT, 0o775)] {
         chown("/data/data1", Some(uid), Some(gid)).unwrap();
         let run = host.mode("/data/data1", mode).krescue(KAFKA, &RECOVER);
-        assert_eq!(fs::metadata(marker).map(|metadata| [metadata.uid(), metadata.gid()]).ok(), Some([KAFKA; 2]), "{}", run.err);
+        assert_eq!(
+            fs::metadata(marker).map(|metadata| [metadata.uid(), metadata.gid()]).ok(),
+            Some([KAFKA; 2]),
+            "{}",
+            run.err
+        );
         fs::remove_file(marker).unwrap();
     }
 }

@@ -81,7 +81,8 @@ fn a_partition_that_is_newer_than_the_checkpoints_is_lost_only_if_kafka_had_crea
         assert_eq!(summary["verdict"], if is_lost { "do_not_start" } else { "start_with_care" }, "{lines:?}");
         assert_eq!(lost(&summary), if is_lost { json!([[0, "none"]]) } else { json!([]) }, "{lines:?}");
         let mut findings = ran.kind("finding").into_iter();
-        let is_unchecked = findings.any(|finding| finding["code"] == "not_looked_at" && finding["text"].to_string().contains("t-0"));
+        let is_unchecked =
+            findings.any(|finding| finding["code"] == "not_looked_at" && finding["text"].to_string().contains("t-0"));
         assert_eq!(is_unchecked, !is_lost, "{lines:?}");
     }
 }

@@ -179,8 +179,11 @@ fn a_refused_election_restores_the_order_and_is_not_finished() {
 
 #[test]
 fn an_election_is_refused_without_a_sound_ranking_or_in_zookeeper_mode() {
-    let obstacles: [fn(&mut Controller); 3] =
-        [|controller| controller.fetch_error = 29, |controller| controller.adding = vec![3], |controller| controller.uses_zookeeper = true];
+    let obstacles: [fn(&mut Controller); 3] = [
+        |controller| controller.fetch_error = 29,
+        |controller| controller.adding = vec![3],
+        |controller| controller.uses_zookeeper = true,
+    ];
     for obstacle in obstacles {
         let cluster = leaderless([100, 300]);
         control(&cluster, obstacle);

@@ -69,7 +69,8 @@ pub(super) fn ask(cluster: &Scripted, command: &str) -> RunOutput {
 fn outcome(cluster: &Scripted) -> Value {
     let summary = ask(cluster, "preflight").summary();
     let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
-    let entries: Vec<_> = entries.map(|loss| [&loss["first_offset"], &loss["other_copies"], &loss["accepted"]]).collect();
+    let entries: Vec<_> =
+        entries.map(|loss| [&loss["first_offset"], &loss["other_copies"], &loss["accepted"]]).collect();
     json!([summary["verdict"] == "do_not_start", entries])
 }
 

@@ -378,7 +378,8 @@ fn the_metadata_log_shows_that_a_high_watermark_is_from_a_deleted_topic() {
             let time = SystemTime::UNIX_EPOCH + Duration::from_millis(logged_ms + 1000 * seconds);
             set_modified(&tree.path(file), time);
         }
-        ["preflight", "scan", "recover"].map(|command| severity(&cluster, command, "end_below_high_watermark") == "loss")
+        ["preflight", "scan", "recover"]
+            .map(|command| severity(&cluster, command, "end_below_high_watermark") == "loss")
     };
     assert_eq!(is_reported(1, 2), [true; 3]);
     let id = krescue::testing::terms::Uuid::parse(cluster.script().topic_id).unwrap().0;

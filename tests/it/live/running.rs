@@ -89,7 +89,12 @@ fn status(cluster: &Scripted) -> serde_json::Value {
 
 fn diagnoses(cluster: &Scripted) -> Vec<String> {
     let status = status(cluster);
-    status["diagnoses"].as_array().into_iter().flatten().map(|diagnosis| diagnosis["code"].as_str().unwrap().to_owned()).collect()
+    status["diagnoses"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .map(|diagnosis| diagnosis["code"].as_str().unwrap().to_owned())
+        .collect()
 }
 
 #[test]
@@ -124,7 +129,9 @@ fn a_silent_metadata_log_without_a_majority_is_a_lost_quorum_in_every_command() 
         let voters: Vec<_> =
             (7..).zip(&controllers).map(|(id, listener)| format!("{id}@{}", listener.local_addr().unwrap())).collect();
         let config = cluster.tree.path("server.properties");
-        cluster.tree.edit(&config, |bytes| bytes.extend(format!("controller.quorum.voters={}\n", voters.join(",")).bytes()));
+        cluster
+            .tree
+            .edit(&config, |bytes| bytes.extend(format!("controller.quorum.voters={}\n", voters.join(",")).bytes()));
         for stopped in controllers.split_off(running) {
             stop_listening(stopped);
         }
@@ -142,7 +149,8 @@ fn a_silent_metadata_log_without_a_majority_is_a_lost_quorum_in_every_command() 
 fn a_voter_must_not_stop_while_the_quorum_needs_it() {
     let (cluster, port) = cluster();
     let controllers = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let voters: Vec<_> = (1..).zip(&controllers).map(|(id, listener)| format!("{id}@{}", listener.local_addr().unwrap())).collect();
+    let voters: Vec<_> =
+        (1..).zip(&controllers).map(|(id, listener)| format!("{id}@{}", listener.local_addr().unwrap())).collect();
     let config = cluster.tree.path("server.properties");
     let settings = format!("process.roles=broker,controller\ncontroller.quorum.voters={}\n", voters.join(","));
     cluster.tree.edit(&config, |bytes| bytes.extend(settings.bytes()));

@@ -440,7 +440,8 @@ impl Script {
             } else if name == "t" {
                 self.topic(fields![self.partition(), self.down()])
             } else if others.contains(&name)
-                || name == "__transaction_state" && self.controller.iter().any(|controller| controller.coordinator_error.is_some())
+                || name == "__transaction_state"
+                    && self.controller.iter().any(|controller| controller.coordinator_error.is_some())
             {
                 let partition = fields![self.partition(), self.down()];
                 fields![short(0), text(&name), [1; 17], list([partition]), int(0)]

@@ -86,8 +86,11 @@ fn records_that_the_leader_has_expired_are_no_data_loss() {
 
 #[test]
 fn a_truncation_stays_unchecked_without_the_answer_of_the_leader() {
-    let scripts: [fn(&Scripted); 3] =
-        [|cluster| cluster.script().epoch_end = None, |cluster| cluster.script().leader = -1, |cluster| cluster.script().frozen = Some(3)];
+    let scripts: [fn(&Scripted); 3] = [
+        |cluster| cluster.script().epoch_end = None,
+        |cluster| cluster.script().leader = -1,
+        |cluster| cluster.script().frozen = Some(3),
+    ];
     for script in scripts {
         let cluster = Scripted::start();
         cluster.tree.write("client", "request.timeout.ms=1000\nsocket.connection.setup.timeout.ms=1000\n");

@@ -61,8 +61,11 @@ fn a_plain_name_selects_a_topic_or_a_partition() {
 fn a_next_command_repeats_the_topic_and_not_its_partitions() {
     let host = crashed();
     let plan = host.run("recover clicks").out;
-    let (_, command) =
-        plan.lines().filter_map(|line| line.split_once("krescue ")).find(|(_, command)| command.contains("--yes")).unwrap();
+    let (_, command) = plan
+        .lines()
+        .filter_map(|line| line.split_once("krescue "))
+        .find(|(_, command)| command.contains("--yes"))
+        .unwrap();
     assert!(command.contains("recover clicks --"), "{plan}");
     run(host.home(), &command.split(' ').collect::<Vec<_>>()).exits(0);
 }

@@ -108,7 +108,8 @@ fn a_newer_leader_epoch_is_passed() {
     fs::write(node.path("data1/orders-0/leader-epoch-checkpoint"), "0\n1\n77 0\n").unwrap();
     repair(&node);
     let partitions = node.metadata(&["show"]).kind("metadata_partition");
-    let orders = partitions.iter().find(|partition| partition["topic"] == "orders" && partition["partition"] == 0).unwrap();
+    let orders =
+        partitions.iter().find(|partition| partition["topic"] == "orders" && partition["partition"] == 0).unwrap();
     assert!(orders["leader_epoch"].as_i64() > Some(77));
 }
 

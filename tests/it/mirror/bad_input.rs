@@ -95,7 +95,8 @@ fn truncated_offset_syncs_are_used_up_to_the_damage() {
     assert!(finding["text"].as_str().unwrap().contains("incomplete batch"), "{finding}");
     // The target's log end offset still shows what was copied. The remaining syncs show less.
     let lines = ran.kind("mirrored_partition");
-    let orders = lines.iter().find(|line| line["topic"] == "sensor-suhu" && line["flow"] == "primary->secondary").unwrap();
+    let orders =
+        lines.iter().find(|line| line["topic"] == "sensor-suhu" && line["flow"] == "primary->secondary").unwrap();
     assert!(orders["last_sync_upstream"].as_i64().unwrap() < 285, "{orders}");
     assert_eq!(orders["position"], 285);
 }
@@ -141,7 +142,8 @@ fn two_flows_to_one_topic_are_an_error() {
     fs::write(mirror.path("alone.properties"), format!("{text}{identity}")).unwrap();
     let ran = run(mirror.folder.path(), &["mirror", "lint", "--json", "--mm2", "alone.properties"]);
     let silent = ran.kind("silent");
-    let is_it =
-        |line: &Value| line["code"] == "E-REMOTE-SHARED" && line["missing"] == "the topics of other (pass its log dirs)";
+    let is_it = |line: &Value| {
+        line["code"] == "E-REMOTE-SHARED" && line["missing"] == "the topics of other (pass its log dirs)"
+    };
     assert!(silent.iter().any(is_it), "{silent:?}");
 }

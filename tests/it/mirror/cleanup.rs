@@ -47,7 +47,8 @@ fn cleanup(mirror: &Mirror, words: &[&str]) -> RunOutput {
 
 fn of_topic(ran: &RunOutput) -> Value {
     let partitions = ran.kind("partition");
-    let found = partitions.into_iter().find(|partition| partition["topic"] == TOPIC && partition["verdict"] == "delete");
+    let found =
+        partitions.into_iter().find(|partition| partition["topic"] == TOPIC && partition["verdict"] == "delete");
     found.unwrap_or_else(|| panic!("{}", ran.out))
 }
 
@@ -71,7 +72,12 @@ fn expired_records_that_the_mirror_may_lack_are_data_loss() {
     assert!(text.contains("secondary may not have copied all deletable records of 1 partition"), "{text}");
     // The expired active segments of other topics come first.
     let harmless = cleanup(&mirror, &["--free", "1GiB", "--lossless", "--json"]);
-    assert!(!harmless.kind("partition").iter().any(|partition| partition["topic"] == TOPIC && partition["verdict"] == "delete"));
+    assert!(
+        !harmless
+            .kind("partition")
+            .iter()
+            .any(|partition| partition["topic"] == TOPIC && partition["verdict"] == "delete")
+    );
     let amount = harmless.summary()["freed_bytes"].as_u64().unwrap() + 1024;
     let freed = cleanup(&mirror, &["--free", &amount.to_string(), "--json"]).exits(3);
     assert_eq!(freed.summary()["class"], "C");

@@ -25,7 +25,8 @@ fn group<'a>(clusters: &'a mut Value, name: &str) -> &'a mut Value {
 }
 
 fn topic(partitions: i32) -> Value {
-    let replicas: serde_json::Map<String, Value> = (0..partitions).map(|number| (number.to_string(), json!([1]))).collect();
+    let replicas: serde_json::Map<String, Value> =
+        (0..partitions).map(|number| (number.to_string(), json!([1]))).collect();
     json!({ "replicas": replicas, "configs": {} })
 }
 

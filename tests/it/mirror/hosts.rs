@@ -43,7 +43,8 @@ fn merged_facts_equal_those_of_a_single_host() {
         assert_eq!(ran.codes(), ["no_position"]);
     }
     let ran = merged(&["a.json", "c.json"]).exits(3);
-    let missing: Vec<Value> = ran.kind("finding").into_iter().filter(|finding| finding["code"] == "partition_missing").collect();
+    let missing: Vec<Value> =
+        ran.kind("finding").into_iter().filter(|finding| finding["code"] == "partition_missing").collect();
     let places: Vec<&str> = missing.iter().filter_map(|finding| finding["place"].as_str()).collect();
     assert_eq!(
         places,

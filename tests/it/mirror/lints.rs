@@ -138,9 +138,8 @@ fn findings_have_line_numbers_and_skipped_checks_name_the_missing_data() {
     let without_file = mirror.run(&["lint", "--json"]).exits(3);
     let silent = without_file.kind("silent");
     assert!(
-        silent
-            .iter()
-            .any(|check| check["code"] == "E-KEY-SPLIT" && check["missing"] == "MirrorMaker 2's properties file (--mm2 FILE)")
+        silent.iter().any(|check| check["code"] == "E-KEY-SPLIT"
+            && check["missing"] == "MirrorMaker 2's properties file (--mm2 FILE)")
     );
 }
 
@@ -151,7 +150,8 @@ fn what_went_wrong_in_the_golden_mirrors_is_found() {
         let ran = mirror.run(&["lint", "--json", "--mm2", "mm2.properties"]).exits(3);
         let findings = ran.kind("finding");
         let places = |code: &str| -> Vec<String> {
-            let of_flow = findings.iter().filter(|finding| finding["code"] == code && finding["flow"] == "primary->secondary");
+            let of_flow =
+                findings.iter().filter(|finding| finding["code"] == code && finding["flow"] == "primary->secondary");
             of_flow.filter_map(|finding| finding["place"].as_str()).map(str::to_owned).collect()
         };
         // The README of these clusters describes what happened to them.
@@ -195,7 +195,9 @@ fn promotion_steps_are_ordered_and_have_facts() {
         step["facts"].as_array().unwrap().iter().filter_map(Value::as_str).collect()
     };
     assert_eq!(facts("check what is lost")[0], "69 records of primary not copied (15 partitions compared)");
-    assert!(facts("start the consumers").iter().any(|fact| fact.starts_with("topic orders is primary.orders, read by ")));
+    assert!(
+        facts("start the consumers").iter().any(|fact| fact.starts_with("topic orders is primary.orders, read by "))
+    );
     assert!(
         facts("act before offsets expire")[0].contains(" expires first, in 6 d 23 h"),
         "{:?}",

@@ -103,7 +103,9 @@ fn an_active_producer_id_is_reported_unless_mirror_maker_uses_ids() {
     // Records are not read if the facts come from another host.
     let blind = lint(&mirror, "", |_| {});
     assert!(
-        missing(&blind, "E-FOREIGN").iter().any(|text| text.starts_with("the records of the remote topics on secondary")),
+        missing(&blind, "E-FOREIGN")
+            .iter()
+            .any(|text| text.starts_with("the records of the remote topics on secondary")),
     );
 }
 

@@ -484,7 +484,8 @@ fn progress_on_a_copy_is_not_carried_back() {
     let log = holding(InternalTopic::OffsetSyncs, Folded::OffsetSyncs(none));
     cluster(&mut facts, "secondary").put("mm2-offset-syncs.primary.internal", 0, log);
     let all = translations(&facts, &back).unwrap();
-    let told: Vec<_> = all.iter().map(|translation| (translation.topic.as_str(), translation.downstream, translation.why)).collect();
+    let told: Vec<_> =
+        all.iter().map(|translation| (translation.topic.as_str(), translation.downstream, translation.why)).collect();
     assert_eq!(told, [(REMOTE, None, TranslationReason::NoSync)]);
     assert_eq!(all[0].remote_topic.as_deref(), Some(TOPIC), "by its name at home");
     let positions = failover_positions(&facts, &back);

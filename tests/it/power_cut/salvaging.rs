@@ -39,8 +39,9 @@ fn a_power_cut_during_a_salvage_leaves_whole_segments_with_fitting_indexes() {
                     continue;
                 };
                 assert!([&before[name], &end[name]].contains(&bytes), "{cut}: {name}");
-                let is_backed_up =
-                    files.iter().any(|(path, bytes)| path.starts_with("quarantine") && Some(bytes) == before[name].as_ref());
+                let is_backed_up = files
+                    .iter()
+                    .any(|(path, bytes)| path.starts_with("quarantine") && Some(bytes) == before[name].as_ref());
                 assert!(*bytes == before[name] || is_backed_up, "{cut}: {name} has no backup");
                 let index = format!("{stem}.index");
                 let entries = offset_index::decode(left[&index].as_deref().unwrap()).count();

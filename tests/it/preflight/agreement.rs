@@ -47,7 +47,9 @@ fn files(dir: &Path) -> Vec<PathBuf> {
 impl Fault {
     fn apply(self, dir: &Path, random: &mut Random) {
         let mut segments = files(dir);
-        segments.retain(|path| path.extension().is_some_and(|extension| extension == "log") && path.metadata().unwrap().len() > 0);
+        segments.retain(|path| {
+            path.extension().is_some_and(|extension| extension == "log") && path.metadata().unwrap().len() > 0
+        });
         let segment = &segments[random.below(segments.len())];
         let last = segments.last().unwrap();
         let epochs = dir.join("leader-epoch-checkpoint");
@@ -111,8 +113,11 @@ fn compare(seed: u64) -> (String, bool) {
     for name in ["payments-1", "orders-2"] {
         fs::remove_dir_all(tree.log_dirs[0].join(name)).unwrap();
     }
-    let faults: Vec<_> =
-        PARTITIONS.iter().take(random.below(4)).map(|partition| (partition, FAULTS[random.below(FAULTS.len())])).collect();
+    let faults: Vec<_> = PARTITIONS
+        .iter()
+        .take(random.below(4))
+        .map(|partition| (partition, FAULTS[random.below(FAULTS.len())]))
+        .collect();
     for (partition, fault) in &faults {
         fault.apply(&tree.log_dirs[0].join(partition), &mut random);
     }

@@ -85,7 +85,8 @@ fn two_log_dirs_on_one_full_volume_are_one_problem_with_a_cleanup() {
     let words = ["--log-dirs=mount/d1,mount/d2", "--kafka-version=3.9.1", "preflight"];
     let ran = run(&tree.path("."), &[&words[..], &["--json"]].concat()).exits(3);
     let findings = ran.kind("finding");
-    let of_space = findings.iter().filter(|finding| finding["severity"] == "fatal" && finding["code"] != "metadata_log");
+    let of_space =
+        findings.iter().filter(|finding| finding["severity"] == "fatal" && finding["code"] != "metadata_log");
     assert_eq!(of_space.map(|finding| &finding["code"]).collect::<Vec<_>>(), ["no_space"]);
     assert_eq!(ran.summary()["next_command"][4], "cleanup");
 }

@@ -45,7 +45,9 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     assert!(row.unwrap().contains(" KiB"), "indexes do not count\n{screen}");
     terminal.press_escape();
     terminal.wait_for("the overview", |screen| !screen.contains("Review the undo"));
-    terminal.wait_for("a recovered broker", |screen| screen.contains("SAFE TO START") && screen.contains("STOPPED (recovered)"));
+    terminal.wait_for("a recovered broker", |screen| {
+        screen.contains("SAFE TO START") && screen.contains("STOPPED (recovered)")
+    });
     terminal.type_keys("7");
     terminal.see_wrapped("as shut down cleanly");
     terminal.type_keys("q");

@@ -24,7 +24,9 @@ fn each_report_shows_the_text_of_its_command() {
         ("explain crc_mismatch", "checksum"),
     ] {
         terminal.type_keys(&format!(":{command}\r"));
-        terminal.wait_for(text, |screen| screen.contains(text) && screen.contains("Esc Close") && !screen.contains("Reading…"));
+        terminal.wait_for(text, |screen| {
+            screen.contains(text) && screen.contains("Esc Close") && !screen.contains("Reading…")
+        });
         terminal.press_escape();
         terminal.see("? Help");
     }

@@ -182,8 +182,9 @@ fn a_truncation_is_refetched_and_a_new_retention_outlasts_a_restart() {
     terminal.see("broker 3: 660 KiB");
     assert!(log(&orders).len() < whole.len() / 4);
     terminal.press_escape();
-    terminal
-        .wait_for("the rest of orders", |screen| screen.lines().any(|row| row.contains(" 55.8 KiB") && row.contains("1 day")));
+    terminal.wait_for("the rest of orders", |screen| {
+        screen.lines().any(|row| row.contains(" 55.8 KiB") && row.contains("1 day"))
+    });
     terminal.type_keys("1");
     terminal.wait_for("more free space", |screen| free(screen) > Some(before + 0.4));
 
@@ -205,7 +206,9 @@ fn the_full_disk_is_full_and_then_projected_to_fill_again() {
     terminal.type_keys("F");
     terminal.see("Press Space if this is no longer needed");
     apply(&mut terminal, " \r");
-    terminal.wait_for("a step after the cleanup", |screen| screen.contains("START WITH CARE") && screen.contains("Next: press"));
+    terminal.wait_for("a step after the cleanup", |screen| {
+        screen.contains("START WITH CARE") && screen.contains("Next: press")
+    });
     // Without the limit, the flood continues.
     apply(&mut terminal, "B");
     screens_until(&mut terminal, "DISK FILLING");

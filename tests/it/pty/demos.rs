@@ -96,7 +96,8 @@ fn the_log_pane_uses_the_clock_of_the_demo() {
     let (_temp, mut terminal) = demo(&["--now", "2026-12-26T15:30:00Z"], (120, 32));
     terminal.see("DO NOT START");
     terminal.type_keys("7");
-    let screen = terminal.wait_for("a log line", |screen| screen.contains("┌ 7 Log") && screen.contains("checked 19 partitions"));
+    let screen = terminal
+        .wait_for("a log line", |screen| screen.contains("┌ 7 Log") && screen.contains("checked 19 partitions"));
     let line = screen.lines().find(|line| line.contains("checked 19"));
     assert!(line.unwrap().contains(" 15:3"), "{screen}");
     terminal.quit_with(":quit\r");
@@ -228,7 +229,8 @@ fn the_dying_disk_is_evacuated_and_the_broker_may_start() {
     terminal.type_keys("1");
     apply_next_step(&mut terminal, "copy the partitions off");
     terminal.see("Demo: log.dirs is edited for you");
-    terminal.wait_for("a safe start without data2", |screen| screen.contains("SAFE TO START") && !screen.contains("data2"));
+    terminal
+        .wait_for("a safe start without data2", |screen| screen.contains("SAFE TO START") && !screen.contains("data2"));
     let entries = std::fs::read_dir(folder.join("data2")).unwrap();
     let dirs = entries.map(|entry| entry.unwrap().path());
     let partitions: Vec<_> = dirs.filter(|path| path.is_dir()).collect();

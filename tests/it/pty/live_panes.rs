@@ -68,7 +68,9 @@ fn a_stopped_brokers_panes_follow_a_deletion_and_events_lists_each_verdict() {
     let _lock = hold_lock_as_broker(&tree.path("d1"));
     terminal.see("Verdict: unknown.");
     terminal.type_keys("7");
-    terminal.wait_for("the earlier verdict", |screen| screen.contains("┌ 7 Log") && screen.contains("Verdict: start with care."));
+    terminal.wait_for("the earlier verdict", |screen| {
+        screen.contains("┌ 7 Log") && screen.contains("Verdict: start with care.")
+    });
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }

@@ -26,8 +26,9 @@ fn open_next_step(terminal: &mut Terminal) -> String {
     let mut answered = None;
     loop {
         let title = |screen: &str| screen.lines().find(|line| line.contains("┌ Repair ")).map(str::to_owned);
-        let screen =
-            terminal.wait_for("options or plan", |screen| is_plan(screen) || screen.contains("(best)") && title(screen) != answered);
+        let screen = terminal.wait_for("options or plan", |screen| {
+            is_plan(screen) || screen.contains("(best)") && title(screen) != answered
+        });
         if is_plan(&screen) {
             return screen;
         }
@@ -63,8 +64,8 @@ fn follow_with(terminal: &mut Terminal, mut on_plan: impl FnMut(&mut Terminal)) 
                 .iter()
                 .any(|words| step(screen).is_some_and(|line| line.contains(words)));
             // A small volume that was freed holds less than an hour of its growth.
-            let may_refill =
-                shows_whole(screen, "may soon be full.") && screen.contains("Next: read the findings, then start the broker");
+            let may_refill = shows_whole(screen, "may soon be full.")
+                && screen.contains("Next: read the findings, then start the broker");
             (is_step || may_refill) && !taken.contains(&step(screen))
         });
         if !screen.contains("Next: press R") {

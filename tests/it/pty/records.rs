@@ -124,8 +124,9 @@ fn a_plan_shows_its_records_and_each_esc_goes_one_step_back() {
     terminal.type_keys("V");
     terminal.see("165 records to delete");
     let screen = at(&mut terminal, "100");
-    let is_marked =
-        |offset| screen.lines().any(|line| line.starts_with('│') && line.contains(offset) && line.contains("to delete"));
+    let is_marked = |offset| {
+        screen.lines().any(|line| line.starts_with('│') && line.contains(offset) && line.contains("to delete"))
+    };
     assert!(is_marked("   101  ") && !is_marked("    99  "), "{screen}");
     terminal.press_escape();
     terminal.see("w Enable changes");
@@ -194,8 +195,9 @@ fn paging_skips_no_record_across_windows_and_damage() {
             terminal.type_keys(&format!("{key}g"));
             terminal.see("An offset, or a time");
             terminal.press_escape();
-            screen =
-                terminal.wait_for("the page", |screen| !screen.contains("An offset, or a time") && !screen.contains("Reading…"));
+            screen = terminal.wait_for("the page", |screen| {
+                !screen.contains("An offset, or a time") && !screen.contains("Reading…")
+            });
             seen.extend(offsets(&screen));
         }
         let missing: Vec<_> = range.clone().filter(|offset| !seen.contains(offset)).collect();
@@ -266,7 +268,9 @@ fn records_reach_neither_the_terminal_as_escapes_nor_any_file() {
     let home = temp.path();
     let dirs = write_crashed(home).unwrap().log_dirs;
     let files = dirs.iter().filter_map(|dir| fs::read_dir(dir.join("orders-1")).ok()).flatten();
-    let segments = files.map(|entry| entry.unwrap().path()).filter(|path| path.extension().is_some_and(|extension| extension == "log"));
+    let segments = files
+        .map(|entry| entry.unwrap().path())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "log"));
     let segment = segments.max().unwrap();
     let bytes = fs::read(&segment).unwrap();
     let mut batch = BatchSpec { records: 1, value_len: VALUE.len(), ..BatchSpec::new(265) }.encode();

@@ -17,8 +17,9 @@ fn run_route(terminal: &mut Terminal, key: &str) -> String {
 /// Returns the titles of the steps that begin with `mark`.
 fn steps(screen: &str, mark: char) -> Vec<String> {
     let rows = screen.lines().filter_map(|line| line.split_once(&format!("│ {mark} ")));
-    let titles =
-        rows.filter_map(|(_, row)| row.strip_prefix(|character: char| character.is_ascii_digit())?.trim().split("  ").next());
+    let titles = rows.filter_map(|(_, row)| {
+        row.strip_prefix(|character: char| character.is_ascii_digit())?.trim().split("  ").next()
+    });
     titles.map(str::to_owned).collect()
 }
 

@@ -35,9 +35,9 @@ fn dashboard(host: &Host, more: &[&str]) -> Terminal {
 fn last_segment(host: &Host, partition: &str) -> PathBuf {
     let dirs = ["data1", "data2"].map(|dir| host.path(dir).join(partition));
     let files = dirs.iter().filter_map(|dir| std::fs::read_dir(dir).ok()).flatten();
-    let segments = files
-        .map(|file| file.unwrap().path())
-        .filter(|path| path.extension().is_some_and(|extension| extension == "log") && path.metadata().unwrap().len() > 0);
+    let segments = files.map(|file| file.unwrap().path()).filter(|path| {
+        path.extension().is_some_and(|extension| extension == "log") && path.metadata().unwrap().len() > 0
+    });
     segments.max().unwrap()
 }
 

@@ -126,7 +126,9 @@ fn verdicts_match_the_segments_that_brokers_deleted_and_their_rules() {
                 .as_array()
                 .unwrap()
                 .iter()
-                .map(|segment| serde_json::json!([segment["base"], segment["size"], segment["reason"], segment["source"]]))
+                .map(|segment| {
+                    serde_json::json!([segment["base"], segment["size"], segment["reason"], segment["source"]])
+                })
                 .collect();
             assert_eq!(found, told, "{version} {name}: {}", case["what"]);
             let end = log.log_end_offset.map(|end| end.0);

@@ -59,7 +59,9 @@ pub(crate) fn spec(log_dir: &Path, quarantine: &Path, is_standalone: bool) -> Pl
 /// Returns a log of two segments: one has a flipped bit, and the other has zeros and a torn tail.
 pub(crate) fn damaged() -> Tree {
     let tree = Tree::t4_unflushed();
-    for (base, suffix) in [2000, 3000].into_iter().flat_map(|base| ["log", "index", "timeindex"].map(|suffix| (base, suffix))) {
+    for (base, suffix) in
+        [2000, 3000].into_iter().flat_map(|base| ["log", "index", "timeindex"].map(|suffix| (base, suffix)))
+    {
         fs::remove_file(tree.t0(base, suffix)).unwrap();
     }
     tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 1990\n");

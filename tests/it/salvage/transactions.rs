@@ -155,7 +155,8 @@ fn the_operator_decides_an_unknown_outcome_and_no_other() {
         salvage(&tree, &["--transaction", decision]).exits(exit);
         assert_eq!(read(&tree, 0), log(letters));
         let index = fs::read(tree.t0(0, "txnindex")).unwrap_or_default();
-        let listed: Vec<_> = txn_index::decode(&index).map(|abort| [abort.first_offset.0, abort.last_offset.0]).collect();
+        let listed: Vec<_> =
+            txn_index::decode(&index).map(|abort| [abort.first_offset.0, abort.last_offset.0]).collect();
         assert_eq!(listed, vec![[0, 1]; entries]);
     }
 }
@@ -202,8 +203,9 @@ fn an_abort_that_a_donor_refills_is_listed_for_consumers() {
     salvage(&tree, &["--from", "d2"]).exits(0);
     assert_eq!(read(&tree, 0), log("da"));
     let index = fs::read(tree.t0(0, "txnindex")).unwrap();
-    let listed: Vec<_> =
-        txn_index::decode(&index).map(|abort| [abort.producer_id.0, abort.first_offset.0, abort.last_offset.0]).collect();
+    let listed: Vec<_> = txn_index::decode(&index)
+        .map(|abort| [abort.producer_id.0, abort.first_offset.0, abort.last_offset.0])
+        .collect();
     assert_eq!(listed, [[7, 0, 1]]);
 }
 

@@ -52,7 +52,8 @@ fn a_stopped_brokers_jaas_file_comes_from_its_unit_or_script() {
     let Some((host, mock)) = enter() else { return };
     format_log_dirs(&host, "/data");
     host.tarball("/opt/kafka").write(CONFIG, &settings(&mock, ""));
-    let sections = [("KafkaClient", "client-secret"), ("KafkaServer", "general-secret")].map(|login| section(login.0, login.1));
+    let sections =
+        [("KafkaClient", "client-secret"), ("KafkaServer", "general-secret")].map(|login| section(login.0, login.1));
     host.write("/etc/kafka/general.conf", &sections.concat());
     host.write("/etc/kafka/own.conf", &(sections.concat() + &section("internal.KafkaServer", PASSWORD)));
     host.write("/etc/default/kafka", &format!("KAFKA_OPTS=\"-Xss1m {JAAS}=/etc/kafka/general.conf\"\n"));

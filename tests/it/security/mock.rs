@@ -176,7 +176,8 @@ fn serve(stream: &mut dyn Duplex, port: u16, state: &Mutex<State>) -> io::Result
         let body = match key {
             API_VERSIONS => {
                 let apis = [(METADATA, 4), (SASL_HANDSHAKE, 1), (ACLS, 1), (MOVE, 1), (SASL_AUTHENTICATE, 1)];
-                let apis = apis.map(|(key, version)| [[key, version, version].map(i16::to_be_bytes).concat(), vec![0]].concat());
+                let apis = apis
+                    .map(|(key, version)| [[key, version, version].map(i16::to_be_bytes).concat(), vec![0]].concat());
                 [vec![0, 0, 6], apis.concat(), vec![0; 5]].concat()
             }
             SASL_HANDSHAKE => vec![0; 6],

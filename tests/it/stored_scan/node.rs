@@ -94,7 +94,8 @@ impl Node {
     pub(super) fn new(parent: &Path, random: &mut Random) -> Self {
         let tree = Tree::empty_in(tempfile::tempdir_in(parent).unwrap());
         tree.add_log_dir("d1", 1);
-        let partitions = (0..PARTITIONS).map(|number| Partition::new(tree.path(&format!("d1/t{number}-0")), random.next()));
+        let partitions =
+            (0..PARTITIONS).map(|number| Partition::new(tree.path(&format!("d1/t{number}-0")), random.next()));
         let node = Self { service: None, partitions: partitions.collect(), tree };
         node.set_index_interval(4096);
         node
@@ -115,7 +116,8 @@ impl Node {
     pub(super) fn records(&self) -> Vec<PathBuf> {
         let folder = self.tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
         let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-        let mut records: Vec<_> = paths.filter(|path| path.extension().is_some_and(|extension| extension == "scan")).collect();
+        let mut records: Vec<_> =
+            paths.filter(|path| path.extension().is_some_and(|extension| extension == "scan")).collect();
         records.sort_by_cached_key(|path| super::len_of(path));
         records
     }

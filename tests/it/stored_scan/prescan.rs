@@ -143,7 +143,8 @@ fn a_pass_reads_then_syncs_each_volume_once_then_saves() {
     assert_eq!(bytes(&service.pass()), json!([2 * segment(0).len(), segment(0).len()]));
     service.stop();
     let calls = fs::read_to_string(tree.path("calls")).unwrap();
-    let before: Vec<_> = calls.lines().take_while(|call| !(call.contains("write") && call.contains("/state/"))).collect();
+    let before: Vec<_> =
+        calls.lines().take_while(|call| !(call.contains("write") && call.contains("/state/"))).collect();
     assert_eq!(before.iter().filter(|call| call.starts_with("syncfs(")).count(), 1, "{calls}");
     let reads = before.iter().take_while(|call| !call.starts_with("syncfs(")).filter(|call| call.contains(".log>"));
     let read: usize = reads.map(|call| call.rsplit_once("= ").unwrap().1.parse::<usize>().unwrap()).sum();

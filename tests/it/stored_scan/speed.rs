@@ -35,8 +35,13 @@ fn reasons(summary: &Value) -> Vec<&str> {
 #[test]
 fn a_tail_that_every_repair_loses_is_cut_and_reported_without_a_decision() {
     // The first six bytes of a batch are zeros.
-    let damages: [fn(&mut Vec<u8>); 5] =
-        [|bytes| bytes.truncate(500), |bytes| bytes.truncate(30), |bytes| bytes.truncate(8), |bytes| bytes.truncate(6), |bytes| bytes[500..].fill(0)];
+    let damages: [fn(&mut Vec<u8>); 5] = [
+        |bytes| bytes.truncate(500),
+        |bytes| bytes.truncate(30),
+        |bytes| bytes.truncate(8),
+        |bytes| bytes.truncate(6),
+        |bytes| bytes[500..].fill(0),
+    ];
     for damage in damages {
         let Some(host) = TracedSegment::new() else { return };
         let saved = host.cut_power(damage);

@@ -146,7 +146,8 @@ fn move_does_not_apply_the_other_moves_of_a_balance() {
     let plan = host.run("balance --json").exits(3);
     let first = moves(&plan).remove(0);
     let summary = plan.summary();
-    let [name, to, hash] = [&first["dir_name"], &first["to_dir"], &summary["plan"]].map(|field| field.as_str().unwrap());
+    let [name, to, hash] =
+        [&first["dir_name"], &first["to_dir"], &summary["plan"]].map(|field| field.as_str().unwrap());
     host.run(&format!("move {name} --to {to} --apply --yes {hash}")).exits(2);
 }
 

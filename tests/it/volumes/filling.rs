@@ -395,7 +395,8 @@ fn growing() -> RunningBroker {
     for (topic, count) in topics {
         host.log(&format!("b/d/{topic}-0"), count, 6_000 / count, 0);
     }
-    fs::write(host.path("topics"), topics.map(|topic| format!("{} retention.ms=10800000\n", topic.0)).concat()).unwrap();
+    fs::write(host.path("topics"), topics.map(|topic| format!("{} retention.ms=10800000\n", topic.0)).concat())
+        .unwrap();
     host
 }
 
@@ -413,7 +414,8 @@ fn ordinary_growth_gets_one_plan_for_the_topics_that_are_not_left_out() {
     for (more, kept) in [(&[][..], [Some(7_200); 3]), (&["--except-topic", "audit"], [Some(6_600), Some(6_600), None])]
     {
         let best = cleanup(more).kind("live_way").into_iter().find(|way| way["best"] == true).unwrap();
-        let limits: Vec<_> = best["topics"].as_array().unwrap().iter().map(|topic| topic["new_seconds"].as_u64()).collect();
+        let limits: Vec<_> =
+            best["topics"].as_array().unwrap().iter().map(|topic| topic["new_seconds"].as_u64()).collect();
         assert_eq!((best["what"].as_str(), limits), (Some("fit"), kept.to_vec()), "{best}");
         assert!((139..145).contains(&(best["needed_size"].as_u64().unwrap() >> 20)), "{best}");
     }

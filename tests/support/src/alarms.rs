@@ -25,7 +25,8 @@ impl Moment<'_> {
         fs::create_dir_all(output).unwrap();
         std::thread::scope(|scope| {
             let commands = self.commands().into_iter();
-            let runs: Vec<_> = commands.map(|command| scope.spawn(move || self.run(krescue, command, output))).collect();
+            let runs: Vec<_> =
+                commands.map(|command| scope.spawn(move || self.run(krescue, command, output))).collect();
             runs.into_iter().flat_map(|run| run.join().unwrap()).collect()
         })
     }

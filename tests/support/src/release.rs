@@ -9,7 +9,9 @@ pub fn hide_release(log_dir: &Path) {
     const NAME_AND_LOWEST: &[u8] = b"metadata.version\0\x07";
     let files = fs::read_dir(log_dir.join("__cluster_metadata-0")).unwrap().map(|entry| entry.unwrap().path());
     let mut hidden = 0;
-    for file in files.filter(|path| path.extension().is_some_and(|extension| extension == "log" || extension == "checkpoint")) {
+    for file in
+        files.filter(|path| path.extension().is_some_and(|extension| extension == "log" || extension == "checkpoint"))
+    {
         let mut bytes = fs::read(&file).unwrap();
         for at in memchr::memmem::find_iter(&bytes.clone(), NAME_AND_LOWEST) {
             bytes[at + NAME_AND_LOWEST.len()] = 1;

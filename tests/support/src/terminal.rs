@@ -171,8 +171,9 @@ impl Terminal {
         const OF_ROUTE: &str = "R Next step only";
         const OF_STEP: [&str; 5] = ["c Show command", "(best)", "a Best option", "Enter Continue", "No plan was made"];
         self.type_keys("R");
-        let screen = self
-            .wait_for("a route or a step", |screen| screen.contains(OF_ROUTE) || OF_STEP.iter().any(|hint| screen.contains(hint)));
+        let screen = self.wait_for("a route or a step", |screen| {
+            screen.contains(OF_ROUTE) || OF_STEP.iter().any(|hint| screen.contains(hint))
+        });
         if !screen.contains(OF_ROUTE) {
             return 1;
         }

@@ -56,10 +56,10 @@ pub(in crate::cli) fn list_cleanups(context: &Context, on: Option<&Path>, err: &
         ("Stray partitions", CleanupAsk::Strays, on),
     ];
     let dirs = match on {
-Some(dir) => vec![dir],
-None => host.log_dirs.iter().map(PathBuf::as_path).collect(),
-};
-let volumes = dirs.into_iter().filter_map(|dir| Some((dir, VolumeSpace::of(dir).ok()?)));
+        Some(dir) => vec![dir],
+        None => host.log_dirs.iter().map(PathBuf::as_path).collect(),
+    };
+    let volumes = dirs.into_iter().filter_map(|dir| Some((dir, VolumeSpace::of(dir).ok()?)));
     if let Some((dir, space)) = volumes.min_by_key(|(_, space)| space.free) {
         let ask = CleanupAsk::Free((space.total / 10).next_multiple_of(1 << 20));
         choices.push(("Up to a tenth of the volume, without loss", ask, Some(dir)));

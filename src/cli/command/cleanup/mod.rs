@@ -186,9 +186,10 @@ fn report_afterwards(run: &mut PlanRun<'_>, host: &Host, plan: &RecoveryPlan) ->
         return Ok(());
     };
     let volume = if choices.volumes.is_empty() { request.on.as_deref() } else { None };
-let on = dirs_of_volume(host, volume)?;
+    let on = dirs_of_volume(host, volume)?;
     let is_for_amount = matches!(request.ask, CleanupAsk::Free(_));
-    for finding in plan.partitions().flat_map(|log| &log.findings).filter(|finding| finding.code == FindingCode::Volume) {
+    for finding in plan.partitions().flat_map(|log| &log.findings).filter(|finding| finding.code == FindingCode::Volume)
+    {
         run.note(&output::lines(["", finding.text.as_str(), finding.next.as_str()]))?;
     }
     let needs = space_needs(host, &host.startup());

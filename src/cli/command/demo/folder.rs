@@ -99,7 +99,8 @@ mod tests {
     #[test]
     fn a_folder_that_only_has_the_name_of_a_demo_stays() {
         let parent = tempfile::tempdir().unwrap();
-        let files = ["notes.txt", crate::demo::MARKER].map(|name| parent.path().join(format!("{PREFIX}0-{name}/{name}")));
+        let files =
+            ["notes.txt", crate::demo::MARKER].map(|name| parent.path().join(format!("{PREFIX}0-{name}/{name}")));
         for file in &files {
             files::create_dir(file.parent().unwrap(), 0o700).unwrap();
             files::write(file, "").unwrap();

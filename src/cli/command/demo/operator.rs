@@ -16,8 +16,10 @@ pub(super) fn with_operator<T>(folder: &Path, show: impl FnOnce() -> T) -> T {
     let (open, closed) = channel::<()>();
     let operator = move || {
         let pause = |time| closed.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
-        let target = || { let log_dir = evacuation_target(folder)?;
-if has_running_job(folder) { None } else { Some(log_dir) } };
+        let target = || {
+            let log_dir = evacuation_target(folder)?;
+            if has_running_job(folder) { None } else { Some(log_dir) }
+        };
         while pause(POLL_INTERVAL) {
             if target().is_some()
                 && pause(READING_TIME)

@@ -81,7 +81,7 @@ impl Walk<'_, '_> {
     /// Reports a batch of magic 2. `bytes` is the whole batch, or only its header if it is too large.
     fn batch(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
         let header = if framed.size >= HEADER_LEN as u64 { BatchHeader::decode(bytes) } else { None };
-let Some(header) = header else {
+        let Some(header) = header else {
             let text = format!("The batch has {} bytes, less than the 61 bytes of a header.", framed.size);
             return self.finding("length_too_small", Severity::Loss, text);
         };

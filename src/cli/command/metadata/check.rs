@@ -71,7 +71,8 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
 fn log_line(node: &LocalNode, advice: Advice, backup: Option<&Path>, is_interrupted: bool) -> serde_json::Value {
     let log = node.inspection();
     let segments = log.iter().flat_map(|log| &log.segments);
-    let segments = segments.map(|segment| json!({"file": segment.name, "base_offset": segment.base_offset, "bytes": segment.bytes}));
+    let segments = segments
+        .map(|segment| json!({"file": segment.name, "base_offset": segment.base_offset, "bytes": segment.bytes}));
     let snapshots = log.iter().flat_map(|log| &log.snapshots);
     let snapshots =
         snapshots.map(|snapshot| json!({"file": snapshot.name, "end_offset": snapshot.end_offset, "epoch": snapshot.epoch, "bytes": snapshot.bytes}));

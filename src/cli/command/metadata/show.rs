@@ -160,7 +160,8 @@ fn write_topics(out: &mut dyn Write, image: &MetadataImage) -> io::Result<()> {
         ("Brokers", Align::Left),
     ]);
     for (name, topic) in image.topics() {
-        let brokers: BTreeSet<i32> = topic.partitions.values().flat_map(|partition| partition.replicas.iter().copied()).collect();
+        let brokers: BTreeSet<i32> =
+            topic.partitions.values().flat_map(|partition| partition.replicas.iter().copied()).collect();
         table.row(vec![
             name.to_owned(),
             topic.topic_id.to_string(),
@@ -171,8 +172,10 @@ fn write_topics(out: &mut dyn Write, image: &MetadataImage) -> io::Result<()> {
         if !configs.is_empty() {
             table.under(format!("  {}", configs_text(&configs)));
         }
-        if !output::verbose() { continue; }
-for (number, partition) in topic.partitions.numbered() {
+        if !output::verbose() {
+            continue;
+        }
+        for (number, partition) in topic.partitions.numbered() {
             let leader = partition.leader.map_or_else(|| "no leader".to_owned(), |id| format!("leader {id}"));
             table.under(format!(
                 "  Partition {number}: {leader} in epoch {}; replicas {}; ISR {}",

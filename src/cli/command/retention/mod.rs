@@ -137,7 +137,8 @@ pub(in crate::cli) fn retention(context: &Context, args: &RetentionArgs, out: &m
         let measured = args.wait_freed.map_or(&temporary, |_| &saved);
         if let Some(watch) = live.run(FreedWatch::of_newest(&live.client, measured))? {
             // All topics share one timeout.
-            let timeout = args.wait_freed.map(|seconds| Duration::from_secs(seconds.saturating_sub(start.elapsed().as_secs())));
+            let timeout =
+                args.wait_freed.map(|seconds| Duration::from_secs(seconds.saturating_sub(start.elapsed().as_secs())));
             FreedReport { context, live: &live, watch: &watch, json: args.json }.write(timeout, out)?;
         } else if !args.json && !measured.is_empty() {
             writeln!(out, "No segments will be deleted because of this.")?;

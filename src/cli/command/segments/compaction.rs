@@ -172,7 +172,8 @@ impl CompactionReport {
 fn write_bar(out: &mut dyn Write, label: &str, sections: [Section; 3]) -> io::Result<()> {
     let lengths = text::share_cells(&sections.map(|section| section.bytes), BAR_CELLS);
     let bar: String = GLYPHS.iter().zip(lengths).map(|(glyph, length)| glyph.to_string().repeat(length)).collect();
-    let legend: Vec<_> = GLYPHS.iter().zip(sections).map(|(glyph, section)| format!("{glyph} {}", section.label())).collect();
+    let legend: Vec<_> =
+        GLYPHS.iter().zip(sections).map(|(glyph, section)| format!("{glyph} {}", section.label())).collect();
     writeln!(out, "  {label:5}  {bar:width$}  {}", legend.join("  "), width = usize::from(BAR_CELLS))
 }
 

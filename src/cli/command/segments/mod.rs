@@ -159,7 +159,9 @@ fn write_next(
             "To free this space without starting the broker, preview a cleanup:",
             line.each(what_if, Builder::<Cleanup>::what_if).build(),
         )
-    } else if shows_totals(args) && let Some(log) = largest {
+    } else if shows_totals(args)
+        && let Some(log) = largest
+    {
         let line = CommandLine::segments().partition(&log.facts.topic_partition);
         (
             "Show a partition segment by segment, such as the largest:",
@@ -184,7 +186,10 @@ fn findings(args: &SegmentsArgs, host: &Host, read: &HostLogs) -> Vec<(Option<Pa
     // The size depends on the number of a topic's partitions, so all of them must have been read.
     let has_whole_topics = args.partition.is_empty() || topic_arguments(&args.partition).is_some();
     let sizes = if has_whole_topics { segment_size_findings(&read.host.logs, &host.log_dirs) } else { BTreeMap::new() };
-    let all = broken.chain(read.findings.iter().cloned()).chain(of_logs).chain(sizes.into_values().map(|finding| (None, finding)));
+    let all = broken
+        .chain(read.findings.iter().cloned())
+        .chain(of_logs)
+        .chain(sizes.into_values().map(|finding| (None, finding)));
     let denials = host.user_denials();
     all.map(|(dir, finding)| (dir, denials.judged(finding))).collect()
 }

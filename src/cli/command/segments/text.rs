@@ -111,9 +111,10 @@ fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io
     add("Log end offset", retention::optional_offset(facts.log_end_offset));
     let settings = read.settings.of(&facts.topic_partition.topic);
     if output::verbose() {
-for setting in settings.iter().filter(|setting| setting.in_force.source != ConfigSource::Default) {
-        let origin = retention::setting_origin(setting);
-        add(&setting.name, format!("{} from {origin}", setting.in_force.value)); }
+        for setting in settings.iter().filter(|setting| setting.in_force.source != ConfigSource::Default) {
+            let origin = retention::setting_origin(setting);
+            add(&setting.name, format!("{} from {origin}", setting.in_force.value));
+        }
     }
     table.write(out)
 }
@@ -145,13 +146,15 @@ fn write_segments(
             style.paint(retention::segment(log, judged, index, host.now)).to_string(),
         ]);
     }
-    if output::verbose() { for file in &facts.leftovers {
-        table.row(vec![
-            retention::optional_offset(file.base_offset),
-            text::bytes(file.bytes),
-            String::new(),
-            retention::leftover(log, file, host.now, host.is_served),
-]); }
+    if output::verbose() {
+        for file in &facts.leftovers {
+            table.row(vec![
+                retention::optional_offset(file.base_offset),
+                text::bytes(file.bytes),
+                String::new(),
+                retention::leftover(log, file, host.now, host.is_served),
+            ]);
+        }
     }
     table.write(out)?;
     let tally = Tally::of(log, judged);

@@ -52,7 +52,7 @@ fn write_json(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
             let partitions = cluster.partitions.iter().map(ColdStartLine::NewestLog);
             let quorum = cluster.quorum.iter().map(ColdStartLine::QuorumOutlook);
             let places = if steps.metadata.is_none() { cluster.order.as_slice() } else { &[] };
-let order = places.iter().map(ColdStartLine::BootPlace);
+            let order = places.iter().map(ColdStartLine::BootPlace);
             for line in partitions.chain(quorum).chain([ColdStartLine::ColdStart(steps)]).chain(order) {
                 write_json_line(out, &line)?;
             }
@@ -153,7 +153,9 @@ fn write_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn Write)
     for (index, place) in cluster.order.iter().enumerate() {
         let broker = printable(&cold_start::broker_text(place));
         writeln!(out, "{:>3}. {broker}", index + 1)?;
-        if steps.method == StartMethod::Order && let Some(risk) = cold_start::risk_text(place) {
+        if steps.method == StartMethod::Order
+            && let Some(risk) = cold_start::risk_text(place)
+        {
             output::paragraph(out, 5, output::warning(printable(&risk)))?;
         }
     }

@@ -41,7 +41,7 @@ pub(super) fn write_status(out: &mut dyn Write, host: &Host, report: &StatusRepo
     write_provenance(out, run)?;
     // The sample of a controller has newer facts about its metadata.
     let metadata = if status.controller.is_none() { status.metadata.as_ref() } else { None };
-for line in metadata.into_iter().flat_map(|metadata| &metadata.text).chain(&status.not_seen) {
+    for line in metadata.into_iter().flat_map(|metadata| &metadata.text).chain(&status.not_seen) {
         output::detail(out, printable(line))?;
     }
     Ok(())

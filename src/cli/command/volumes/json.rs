@@ -165,8 +165,9 @@ impl VolumeLine {
             growable: growable(row),
             filled_by,
             filled_by_topic: topic.flatten(),
-            filled_by_path: share
-                .and_then(|share| if let Cause::File(path) = &share.cause { Some(path.display().to_string()) } else { None }),
+            filled_by_path: share.and_then(|share| {
+                if let Cause::File(path) = &share.cause { Some(path.display().to_string()) } else { None }
+            }),
             excess_limits: pressure.and_then(|pressure| pressure.excess_limits),
         }
     }

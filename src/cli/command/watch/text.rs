@@ -39,6 +39,6 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
     match (outcome.remedy, outcome.general_advice()) {
         (Some(remedy), _) => output::next(out, sentence(remedy)),
         (None, Some((text, command))) if outcome.diagnoses.is_empty() => output::next_command(out, text, command),
-(None, _) => Ok(()),
+        (None, _) => Ok(()),
     }
 }

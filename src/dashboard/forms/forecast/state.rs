@@ -48,9 +48,9 @@ impl VolumePreview {
         let volumes = rows.filter_map(|row| Some((row, state.view.volumes.loads.of(row)?)));
         let (row, volume) = volumes.filter(|pair| !topics(pair.1).is_empty()).min_by_key(|pair| pair.1.rank())?;
         let mut change = Change::default();
-if !limits.is_empty() {
-change.limits = topics(volume).into_iter().map(|topic| (topic, limits)).collect();
-}
+        if !limits.is_empty() {
+            change.limits = topics(volume).into_iter().map(|topic| (topic, limits)).collect();
+        }
         if !volume.is_served {
             // A stopped broker deletes once, and keeps its settings.
             change = Change { records: volume.projection.deleted_by(&change), ..Change::default() };

@@ -71,7 +71,10 @@ fn chart(curves: &[(&Forecast, Style)], seconds: u64, theme: &Theme) -> Buffer {
     let styled = data.iter().zip(curves).zip([Marker::Dot, Marker::Block]);
     let datasets = styled.map(|((data, curve), marker)| Dataset::default().data(data).marker(marker).style(curve.1));
     let axis = |bounds, labels: [String; 2]| {
-        Axis::default().style(theme.border).bounds(bounds).labels(labels.map(|label| Line::styled(label, Style::reset())))
+        Axis::default()
+            .style(theme.border)
+            .bounds(bounds)
+            .labels(labels.map(|label| Line::styled(label, Style::reset())))
     };
     let mut buffer = Buffer::empty(CHART);
     Chart::new(datasets.collect())

@@ -79,7 +79,7 @@ pub(crate) fn start_if_waiting(state: &mut State, effects: &mut Effects) {
     let marked = marks.first().map(|mark| mark.log_dir.as_path());
     // A next step that asks for this form means the fullest volume, whatever row is selected.
     let is_next_step = HostVerdict::of(state).key == Some('F');
-let partition = if is_next_step { None } else { selection::selected_partition(state) };
+    let partition = if is_next_step { None } else { selection::selected_partition(state) };
     let of_partition = partition.and_then(|row| row_of(report?, &world.logs.dir_of(row)?.path));
     match selected.or(marked).or(of_partition.map(|row| &*row.facts.dir)).or_else(|| volumes::text::fullest_dir(world))
     {
@@ -104,7 +104,8 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
         view.reclaimable(view.volume_of(index)?.dirs(report))
     });
     let volume = |dir: &Path| row_of(report?, dir)?.facts.volume.as_ref();
-    let marks = view.marks_in(|other_dir| other_dir == dir || volume(other_dir).is_some() && volume(other_dir) == volume(&dir));
+    let marks =
+        view.marks_in(|other_dir| other_dir == dir || volume(other_dir).is_some() && volume(other_dir) == volume(&dir));
     let Some(dialog) = form(state) else { return };
     (dialog.marks, dialog.left_out) = (marks, None);
     if !dialog.is_given {
@@ -128,7 +129,8 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
 /// Takes the facts of the volume. With the ways of a running broker, no offer follows.
 pub(crate) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effects) {
     let step = state.world.logs.advice().and_then(|advice| advice.step.change()).cloned();
-    let Some(dialog) = form(state).filter(|dialog| dialog.stage == FreeStage::Looking && dialog.dir == facts.dir) else {
+    let Some(dialog) = form(state).filter(|dialog| dialog.stage == FreeStage::Looking && dialog.dir == facts.dir)
+    else {
         return;
     };
     dialog.real_dirs = facts.real_dirs;

@@ -28,7 +28,7 @@ pub(crate) fn dialog(state: &State) -> Overlay {
         item.letter = shown_key(state, &item.act).unwrap_or(item.letter);
     }
     let refused = if items.is_empty() { why } else { None };
-Overlay::Acts { refused, items, cursor: 0 }
+    Overlay::Acts { refused, items, cursor: 0 }
 }
 
 /// Returns the key that agrees with those of the panes. The action's letter in [`menu`] works too.

@@ -78,7 +78,7 @@ fn as_reported<'a>(state: &'a State, partition: &TopicPartition, broker: i32) ->
 
 pub(crate) fn on_action(state: &mut State, mut form: MoveForm, action: &Action, effects: &mut Effects) {
     let chosen = if *action == Action::Enter { form.targets.get(form.selected) } else { None };
-let Some(target) = chosen else {
+    let Some(target) = chosen else {
         stack::shift(&mut form.selected, action, form.targets.len());
         return stack::replace(state, Overlay::Move(form));
     };

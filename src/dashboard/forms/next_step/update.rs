@@ -111,7 +111,7 @@ pub(crate) fn open_accept_loss(state: &mut State, effects: &mut Effects) {
 /// Opens the plan that copies the log dir that is selected in the Volumes pane to the other disks.
 pub(crate) fn open_evacuation(state: &mut State, effects: &mut Effects) {
     let volumes = if state.view.pane == PaneId::Volumes { state.shown().volumes.as_ref() } else { None };
-let selected = volumes.and_then(|volumes| state.view.volumes.dir(&volumes.report));
+    let selected = volumes.and_then(|volumes| state.view.volumes.dir(&volumes.report));
     let why = match (operation::rules::refusal(state, &Operation::Recover(Target::All)), selected) {
         (Some(why), _) => why,
         (None, None) => "Select the log dir in the Volumes pane first.".to_owned(),

@@ -134,8 +134,12 @@ pub(crate) fn on_applied(
         Err(cause) => (Level::Error, cause.clone()),
     };
     effects.push(Effect::Log { target: Target::Audit, level, text: text.clone() });
-    let is_combined =
-        state.view.dialogs.checked_plans.get(hash).is_some_and(|checked| matches!(checked.plan.change, AdminChange::Combined(_)));
+    let is_combined = state
+        .view
+        .dialogs
+        .checked_plans
+        .get(hash)
+        .is_some_and(|checked| matches!(checked.plan.change, AdminChange::Combined(_)));
     // The result of several changes does not fit in a notice.
     let needs_dialog = is_combined && state.view.overlays.is_empty() && state.route().run.is_none();
     match result_dialog(state, hash) {

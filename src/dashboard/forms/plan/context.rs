@@ -37,7 +37,8 @@ impl State {
     /// Checks whether `plan` may be applied as a lasting change. Restoring an emergency setting of its topic would undo it.
     pub(crate) fn may_last(&self, plan: &AdminPlan) -> bool {
         let is_free = |part: &LivePlan| {
-            part.topic().is_some() && self.emergency_settings().all(|setting| setting.plan.keep_request() != part.keep_request())
+            part.topic().is_some()
+                && self.emergency_settings().all(|setting| setting.plan.keep_request() != part.keep_request())
         };
         plan.parts().iter().any(LivePlan::is_temporary) && plan.parts().iter().all(is_free)
     }

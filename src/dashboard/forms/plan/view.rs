@@ -222,7 +222,9 @@ pub(crate) fn add_prompt(
     dialog.pinned.hanging(vec![label], vec![phrase]);
     let mut typed = input_spans(&prompt.input, theme);
     typed.push(wait);
-    if !prompt.wrong && let Some(meaning) = meaning {
+    if !prompt.wrong
+        && let Some(meaning) = meaning
+    {
         typed.push(Span::styled(format!("  ({meaning})"), theme.text));
     }
     if prompt.wrong {

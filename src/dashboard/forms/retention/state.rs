@@ -283,7 +283,9 @@ impl RetentionForm {
                 } else {
                     self.scope_name.edit(request);
                 }
-                if self.scope_name.value() != before && let Some(host) = host {
+                if self.scope_name.value() != before
+                    && let Some(host) = host
+                {
                     self.resolve_scope(host);
                 }
             }
@@ -343,7 +345,8 @@ impl RetentionForm {
         self.scope_error = None;
         self.choice = choice_for(self.scope_name.value(), host);
         let mut seen = std::collections::BTreeSet::new();
-        let topics: Vec<&str> = name.split(SEPARATORS).filter(|topic| !topic.is_empty() && seen.insert(*topic)).collect();
+        let topics: Vec<&str> =
+            name.split(SEPARATORS).filter(|topic| !topic.is_empty() && seen.insert(*topic)).collect();
         let find = |topic: &str| partitions().find(|partition| partition.topic == topic);
         let unknown = topics.iter().copied().find(|topic| find(topic).is_none());
         if unknown.is_none()

@@ -69,7 +69,7 @@ fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
     let chosen = match state.view.pane {
         PaneId::Volumes => marked.or(view.selected_topic()),
         _ if has_selection => None,
-_ => marked,
+        _ => marked,
     };
     if chosen.is_some() || has_selection {
         return chosen.map(str::to_owned);
@@ -121,7 +121,7 @@ pub(crate) fn on_form_action(state: &mut State, action: &Action, effects: &mut E
     let is_stopped = state.world.presence() == Some(&Presence::Down);
     let view = &mut state.view.segments;
     let open_form = if *action == Action::Back { None } else { view.form.as_mut() };
-let Some(form) = open_form else {
+    let Some(form) = open_form else {
         state.view.overlays.pop();
         if let Some(form) = discard(state) {
             state.view.pane = form.opened_from;

@@ -17,7 +17,8 @@ const PREVIEW_MS: i64 = 60_000;
 pub(crate) fn is_worth_showing(state: &State) -> bool {
     let route = state.route();
     let is_known = state.world.logs.advice().is_some();
-    let says_more = route.outline.as_ref().is_some_and(|outline| outline.has_several_steps() || !outline.hints.is_empty());
+    let says_more =
+        route.outline.as_ref().is_some_and(|outline| outline.has_several_steps() || !outline.hints.is_empty());
     // The alarm comes from samples, and so before the check that finds its steps.
     let awaits_steps = HostVerdict::of(state).is(Label::DiskFilling)
         && state.world.logs.advice().is_none_or(|advice| advice.step.kind == StepKind::Nothing);

@@ -133,10 +133,9 @@ pub(crate) fn advance(state: &mut State, effects: &mut Effects) {
     let logs = &state.world.logs;
     let is_fresh = logs.advice().is_some_and(|advice| Some(advice.at) > active.since);
     if !is_fresh {
-return;
-}
-let Some((report, outline)) = logs.report().and_then(|report| Some((report, report.outline.clone()?)))
-    else {
+        return;
+    }
+    let Some((report, outline)) = logs.report().and_then(|report| Some((report, report.outline.clone()?))) else {
         return;
     };
     let first = outline.steps.first();
@@ -223,7 +222,8 @@ fn follow_process(state: &mut State, effects: &mut Effects) {
 /// Marks the step that the run has waited for as done, once the check names another one.
 fn note_awaited(state: &mut State, first: Option<&OutlineStep>, effects: &mut Effects) {
     let Some(active) = &mut state.view.route.run else { return };
-    let is_same = |awaited: &OutlineStep| first.is_some_and(|step| (step.task, &step.code) == (awaited.task, &awaited.code));
+    let is_same =
+        |awaited: &OutlineStep| first.is_some_and(|step| (step.task, &step.code) == (awaited.task, &awaited.code));
     let done = active.awaited.take().filter(|awaited| !is_same(awaited) && awaited.task != Task::Start);
     let is_outside = |step: &&OutlineStep| step.task == Task::Outside && active.run.consent.has_shown(step);
     active.awaited = first.filter(is_outside).cloned();

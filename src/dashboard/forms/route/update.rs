@@ -40,9 +40,9 @@ pub(crate) fn runnable(state: &State) -> Option<&Arc<Outline>> {
         reached.any(|step| step.task.is_plan() || matches!(step.task, Task::Stop | Task::Start))
     };
     if state.route_run().is_some() {
-return None;
-}
-state.route().current().filter(has_work)
+        return None;
+    }
+    state.route().current().filter(has_work)
 }
 
 /// Returns the topics that pay for the space or were spared.

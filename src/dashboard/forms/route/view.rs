@@ -54,7 +54,8 @@ struct Row {
 
 pub(crate) fn dialog(form: &RouteForm, state: &State, theme: &Theme, screen: Rect) -> Dialog {
     let route = state.route();
-    let outline = form.question.as_ref().map(|question| &question.outline).or(route.current()).map(|outline| &**outline);
+    let outline =
+        form.question.as_ref().map(|question| &question.outline).or(route.current()).map(|outline| &**outline);
     match (&form.page, outline.and_then(|outline| outline.listed().nth(form.cursor))) {
         (Page::Topics(topics, cursor), _) => spare(topics, *cursor, state, theme),
         (Page::Details(scroll), Some(step)) => details(step, *scroll, state, theme),
@@ -77,7 +78,8 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
     let mut dialog = Dialog::new(title(state, outline), WIDTH);
     let active = state.route_run();
     // A run keeps the totals that were confirmed.
-    let judged = active.map(|active| active.run.consent.shown()).or(outline).filter(|outline| !outline.steps.is_empty());
+    let judged =
+        active.map(|active| active.run.consent.shown()).or(outline).filter(|outline| !outline.steps.is_empty());
     if let Some((label, tone)) = judged.map(risk) {
         dialog.badge = Some(Span::styled(format!(" {label} "), Theme::badge(theme.tone(tone))));
         dialog.border = (tone == Tone::Danger).then_some(theme.tone(tone));
@@ -102,7 +104,9 @@ fn steps(form: &RouteForm, outline: Option<&Outline>, state: &State, theme: &The
         add_line(&mut dialog, &line("Next", Tone::Plain, format!("Press R to {}", with_period(&action))), state, theme);
     }
     dialog.essential = dialog.body.len();
-    if active.is_none() && let Some(outline) = outline {
+    if active.is_none()
+        && let Some(outline) = outline
+    {
         add_remarks(&mut dialog, outline, state, theme);
     }
     if let Some(question) = &form.question {
@@ -216,10 +220,12 @@ fn add_rows(dialog: &mut Dialog, rows: &[Row], theme: &Theme, screen: Rect) {
 }
 
 fn checking_text(state: &State) -> String {
-    if state.world.presence() == Some(&Presence::Down) && let Some(progress) = progress(state) {
-return format!("Checking the broker{progress}.");
-}
-"Working out the steps…".to_owned()
+    if state.world.presence() == Some(&Presence::Down)
+        && let Some(progress) = progress(state)
+    {
+        return format!("Checking the broker{progress}.");
+    }
+    "Working out the steps…".to_owned()
 }
 
 fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
@@ -238,7 +244,9 @@ fn add_status(dialog: &mut Dialog, state: &State, theme: &Theme) {
             dialog.pinned.text("A quota still slows the producers. To lift it, close this and press U.", style);
         }
     }
-    if let Some(why) = obstacle(state) && runnable(state).is_some() {
+    if let Some(why) = obstacle(state)
+        && runnable(state).is_some()
+    {
         dialog.pinned.text(why, theme.warn);
     }
 }

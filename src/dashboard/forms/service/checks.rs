@@ -28,9 +28,9 @@ impl ServiceForm {
     /// Returns the order and what confirms it now, or `None` while it is refused or being prepared.
     pub(crate) fn order(&self, state: &State) -> Option<(ServiceOrder, Phrase)> {
         let command = self.offer.as_ref()?.command.clone()?;
-if self.refusal(state).is_some() {
-return None;
-}
+        if self.refusal(state).is_some() {
+            return None;
+        }
         let action = self.action;
         let host = HostVerdict::of(state);
         let risk = state.world.logs.report().and_then(|report| report.start_risk);

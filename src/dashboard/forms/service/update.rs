@@ -81,7 +81,7 @@ fn cancel(state: &mut State, form: &ServiceForm) {
 /// Runs the command, or asks again if the verdict has changed so that `given` is not enough.
 fn confirm(state: &mut State, mut form: ServiceForm, given: &Phrase, effects: &mut Effects) {
     let order = if state.session.is_armed() { form.order(state) } else { None };
-let confirmed = order.filter(|(_, needed)| needed == given || *needed == Phrase::Yes);
+    let confirmed = order.filter(|(_, needed)| needed == given || *needed == Phrase::Yes);
     let Some((order, _)) = confirmed else {
         ask(state, &mut form, effects);
         return replace(state, Overlay::Service(Box::new(form)));

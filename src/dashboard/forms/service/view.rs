@@ -60,7 +60,8 @@ fn add_stop_check(body: &mut Prose, check: Option<&StopReport>, refusal: &str, t
         return;
     };
     let findings = check.problems.iter().map(|problem| &problem.finding);
-    let serious = findings.filter(|finding| finding.severity > Severity::Routine || finding.code == FindingCode::NotLookedAt);
+    let serious =
+        findings.filter(|finding| finding.severity > Severity::Routine || finding.code == FindingCode::NotLookedAt);
     let worst = serious.clone().map(|finding| finding.severity.max(Severity::Warning)).max();
     body.text(check.headline(), worst.map_or(theme.title, |severity| theme.severity(severity)));
     for finding in serious.filter(|finding| !refusal.contains(&finding.text)) {

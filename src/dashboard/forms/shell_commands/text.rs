@@ -119,9 +119,9 @@ fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String>
         lines.push(line(&words));
     }
     if values.is_empty() {
-return lines;
-}
-let entity = match scope {
+        return lines;
+    }
+    let entity = match scope {
         Some(WhatIfScope::Partition(partition)) => Some(partition.topic),
         Some(WhatIfScope::Topic(topic)) => Some(topic),
         _ => None,

@@ -33,7 +33,9 @@ pub(crate) fn open_truncate(state: &mut State, partition: Option<String>, effect
         form.focus = TruncateField::Offset;
     }
     let selected = selection::selected_partition(state).map(|row| row.id);
-    if selected == form.log && let Some(offset) = selection::selected_offset(state) {
+    if selected == form.log
+        && let Some(offset) = selection::selected_offset(state)
+    {
         // The oldest segment can begin before the log start offset.
         let offset = form.range(state).map_or(offset, |range| offset.max(range.start));
         form.offset = Field::proposed(offset.to_string());

@@ -64,7 +64,8 @@ fn shared_prefix(sorted: &[String]) -> &str {
     // In a sorted list, the middle entry has every prefix that more than half of the entries have.
     let middle = topics.get(topics.len() / 2).copied().unwrap_or_default();
     let prefixes = middle.match_indices(SEPARATORS).filter_map(|(at, _)| middle.get(..at));
-    let counted = prefixes.map(|prefix| (prefix, topics.iter().filter(|topic| rest_after(topic, prefix).is_some()).count()));
+    let counted =
+        prefixes.map(|prefix| (prefix, topics.iter().filter(|topic| rest_after(topic, prefix).is_some()).count()));
     let usable = counted.filter(|(prefix, count)| prefix.len() >= MIN_PREFIX && count * 2 > topics.len());
     usable.max_by_key(|(prefix, count)| prefix.len() * count).map_or("", |(prefix, _)| prefix)
 }
@@ -159,7 +160,8 @@ pub(super) fn shorten(text: &str, room: u16, neighbors: &[String]) -> String {
     let middle = end..name.len().saturating_sub(end);
     let mut words = parts(name, |character| !character.is_alphanumeric());
     words.retain(|word| word.end >= middle.start && word.start < middle.end);
-    let hits_difference = words.iter().any(|word| places.range(word.start.max(middle.start)..=word.end).next().is_some());
+    let hits_difference =
+        words.iter().any(|word| places.range(word.start.max(middle.start)..=word.end).next().is_some());
     let short =
         if hits_difference || is_abbreviated { keep(name, &places, name_room) } else { cut_in_half(name, name_room) };
     text.replacen(name, &short, 1)

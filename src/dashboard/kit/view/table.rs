@@ -152,7 +152,9 @@ impl<'a> Row<'a> {
         let has_names = columns.iter().any(|column| column.kind == Kind::Name);
         let cells = self.cells.iter().zip(columns).enumerate();
         let names = cells.filter_map(|(at, (cell, column))| match cell {
-            Cell::Text(span) if column.kind == Kind::Name || at == 0 && !has_names => Some(span.content.trim().to_owned()),
+            Cell::Text(span) if column.kind == Kind::Name || at == 0 && !has_names => {
+                Some(span.content.trim().to_owned())
+            }
             _ => None,
         });
         names.collect()

@@ -31,10 +31,10 @@ pub(crate) fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
 /// Returns the log dir under the cursor; `None` unless the table is in front and has a row.
 pub(crate) fn selected(state: &State) -> Option<&BrokerVolume> {
     if !is_in_front(state) {
-return None;
-}
-let (rows, cursor) = rows(state);
-rows.get(cursor).copied()
+        return None;
+    }
+    let (rows, cursor) = rows(state);
+    rows.get(cursor).copied()
 }
 
 /// Returns the view with its cursor moved by `step` rows; it stops at both ends.

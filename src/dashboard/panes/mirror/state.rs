@@ -90,7 +90,9 @@ impl Item {
             _ => None,
         };
         match (self.row(world), position) {
-            (_, Some(position)) => vec![position.group.clone(), format!("{}-{}", position.remote_topic, position.partition)],
+            (_, Some(position)) => {
+                vec![position.group.clone(), format!("{}-{}", position.remote_topic, position.partition)]
+            }
             (Some(MirrorRow::Flow(name)), _) => vec![name.to_string()],
             (Some(MirrorRow::Partition(topic, number)), _) => vec![format!("{topic}-{number}")],
             (Some(MirrorRow::Lint(code, flow, place)), _) => {
@@ -234,10 +236,12 @@ impl MirrorView {
 
     /// Returns the table that has the cursor.
     pub(crate) fn section(&self) -> Section {
-        if self.page == MirrorPage::Flows && let Some(item) = self.selected_item() {
-return item.section();
-}
-self.page.section()
+        if self.page == MirrorPage::Flows
+            && let Some(item) = self.selected_item()
+        {
+            return item.section();
+        }
+        self.page.section()
     }
 
     /// Returns the order of the table that has the cursor.

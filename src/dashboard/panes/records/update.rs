@@ -240,9 +240,9 @@ pub(super) fn parse_place(text: &str, day: Timestamp, zone: &TimeZone) -> Result
     }
     let of_day = || {
         if !text.contains(':') {
-return None;
-}
-let time: Time = text.parse().ok()?;
+            return None;
+        }
+        let time: Time = text.parse().ok()?;
         let day = jiff::Timestamp::from_millisecond(day.0).ok()?;
         Some(day.to_zoned_datetime(zone.clone()).date().to_datetime(time))
     };

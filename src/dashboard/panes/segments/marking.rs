@@ -11,7 +11,7 @@ impl State {
     pub(crate) fn refresh_marks(&mut self) {
         let world = self.shown();
         let is_stopped = world.presence() == Some(&Presence::Down) && world.booting().is_none();
-let start = if is_stopped { world.logs.start_loss() } else { None };
+        let start = if is_stopped { world.logs.start_loss() } else { None };
         let plan = match self.view.top() {
             Some(Overlay::Plan(dialog)) if !dialog.applied => Some(dialog.hash.clone()),
             _ => None,

@@ -182,7 +182,8 @@ fn leads(world: &World, facts: &RetentionFacts, log: &RetainedLog) -> Option<boo
         return None;
     }
     // Leaders change far more often than the segments are read.
-    if world.cluster.lost.is_none() && let Some(cluster) = world.cluster.facts.as_ref()
+    if world.cluster.lost.is_none()
+        && let Some(cluster) = world.cluster.facts.as_ref()
         && let Some(node_id) = cluster.node_id
         && let Some(row) = cluster.rows.iter().find(|row| row.partition == log.facts.topic_partition)
     {
@@ -211,7 +212,7 @@ pub(crate) fn explain_row(state: &State, facts: &RetentionFacts, outlook: &Outlo
         }),
     });
     let limits = if tally.unknown_partitions == 0 { limits_of_row(facts, outlook, row) } else { None };
-sentences.push(match limits {
+    sentences.push(match limits {
         Some(limits) => format!("Retention: {limits}."),
         None => "The retention settings are unknown.".to_owned(),
     });

@@ -38,8 +38,8 @@ pub(crate) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
                 return false;
             };
             let mut steps = found.iter().flat_map(|advice| &advice.steps);
-let operation = if *key == 'f' { steps.find_map(|step| text::operation_of(state, step)) } else { None };
-match operation {
+            let operation = if *key == 'f' { steps.find_map(|step| text::operation_of(state, step)) } else { None };
+            match operation {
                 Some(operation) => state.follow_with(Action::Do(operation)),
                 None => state.view.overlays.push(Overlay::Lines {
                     title: format!("Retention of {name}"),

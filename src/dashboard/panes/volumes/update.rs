@@ -289,9 +289,9 @@ fn details(state: &State) -> Option<Overlay> {
 
 /// Returns the dir name of the selected partition, or of the first partition of the selected topic.
 pub(crate) fn selected_partition(state: &State) -> Option<String> {
-if cluster_volumes::rows::is_in_front(state) {
-return None;
-}
+    if cluster_volumes::rows::is_in_front(state) {
+        return None;
+    }
     let view = &state.view.volumes;
     let selected = view.item_cursor().and_then(|at| view.items().get(at));
     let keys = view.path.iter().chain(selected.map(|item| &item.key));

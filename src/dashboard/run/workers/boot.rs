@@ -42,7 +42,9 @@ impl BootObserver {
     ) -> Option<Self> {
         if simulation::is_active() && host.presence.is_running() {
             let messages = messages.clone();
-            simulation::watch_startup(move |startup| drop(messages.send(Message::Event(Event::Boot(Box::new(startup))))));
+            simulation::watch_startup(move |startup| {
+                drop(messages.send(Message::Event(Event::Boot(Box::new(startup)))))
+            });
         }
         let process = broker_process(host.presence.pid())?;
         let stop = Arc::new(AtomicBool::new(false));

@@ -108,7 +108,8 @@ impl CheckWorker {
         let unasked = opened.at(&self.context, HostAccess::DASHBOARD.limited_to(Network::Offline));
         let facts = unasked.startup();
         if opened.presence.is_down() {
-            let files = facts.dirs.iter().flat_map(|dir| &dir.partitions).map(|partition| partition.entries.len()).sum();
+            let files =
+                facts.dirs.iter().flat_map(|dir| &dir.partitions).map(|partition| partition.entries.len()).sum();
             self.send(CheckMessage::Digest(Box::new(RuleDigest::of(&unasked)), files));
         }
         let asked = answer.recv_timeout(deadline.saturating_duration_since(Instant::now()));
@@ -222,5 +223,9 @@ fn basis_of(host: &Host) -> Option<ClusterBasis> {
     let id = host.node_id()?;
     let metadata = &host.has_cluster_answer().then(|| host.cluster())??.metadata;
     let own = metadata.partitions.values().filter(|partition| partition.replicas.contains(&id));
-    Some(ClusterBasis::of(id, metadata.brokers.len(), own.map(|partition| (partition.leader, partition.isr.as_slice()))))
+    Some(ClusterBasis::of(
+        id,
+        metadata.brokers.len(),
+        own.map(|partition| (partition.leader, partition.isr.as_slice())),
+    ))
 }

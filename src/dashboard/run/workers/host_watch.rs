@@ -41,7 +41,11 @@ impl Modified {
         Self {
             layout: dirs.iter().map(|dir| unless_hung(dir, layout)?).collect(),
             times: dirs.iter().chain(&broker.path).map(time).collect(),
-            partition_times: if is_running { Vec::new() } else { dirs.iter().map(|dir| unless_hung(dir, partition_time)?).collect() },
+            partition_times: if is_running {
+                Vec::new()
+            } else {
+                dirs.iter().map(|dir| unless_hung(dir, partition_time)?).collect()
+            },
         }
     }
 
@@ -101,7 +105,11 @@ impl RuleDigest {
                 problem.finding.severity,
                 problem.dir.clone(),
                 // The problems of a unit share their code.
-                if problem.kind == ProblemKind::Unit { Some(problem.finding.text.clone()) } else { problem.partition.clone() },
+                if problem.kind == ProblemKind::Unit {
+                    Some(problem.finding.text.clone())
+                } else {
+                    problem.partition.clone()
+                },
             )
         };
         Self { problems: serious.map(key).collect(), last_stop: run.last_stop }
@@ -121,7 +129,8 @@ pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
             has_same_dirs && (candidate.broker.path.iter().all(is_no_file) || other.broker.path.iter().any(is_no_file));
         is_replaced || other.broker.path == candidate.broker.path && (has_started || is_found_alike)
     };
-    let mut found: Vec<Candidate> = find_candidates(context).into_iter().flat_map(|discovery| discovery.candidates).collect();
+    let mut found: Vec<Candidate> =
+        find_candidates(context).into_iter().flat_map(|discovery| discovery.candidates).collect();
     if let Some(same) = found.iter().position(is_same) {
         return found.swap_remove(same);
     }

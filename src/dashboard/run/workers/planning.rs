@@ -91,7 +91,9 @@ impl Worker {
                 Ok(Request::Evacuate(EvacuationRequest::new(dir.clone(), Vec::new())))
             }
             (Asked::Form(Submission::Rescue(rescue)), _) => rescue_request(rescue),
-            (Asked::Form(Submission::Cleanup(cleanup)), _) => Ok(cleanup_request(host, &cleanup.request, &cleanup.rows)),
+            (Asked::Form(Submission::Cleanup(cleanup)), _) => {
+                Ok(cleanup_request(host, &cleanup.request, &cleanup.rows))
+            }
             (Asked::Form(Submission::Step(_)), Some(step)) => Ok(step.clone()),
             (Asked::Form(Submission::Recovery { .. } | Submission::Repairs { .. }), _) => {
                 Ok(Request::Recover(self.recovery()))
@@ -154,7 +156,10 @@ impl Worker {
             PreparedPlan::Shown { plan, hash } => (*plan, hash, Some(unstored_cause(context))),
         };
         let gate = if has_work(&plan) {
-            Some(gate::check_plan(context, &host, &plan, false).map_err(|refusal| self.refused(&host, &request, &refusal)))
+            Some(
+                gate::check_plan(context, &host, &plan, false)
+                    .map_err(|refusal| self.refused(&host, &request, &refusal)),
+            )
         } else {
             None
         };
@@ -193,8 +198,8 @@ impl Worker {
         let mut planner =
             Planner { context, host: &host, purpose: Purpose::Trial, earlier: None, observer: &mut Progress(self) };
         let scan = match &self.scan {
-Some(scan) if !base.distrusts_marker => Arc::clone(scan),
-_ => Arc::new(planner.recovery(&base)?.plan),
+            Some(scan) if !base.distrusts_marker => Arc::clone(scan),
+            _ => Arc::new(planner.recovery(&base)?.plan),
         };
         let is_wanted = |log: &PartitionPlan| partitions.iter().any(|partition| partition.name == log.dir_name);
         let repairs = repair_options((context, &host), (&scan, &base), is_wanted, planner.observer)?;
@@ -293,7 +298,8 @@ impl Observer for Progress<'_> {
         let too_full = read.missing_after(made);
         let too_full = too_full.filter_map(|missing| still_missing("After this cleanup", missing, "", false));
         let sizes = made.made.plan.partitions().flat_map(|log| &log.findings);
-        let sizes = sizes.filter(|finding| finding.code == crate::log::FindingCode::Volume && !is_by_retention).cloned();
+        let sizes =
+            sizes.filter(|finding| finding.code == crate::log::FindingCode::Volume && !is_by_retention).cloned();
         let why_empty = if read.selection.is_empty() { read.shortfall_text() } else { None };
         for text in warnings.into_iter().chain(sizes.chain(too_full).map(|finding| finding.text)).chain(why_empty) {
             let level = Level::Warn;

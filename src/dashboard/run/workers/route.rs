@@ -41,7 +41,8 @@ impl OfflineStep {
         let planned = self.plan(&self.request);
         // The need has grown since it was shown. What was shown may still be enough for the start.
         let has_grown = matches!(planned, Ok(RouteEvent::Ended(RunEnd::Halted(Halt::Beyond(_)))));
-        if has_grown && let Some(request) = self.as_shown()
+        if has_grown
+            && let Some(request) = self.as_shown()
             && let Ok(ready @ RouteEvent::OfflineReady { .. }) = self.plan(&request)
         {
             return ready;

@@ -200,7 +200,9 @@ impl WatchedJob {
             JobState::Ended(outcome) => Some(outcome),
             JobState::Killed => Some(JobOutcome::Failed { cause: offline::killed_cause(&self.handle.stderr_path()) }),
         };
-        if !self.ended && let Some(outcome) = outcome {
+        if !self.ended
+            && let Some(outcome) = outcome
+        {
             self.ended = true;
             events.push(Event::Work(JobEvent::Ended { outcome }));
         }

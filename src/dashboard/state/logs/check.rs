@@ -181,7 +181,7 @@ impl Logs {
     /// Returns the earlier verdict, until the running check has a step or another verdict.
     pub(crate) fn held_verdict(&self) -> Option<&HostVerdict> {
         let held = self.results.check.held.as_ref()?;
-self.awaits_verdict().then_some(&held.verdict)
+        self.awaits_verdict().then_some(&held.verdict)
     }
 
     /// Returns what a start of the broker would lose, once the check knows it.

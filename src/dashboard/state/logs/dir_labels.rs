@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 /// Returns the shortest unique end of each path, without the last parts that all of them share: `disk1` for `/disk1/kafka`.
 pub(super) fn labels(paths: &[PathBuf]) -> Vec<String> {
-    let mut all: Vec<Vec<_>> = paths.iter().map(|path| path.iter().map(|part| part.to_string_lossy()).collect()).collect();
+    let mut all: Vec<Vec<_>> =
+        paths.iter().map(|path| path.iter().map(|part| part.to_string_lossy()).collect()).collect();
     // Each keeps a part besides the root.
     while all.len() > 1
         && all.iter().all(|parts| parts.len() > 2 && parts.last() == all.first().and_then(|first| first.last()))

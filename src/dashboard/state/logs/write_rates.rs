@@ -126,7 +126,8 @@ impl WriteRates {
     pub(crate) fn graph(&self, steps: u16) -> WriteGraph {
         let start = self.periods.iter().map(|period| period.from.0).min().unwrap_or(0);
         let end = self.end().map_or(0, |time| time.0);
-        let minutes = GRAPH_MINUTES.into_iter().find(|minutes| minutes * 60_000 >= end - start).unwrap_or(MAX_GRAPH_MS / 60_000);
+        let minutes =
+            GRAPH_MINUTES.into_iter().find(|minutes| minutes * 60_000 >= end - start).unwrap_or(MAX_GRAPH_MS / 60_000);
         let time_of = |step: u16| end - minutes * 60_000 * i64::from(steps - step) / i64::from(steps);
         let rate = |step: u16| {
             let from = time_of(step).max(start);

@@ -202,19 +202,23 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     work.at = state.now;
     let applied = state.world.plan.as_ref().filter(|shown| shown.hash == plan);
     let facts = applied.map(|shown| state.view.dialogs.facts_of(shown));
-    let (level, mut text) = messages::job_ended(outcome, applied.zip(facts.as_ref().map(|facts| &facts.loss)), work.freed);
+    let (level, mut text) =
+        messages::job_ended(outcome, applied.zip(facts.as_ref().map(|facts| &facts.loss)), work.freed);
     if *outcome == JobOutcome::Done && applied.is_some_and(retention::text::tries_limits) {
         let is_sent = route::limits::of_plan(state).is_some_and(|wanted| wanted.is_sent);
         text = format!("{text} {}", if is_sent { LIMIT_WAITS } else { "The setting is unchanged." });
     }
     // The summary of a plan counts only valid records, and every screen gives the account's number.
-    let lost = facts.as_ref().map(|facts| Count::total(facts.loss.deleted_by_plan())).filter(|count| count.number() > Some(0));
+    let lost =
+        facts.as_ref().map(|facts| Count::total(facts.loss.deleted_by_plan())).filter(|count| count.number() > Some(0));
     state.world.logs.rates.deleted = lost;
     let did = applied.map(|shown| PlanSummary {
         lost_records: lost.and_then(Count::number).or(shown.sum.lost_records),
         ..shown.sum
     });
-    if !matches!(outcome, JobOutcome::Refused { .. }) && let Some(facts) = facts {
+    if !matches!(outcome, JobOutcome::Refused { .. })
+        && let Some(facts) = facts
+    {
         let due = crate::present::account::reports_after(&facts.loss);
         state.view.due_reports.extend(due);
     }

@@ -126,15 +126,15 @@ impl<'a> Job<'a> {
             }
             finish_log_dir(self.shared, dir)?;
             if dir.stamps.is_empty() {
-for written in &dir.mends {
-                if let Some(owner) = owner_of(written.name()) {
-                    let path = dir.path.join(written.name());
-                    let owner = Ownership { mode: owner.mode, ..self.shared.owner.of_file(&dir.path, &path)? };
-                    storage.set_owner(&path, &owner)?;
+                for written in &dir.mends {
+                    if let Some(owner) = owner_of(written.name()) {
+                        let path = dir.path.join(written.name());
+                        let owner = Ownership { mode: owner.mode, ..self.shared.owner.of_file(&dir.path, &path)? };
+                        storage.set_owner(&path, &owner)?;
+                    }
                 }
             }
-}
-begin_arrival(self.shared, dir)?;
+            begin_arrival(self.shared, dir)?;
         }
         let text = format!("{}\n", source.display());
         for dir in used {
@@ -318,7 +318,9 @@ begin_arrival(self.shared, dir)?;
 
     fn emit(&self, log: &PartitionPlan, state: LogState) {
         let context = self.shared.context;
-        if state != LogState::Applying && let Some(counters) = context.dir(0) {
+        if state != LogState::Applying
+            && let Some(counters) = context.dir(0)
+        {
             counters.logs_done.fetch_add(1, Ordering::Relaxed);
         }
         context.emit(JobEvent::Log {

@@ -134,7 +134,9 @@ impl Rescue<'_> {
         let file = (len > PAGE_BYTES).then(|| self.storage.open(self.source).ok());
         let mut ranges = Vec::new();
         let mut end = 0;
-        while end < len && let Some(Some(file)) = &file {
+        while end < len
+            && let Some(Some(file)) = &file
+        {
             let start = match file.next_data(end) {
                 Ok(Some(start)) => start,
                 Ok(None) => return ranges,

@@ -99,7 +99,8 @@ impl<'a> Staging<'a> {
             let map = earlier.get(format!("{}{MAP_SUFFIX}", stamp.name).as_str());
             let has_map = map.is_some_and(|stat| stat.mtime_ns == stamp.mtime_ns);
             // Filling a gap changes the time of the file, but its map stays true.
-            let is_copied = found.is_some_and(|stat| stat.len == stamp.len && (has_map || stat.mtime_ns == stamp.mtime_ns));
+            let is_copied =
+                found.is_some_and(|stat| stat.len == stamp.len && (has_map || stat.mtime_ns == stamp.mtime_ns));
             let map = match map {
                 Some(_) if is_copied => read_gap_map(storage, &copy, stamp.len)?,
                 Some(_) => storage.remove(&with_suffix(&copy, MAP_SUFFIX)).map(|()| GapMap::default())?,

@@ -153,7 +153,8 @@ pub(crate) fn plan_evacuation(storage: &dyn Storage, spec: &EvacuationSpec) -> R
 
 /// Reports the checkpoints of the source whose entries cannot be carried over.
 fn checkpoint_findings(source: &DirFacts) -> Vec<Finding> {
-    let is_bad = |finding: &&Finding| matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable);
+    let is_bad =
+        |finding: &&Finding| matches!(finding.code, FindingCode::CheckpointMalformed | FindingCode::Unreadable);
     let files = source.findings.iter().filter(is_bad);
     let files = files.filter_map(|finding| Some(format!("{} is unusable", finding.file.as_ref()?)));
     let causes = files.chain(source.unreadable.iter().map(ToString::to_string));

@@ -111,7 +111,9 @@ impl OtherDir {
                 reason: "the source was shut down cleanly".to_owned(),
             });
         }
-        if !arriving.is_empty() && let Some(identity) = self.new_identity {
+        if !arriving.is_empty()
+            && let Some(identity) = self.new_identity
+        {
             let text = identity.encode("Written by krescue evacuate");
             mends.push(write(META_PROPERTIES, &text, "makes it a log dir of this broker"));
         }

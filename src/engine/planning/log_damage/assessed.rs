@@ -39,7 +39,7 @@ impl ScannedDamage {
         let mut ranges = Vec::new();
         if is_readable && (self.has_odd_headers || is_suspect) {
             let reads_all = is_thorough && target.verified_bases.is_none();
-let from = if reads_all { None } else { self.first_suspect(plan) };
+            let from = if reads_all { None } else { self.first_suspect(plan) };
             match assess(driver, from)? {
                 Ok(found) => {
                     findings.extend(found.wrong_txn_indexes.into_iter().map(txn_index_finding));

@@ -291,12 +291,12 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
         let file = log_name(base);
         let is_base_offset = matches!(place.cause, DamageCause::BaseOffset(_) | DamageCause::Foreign);
         if is_base_offset {
-            plan.findings.retain(|finding| !(BASE_OFFSET_SYMPTOMS.contains(&finding.code) && segment_of(finding) == Some(base)));
+            plan.findings
+                .retain(|finding| !(BASE_OFFSET_SYMPTOMS.contains(&finding.code) && segment_of(finding) == Some(base)));
         }
-        let known = plan
-            .findings
-            .iter_mut()
-            .find(|finding| !is_base_offset && finding.file.as_ref() == Some(&file) && finding.position == Some(place.position));
+        let known = plan.findings.iter_mut().find(|finding| {
+            !is_base_offset && finding.file.as_ref() == Some(&file) && finding.position == Some(place.position)
+        });
         let fate = match (scanned.read.get(&base), &known) {
             (Some(ReadFor::Verification), _) => Fate::Unread,
             // Recovery counts records where it truncates; verification does not.
@@ -310,7 +310,8 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
         }
         if let Some(readings) = scanned.readings.get(&(base, place.position.0)) {
             let mut findings = plan.findings.iter_mut();
-            let finding = findings.rfind(|finding| finding.file.as_ref() == Some(&file) && finding.position == Some(place.position));
+            let finding = findings
+                .rfind(|finding| finding.file.as_ref() == Some(&file) && finding.position == Some(place.position));
             if let Some(finding) = finding {
                 finding.text = format!("{} Here, {readings}.", finding.text);
             }

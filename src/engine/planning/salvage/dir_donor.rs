@@ -114,7 +114,8 @@ mod tests {
         let batches = crate::log::walk::valid_batches(&bytes, Offset(0));
         let mut donor = DirDonor::open(&RealStorage, &dir).unwrap();
         for number in [3, 4, 4, 9, 1] {
-            let [start, end] = [batches[number].start, batches[number].end].map(|position| usize::try_from(position).unwrap());
+            let [start, end] =
+                [batches[number].start, batches[number].end].map(|position| usize::try_from(position).unwrap());
             let offset = BatchHeader::decode(&bytes[start..]).unwrap().base_offset;
             assert_eq!(donor.read(offset, 1).unwrap(), bytes[start..end]);
         }

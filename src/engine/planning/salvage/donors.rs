@@ -80,9 +80,9 @@ impl<'a> Donors<'a> {
         });
         self.open = Some(donors);
         if copied.is_some() {
-return Ok(copied);
-}
-for (name, error) in errors {
+            return Ok(copied);
+        }
+        for (name, error) in errors {
             let text = match error {
                 DonorError::Unavailable(why) => format!("{name} could not be asked: {why}"),
                 DonorError::Differs(why) => {
@@ -97,9 +97,9 @@ for (name, error) in errors {
             };
             if !self.notes.contains(&text) {
                 self.notes.push(text);
-}
-}
-Ok(None)
+            }
+        }
+        Ok(None)
     }
 
     fn connect(&self, errors: &mut Vec<(String, DonorError)>) -> Vec<Box<dyn Donor + 'a>> {

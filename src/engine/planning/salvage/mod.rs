@@ -85,7 +85,8 @@ pub(super) fn plan_salvage(
     if matches!(salvaged, Ok(None)) && !is_explicit && (spec.is_standalone || !is_trial) {
         salvaged = salvage(&driver, spec, None, &mut left, buffer);
     }
-    let early_end = left.iter().find(|finding| finding.code == FindingCode::SegmentMissing).and_then(|finding| finding.offset);
+    let early_end =
+        left.iter().find(|finding| finding.code == FindingCode::SegmentMissing).and_then(|finding| finding.offset);
     left.splice(0..0, start.flatten());
     let (refusals, notes) = match salvaged {
         Ok(Some(mut plan)) => {
@@ -198,7 +199,11 @@ fn salvage(
     let unknown = AtomicU64::new(0);
     let abandoned = AtomicBool::new(false);
     let counters = reader.context.dir(target.dir_index);
-    let source = Source { dir: &dir, counter: counters.map_or(&unknown, |counters| &counters.bytes_done), abandoned: &abandoned };
+    let source = Source {
+        dir: &dir,
+        counter: counters.map_or(&unknown, |counters| &counters.bytes_done),
+        abandoned: &abandoned,
+    };
     let unchanged = with_segments(target, Verdict::Nothing);
     // A log that has lost all its segments is repaired like one whose only segment is empty.
     let stand_in = lost_first_segment(reader, target, spec);

@@ -70,7 +70,9 @@ impl LogDirSampler {
         let mut known = std::mem::take(&mut self.partitions).into_iter().peekable();
         for entry in entries {
             while known.next_if(|tracked| tracked.entry.name < entry.name).is_some() {}
-            match known.next_if(|tracked| tracked.entry.name == entry.name && tracked.entry.stat.kind == entry.stat.kind) {
+            match known
+                .next_if(|tracked| tracked.entry.name == entry.name && tracked.entry.stat.kind == entry.stat.kind)
+            {
                 Some(tracked) => self.partitions.push(tracked.follow(&pass, entry)),
                 None if is_kafka_dir(&entry) => self.partitions.push(Tracked::read(&pass, entry, None)),
                 None => {}

@@ -50,7 +50,8 @@ impl Tracked {
         let dir = pass.log_dir.join(&entry.name);
         let mut usage = empty_usage(pass.log_dir, &entry, pass.device);
         let listed = pass.files.storage.list(&dir);
-        usage.error = listed.as_ref().err().filter(|error| !error.is_not_found()).map(crate::disk::DiskError::file_error);
+        usage.error =
+            listed.as_ref().err().filter(|error| !error.is_not_found()).map(crate::disk::DiskError::file_error);
         let partition = match DirName::parse(&entry.name) {
             name if name.is_cluster_metadata() || listed.is_err() => None,
             DirName::Normal(partition) | DirName::Future(partition) => Some(partition),
@@ -166,16 +167,16 @@ fn read_segments(
                     continue;
                 };
                 tail = match headers {
-Some(headers) if is_active => Some(LogTail {
-log_end: headers.next_offset.unwrap_or(base),
-active_since: reader.first_timestamp(files),
-}),
-_ => None,
-};
+                    Some(headers) if is_active => Some(LogTail {
+                        log_end: headers.next_offset.unwrap_or(base),
+                        active_since: reader.first_timestamp(files),
+                    }),
+                    _ => None,
+                };
                 let bytes = match headers {
-Some(headers) if may_be_preallocated => headers.end.0.min(log.len),
-_ => log.len,
-};
+                    Some(headers) if may_be_preallocated => headers.end.0.min(log.len),
+                    _ => log.len,
+                };
                 SegmentFacts { bytes, ..reader.segment(files, method, headers) }
             }
         });

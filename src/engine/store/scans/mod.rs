@@ -249,9 +249,9 @@ impl ScanStore {
     /// Deletes the records that a full read of a segment puts in doubt. A disk can change bytes without a write.
     pub(in crate::engine) fn forget(&self, segment: &Path, scan: &SegmentScan, is_stored: bool) {
         if !self.may_delete {
-return;
-}
-let Some(version) = FileVersion::of(segment) else {
+            return;
+        }
+        let Some(version) = FileVersion::of(segment) else {
             return;
         };
         self.saved_of(segment).compare(segment, version, scan);

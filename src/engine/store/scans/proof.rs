@@ -124,7 +124,9 @@ impl<'a> OpenSegment<'a> {
             .map(|conditions| conditions.split(|byte| *byte == b' ').skip(1).collect::<Vec<_>>());
         // The index settings are the last two words.
         let is_same_file = then.iter().rev().skip(2).eq(now.iter().rev().skip(2));
-        if !is_same_file || record.checkpoints.last().is_some_and(|checkpoint| checkpoint.position > self.opened.version.len) {
+        if !is_same_file
+            || record.checkpoints.last().is_some_and(|checkpoint| checkpoint.position > self.opened.version.len)
+        {
             Err(UnusedReason::SegmentChanged)
         } else if then != now {
             Err(UnusedReason::SettingsChanged)

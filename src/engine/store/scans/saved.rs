@@ -197,7 +197,7 @@ impl SavedFolders {
 
 fn changeable(folders: &[ScanFolder]) -> impl Iterator<Item = &ScanFolder> {
     let folders = if changes_forbidden().is_none() { folders } else { &[] };
-folders.iter()
+    folders.iter()
 }
 
 /// Deletes the records of a log dir's partitions, and of the `known` ones, which a failed disk may no longer list.

@@ -46,7 +46,11 @@ pub(crate) struct SavedScans {
 impl SavedScans {
     /// Opens or creates the folder. Fails with `WouldBlock` if another process is writing to it.
     pub(crate) fn create(state_dir: &Path, log_dirs: &[PathBuf]) -> io::Result<Self> {
-        let group = log_dirs.iter().map(|dir| writing_group(dir)).reduce(|all, group| if all == group { all } else { None }).flatten();
+        let group = log_dirs
+            .iter()
+            .map(|dir| writing_group(dir))
+            .reduce(|all, group| if all == group { all } else { None })
+            .flatten();
         let mut scans = Self {
             state_dir: state_dir.to_owned(),
             folder: locked_folder(state_dir, group)?,
@@ -214,8 +218,9 @@ impl SavedScans {
             self.folder = folder;
         }
         let visited = std::mem::take(&mut self.visited);
-        self.segments
-            .retain(|name, segment| visited.contains(name) || unread.iter().any(|dir| segment.place.path.starts_with(dir)));
+        self.segments.retain(|name, segment| {
+            visited.contains(name) || unread.iter().any(|dir| segment.place.path.starts_with(dir))
+        });
         if unread.is_empty() {
             self.unclaimed.clear();
         }

@@ -115,7 +115,11 @@ impl BootWatch {
         );
         Self {
             // The start time of this process is irrelevant to a log that may be another broker's.
-            began_ms: if origin == Origin::Own { process.and_then(|life| life.began_ms(Path::new(PROC))) } else { None },
+            began_ms: if origin == Origin::Own {
+                process.and_then(|life| life.began_ms(Path::new(PROC)))
+            } else {
+                None
+            },
             process,
             events: told_by,
             boots: Boots::default(),
@@ -377,7 +381,9 @@ impl BootWatch {
         let new = boot.troubles.get(self.reported.troubles..);
         let mut new = new.unwrap_or_default().to_vec();
         // After loading, the broker appends again, so file sizes no longer show what was truncated.
-        if boot.phase <= BootPhase::Loading && let Some(meter) = &self.meter {
+        if boot.phase <= BootPhase::Loading
+            && let Some(meter) = &self.meter
+        {
             let root = self.process.map(|life| life.root(Path::new(PROC)));
             for trouble in &mut new {
                 trouble.cut_bytes = cut_bytes(trouble, meter, root.as_deref());

@@ -31,9 +31,9 @@ impl BootWatch {
         let is_due = self.signs.last.as_ref().is_none_or(|(at, _)| at.elapsed() >= INTERVAL);
         let is_wanted = self.no_log().is_none() && !self.signs.ports.is_empty() && phase != Some(BootPhase::Ended);
         if !is_due || !is_wanted {
-return;
-}
-let Some(process) = self.process else {
+            return;
+        }
+        let Some(process) = self.process else {
             return;
         };
         let seen = if self.threads.seen.alive() > 0 {

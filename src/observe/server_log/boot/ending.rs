@@ -118,9 +118,9 @@ impl Boot {
 
     pub(super) fn take_exception(&mut self, exception: String) {
         if !self.accepts_exception {
-return;
-}
-let Some(trouble) = self.troubles.last_mut() else {
+            return;
+        }
+        let Some(trouble) = self.troubles.last_mut() else {
             return;
         };
         add_exception(trouble, exception);

@@ -108,12 +108,14 @@ impl Unwrapper {
 
     fn emit(&mut self, time: LineTime, line: LogLine<'_>, sink: Sink<'_>) {
         self.is_date_inferred = time.0 < DAY_MS;
-        let time = if self.is_date_inferred && let Some(previous) = self.previous {
-                let earliest = previous.0 - MAX_STEP_BACK_MS;
-                LineTime(earliest + (time.0 - earliest).rem_euclid(DAY_MS))
-} else {
-time
-};
+        let time = if self.is_date_inferred
+            && let Some(previous) = self.previous
+        {
+            let earliest = previous.0 - MAX_STEP_BACK_MS;
+            LineTime(earliest + (time.0 - earliest).rem_euclid(DAY_MS))
+        } else {
+            time
+        };
         self.previous = Some(time);
         sink(Entry::Line(time, line));
     }

@@ -64,7 +64,8 @@ async fn plan(
     let settings = Settings { values: &values, changes: &changes };
     let (lowered, commits) = lower_limit(client, &metadata, topic, &settings, &deleted).await?.unzip();
     let inherited = changes.iter().filter(|change| change.removes_own_value());
-    let inherited = inherited.filter_map(|change| Some(inherited_text(&change.key, values.get(&change.key)?.weaker.as_ref()?)));
+    let inherited =
+        inherited.filter_map(|change| Some(inherited_text(&change.key, values.get(&change.key)?.weaker.as_ref()?)));
     let notes = inherited.chain(deleted.notes).collect();
     let complete = if deleted.is_partial || deleted.compacts_sooner { None } else { deleted.ranges.as_ref() };
     let mirrors = mirrors_below(client, topic, complete).await?;

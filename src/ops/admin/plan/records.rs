@@ -45,7 +45,8 @@ pub(crate) async fn plan_deletions(client: &Client, requests: &[AdminRequest]) -
             cuts.extend(cuts_on(client, leader, &partitions, &wanted, readers.as_ref()).await?);
         }
     }
-    let skipped: Vec<_> = wanted.keys().filter(|partition| !cuts.contains_key(partition)).map(ToString::to_string).collect();
+    let skipped: Vec<_> =
+        wanted.keys().filter(|partition| !cuts.contains_key(partition)).map(ToString::to_string).collect();
     if cuts.is_empty()
         && let Some(partition) = skipped.first()
     {
@@ -76,7 +77,8 @@ fn wanted(metadata: &ClusterMetadata, requests: &[AdminRequest]) -> Result<Wante
                 wanted.insert(partition.clone(), *to);
             }
             AdminRequest::DeleteTopicRecords { topic, to } => {
-                let mut partitions = metadata.partitions.keys().filter(|partition| partition.topic == *topic).peekable();
+                let mut partitions =
+                    metadata.partitions.keys().filter(|partition| partition.topic == *topic).peekable();
                 partitions.peek().ok_or_else(|| unknown_topic(topic))?;
                 wanted.extend(partitions.map(|partition| (partition.clone(), *to)));
             }
@@ -191,7 +193,8 @@ async fn cuts_on(
     let mut cuts = Vec::new();
     for (partition, to) in partitions.iter().filter_map(|partition| Some((partition, *wanted.get(partition)?))) {
         let missing = || no_offsets(leader, partition);
-        let known = |all: &BTreeMap<_, OffsetResult>| all.get(partition).and_then(|result| result.ok()?).ok_or_else(missing);
+        let known =
+            |all: &BTreeMap<_, OffsetResult>| all.get(partition).and_then(|result| result.ok()?).ok_or_else(missing);
         let end = known(&ends)?;
         let local_start = known(&local_starts)?;
         let log_start = known(&starts)?;
@@ -215,7 +218,8 @@ async fn cuts_on(
             RecordsTo::Consumed => readers.ok_or_else(missing)?.consumed(partition, end),
         };
         let before = *found.as_ref().unwrap_or(&log_start);
-        let unblocks = future.get(partition).and_then(|first| first.latest(end)).filter(|offset| *offset < before && before < end);
+        let unblocks =
+            future.get(partition).and_then(|first| first.latest(end)).filter(|offset| *offset < before && before < end);
         let bytes = size.map(|size| share_of(size, records_between(local_start, before), on_disk));
         let doubt = if log_start < end { found.err() } else { None };
         cuts.push((partition.clone(), Cut { to, log_start, before, bytes, doubt, unblocks }));

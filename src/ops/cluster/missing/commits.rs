@@ -26,7 +26,9 @@ pub(super) fn report(
 ) {
     // The scan reports the ends that the files show to be lost.
     let whole = plan.partitions().filter(|log| {
-        log.verdict.reaches_end() && log.log_end_offset >= log.high_watermark && !log.findings.iter().any(Finding::is_cut)
+        log.verdict.reaches_end()
+            && log.log_end_offset >= log.high_watermark
+            && !log.findings.iter().any(Finding::is_cut)
     });
     let whole: HashMap<_, _> = whole.map(|log| (&log.dir_name, log)).collect();
     let exposed = replicas

@@ -61,7 +61,9 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
         if is_kept && (is_down || head.is_removed && broker.image().is_some() && head.is_settled()) {
             found.add_compared_gap(head.replica, head.first);
             found.problems.push(head.problem(broker));
-            if is_down { found.losses.extend(head.losses()); }
+            if is_down {
+                found.losses.extend(head.losses());
+            }
         }
     }
 }
@@ -75,7 +77,9 @@ fn first_kept(broker: &Holder<'_>, heads: &[Head<'_>]) -> Option<BTreeMap<TopicP
         }
     }
     let cluster = broker.host.cluster()?;
-if requests.is_empty() { return None; }
+    if requests.is_empty() {
+        return None;
+    }
     cluster.ask_again(|client| async move {
         let ask = async {
             let mut kept = BTreeMap::new();
@@ -120,7 +124,8 @@ impl<'a> Head<'a> {
         let limit = |value: i64| (is_known && policy.deletes() && value >= 0).then_some(value);
         let is_over_size = limit(settings.retention_bytes.value)
             .is_some_and(|bytes| !is_removed || replica.log.bytes() >= bytes.unsigned_abs());
-        let is_tiered = settings.remote_storage_enable.value || leader.is_some_and(|leader| leader.log_start < leader.local_start);
+        let is_tiered =
+            settings.remote_storage_enable.value || leader.is_some_and(|leader| leader.log_start < leader.local_start);
         // Each replica applies its own retention, so a later start alone proves nothing.
         let may_be_kafka = !is_removed && (!is_known || policy.compacts());
         (!is_over_size && !is_tiered && !may_be_kafka).then(|| Self {
@@ -129,7 +134,8 @@ impl<'a> Head<'a> {
             end,
             leader: leader.map(|leader| leader.leader),
             is_removed,
-            kept_since: limit(settings.retention_ms.value).map(|millis| broker.facts.now.0.saturating_sub(millis).max(0)),
+            kept_since: limit(settings.retention_ms.value)
+                .map(|millis| broker.facts.now.0.saturating_sub(millis).max(0)),
             written_before: segment.mtime_ns / 1_000_000,
         })
     }
@@ -203,10 +209,13 @@ fn is_kafka_at_work(
     let reaches_first = |base| base >= first || last_indexed_of_deleted(broker.host.disk(), &dir, base) >= Some(first);
     let entries = &replica.log.entries;
     let replaced = format!("{end}.deleted");
-    let is_cleaned = only_compacts && replica.log.segments().len() > 1 && entries.iter().any(|file| file.name == replaced);
+    let is_cleaned =
+        only_compacts && replica.log.segments().len() > 1 && entries.iter().any(|file| file.name == replaced);
     entries.iter().take_while(|file| file.name < end).any(|file| {
         file.name.ends_with(".log.swap")
-            || !is_cleaned && file.name.ends_with(".log.deleted") && leading_offset(&file.name).is_some_and(reaches_first)
+            || !is_cleaned
+                && file.name.ends_with(".log.deleted")
+                && leading_offset(&file.name).is_some_and(reaches_first)
     })
 }
 

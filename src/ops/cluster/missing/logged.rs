@@ -76,7 +76,9 @@ fn all_losses(host: &Host, stored: &[StoredLoss]) -> Vec<LoggedLoss> {
         }
     }
     // The JVM's output repeats the server log. Of several losses at one offset, the newest needs the acceptance.
-    losses.order_by_cached_key(|loss| (loss.partition.clone(), loss.first_offset, Reverse((loss.time, loss.has_served_since))));
+    losses.order_by_cached_key(|loss| {
+        (loss.partition.clone(), loss.first_offset, Reverse((loss.time, loss.has_served_since)))
+    });
     losses.dedup_by(|a, b| a.partition == b.partition && a.first_offset == b.first_offset);
     losses
 }

@@ -13,13 +13,14 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
     let config = broker.config();
     let cleaned = broker.checkpoints(CLEANER_CHECKPOINT);
     let mut gaps = Vec::new();
-    for replica in replicas.iter().filter(|replica| !replica.log.gaps.gaps.is_empty() && !broker.is_last_in_sync(replica)) {
+    for replica in
+        replicas.iter().filter(|replica| !replica.log.gaps.gaps.is_empty() && !broker.is_last_in_sync(replica))
+    {
         let cleaned = cleaned.get(replica.dir.path.as_path()).and_then(|checkpoint| checkpoint.get(replica.partition));
         let emptied = replica.log.emptied_segments();
-        let inner =
-            replica.log.gaps.gaps.iter().filter(|gap| {
-                gap.after < gap.from && cleaned < Some(gap.to) && emptied.iter().all(|segment| segment.0 != gap.from)
-            });
+        let inner = replica.log.gaps.gaps.iter().filter(|gap| {
+            gap.after < gap.from && cleaned < Some(gap.to) && emptied.iter().all(|segment| segment.0 != gap.from)
+        });
         gaps.extend(inner.map(|gap| (replica, *gap)));
     }
     let mut answers = ask_leaders(broker, &gaps).unwrap_or_default().into_iter();
@@ -46,7 +47,9 @@ pub(super) fn report(broker: &Holder<'_>, replicas: &[Replica<'_>], found: &mut 
 /// Returns for each gap whether the leader has records in it, or `None` without an answer. It fetches one batch for each.
 fn ask_leaders(broker: &Holder<'_>, gaps: &[(&Replica<'_>, OffsetGap)]) -> Option<Vec<Option<bool>>> {
     let cluster = broker.host.cluster()?;
-if gaps.is_empty() { return None; }
+    if gaps.is_empty() {
+        return None;
+    }
     cluster.ask_again(|client| async move {
         let deadline = Instant::now() + TIMEOUT;
         let mut answers = Vec::new();

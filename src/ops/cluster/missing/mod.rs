@@ -76,7 +76,9 @@ impl MissingRecords {
         last_stop: Option<&LastStop>,
     ) -> Self {
         let mut found = Self::for_verdict(context, host, facts, plan, last_stop);
-        if let Some(plan) = plan && std::mem::take(&mut found.awaits_commits) {
+        if let Some(plan) = plan
+            && std::mem::take(&mut found.awaits_commits)
+        {
             let late = Self::by_commits(context, host, facts, plan);
             found.problems.extend(late.problems);
             found.losses.extend(late.losses);
@@ -165,8 +167,10 @@ impl MissingRecords {
         report: impl for<'a> FnOnce(&Holder<'a>, &[Replica<'a>], &mut Self),
     ) -> Self {
         let mut found = Self::default();
-        if !host.presence.is_down() && !host.presence.is_running() { return found; }
-let Some(id) = host.node_id() else {
+        if !host.presence.is_down() && !host.presence.is_running() {
+            return found;
+        }
+        let Some(id) = host.node_id() else {
             return found;
         };
         let broker = Holder { id, context, host, facts };
@@ -210,7 +214,7 @@ impl<'a> Holder<'a> {
         let topics = self.host.topics();
         let is_usable = self.host.presence.is_running() && topics.damage.is_none();
         let fallback = if is_usable { topics.image.as_deref() } else { None };
-self.facts.image.as_deref().or(fallback)
+        self.facts.image.as_deref().or(fallback)
     }
 
     fn config(&self) -> EffectiveConfig {

@@ -70,11 +70,10 @@ pub(super) fn report<'a>(
         } else {
             stored.filter(|run| has_served(run)).and_then(before)
         };
-        let by_time =
-            || {
-let age = unwritten(broker, dir, last_stop?)?;
-(!held.is_empty() && was_online(broker, dir, stored)).then_some(age)
-};
+        let by_time = || {
+            let age = unwritten(broker, dir, last_stop?)?;
+            (!held.is_empty() && was_online(broker, dir, stored)).then_some(age)
+        };
         if let Some(age) = age.or_else(by_time) {
             found.problems.push(problem(broker, dir, &held, age));
             old.insert(&dir.path, age);
@@ -135,7 +134,8 @@ fn problem(broker: &Holder<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: A
         }
     };
     let cluster = broker.host.cluster();
-    let is_refetched = cluster.is_some_and(|cluster| held.iter().all(|replica| cluster.proof(replica.partition).is_some()));
+    let is_refetched =
+        cluster.is_some_and(|cluster| held.iter().all(|replica| cluster.proof(replica.partition).is_some()));
     let (effect, next) = if is_refetched {
         ("Kafka will fetch the newer records from the leaders", "")
     } else {

@@ -36,9 +36,12 @@ pub(super) fn problem(
     let exposed: Vec<_> = exposed.map(|log| log.dir_name.clone()).collect();
     exposed.first()?;
     let whole = plan.partitions().filter(|log| log.verdict.reaches_end() && !log.findings.iter().any(Finding::is_cut));
-    let ends: HashMap<_, _> = whole.filter_map(|log| Some((log.topic_partition.as_ref()?, log.log_end_offset?))).collect();
-    let led =
-        replicas.iter().filter(|replica| replica.dir.path == dir.path && ends.contains_key(replica.partition)).filter_map(|replica| {
+    let ends: HashMap<_, _> =
+        whole.filter_map(|log| Some((log.topic_partition.as_ref()?, log.log_end_offset?))).collect();
+    let led = replicas
+        .iter()
+        .filter(|replica| replica.dir.path == dir.path && ends.contains_key(replica.partition))
+        .filter_map(|replica| {
             let stored = image.partition(replica.partition).filter(|state| state.leader == Some(broker.id))?;
             let written = replica.log.segments().last()?.mtime_ns / 1_000_000;
             let request = EpochRequest { partition: replica.partition.clone(), epoch: stored.leader_epoch };

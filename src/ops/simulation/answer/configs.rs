@@ -22,7 +22,8 @@ use crate::ops::simulation::cluster::Cluster;
 const TOPIC: i8 = 2;
 
 pub(super) fn read(cluster: &Cluster, request: &dyn Any) -> Option<Box<dyn Any>> {
-    on(request, |request| describe(cluster, request)).or_else(|| on(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
+    on(request, |request| describe(cluster, request))
+        .or_else(|| on(request, |_: &DescribeClientQuotasRequest| quotas(cluster)))
 }
 
 fn code(source: ConfigSource) -> i8 {
@@ -129,7 +130,8 @@ pub(super) fn alter_quotas(cluster: &mut Cluster, request: &AlterClientQuotasReq
     for entry in &request.entries {
         for op in &entry.ops {
             let parts = entry.entity.iter();
-            let entity = parts.map(|part| (part.entity_type.to_string(), part.entity_name.as_deref().map(str::to_owned)));
+            let entity =
+                parts.map(|part| (part.entity_type.to_string(), part.entity_name.as_deref().map(str::to_owned)));
             let value = (!op.remove).then_some(op.value);
             cluster.commit(encode::quota(&ClientQuotaRecord {
                 entity: entity.collect(),

@@ -27,7 +27,9 @@ pub(super) fn read(cluster: &Cluster, broker: i32, request: &dyn Any) -> Option<
 
 fn commits(cluster: &Cluster) -> BTreeMap<(String, TopicPartition), Offset> {
     let mut found = BTreeMap::new();
-    for (_, replica) in cluster.local.iter().chain(&cluster.copies).filter(|(partition, _)| partition.topic == "__consumer_offsets") {
+    for (_, replica) in
+        cluster.local.iter().chain(&cluster.copies).filter(|(partition, _)| partition.topic == "__consumer_offsets")
+    {
         replica.find(replica.start, |batch| {
             for_each_record(batch, |record| {
                 if let Some(Ok(GroupRecordKey::Commit { group, topic, partition })) =
@@ -62,7 +64,8 @@ fn fetch(cluster: &Cluster, request: &OffsetFetchRequest) -> OffsetFetchResponse
         let is_wanted = |of: &TopicPartition| {
             let mut topics = wanted.topics.iter().flatten();
             wanted.topics.is_none()
-                || topics.any(|topic| topic.name.as_str() == of.topic && topic.partition_indexes.contains(&of.partition))
+                || topics
+                    .any(|topic| topic.name.as_str() == of.topic && topic.partition_indexes.contains(&of.partition))
         };
         let own = commits.iter().filter(|((group, of), _)| group == wanted.group_id.as_str() && is_wanted(of));
         let topics = own.map(|((_, of), offset)| {

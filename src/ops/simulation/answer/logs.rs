@@ -67,9 +67,8 @@ fn offsets(cluster: &Cluster, broker: i32, request: &ListOffsetsRequest) -> List
 fn offset_at(replica: &Replica, timestamp: i64) -> Option<(i64, Offset)> {
     match timestamp {
         LATEST => Some((-1, replica.end)),
-        NEWEST => {
-            replica.find(replica.end.plus(-1), |batch| Some((batch.header().max_timestamp.0, batch.header().last_offset())))
-        }
+        NEWEST => replica
+            .find(replica.end.plus(-1), |batch| Some((batch.header().max_timestamp.0, batch.header().last_offset()))),
         0.. => replica.find(replica.start, |batch| {
             let mut first = None;
             if batch.header().max_timestamp.0 >= timestamp {
@@ -110,7 +109,8 @@ fn epoch_ends(cluster: &Cluster, broker: i32, request: &OffsetForLeaderEpochRequ
 fn fetch(cluster: &Cluster, broker: i32, request: &FetchRequest) -> FetchResponse {
     let topics = request.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|asked| {
-            let found = cluster.replica(broker, &key(&topic.topic, asked.partition)).map(|replica| records(replica, asked));
+            let found =
+                cluster.replica(broker, &key(&topic.topic, asked.partition)).map(|replica| records(replica, asked));
             found
                 .unwrap_or_else(|| PartitionData::default().with_error_code(UNKNOWN))
                 .with_partition_index(asked.partition)
@@ -145,8 +145,9 @@ fn log_dirs(cluster: &Cluster, broker: i32) -> DescribeLogDirsResponse {
     let describe = |dir: &Path| {
         let led = cluster.local.keys().filter(|partition| !cluster.copies.contains_key(partition));
         let topics = cluster.copies.keys().chain(led).filter_map(|partition| {
-            let replica =
-                cluster.replica(broker, partition).filter(|replica| broker != cluster.id || replica.dir.starts_with(dir))?;
+            let replica = cluster
+                .replica(broker, partition)
+                .filter(|replica| broker != cluster.id || replica.dir.starts_with(dir))?;
             let size = DescribeLogDirsPartition::default()
                 .with_partition_index(partition.partition)
                 .with_partition_size(replica.bytes().cast_signed());
@@ -212,9 +213,13 @@ pub(super) fn move_replicas(
 ) -> AlterReplicaLogDirsResponse {
     let mut results = Vec::new();
     for dir in &request.dirs {
-        for partition in dir.topics.iter().flat_map(|topic| topic.partitions.iter().map(|index| key(&topic.name, *index))) {
+        for partition in
+            dir.topics.iter().flat_map(|topic| topic.partitions.iter().map(|index| key(&topic.name, *index)))
+        {
             let error = move_replica(cluster, &partition, Path::new(dir.path.as_str())).err();
-            results.push(AlterReplicaLogDirPartitionResult::default().with_error_code(error.map_or(0, |error| error.code())));
+            results.push(
+                AlterReplicaLogDirPartitionResult::default().with_error_code(error.map_or(0, |error| error.code())),
+            );
         }
     }
     let topic = AlterReplicaLogDirTopicResult::default().with_partitions(results);

@@ -136,9 +136,9 @@ pub(crate) fn follow_startup(
         && host.is_some_and(|host| matches!(starting_process(host), Err(StartupProbe::NotStarting)));
     // The named log of a broker that was up already is explained, so no port is awaited.
     let ports = match host {
-Some(host) if !was_up => client_ports(&host.candidate.broker),
-_ => Vec::new(),
-};
+        Some(host) if !was_up => client_ports(&host.candidate.broker),
+        _ => Vec::new(),
+    };
     let watch = start_watch(WatchSetup {
         process,
         log,

@@ -65,11 +65,14 @@ impl Follower<'_, '_> {
 
     /// Diagnoses the broker if it runs on this host, and else its log.
     fn diagnoses(&mut self) -> Vec<Diagnosis> {
-        if let Some(candidate) = self.candidate.clone() && self.watch.is_ours() && self.watch.is_running()
-&& let Ok(host) = Host::open_in_any_state(self.context, candidate, HostAccess::FILES) {
-return diagnose(self.context, &host).diagnoses;
-}
-self.watch.symptoms().map_or_default(|symptoms| diagnose_log(self.context, symptoms))
+        if let Some(candidate) = self.candidate.clone()
+            && self.watch.is_ours()
+            && self.watch.is_running()
+            && let Ok(host) = Host::open_in_any_state(self.context, candidate, HostAccess::FILES)
+        {
+            return diagnose(self.context, &host).diagnoses;
+        }
+        self.watch.symptoms().map_or_default(|symptoms| diagnose_log(self.context, symptoms))
     }
 
     pub(super) fn finish(
@@ -92,8 +95,8 @@ self.watch.symptoms().map_or_default(|symptoms| diagnose_log(self.context, sympt
         let losses = boot.map_or(0, |boot| boot.losses().count() as u64);
         let outages = boot.map_or(0, |boot| boot.losses().filter(|loss| is_outage(loss)).count() as u64);
         let after = match boot {
-Some(boot) if end == BootEnd::Up => self.after_start(boot, after),
-_ => after,
+            Some(boot) if end == BootEnd::Up => self.after_start(boot, after),
+            _ => after,
         };
         let exit = match (&end, &after) {
             (BootEnd::Up, AfterStart::Died { .. } | AfterStart::Exited) => Exit::Failed,
@@ -155,7 +158,9 @@ _ => after,
     fn evidence(&self) -> Evidence {
         if self.watch.no_log().is_some() {
             Evidence::NoLog
-        } else if !self.is_log_of_process() && self.watch.boot().is_some_and(|boot| boot.last == Some(LineTime::UNKNOWN)) {
+        } else if !self.is_log_of_process()
+            && self.watch.boot().is_some_and(|boot| boot.last == Some(LineTime::UNKNOWN))
+        {
             Evidence::Excerpt
         } else if !self.is_log_of_process() && self.watch.boot().is_some_and(is_fragment) {
             Evidence::Fragment

@@ -47,7 +47,8 @@ impl VerdictWatch {
                     checks,
                 )
             });
-            self.check = self.checker.as_ref().and_then(|(_, receiver)| receiver.recv_timeout(FIRST_CHECK_TIMEOUT).ok());
+            self.check =
+                self.checker.as_ref().and_then(|(_, receiver)| receiver.recv_timeout(FIRST_CHECK_TIMEOUT).ok());
         }
     }
 
@@ -64,7 +65,9 @@ impl VerdictWatch {
         if let Some(history) = report.and_then(|report| report.history.as_ref()) {
             self.history.clone_from(history);
         }
-        if report.is_some_and(|report| report.end.is_some()) { self.checker = None; }
+        if report.is_some_and(|report| report.end.is_some()) {
+            self.checker = None;
+        }
         let check = if is_ours { self.check.as_ref() } else { None };
         listener(Update::OfflineReads(check.and_then(|check| check.offline_read_bytes)))?;
         let (phase, startup) = match report {

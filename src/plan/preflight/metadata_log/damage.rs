@@ -34,7 +34,8 @@ pub(super) fn predict<'a>(node: &Node<'a>, inspection: &'a LogInspection, has_st
     }
     predictions.extend(too_high);
     // A damaged tail may or may not have held committed records. These checks can tell.
-    let is_settled = |prediction: &Prediction<'_>| prediction.breaks_replay() && prediction.outcome != Outcome::MayLoseMetadata;
+    let is_settled =
+        |prediction: &Prediction<'_>| prediction.breaks_replay() && prediction.outcome != Outcome::MayLoseMetadata;
     if node.has_records() && !predictions.iter().any(is_settled) {
         predictions.extend(log.end_missing().or_else(|| log.forgotten()));
     }

@@ -126,7 +126,9 @@ fn remedy(node: &Node<'_>, prediction: &Prediction<'_>) -> LogRemedy {
             return LogRemedy::Replace;
         }
         ManualRepair::None | ManualRepair::RemoveFile(_) => return LogRemedy::None,
-        ManualRepair::RemoveSnapshots(snapshots) => (snapshots.iter().map(|snapshot| snapshot.name.clone()).collect(), None),
+        ManualRepair::RemoveSnapshots(snapshots) => {
+            (snapshots.iter().map(|snapshot| snapshot.name.clone()).collect(), None)
+        }
         ManualRepair::RemoveCoveredSegments { first_kept } => (covered(first_kept.base_offset), None),
         ManualRepair::KeepFrom(place) => (covered(place.offset), Some((*place).clone())),
     };

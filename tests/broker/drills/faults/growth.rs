@@ -67,7 +67,9 @@ impl Scene {
         node.wait_for("Stopping serving logs in dir").unwrap();
         node.stop(Signal::SIGKILL);
         self.cluster.client().run("stop");
-        for (partition, offsets) in self.cluster.intact().offsets.into_iter().filter(|partition| partition.0.starts_with(TOPIC)) {
+        for (partition, offsets) in
+            self.cluster.intact().offsets.into_iter().filter(|partition| partition.0.starts_with(TOPIC))
+        {
             assert_eq!(segments(&self.cluster.node(self.victim).partition_dir(&partition).unwrap()).len(), 1);
             self.goals.end_offsets.push((partition, offsets.last().unwrap() + 1));
         }

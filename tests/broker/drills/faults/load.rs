@@ -201,8 +201,9 @@ impl Scene {
         self.counts_steps_per_node = ids.len() > 1;
         if is_late {
             self.cluster.declare(Truth::FULL_DISK_LOOP);
-            self.cluster
-                .wait_until("three restarts have failed", |cluster| ids.iter().all(|id| cluster.node(*id).restarts() > 3));
+            self.cluster.wait_until("three restarts have failed", |cluster| {
+                ids.iter().all(|id| cluster.node(*id).restarts() > 3)
+            });
         }
     }
 
@@ -267,8 +268,9 @@ impl Scene {
             self.start_flood(flood);
         }
         let before = self.acknowledged(topic);
-        self.cluster
-            .wait_until("the flood continues", |cluster| cluster.client().run(&format!("acknowledged {topic}")) != before);
+        self.cluster.wait_until("the flood continues", |cluster| {
+            cluster.client().run(&format!("acknowledged {topic}")) != before
+        });
     }
 
     pub(in crate::drills) fn has_flood(&self) -> bool {

@@ -75,7 +75,9 @@ impl Judge<'_> {
         }
         let settled_at = so_far[0].at + GRACE;
         if now.at < settled_at || now.said.is_pending() && lasted(&Statement::is_pending) < GRACE {
-            mistakes.retain(|mistake| !matches!(mistake, Mistake::WrongVerdict | Mistake::FaultNotNamed | Mistake::WaitsInVain));
+            mistakes.retain(|mistake| {
+                !matches!(mistake, Mistake::WrongVerdict | Mistake::FaultNotNamed | Mistake::WaitsInVain)
+            });
         }
         let period = self.settled_period(now.at).filter(|_| now.at >= settled_at);
         let phase = period.map_or(Phase::Changing, |period| period.truth.phase);
@@ -87,7 +89,10 @@ impl Judge<'_> {
         if is_catching_up && lasted(&|said| said.reason == now.said.reason) > 2 * GRACE {
             mistakes.insert(Mistake::NoProgress);
         }
-        let steady = so_far.iter().rev().take_while(|moment| moment.at >= settled_at && self.settled_period(moment.at).is_some());
+        let steady = so_far
+            .iter()
+            .rev()
+            .take_while(|moment| moment.at >= settled_at && self.settled_period(moment.at).is_some());
         if is_steady && has_returned(steady.filter(|moment| !self.is_forecast(moment)).map(|moment| &moment.said)) {
             mistakes.insert(Mistake::BackAndForth);
         }
@@ -122,7 +127,8 @@ impl Judge<'_> {
 
     /// Returns the periods that krescue may be showing at the time `at`.
     fn possible_periods(&self, at: u64) -> &[Period] {
-        let first = self.periods.iter().rposition(|period| period.from + period.truth.timeout + GRACE <= at).unwrap_or(0);
+        let first =
+            self.periods.iter().rposition(|period| period.from + period.truth.timeout + GRACE <= at).unwrap_or(0);
         let begun = self.periods.partition_point(|period| period.from <= at);
         let is_polled = self.periods[begun - 1].truth.phase == Phase::Curing;
         let end = if is_polled { self.periods.partition_point(|period| period.from <= at + POLLING) } else { begun };
@@ -163,7 +169,8 @@ impl Judge<'_> {
         }
         let text = now.said.text();
         let unfounded = CLAIMS.iter().filter(|(_, causes)| !causes.iter().any(|cause| self.causes.contains(cause)));
-        mistakes.extend(unfounded.filter(|claim| regex(claim.0).is_match(&text)).map(|claim| Mistake::FalseClaim(claim.0)));
+        mistakes
+            .extend(unfounded.filter(|claim| regex(claim.0).is_match(&text)).map(|claim| Mistake::FalseClaim(claim.0)));
         mistakes
     }
 }
@@ -216,7 +223,8 @@ fn contradicts_panes(said: &Statement) -> bool {
 
 /// Checks whether the verdict or its step has just changed to an earlier one. Numbers may differ.
 fn has_returned<'a>(newest_first: impl Iterator<Item = &'a Statement>) -> bool {
-    let mut gists = newest_first.map(|said| (&said.label, said.step.replace(|character: char| !character.is_alphabetic(), "")));
+    let mut gists =
+        newest_first.map(|said| (&said.label, said.step.replace(|character: char| !character.is_alphabetic(), "")));
     let now = gists.next();
     let before = gists.next();
     now != before && gists.any(|gist| Some(gist) == now)

@@ -133,7 +133,9 @@ impl Observer {
     pub(in crate::drills) fn declare_bounds(&mut self, limited: &[String]) {
         let now = self.begin.elapsed().as_secs();
         self.space.bounded_from.get_or_insert(now);
-        for producer in self.space.producers.iter_mut().filter(|producer| limited.iter().any(|name| name == producer.topic)) {
+        for producer in
+            self.space.producers.iter_mut().filter(|producer| limited.iter().any(|name| name == producer.topic))
+        {
             producer.limited_at = Some(now);
         }
     }

@@ -74,8 +74,15 @@ impl Space {
 
     /// Returns the bytes that the producers will add in the time that krescue may look ahead.
     fn known_growth(&self, at: u64) -> u64 {
-        let running = self.producers.iter().filter(|producer| producer.from <= at && producer.limited_at.is_none_or(|end| at <= end));
-        running.map(|producer| (LOOK_AHEAD * (producer.history + producer.rate * (at - producer.from))).min(producer.rate * DAY)).sum()
+        let running = self
+            .producers
+            .iter()
+            .filter(|producer| producer.from <= at && producer.limited_at.is_none_or(|end| at <= end));
+        running
+            .map(|producer| {
+                (LOOK_AHEAD * (producer.history + producer.rate * (at - producer.from))).min(producer.rate * DAY)
+            })
+            .sum()
     }
 
     /// Returns the same for a burst of the drill, whose end krescue cannot know.

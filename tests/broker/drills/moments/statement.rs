@@ -56,7 +56,9 @@ impl Statement {
     /// Reads the text of `status` or `preflight`. Its first paragraph is the verdict.
     pub(super) fn of_output(text: &str) -> Self {
         let paragraph = |text: &str| one_line(text.split("\n\n").next().unwrap());
-        let labelled = text.split_once(": ").filter(|parts| parts.0.chars().all(|character| character == ' ' || character.is_ascii_uppercase()));
+        let labelled = text
+            .split_once(": ")
+            .filter(|parts| parts.0.chars().all(|character| character == ' ' || character.is_ascii_uppercase()));
         let (label, reason) = labelled.unwrap_or(("", text));
         let (reason, step) = reason.rsplit_once("\nNext:").unwrap_or((reason, ""));
         Self { label: label.to_owned(), reason: paragraph(reason), step: paragraph(step), ..Self::default() }

@@ -143,8 +143,9 @@ impl Drill {
         node.launch(&[]);
         node.wait_until_up().unwrap();
         self.inspect_now(2, "restarted");
-        self.cluster
-            .wait_until("broker 2 is in sync", |cluster| cluster.client().try_run("isr table-1").is_ok_and(|isr| isr == "1,2"));
+        self.cluster.wait_until("broker 2 is in sync", |cluster| {
+            cluster.client().try_run("isr table-1").is_ok_and(|isr| isr == "1,2")
+        });
         self.cluster.client().run("elect-preferred");
     }
 

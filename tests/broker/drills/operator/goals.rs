@@ -80,7 +80,8 @@ impl Shift<'_> {
             }
         }
         if let Some(since) = since
-            && let Err(text) = self.check_shares(&mut admin).and_then(|longest| self.check_level(&mut admin, since + longest))
+            && let Err(text) =
+                self.check_shares(&mut admin).and_then(|longest| self.check_level(&mut admin, since + longest))
         {
             self.failures.add(Check::LevelsOff, text);
         }

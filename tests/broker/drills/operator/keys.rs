@@ -29,7 +29,8 @@ impl Shift<'_> {
         let metering = self.metering(id, &command.as_deref().unwrap_or_default().join(" "));
         let mut dashboard = Dashboard::open(&binary(), &options, metering, is_running);
         let key = dashboard.key();
-        if dashboard.verdict.is_some_and(|verdict| summary["verdict"] != verdict) || key.is_some() != command.is_some() {
+        if dashboard.verdict.is_some_and(|verdict| summary["verdict"] != verdict) || key.is_some() != command.is_some()
+        {
             return Err("the dashboard and preflight disagree".to_owned());
         }
         let (Some(key), Some(command)) = (key, command) else {

@@ -62,7 +62,9 @@ impl Shift<'_> {
         }
         for id in down {
             let mut terminal = self.open_dashboard(id);
-            if terminal.wait_for("a first step", |screen| is_ready(screen) || screen.contains(VOTERS_FIRST)).contains(VOTERS_FIRST)
+            if terminal
+                .wait_for("a first step", |screen| is_ready(screen) || screen.contains(VOTERS_FIRST))
+                .contains(VOTERS_FIRST)
             {
                 later.push((id, terminal));
             } else {
@@ -86,8 +88,10 @@ impl Shift<'_> {
                 self.scene.start_witness();
             }
             if Instant::now() > deadline {
-                let terminals =
-                    hosts.iter_mut().map(|host| &mut host.terminal).chain(later.iter_mut().map(|waiting| &mut waiting.1));
+                let terminals = hosts
+                    .iter_mut()
+                    .map(|host| &mut host.terminal)
+                    .chain(later.iter_mut().map(|waiting| &mut waiting.1));
                 let screens: Vec<String> = terminals.map(Terminal::current).collect();
                 return Err(format!("the runs do not end:\n{}", screens.join("\n")));
             }
@@ -116,7 +120,8 @@ impl Shift<'_> {
         }
         terminal.type_keys("R");
         // A route of one step opens as that step's plan.
-        let screen = terminal.wait_for("a route", |screen| screen.contains("w Run all") || screen.contains("w Enable changes"));
+        let screen =
+            terminal.wait_for("a route", |screen| screen.contains("w Run all") || screen.contains("w Enable changes"));
         let is_one_step = !screen.contains("w Run all");
         self.confirm(id, &mut terminal)?;
         if is_one_step {

@@ -58,7 +58,10 @@ impl Node {
     /// Returns the codes of the findings before a stop that have `text`.
     fn before_stop(&self, text: &str) -> Vec<Value> {
         let findings = self.host.run("preflight --stop --json --verbose").kind("finding").into_iter();
-        findings.filter(|finding| finding["text"].as_str().unwrap().contains(text)).map(|finding| finding["code"].clone()).collect()
+        findings
+            .filter(|finding| finding["text"].as_str().unwrap().contains(text))
+            .map(|finding| finding["code"].clone())
+            .collect()
     }
 }
 
@@ -76,7 +79,8 @@ fn the_verdict_agrees_with_a_real_broker() {
             _ => "do_not_start",
         };
         let ran = node.set(&case.settings).preflight();
-        let findings: Vec<_> = ran.kind("finding").into_iter().filter(|finding| finding["partition"].is_null()).collect();
+        let findings: Vec<_> =
+            ran.kind("finding").into_iter().filter(|finding| finding["partition"].is_null()).collect();
         assert_eq!(ran.summary()["verdict"], expected, "{}\n{findings:#?}", case.settings);
         assert!(!["XYZZY", "-secret"].iter().any(|secret| ran.out.contains(secret)), "{}", ran.out);
     }

@@ -37,7 +37,12 @@ fn a_healthy_node_is_not_checked_and_can_be_backed_up() {
             let ran = node.preflight();
             assert_eq!(ran.summary()["verdict"], "start_with_care", "{release:?}: {}", ran.out);
             let findings = ran.kind("finding").into_iter().filter(|finding| finding["rule"] == "metadata_log");
-            assert_eq!(findings.map(|finding| finding["code"].clone()).collect::<Vec<_>>(), ["not_looked_at"], "{}", ran.out);
+            assert_eq!(
+                findings.map(|finding| finding["code"].clone()).collect::<Vec<_>>(),
+                ["not_looked_at"],
+                "{}",
+                ran.out
+            );
             let check = node.run(&["metadata", "check"]).out;
             assert!(check.starts_with("NOT CHECKED") && !check.contains("krescue metadata"), "{check}");
             assert!(!node.run(&["status"]).out.contains("DO NOT START"));

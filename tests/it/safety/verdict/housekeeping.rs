@@ -189,7 +189,10 @@ fn files_that_change_under_a_live_scan_neither_fake_nor_hide_damage() {
     }
     fs::rename(tree.path("d1/u-0"), tree.path(&format!("d1/u-0.{:032x}-delete", 7))).unwrap();
     let plan = scan.join().unwrap().plan;
-    let serious = plan.partitions().flat_map(|partition| &partition.findings).filter(|finding| finding.severity > Severity::Routine);
+    let serious = plan
+        .partitions()
+        .flat_map(|partition| &partition.findings)
+        .filter(|finding| finding.severity > Severity::Routine);
     let found: Vec<_> = serious.map(|finding| (finding.code, finding.offset)).collect();
     assert_eq!(found, [(FindingCode::CrcMismatch, Some(Offset(2500)))]);
 }

@@ -27,7 +27,9 @@ pub fn sum(counts: &BTreeMap<String, u64>, part: &str, suffix: &str) -> u64 {
 /// Checks whether the dashboard shows its final verdict.
 pub fn shows_verdict(screen: &str) -> bool {
     let verdicts = ["SAFE TO START", "START WITH CARE", "DO NOT START"];
-    verdicts.iter().any(|verdict| screen.contains(verdict)) && screen.contains("Next:") && !screen.contains("Still checking")
+    verdicts.iter().any(|verdict| screen.contains(verdict))
+        && screen.contains("Next:")
+        && !screen.contains("Still checking")
 }
 
 impl Reads {

@@ -164,7 +164,14 @@ fn serve(mut stream: TcpStream, broker: i32, script: &Mutex<Script>) -> io::Resu
 impl Script {
     fn answer(&self, broker: i32, api: i16, request: &mut Request<'_>) -> Vec<u8> {
         let body = match api {
-            API_VERSIONS => return wire![0_i16, compact(VERSIONS.map(|(api, version)| wire![api, version, version, 0_u8])), 0, 0_u8],
+            API_VERSIONS => {
+                return wire![
+                    0_i16,
+                    compact(VERSIONS.map(|(api, version)| wire![api, version, version, 0_u8])),
+                    0,
+                    0_u8
+                ];
+            }
             METADATA => self.metadata(request),
             LIST_OFFSETS => self.offsets(broker, request),
             LOG_DIRS => self.log_dirs(broker, request),
@@ -181,7 +188,15 @@ impl Script {
         let topics = names.iter().map(|name| {
             let known = self.topics.get(name);
             let partitions = (0..).zip(known.into_iter().flatten()).map(|(number, partition): (i32, _)| {
-                wire![0_i16, number, partition.leader, 0, list(partition.replicas.clone()), list(partition.isr.clone()), 0]
+                wire![
+                    0_i16,
+                    number,
+                    partition.leader,
+                    0,
+                    list(partition.replicas.clone()),
+                    list(partition.isr.clone()),
+                    0
+                ]
             });
             wire![known.map_or(UNKNOWN_TOPIC, |_| 0), name, 0_u8, list(partitions), 0]
         });
@@ -214,7 +229,8 @@ impl Script {
         let topics = wanted.unwrap_or_else(all).into_iter().filter_map(|(name, mut numbers)| {
             let partitions = &self.topics[&name];
             numbers.retain(|number| partitions[usize::try_from(*number).unwrap()].replicas.contains(&broker));
-            (!numbers.is_empty()).then(|| wire![name, list(numbers.iter().map(|number| wire![number, 171_i64, 0_i64, 0_u8]))])
+            (!numbers.is_empty())
+                .then(|| wire![name, list(numbers.iter().map(|number| wire![number, 171_i64, 0_i64, 0_u8]))])
         });
         list([wire![0_i16, self.log_dir, list(topics)]])
     }

@@ -300,7 +300,7 @@ impl FreeDialog {
         let step = if self.is_given { None } else { step };
         let may_select = |way: &Remedy| way.is_harmless() || step.is_some_and(|request| is_named_by(way, request));
         let asked = if self.is_given { amount } else { None };
-let mut list = LiveList { all, marked: BTreeSet::new(), amount, asked };
+        let mut list = LiveList { all, marked: BTreeSet::new(), amount, asked };
         let marks = &self.marks;
         let rows = list.all.ways.iter().enumerate().filter(|(at, way)| match marks.as_slice() {
             [] => list.all.recommended() == Some(*at) && may_select(way),

@@ -21,9 +21,9 @@ impl FreeDialog {
         self.stage = FreeStage::Ranked(offer);
         self.choices = Choices::all(true);
         if self.is_given || !self.marks.is_empty() {
-return;
-}
-let Some(all) = self.candidates.clone() else {
+            return;
+        }
+        let Some(all) = self.candidates.clone() else {
             return;
         };
         let missing = all.missing.max(all.others.budget.missing());
@@ -59,9 +59,9 @@ let Some(all) = self.candidates.clone() else {
     /// Selects what is marked in the Volumes pane, or else rows for the amount, without reading the files again.
     pub(crate) fn reselect(&mut self) {
         if self.offer().is_none() {
-return;
-}
-let Some(all) = self.candidates.clone() else {
+            return;
+        }
+        let Some(all) = self.candidates.clone() else {
             return;
         };
         let list = all.list();
@@ -99,8 +99,8 @@ let Some(all) = self.candidates.clone() else {
             let rows = &mut self.choices.rows;
             rows.retain(|name| Some(name) != way.name().as_ref());
             if !way.is_marked {
-rows.extend(way.name());
-}
+                rows.extend(way.name());
+            }
             if !self.is_changed {
                 return self.reselect();
             }
@@ -134,7 +134,8 @@ rows.extend(way.name());
 
     /// Checks whether `cleanup --free` selects the same. It reads the consumer groups before it ranks valid records.
     pub(super) fn is_automatic(&self) -> bool {
-        let is_unranked = |line: &FreeLine| line.cost == DeletionCost::Records && line.marked > 0 && line.groups_unasked;
+        let is_unranked =
+            |line: &FreeLine| line.cost == DeletionCost::Records && line.marked > 0 && line.groups_unasked;
         !self.is_changed
             && self.marked_ways().next().is_none()
             && (self.choices.topic.is_none() || self.lost() == 0)

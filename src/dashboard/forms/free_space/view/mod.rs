@@ -69,7 +69,8 @@ pub(crate) fn render(form: &FreeDialog, state: &State, theme: &Theme, (screen, t
     if let Some(preview) = &preview {
         forecast::view::add(&mut page.dialog.pinned, preview, tall, theme);
     }
-    page.dialog.badge = claim_of(form).map(|claim| Span::styled(claim::label(&claim), risk_style(claim.class(), theme)));
+    page.dialog.badge =
+        claim_of(form).map(|claim| Span::styled(claim::label(&claim), risk_style(claim.class(), theme)));
     page.dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
     if let Some(list) = &form.live {
         page.live_rows(list, rest);
@@ -250,7 +251,9 @@ impl Page<'_> {
         let form = self.form;
         let unknown_groups = form.candidates.as_ref().and_then(|candidates| candidates.groups.gaps());
         match note.label {
-            _ if unknown_groups.is_some_and(|gaps| finding_sentence(&gaps) == note.text) => form.class() > Some(Class::A),
+            _ if unknown_groups.is_some_and(|gaps| finding_sentence(&gaps) == note.text) => {
+                form.class() > Some(Class::A)
+            }
             Note::WARNING => true,
             Note::STARTUP => false,
             // Other ways matter unless the selection is enough and loses nothing.

@@ -106,8 +106,9 @@ impl<'a> Tables<'a> {
 
     fn cells(self, item: Item) -> Option<Vec<Cell<'a>>> {
         let flow = |of: usize| self.world.flows.get(of).zip(self.view.figures().get(of));
-        let cells =
-            |labels: Vec<Note>| -> Vec<Cell<'a>> { labels.into_iter().map(|label| notes::cell(label, self.theme)).collect() };
+        let cells = |labels: Vec<Note>| -> Vec<Cell<'a>> {
+            labels.into_iter().map(|label| notes::cell(label, self.theme)).collect()
+        };
         Some(match item {
             Item::Flow(of) => flow(of).map(|(flow, figures)| cells(self.flow(flow, figures)))?,
             Item::Partition(of, index) => {

@@ -52,7 +52,8 @@ fn in_two_columns(area: Rect, writes: Option<Height>, heights: [Height; 4]) -> A
     let rows = [larger(recovery, volumes), larger(segments, replicas)];
     let band = writes.map_or(0, |height| {
         // The graph grows into the lines that no other pane can fill.
-        let unused = area.height.saturating_sub(total(&rows, |height| height.wanted).saturating_add(MAX_EVENTS + BORDERS));
+        let unused =
+            area.height.saturating_sub(total(&rows, |height| height.wanted).saturating_add(MAX_EVENTS + BORDERS));
         (area.height / 5).clamp(height.min, height.wanted.max(height.min)).max(unused.min(MAX_GRAPH)) + BORDERS
     });
     let [top, area] = Layout::vertical([Constraint::Length(band), Constraint::Fill(1)]).areas(area);

@@ -52,7 +52,9 @@ impl Meter {
 
     fn of_startup(progress: Option<BootProgress>, items: Option<Fraction>) -> Self {
         // The estimate is about bytes, and a clean startup reads none.
-        let left = progress.filter(|progress| progress.bytes_total > 0).and_then(|progress| u64::try_from(progress.left?.likely_ms).ok());
+        let left = progress
+            .filter(|progress| progress.bytes_total > 0)
+            .and_then(|progress| u64::try_from(progress.left?.likely_ms).ok());
         Self {
             bytes: progress.and_then(|progress| Fraction::of(progress.bytes_done, Some(progress.bytes_total))),
             items,
@@ -110,9 +112,9 @@ impl<'a> Activity<'a> {
         match self {
             Self::Startup(boot) => {
                 if !boot.has_logs_to_load() {
-return None;
-}
-let dir: &BootDir = boot.dir(row)?;
+                    return None;
+                }
+                let dir: &BootDir = boot.dir(row)?;
                 // After a clean shutdown Kafka opens the segments without reading them.
                 let progress = if dir.unclean == Some(false) { None } else { dir.progress };
                 let items = Fraction::of(dir.logs_done, dir.logs_total);
@@ -166,6 +168,6 @@ pub(crate) fn slowest<'a>(world: &'a World, digest: &Digest) -> Option<(&'a LogR
     rows.rev().max_by_key(|(_, meter)| {
         let bytes_left = meter.bytes.map(|bytes| bytes.total - bytes.done);
         let seconds_left = if has_times { meter.seconds_left } else { None };
-(seconds_left, bytes_left)
+        (seconds_left, bytes_left)
     })
 }

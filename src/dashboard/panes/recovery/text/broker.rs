@@ -50,7 +50,9 @@ pub(crate) fn startup_alerts(state: &State) -> Vec<Note> {
     if let Some(history) = world.failed_boots() {
         let looping = while_down(history).map(|text| Note::new("Startups", sentence(&text)));
         notes.extend(looping.map(|note| note.with(Urgency::Danger)));
-        if watched.is_none_or(Boot::is_up) && let Some(last) = history.failed.last() {
+        if watched.is_none_or(Boot::is_up)
+            && let Some(last) = history.failed.last()
+        {
             notes.extend(failure(state, &last.end, status::ended(&last.end)));
         }
         notes.extend(kill_risk_notes(history));
@@ -84,8 +86,8 @@ fn risks(state: &State, boot: &Boot) -> Vec<Note> {
     }
     let is_allowed = check.is_none_or(|check| check.hazard_at(&boot.report).is_none());
     if is_allowed && let Some(advice) = forecast.advice {
-notes.push(Note::new("Advice", sentence(&advice)));
-}
+        notes.push(Note::new("Advice", sentence(&advice)));
+    }
     let looping = forecast.crash_loop.map(|text| Note::new("Startups", sentence(&text)));
     notes.extend(looping.map(|note| note.with(Urgency::Danger)));
     let pass = boot.report.first_pass.as_ref().and_then(status::first_pass);
@@ -234,7 +236,10 @@ fn startup_facts(state: &State, boot: &Boot) -> Vec<Note> {
     let left = report.progress.and_then(|progress| progress.left);
     // The verdict gives the time. Its range and its end are shown on request.
     let is_wanted = state.view.table.page == Some(Page::Broker) || !HostVerdict::of(state).is(Label::Starting);
-    if is_wanted && boot.has_logs_to_load() && let Some(left) = left {
+    if is_wanted
+        && boot.has_logs_to_load()
+        && let Some(left) = left
+    {
         notes.push(Note::new("Time left", sentence(&status::end(left, report.at, zone))));
     }
     if let Some(began) = report.began {
@@ -264,7 +269,9 @@ fn job_facts(world: &World, now: Timestamp) -> Vec<Note> {
     if !was_refused && let Some(path) = ended.quarantine.as_ref() {
         notes.push(Note::new("Backup", format!("Saved in {}", path.display())));
     }
-    if ended.outcome == JobOutcome::Done && let Some(after) = ended.hand_over {
+    if ended.outcome == JobOutcome::Done
+        && let Some(after) = ended.hand_over
+    {
         notes.push(Note::new("Startup", sentence(hand_over(after))));
     }
     notes

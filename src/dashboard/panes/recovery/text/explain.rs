@@ -64,7 +64,8 @@ pub(crate) fn finding(finding: &Finding) -> Vec<Note> {
         notes.push(Note::new("File", format!("{file}{}", at.unwrap_or_default())));
     }
     // The message of any other damage names the offset itself.
-    let damage = finding.damage.filter(|damage| finding.code == FindingCode::BaseOffsetCorrupt && !damage.survives_startup);
+    let damage =
+        finding.damage.filter(|damage| finding.code == FindingCode::BaseOffsetCorrupt && !damage.survives_startup);
     if let Some(resume) = damage.and_then(|damage| damage.resume_offset) {
         let text = format!("Consumers can resume at offset {resume}.");
         notes.push(Note::new("Resume", text));
@@ -80,7 +81,9 @@ pub(crate) fn is_refetched(world: &World, row: &LogRow, finding: &Finding) -> bo
 /// Does the same as [`finding`], but calls nothing a loss that Kafka refetches.
 pub(crate) fn partition_finding(world: &World, row: &LogRow, found: &Finding) -> Vec<Note> {
     let mut notes = finding(found);
-    if is_refetched(world, row, found) && let Some(first) = notes.first_mut() {
+    if is_refetched(world, row, found)
+        && let Some(first) = notes.first_mut()
+    {
         (first.label, first.urgency) = (REFETCHED, Some(Urgency::Work));
     }
     notes
@@ -245,7 +248,8 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
 fn options(world: &World, row: &LogRow) -> Vec<Note> {
     let dir = world.logs.dir_of(row).map(|dir| &dir.path);
     let mut compared = world.logs.advice().into_iter().flat_map(|advice| &advice.repairs);
-    let Some(repairs) = compared.find(|repairs| repairs.dir_name == row.dir_name && Some(&repairs.log_dir) == dir) else {
+    let Some(repairs) = compared.find(|repairs| repairs.dir_name == row.dir_name && Some(&repairs.log_dir) == dir)
+    else {
         return vec![Note::new("Options", "Not compared yet.")];
     };
     let mut label = "Options";
@@ -274,10 +278,10 @@ pub(crate) fn sizes(world: &World, row: &LogRow) -> Vec<Note> {
         notes.push(Note::new("Size", text));
     }
     if row.boot.is_some() {
-return notes;
-}
-let Some(plan) = world.planned(row) else {
-return notes;
+        return notes;
+    }
+    let Some(plan) = world.planned(row) else {
+        return notes;
     };
     let end = match &plan.verdict {
         Verdict::Ask(ask) if !ask.accepted => "log end after Kafka's truncation",
@@ -308,7 +312,7 @@ pub(crate) fn segment(state: &State, segment: &SegmentSummary) -> Vec<Note> {
         notes.push(Note::new("Damage", text).with(Urgency::Work));
     }
     let next_offset = if segment.scanned { segment.next_offset } else { None };
-let text = match next_offset {
+    let text = match next_offset {
         Some(next) if segment.skipped_bytes() > 0 => format!(
             "Skipped {}, because only the process crashed. The next offset is {}.",
             text::bytes(segment.skipped_bytes()),
@@ -331,9 +335,9 @@ let text = match next_offset {
 /// Lists the file operations of a partition. Those on the segment of `file` come first.
 pub(crate) fn operations(world: &World, row: &LogRow, file: Option<&str>) -> Vec<Note> {
     if row.boot.is_some() {
-return Vec::new();
-}
-let Some(plan) = world.planned(row) else {
+        return Vec::new();
+    }
+    let Some(plan) = world.planned(row) else {
         return Vec::new();
     };
     let (mut label, is_ours) = match &plan.verdict {

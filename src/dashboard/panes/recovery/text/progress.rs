@@ -157,10 +157,10 @@ pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
     let total = activity.and_then(|activity| activity.total().seconds_left);
     let name = if total.is_some() && digest.total.count(Status::Waiting) > 0 {
         if world.logs.dirs.len() <= 1 {
-return None;
-}
-let dirs = world.logs.dirs.iter();
-let times = dirs.filter_map(|dir| Some((activity?.dir(dir)?.seconds_left?, &dir.label)));
+            return None;
+        }
+        let dirs = world.logs.dirs.iter();
+        let times = dirs.filter_map(|dir| Some((activity?.dir(dir)?.seconds_left?, &dir.label)));
         times.max()?.1
     } else {
         &row.dir_name

@@ -48,8 +48,11 @@ pub(super) fn render(world: &World, digest: &Digest, theme: &Theme, area: Rect, 
                 vec![Cell::drawn(|_| vec![Span::styled("unreadable", theme.warn)])]
             }
             (Some(activity), _) => {
-                let mut meter =
-                    if !is_merged && let Some(dir) = dir { activity.dir(dir).unwrap_or_default() } else { activity.total() };
+                let mut meter = if !is_merged && let Some(dir) = dir {
+                    activity.dir(dir).unwrap_or_default()
+                } else {
+                    activity.total()
+                };
                 // A scan also counts the metadata log, which is no partition on screen.
                 if let (Activity::Scan(_), Some(items)) = (activity, &mut meter.items)
                     && items.total == tally.partitions + 1

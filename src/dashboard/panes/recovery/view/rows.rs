@@ -104,9 +104,9 @@ impl<'a> Listing<'a> {
     /// Checks whether a row says nothing without its finding.
     fn has_warning(&self) -> bool {
         let logs = &self.world.logs;
-        self.entries
-            .iter()
-            .any(|entry| entry.finding(logs).is_some() || entry.row(logs).is_some_and(|row| row.status() == Status::Warning))
+        self.entries.iter().any(|entry| {
+            entry.finding(logs).is_some() || entry.row(logs).is_some_and(|row| row.status() == Status::Warning)
+        })
     }
 
     fn column(&self, field: Field, has_header: bool) -> Column {

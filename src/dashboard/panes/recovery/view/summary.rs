@@ -54,7 +54,9 @@ impl Summary for RecoverySummary {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let world = state.shown();
         let digest = state.view.table.digest();
-        if digest.notable.is_empty() && let Some(note) = progress::empty(world, digest) {
+        if digest.notable.is_empty()
+            && let Some(note) = progress::empty(world, digest)
+        {
             notes::prose(&[note], theme).render(area, buf);
         } else if bars::show_nothing(world, digest) && digest.notable.is_empty() {
             render_crash_cost(state, theme, area, buf);
@@ -214,7 +216,9 @@ fn sentences(state: &State) -> Vec<Note> {
     let is_unscanned = digest.total.count(Status::NotScanned) > 0 && world.running().is_none();
     status.retain(|note| {
         is_unscanned
-            || note.urgency.is_some_and(|urgency| urgency != Urgency::Busy && (urgency != Urgency::Fine || state.view.notice.is_none()))
+            || note.urgency.is_some_and(|urgency| {
+                urgency != Urgency::Busy && (urgency != Urgency::Fine || state.view.notice.is_none())
+            })
     });
     slowest.into_iter().chain(status).collect()
 }

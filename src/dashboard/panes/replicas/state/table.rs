@@ -253,8 +253,9 @@ impl ReplicaTable {
         if self.fold == Fold::Open || !is_default || self.filter.is_active() {
             return;
         }
-        let is_pinned =
-            |row: &ReplicaRow| self.pinned.as_ref().is_some_and(|pinned| (&pinned.0, pinned.1) == (&row.partition, row.broker));
+        let is_pinned = |row: &ReplicaRow| {
+            self.pinned.as_ref().is_some_and(|pinned| (&pinned.0, pinned.1) == (&row.partition, row.broker))
+        };
         let is_folded = |index: &usize| {
             facts.rows.get(*index).is_some_and(|row| {
                 let is_well = !is_behind(row) && row.leader.is_some() && facts.forecast(row).is_none();

@@ -303,9 +303,9 @@ impl<'a> Sample<'a> {
             notes.push(Tone::Danger.note(text));
         }
         if !self.is_current() {
-return notes;
-}
-for broker in &summary.brokers {
+            return notes;
+        }
+        for broker in &summary.brokers {
             notes.extend(broker.throttle.map(|limit| {
                 let id = broker.id;
                 let limit = rate(limit);
@@ -330,9 +330,9 @@ for broker in &summary.brokers {
 
     pub(crate) fn quorum(self) -> Option<Note> {
         if !self.is_current() {
-return None;
-}
-let known = self.facts.quorum.as_ref()?;
+            return None;
+        }
+        let known = self.facts.quorum.as_ref()?;
         let tone = match known.may_fail() {
             Some(0) if known.voters.len() > 1 => Tone::Warn,
             _ => Tone::Plain,
@@ -386,9 +386,11 @@ pub(crate) fn details(state: &State) -> Vec<Note> {
     let view = &state.view.replicas;
     let selected = view.cursor(sample.facts).map(|(_, index)| index);
     let row = selected.and_then(|index| Some((index, sample.facts.rows.get(index)?)));
-    if view.page() != ReplicaPage::Brokers && let Some((index, row)) = row {
-            let name = Tone::Plain.note(format!("{} on broker {}", row.partition, row.broker));
-            return [vec![name], sample.replica_notes(index), connection(state)].concat();
-}
-[sample.cluster_notes(), sample.background()].concat()
+    if view.page() != ReplicaPage::Brokers
+        && let Some((index, row)) = row
+    {
+        let name = Tone::Plain.note(format!("{} on broker {}", row.partition, row.broker));
+        return [vec![name], sample.replica_notes(index), connection(state)].concat();
+    }
+    [sample.cluster_notes(), sample.background()].concat()
 }

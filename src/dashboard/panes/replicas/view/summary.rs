@@ -179,7 +179,9 @@ fn render_pictures(tables: Tables<'_>, area: Rect, buf: &mut Buffer) {
         let worst = ReplicaList { indexes: view.worst(), cursor: None, is_of_one_broker: troubled.len() == 1 };
         tables.replicas(&mut DataTable::default(), worst, list, buf);
     }
-    if !graph.is_empty() && let Some((broker, points)) = points {
+    if !graph.is_empty()
+        && let Some((broker, points)) = points
+    {
         chart::render(&format!("broker {broker}"), &points, theme, graph, buf);
     }
 }

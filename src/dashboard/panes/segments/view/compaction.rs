@@ -56,7 +56,8 @@ fn label(text: &str, theme: &Theme) -> Vec<Span<'static>> {
 
 fn bar(sections: [Section; 3], width: u16, theme: &Theme) -> Vec<Span<'static>> {
     let looks = GLYPHS.into_iter().zip([theme.good, theme.busy, theme.text]);
-    let parts: Vec<_> = sections.iter().zip(looks).map(|(section, (glyph, style))| (section.bytes, glyph, style)).collect();
+    let parts: Vec<_> =
+        sections.iter().zip(looks).map(|(section, (glyph, style))| (section.bytes, glyph, style)).collect();
     let mut spans = stacked_bar(&parts, bar_width(width));
     for (section, (_, glyph, style)) in sections.into_iter().zip(parts) {
         spans.push(Span::styled(format!("  {glyph} "), style));

@@ -264,8 +264,8 @@ impl<'a> HostMap<'a> {
             Cell::text(text::bytes(tally.all().bytes.saturating_add(torn)), theme.text),
             self.map_cell(row, drawn),
             match alert {
-Some((label, style)) if !has_titles || tally.expired() == 0 => Cell::text(label, style),
-_ => expired_cell(&tally, has_titles, theme),
+                Some((label, style)) if !has_titles || tally.expired() == 0 => Cell::text(label, style),
+                _ => expired_cell(&tally, has_titles, theme),
             },
         ];
         if has_titles {
@@ -293,10 +293,12 @@ _ => expired_cell(&tally, has_titles, theme),
 
     /// Returns the name in the first column. A list of topics also names a topic that has only one partition.
     fn label(&self, row: &HostRow) -> &'a str {
-        if self.lists_topics && let Some(topic) = self.outlook.topic(&self.facts.host, row) {
-return topic;
-}
-self.name(row)
+        if self.lists_topics
+            && let Some(topic) = self.outlook.topic(&self.facts.host, row)
+        {
+            return topic;
+        }
+        self.name(row)
     }
 
     fn name(&self, row: &HostRow) -> &'a str {

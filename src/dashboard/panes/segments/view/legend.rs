@@ -66,10 +66,10 @@ fn lines(tally: &Tally, detail: Detail, width: u16, theme: &Theme) -> Vec<Line<'
     let mut lines: Vec<Line<'static>> = Vec::new();
     for (entry, starts_line) in entries.into_iter().zip(starts) {
         if !starts_line && let Some(line) = lines.last_mut() {
-line.extend([Span::raw(GAP)].into_iter().chain(entry.spans));
-} else {
-lines.push(entry);
-}
+            line.extend([Span::raw(GAP)].into_iter().chain(entry.spans));
+        } else {
+            lines.push(entry);
+        }
     }
     lines
 }

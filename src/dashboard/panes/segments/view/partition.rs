@@ -146,10 +146,12 @@ impl<'a> PartitionView<'a> {
 
     fn headline(&self) -> Span<'static> {
         let view = &self.state.view.segments;
-        if !view.is_preview() && let Some(text) = segments::text::marks_headline(&self.drawn) {
-return Span::styled(text, self.theme.danger);
-}
-headline(&self.tally, view.is_preview(), self.theme)
+        if !view.is_preview()
+            && let Some(text) = segments::text::marks_headline(&self.drawn)
+        {
+            return Span::styled(text, self.theme.danger);
+        }
+        headline(&self.tally, view.is_preview(), self.theme)
     }
 
     fn marks(&self, index: usize) -> impl Iterator<Item = &'a SegmentMark> {

@@ -18,9 +18,9 @@ const MIN_HEIGHT: u16 = 2 + strip::HEIGHT + 3;
 /// Draws a partition in `area`, which spans the inside of a frame. It draws nothing if that is too low.
 pub(crate) fn render(state: &State, log: &LogKey, theme: &Theme, mut area: Rect, buf: &mut Buffer) {
     if area.height < MIN_HEIGHT {
-return;
-}
-let Some(facts) = state.shown().retention.as_ref() else { return };
+        return;
+    }
+    let Some(facts) = state.shown().retention.as_ref() else { return };
     let Some(view) = find(facts, log).and_then(|(number, _)| PartitionView::of(state, facts, number, theme)) else {
         return;
     };

@@ -99,9 +99,9 @@ impl<'a> NextDeletion<'a> {
         let world = state.shown();
         let outlook = state.view.segments.actual();
         if !world.is_live() {
-return None;
-}
-let host = &world.retention.as_ref()?.host;
+            return None;
+        }
+        let host = &world.retention.as_ref()?.host;
         if outlook.total.expired() > 0 {
             return Self::due(host, outlook);
         }

@@ -115,12 +115,17 @@ impl Loads {
             let rate = used.rate(COMPARED_SECONDS);
             let unexpected = if rate / 2 > known.bytes_per_s() { free.checked_div(rate) } else { None };
             let times = [unexpected, known.projection.lasts_under_new_writes(), known.forecast.sustained.lasts(free)];
-            let pauses = times.into_iter().flatten().filter(|seconds| *seconds <= SOON_SECONDS).map(|seconds| seconds / RENEWALS);
+            let pauses = times
+                .into_iter()
+                .flatten()
+                .filter(|seconds| *seconds <= SOON_SECONDS)
+                .map(|seconds| seconds / RENEWALS);
             let is_busy = known.incoming > 0 || known.time_left().is_some();
             pauses.chain(is_busy.then_some(MAX_BUSY_PAUSE)).min()
         };
         // The projections from before a start say nothing about the running broker.
-        let has_started = !self.used.is_empty() && self.pressures.iter().map(|pressure| pressure.is_served).max() == Some(false);
+        let has_started =
+            !self.used.is_empty() && self.pressures.iter().map(|pressure| pressure.is_served).max() == Some(false);
         self.used.iter().filter_map(pause).chain(has_started.then_some(0)).min()
     }
 }

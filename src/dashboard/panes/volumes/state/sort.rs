@@ -96,7 +96,10 @@ impl VolumeSort {
         let free = |row: &VolumeRow| row.facts.space.map_or(u64::MAX, |space| space.free);
         let used = |row: &VolumeRow| row.facts.space.map(|space| space.used_percent());
         let full_in = |row: &VolumeRow| {
-            let seconds = loads.of(row).filter(|pressure| pressure.is_served).and_then(|pressure| pressure.forecast.outlook.full_in());
+            let seconds = loads
+                .of(row)
+                .filter(|pressure| pressure.is_served)
+                .and_then(|pressure| pressure.forecast.outlook.full_in());
             (!row.is_exhausted(), seconds.unwrap_or(u64::MAX))
         };
         rows.order_by(|(first, a), (second, b)| {

@@ -116,7 +116,9 @@ impl<'a> Page<'a> {
         let world = self.state.shown();
         let theme = self.theme;
         let plain = |text: String| Cell::text(text, theme.text);
-        if !self.state.view.volumes.filter.is_active() && let Some(first) = &row.shares_with {
+        if !self.state.view.volumes.filter.is_active()
+            && let Some(first) = &row.shares_with
+        {
             let text = format!("same volume as {}", volumes::text::label(world, first));
             let mut cells = [(); 6].map(|()| plain(String::new()));
             cells[0] = Cell::drawn(move |width| vec![Span::raw(cut(&text, width))]);
@@ -163,8 +165,10 @@ impl<'a> Page<'a> {
         // The table says that a volume is full, and the details have the routine notes.
         let full = row.full_finding();
         let findings = view.notes_of(index).into_iter().flat_map(|notes| &notes.findings);
-        let findings: Vec<Finding> =
-            findings.filter(|finding| finding.severity > Severity::Routine && Some(*finding) != full.as_ref()).cloned().collect();
+        let findings: Vec<Finding> = findings
+            .filter(|finding| finding.severity > Severity::Routine && Some(*finding) != full.as_ref())
+            .cloned()
+            .collect();
         lines.extend(self.findings(row, &findings, inner.width, available));
         let spare = usize::from(inner.height).saturating_sub(lines.len());
         let rows = [Constraint::Length(cells(lines.len())), Constraint::Fill(1)];

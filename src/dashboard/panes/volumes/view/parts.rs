@@ -42,7 +42,9 @@ struct Part {
 fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
     let space = volume.space;
     if volume.has_shrunk {
-        return vec![Part { name: "uncounted", bytes: space.map(|space| space.used()), glyph: '▒', style: theme.dim }];
+        return vec![Part {
+            name: "uncounted", bytes: space.map(|space| space.used()), glyph: '▒', style: theme.dim
+        }];
     }
     let counted = volume.kafka().saturating_add(volume.other.unwrap_or(0));
     let uncounted = space.map(|space| space.used().saturating_sub(counted));

@@ -96,8 +96,9 @@ impl Content<'_> {
         let has_sizes = volumes.len() == 1 && is_spacious;
         let legend = parts::legend(worst, has_sizes, self.width, self.theme);
         let legend = take(legend);
-        let trends = if has_chart { Vec::new() } else { volumes.iter().map(|volume| self.trend(volume, indent)).collect() };
-let trends = take(trends);
+        let trends =
+            if has_chart { Vec::new() } else { volumes.iter().map(|volume| self.trend(volume, indent)).collect() };
+        let trends = take(trends);
         let mut trends = trends.into_iter();
         let mut lines = Vec::new();
         for (bar, volume) in self.bars(&volumes).into_iter().zip(&volumes) {

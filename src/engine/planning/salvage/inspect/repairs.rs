@@ -155,7 +155,7 @@ impl Inspection<'_> {
     /// Drops a range. If its first batch ends at another header, only that batch is dropped and the rest is returned.
     fn drop_start(&mut self, segment: &mut Current<'_>, whole: &DamagedRange) -> Option<DamagedRange> {
         let header = header_at(&mut segment.file, whole.position);
-let header = if whole.starts_foreign() { None } else { header };
+        let header = if whole.starts_foreign() { None } else { header };
         let rest = header.and_then(|header| {
             let rest = whole.after_first(&header)?;
             let next = header_at(&mut segment.file, rest.position)?;
