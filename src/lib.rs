@@ -106,10 +106,6 @@
     warn(missing_docs),
     expect(unreachable_pub, reason = "the module `testing` exports these items")
 )]
-#![cfg_attr(
-    not(feature = "tui"),
-    expect(dead_code, unused_imports, reason = "some crate-private state and text are used only by the dashboard")
-)]
 
 mod check;
 pub mod cli;

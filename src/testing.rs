@@ -32,13 +32,10 @@ pub mod cluster {
 pub mod dashboard {
     pub use crate::dashboard::event::Event;
     pub use crate::dashboard::forms::command::parse::complete;
-    #[cfg(feature = "tui")]
     pub use crate::dashboard::kit::view::Theme;
     pub use crate::dashboard::panes::segments::state::facts::RetentionFacts;
     pub use crate::dashboard::panes::volumes::state::VolumesView;
-    #[cfg(feature = "tui")]
     pub use crate::dashboard::run::terminal::Screen;
-    #[cfg(feature = "tui")]
     pub use crate::dashboard::screen::root::{Appearance, Charset, Root};
     pub use crate::dashboard::state::plan_request::PlanRequest;
     pub use crate::dashboard::state::{Setup, State, Subject};

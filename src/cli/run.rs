@@ -242,7 +242,6 @@ fn warn(finding: &Finding) {
 /// Opens the dashboard, or prints the status if there is no terminal.
 fn without_command(global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let context = Context::read(global, Flags::default())?;
-    #[cfg(feature = "tui")]
     if command::has_terminal() {
         return command::dashboard(context, global.record.clone(), None);
     }
@@ -250,7 +249,7 @@ fn without_command(global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpE
 }
 
 fn suggest_demo(error: OpError) -> OpError {
-    if cfg!(feature = "tui") && error.code == ErrorCode::BrokerNotFound {
+    if error.code == ErrorCode::BrokerNotFound {
         error.hint(format!("To try krescue on sample data, run: {}", CommandLine::demo()))
     } else {
         error
@@ -315,10 +314,6 @@ fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Resu
         Command::Json => print_topic("json", out),
         Command::Options => print_topic("options", out),
         Command::Incomplete(incomplete) => Ok(list_choices(incomplete, global)),
-        #[cfg(feature = "tui")]
         Command::Demo(args) => command::demo(args, global),
-        #[cfg(not(feature = "tui"))]
-        Command::Demo(_) => Err(OpError::usage("the demo needs the dashboard, which this build leaves out")
-            .hint("Build krescue with the default features, which include \"tui\".")),
     }
 }

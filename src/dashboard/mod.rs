@@ -12,9 +12,7 @@ pub(crate) mod operation;
 pub(crate) mod panes;
 pub(crate) mod query;
 pub(crate) mod recording;
-#[cfg(feature = "tui")]
 pub(crate) mod run;
-#[cfg(feature = "tui")]
 pub(crate) mod screen;
 pub(crate) mod selection;
 pub(crate) mod state;

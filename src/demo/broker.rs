@@ -26,7 +26,6 @@ pub fn write_broker(folder: &Path) -> Result<DemoTree, DemoError> {
 }
 
 /// Unpacks the broker of `krescue demo`: the same one, but with the only replica of the damaged `payments-1`.
-#[cfg(feature = "tui")]
 pub(crate) fn write_only_copy(folder: &Path) -> Result<DemoTree, DemoError> {
     let tree = write_broker(folder)?;
     crate::disk::unpack(include_bytes!("../../demo-data/only-copy.tar.zst"), folder)?;
@@ -34,7 +33,6 @@ pub(crate) fn write_only_copy(folder: &Path) -> Result<DemoTree, DemoError> {
 }
 
 /// Unpacks the broker of [`write_broker`] without its damage: corrects the flipped bit, and trims the three tails where Kafka does.
-#[cfg(feature = "tui")]
 pub(crate) fn write_undamaged(folder: &Path) -> Result<DemoTree, DemoError> {
     use std::fs::File;
     use std::os::unix::fs::FileExt as _;
@@ -63,7 +61,6 @@ pub(crate) fn write_undamaged(folder: &Path) -> Result<DemoTree, DemoError> {
 }
 
 /// Unpacks the last leader of a partition that has none, with a cluster that can elect a better one.
-#[cfg(feature = "tui")]
 pub(crate) fn write_no_leader(folder: &Path) -> Result<DemoTree, DemoError> {
     write_with_answers(include_bytes!("../../demo-data/no-leader.tar.zst"), folder)
 }

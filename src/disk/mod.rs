@@ -94,7 +94,6 @@ pub use error::{DiskAction, DiskError};
 pub use lock::{LockState, LogDirLock, lock_state};
 pub use open_files::{users_in, writers_in};
 pub use ownership::Ownership;
-#[cfg(feature = "tui")]
 pub(crate) use private_mount::{enter_user_namespace, remount_read_only};
 pub use rate_limit::ReadRateLimiter;
 pub use segment_bytes::{ReadOptions, SegmentBytes, WindowBuffer};

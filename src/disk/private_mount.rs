@@ -36,7 +36,6 @@ pub(crate) fn resize_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
 }
 
 /// Makes a tmpfs from [`mount_private_tmpfs`] read-only.
-#[cfg(feature = "tui")]
 pub(crate) fn remount_read_only(dir: &Path) -> io::Result<()> {
     let nothing: Option<&str> = None;
     let flags = MsFlags::MS_REMOUNT | MsFlags::MS_RDONLY;
@@ -46,7 +45,6 @@ pub(crate) fn remount_read_only(dir: &Path) -> io::Result<()> {
 /// Enters a new user namespace with the same user and group. There, any user may mount a private tmpfs.
 ///
 /// After a failure, the process may be unable to create files.
-#[cfg(feature = "tui")]
 pub(crate) fn enter_user_namespace() -> io::Result<()> {
     // Ubuntu lets a process enter the namespace, but then denies it the mapping.
     let restriction = std::fs::read_to_string("/proc/sys/kernel/apparmor_restrict_unprivileged_userns");

@@ -28,7 +28,6 @@ pub(crate) fn tree_usage(path: &Path) -> TreeUsage {
 
 impl TreeUsage {
     /// Works like [`tree_usage`], but divides a file among its hard links, so that several trees add up to their space.
-    #[cfg(feature = "tui")]
     pub(crate) fn with_shares(path: &Path) -> Self {
         Self::of(path, |file| Some(file.nlink()))
     }
@@ -97,7 +96,6 @@ mod tests {
         std::os::unix::fs::symlink(dir.path(), root.join("link")).unwrap();
         let usage = tree_usage(&root);
         assert_eq!(usage.files, 2);
-        #[cfg(feature = "tui")]
         assert_eq!(["below", "two"].map(|name| TreeUsage::with_shares(&root.join(name)).len), [2500; 2]);
         assert!((8192..40960).contains(&usage.allocated));
         assert!(!usage.is_partial);

@@ -93,7 +93,6 @@ pub(crate) use segments::{
     read_cleaner_checkpoint, read_kept_share, read_key_sample, read_log_end, read_retention, read_retention_with_times,
     read_segment_time, read_split_transaction, read_tombstones,
 };
-#[cfg(feature = "tui")]
 pub(crate) use segments::{LogDirSampler, SampleRequest};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};

@@ -61,7 +61,6 @@ impl HostAccess {
     pub(crate) const POLL: Self = Self { listeners: Ports::Look, ..Self::FILES };
 
     /// The check of a stopped broker that the dashboard runs by itself. It binds no port either.
-    #[cfg(feature = "tui")]
     pub(crate) const DASHBOARD: Self = Self { network: Network::PeersIfStopped, controllers: Ports::Try, ..Self::POLL };
 
     /// Names, sizes and small files, which are cheap enough for a timer.

@@ -129,7 +129,6 @@ impl Host {
     }
 
     /// Makes every later scan read the bytes that only `prescan` has read, or that a process crash would let it skip.
-    #[cfg(feature = "tui")]
     pub(crate) fn ignore_saved_scans(&self) {
         self.reads.ignores_saved_scans.store(true, Ordering::Relaxed);
     }

@@ -20,7 +20,6 @@ const REASON: &str = "a demo never opens a network connection";
 const CHANGES: &str = "changes.txt";
 
 /// Disables the network for this process because it shows a demo.
-#[cfg(feature = "tui")]
 pub(crate) fn disable_network() {
     network::disable(REASON);
 }

@@ -5,7 +5,6 @@ mod architecture;
 mod bounds;
 mod cli;
 mod compaction;
-#[cfg(feature = "tui")]
 mod dashboard;
 mod demo;
 mod export;
@@ -25,7 +24,6 @@ mod mirror;
 mod older_kafka;
 mod power_cut;
 mod preflight;
-#[cfg(feature = "tui")]
 mod pty;
 mod recovery;
 mod released;

@@ -87,7 +87,7 @@ impl Invocation {
             Some(Command::Mirror(mirror)) => mirror.command.is_none(),
             Some(_) => false,
         };
-        if cfg!(feature = "tui") && has_dashboard && io::stdout().is_terminal() {
+        if has_dashboard && io::stdout().is_terminal() {
             Console::Dashboard
         } else {
             Console::Text

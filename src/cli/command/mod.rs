@@ -8,16 +8,9 @@ pub(super) mod balance;
 pub(super) mod cleanup;
 pub(super) mod completions;
 pub(super) mod cordon;
-#[cfg(feature = "tui")]
 mod dashboard;
 pub(super) mod delete_records;
-#[cfg(feature = "tui")]
 pub(super) mod demo;
-/// A build without the dashboard still parses `demo`, to say why it cannot run.
-#[cfg(not(feature = "tui"))]
-pub(super) mod demo {
-    pub(in crate::cli) mod args;
-}
 pub(crate) mod dump;
 pub(super) mod elect;
 pub(super) mod evacuate;
@@ -57,10 +50,8 @@ pub(super) use balance::balance;
 pub(super) use cleanup::cleanup;
 pub(super) use completions::completions;
 pub(super) use cordon::cordon;
-#[cfg(feature = "tui")]
 pub(super) use dashboard::{dashboard, has_terminal};
 pub(super) use delete_records::delete_records;
-#[cfg(feature = "tui")]
 pub(super) use demo::demo;
 pub(super) use elect::elect;
 pub(super) use evacuate::evacuate;

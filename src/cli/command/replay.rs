@@ -37,10 +37,8 @@ pub(crate) struct ReplayArgs {
     pub speed: u32,
 }
 
-#[cfg_attr(not(feature = "tui"), expect(unused_variables, reason = "only the dashboard uses the flags"))]
 pub(in crate::cli) fn replay(args: &ReplayArgs, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let recording = Recording::open(&args.file)?;
-    #[cfg(feature = "tui")]
     if super::dashboard::has_terminal() {
         return super::dashboard::show_recording(recording, args.speed, global);
     }

@@ -47,7 +47,6 @@ pub(in crate::cli) fn start_logging(file: Option<&Path>, console: Console) -> Re
     });
     let subscriber = tracing_subscriber::registry().with(to_file).with(to_stderr);
     // A process has one subscriber, so this one must also feed the Log pane.
-    #[cfg(feature = "tui")]
     if console == Console::Dashboard {
         let subscriber = subscriber.with(tui_logger::TuiTracingSubscriberLayer.with_filter(diagnostics::pane_levels()));
         if subscriber.try_init().is_ok() {

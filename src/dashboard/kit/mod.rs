@@ -7,7 +7,6 @@ mod filter;
 mod fold;
 pub(crate) mod prompt;
 mod sort;
-#[cfg(feature = "tui")]
 pub(crate) mod view;
 
 pub(crate) use choice::{NameChoice, matching};

@@ -10,7 +10,6 @@ mod log_facts;
 mod offset_gaps;
 mod open_transactions;
 mod read_logs;
-#[cfg(feature = "tui")]
 mod sampler;
 mod segment_age;
 #[cfg(test)]
@@ -28,7 +27,6 @@ pub(in crate::engine) use offset_gaps::{compacted_gaps, indexes_end_early, liste
 pub(crate) use open_transactions::read_split_transaction;
 pub(crate) use read_logs::read_retention_with_times;
 pub use read_logs::{RetentionSpec, read_retention};
-#[cfg(feature = "tui")]
 pub(crate) use sampler::{LogDirSampler, SampleRequest};
 pub(crate) use segment_age::AgeCheck;
 pub(in crate::engine) use segment_age::WrongAge;

@@ -125,7 +125,6 @@ pub(crate) fn login_offer(context: &Context, node: &Candidate) -> LoginOffer {
 
 /// Reads the login of `node`, and returns its user name or the subject of its certificate. It is `None` if that login
 /// would not be used.
-#[cfg(feature = "tui")]
 pub(crate) fn broker_identity(context: &Context, node: &Candidate) -> Result<Option<String>, OpError> {
     let listener = PeerListener::of(&node.broker, main_peers(node));
     if listener.is_plaintext() {

@@ -15,7 +15,6 @@ pub(crate) use identity::{ExpectedCluster, confirm_cluster};
 
 pub(crate) use self::controller::{controller_client, lacks_controller_login};
 pub(crate) use self::listeners::{FaultyListener, listener_faults};
-#[cfg(feature = "tui")]
 pub(crate) use self::login::broker_identity;
 pub(crate) use self::login::{Login, connector_of, login_offer, uses_broker_login};
 use crate::client::KafkaError;

@@ -13,7 +13,6 @@ mod event;
 mod excerpt;
 mod failed_start;
 mod failure;
-#[cfg(feature = "tui")]
 pub(crate) mod follower;
 pub(super) mod journal;
 mod last_run;

@@ -28,7 +28,6 @@ use crate::plan::cleanup::{
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::RetainedLog;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
-#[cfg(feature = "tui")]
 use crate::route::amount;
 use crate::terms::{CommandLine, TopicPartition};
 
@@ -301,7 +300,6 @@ impl CleanupInspection {
     }
 
     /// Reads what the dashboard needs to select any amount: all timestamps, and the commits if its proposal loses records.
-    #[cfg(feature = "tui")]
     pub(crate) fn read_groups_for_proposal(&mut self, context: &Context, host: &Host) {
         let missing = self.others.budget.missing();
         let proposal = amount::choose(&self.list(), missing, amount::Size::Exact, &Choices::all(true));

@@ -27,7 +27,6 @@ pub(crate) use cleaner_copy::cleaner_shortages;
 pub(crate) use compaction::KeyReading;
 pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
 pub(crate) use live::{files_request, is_served, live_ways, remedies, spares_broker, way_command, ways_for};
-#[cfg(feature = "tui")]
 pub(crate) use planning::{backup_place, reclaimable};
 pub(crate) use planning::{check_real_clock, depends_on_given_time};
 pub(crate) use refill::{budgets, cleaned_up_topics, refill_problems};

@@ -13,11 +13,9 @@ use crate::ops::offline::planning_options;
 use crate::plan::cleanup::{Also, Alternative, Choices, CleanupGoal, Obstacle, Remedy, StaleProof, move_alternatives};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::{Class, Verdict};
-#[cfg(feature = "tui")]
 use crate::present::account::cleanup_copies_text;
 use crate::present::cleanup::compaction::unselected_text;
 use crate::present::cleanup::lasting::lasts_sentence;
-#[cfg(feature = "tui")]
 use crate::present::cleanup::offer::CleanupCandidates;
 use crate::present::cleanup::offer::{FreeOffer, KeptLeftover, ranked_lines};
 use crate::present::cleanup::summary::obstacle_text;
@@ -104,7 +102,6 @@ impl CleanupInspection {
     }
 
     /// Returns everything that can be deleted, so that the dashboard can select another amount without reading again.
-    #[cfg(feature = "tui")]
     pub(crate) fn candidates(&self, host: &Host, made: &CleanupDraft, dir: &Path) -> CleanupCandidates {
         let holders = host.holders();
         let elsewhere = made.logs.iter().map(|log| {

@@ -1,6 +1,5 @@
 //! Makes the plan of a cleanup, gathers the facts about its backup, and holds the rules about its clock.
 
-#[cfg(feature = "tui")]
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -14,7 +13,6 @@ use crate::ops::retention::segment_size::segment_size_findings;
 use crate::ops::{Context, DataOrigin, OpError};
 use crate::plan::cleanup::{Also, BackupObstacle, BackupPlace, CleanupBackup, CleanupGoal, Remedy};
 use crate::plan::{Class, Verdict};
-#[cfg(feature = "tui")]
 use crate::{
     engine::make_cleanup,
     log::UsageKind,
@@ -165,7 +163,6 @@ fn place_of(quarantine: &Path, log_dirs: &[PathBuf]) -> BackupPlace {
 }
 
 /// Returns where the backup of a cleanup goes.
-#[cfg(feature = "tui")]
 pub(crate) fn backup_place(context: &Context, host: &Host) -> BackupPlace {
     let Ok(Some(dir)) = context.quarantine(&host.log_dirs) else {
         return BackupPlace::default();
@@ -191,7 +188,6 @@ pub(crate) fn depends_on_given_time(context: &Context, made: &CleanupDraft) -> b
 }
 
 /// Returns for each log dir the bytes that `cleanup --leftovers` would free. A dir that cannot be checked is left out.
-#[cfg(feature = "tui")]
 pub(crate) fn reclaimable(context: &Context, host: &Host, walked: &[VolumeFacts]) -> BTreeMap<PathBuf, u64> {
     let prove = |facts: &VolumeFacts| {
         let is_missing = |problem: &DirProblem| matches!(problem, DirProblem::Missing { .. });

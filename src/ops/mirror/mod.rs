@@ -1,6 +1,5 @@
 //! Reads the state of MirrorMaker 2, translates offsets and plans a failover.
 
-#[cfg(feature = "tui")]
 pub(crate) mod checklist;
 mod connection;
 pub(crate) mod csv;

@@ -16,7 +16,6 @@ pub(crate) enum Extent<'a> {
     /// Every segment gets its verdict and the reason.
     Everything,
     /// The same, but the closed segments of these partitions were read already.
-    #[cfg_attr(not(feature = "tui"), expect(dead_code, reason = "only the dashboard reads repeatedly"))]
     Since(&'a [&'a LogFacts]),
     /// Only what the next retention pass deletes is needed. Segments that the plan has scanned are not read again.
     NextPass(Option<&'a RecoveryPlan>),

@@ -3,7 +3,6 @@
 //! `setup` builds the watch. [`follow`] runs it until the startup ends, [`probe`] samples it for a second, and
 //! `background` runs it for the dashboard.
 
-#[cfg(feature = "tui")]
 pub(crate) mod background;
 mod broker;
 pub(crate) mod catch_up;
@@ -13,7 +12,6 @@ mod first_pass;
 pub(crate) mod follow;
 pub(crate) mod last_stop;
 pub(crate) mod lifecycle;
-#[cfg(feature = "tui")]
 pub(crate) mod log_place;
 pub(super) mod logs;
 pub(crate) mod probe;

@@ -35,7 +35,6 @@ pub(crate) fn crash_costs(context: &Context, host: &Host, facts: &StartupFacts) 
 }
 
 /// Returns the cost for a log dir of a running broker, unless a partition could not be listed.
-#[cfg(feature = "tui")]
 pub(crate) fn sampled_crash_cost(host: &Host, dir: &crate::plan::sample::LogDirSample) -> Option<CrashCost> {
     let logs = dir.partitions.iter().filter(|log| log.partition.is_some()).map(|log| Unflushed {
         dir_name: &log.usage.name,

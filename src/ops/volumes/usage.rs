@@ -41,7 +41,6 @@ pub(crate) fn inspect_volumes_and_log(host: &Host, log: Option<&Path>) -> (Vec<V
 }
 
 /// Inspects the volumes again, reading only the new lines of `server.log`.
-#[cfg(feature = "tui")]
 pub(crate) fn reinspect_volumes(host: &Host, known: &mut FailureLog) -> Vec<VolumeFacts> {
     known.read(host, None);
     let volumes = with_failures(host, &known.failures());
@@ -50,7 +49,6 @@ pub(crate) fn reinspect_volumes(host: &Host, known: &mut FailureLog) -> Vec<Volu
 }
 
 /// Logs each problem of a log dir when it appears, and again if it returns. `logged` holds the previous problems.
-#[cfg(feature = "tui")]
 fn log_new_problems(volumes: &[VolumeFacts], logged: &mut Vec<String>) {
     let previous = std::mem::take(logged);
     for volume in volumes {
@@ -152,7 +150,6 @@ pub(crate) fn cordoned(host: &Host, image: Option<&MetadataImage>, dirs: &[PathB
 #[derive(Debug, Default)]
 pub(crate) struct FailureLog {
     open: Option<OpenLog>,
-    #[cfg(feature = "tui")]
     logged_problems: Vec<String>,
 }
 

@@ -90,7 +90,6 @@ impl Forecast {
     }
 
     /// Returns the highest usage in each of `count` equal parts of the next `seconds`, as far as the outlook holds.
-    #[cfg(feature = "tui")]
     pub(crate) fn usage(&self, seconds: u64, count: u16) -> Vec<u64> {
         let curve = if self.outlook.full_in().is_some() { &self.proved } else { &self.sustained };
         let edge = |part: u16| float(seconds) * f64::from(part) / f64::from(count);

@@ -129,7 +129,6 @@ impl Row<'_> {
 /// Chooses `count` of `rows` for a short list, and returns their indexes. Every group has a row before any has two.
 ///
 /// If not all rows fit, a group has only one, apart from the selected rows that lose records.
-#[cfg(feature = "tui")]
 pub(crate) fn digest(rows: &[Row<'_>], count: usize) -> Vec<usize> {
     let indexed: Vec<(usize, Row<'_>)> = rows.iter().copied().enumerate().collect();
     let mut ranked = Vec::new();
@@ -148,7 +147,6 @@ pub(crate) fn digest(rows: &[Row<'_>], count: usize) -> Vec<usize> {
 }
 
 /// Counts rows by their group: `2 moves, 5 with data loss`.
-#[cfg(feature = "tui")]
 pub(crate) fn counts_text(rows: &[Row<'_>]) -> String {
     let groups = rows.chunk_by(|a, b| a.group() == b.group());
     let counts = groups.map(|group| {

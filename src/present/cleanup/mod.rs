@@ -180,7 +180,6 @@ pub(crate) fn startup_needs(offer: &FreeOffer) -> String {
 
 /// Returns how much space startup will still lack once `freed` bytes are deleted, or `None` if that is enough.
 /// `blocking` is what the volume lacks without headroom, if that is known.
-#[cfg(feature = "tui")]
 pub(crate) fn still_missing(offer: &FreeOffer, blocking: Option<u64>, freed: u64) -> Option<String> {
     let free = offer.space?.free.saturating_add(freed);
     let missing = blocking.map_or(offer.boot_free.saturating_sub(free), |needed| needed.saturating_sub(freed));

@@ -134,7 +134,6 @@ impl Broker {
     }
 
     /// Opens the dashboard in a terminal of `size`.
-    #[cfg(feature = "tui")]
     pub(super) fn dashboard(&self, size: (u16, u16)) -> test_support::terminal::Terminal {
         let paths = ["server.properties", "kept"].map(|name| self.path(name));
         let [config, state] = paths.each_ref().map(|path| path.to_str().unwrap());

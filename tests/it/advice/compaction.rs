@@ -320,7 +320,6 @@ fn on_a_file_system_without_a_free_block(mkfs: &str) {
     shell(&broker, "umount disk kept");
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_form_that_frees_space_has_the_row_selected() {
     if !inside() {

@@ -203,7 +203,6 @@ fn a_segment_that_another_program_has_open_frees_nothing() {
     reader.wait().unwrap();
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_selects_a_loss_only_for_the_operator_and_one_at_a_time() {
     if !inside() {

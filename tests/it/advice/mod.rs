@@ -4,7 +4,6 @@ mod acceptance;
 mod acknowledged;
 mod active_segments;
 mod any_damage;
-#[cfg(feature = "tui")]
 mod banner;
 mod broker;
 mod codes;

@@ -144,7 +144,6 @@ fn the_logs_of_the_broker_take_no_other_log_along_and_that_one_can_be_selected()
 
 #[test]
 #[ignore = "slow"]
-#[cfg(feature = "tui")]
 fn the_dashboard_leaves_an_unrecognized_file_to_the_operator() {
     if !inside() {
         return;

@@ -95,7 +95,6 @@ fn a_volume_without_a_free_inode_gets_a_move() {
     assert_eq!(broker.verdict()["verdict"], "safe_to_start");
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn no_confirmation_is_asked_for_a_plan_that_lacks_space() {
     use test_support::terminal::Terminal;
@@ -264,7 +263,6 @@ fn no_bystander_pays_for_an_internal_or_a_compacted_topic() {
     }
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_banner_names_a_refilling_volume_and_its_flood_once() {
     if !inside() {

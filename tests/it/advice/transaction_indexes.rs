@@ -169,7 +169,6 @@ fn indexes_that_are_lost_together_with_all_snapshots_are_rebuilt() {
     assert_restored(missing);
 }
 
-#[cfg(feature = "tui")]
 #[test]
 #[ignore = "slow"]
 fn the_banner_shows_what_was_not_checked() {

@@ -1,6 +1,5 @@
 //! An action changes only what it may, and its result holds no surprise.
 
 mod announced;
-#[cfg(feature = "tui")]
 mod demos;
 mod log_dirs;

@@ -41,7 +41,6 @@ fn a_script_gets_progress_from_a_scan_of_a_few_seconds() {
     assert!(lines.is_sorted_by_key(|line| line["bytes_done"].as_u64()));
 }
 
-#[cfg(feature = "tui")]
 #[test]
 #[ignore = "slow"]
 fn the_result_replaces_the_bar_on_a_narrow_terminal() {

@@ -119,7 +119,6 @@ fn a_command_lists_each_partition_and_reads_the_metadata_log_once() {
     }
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn a_launch_lists_each_partition_and_reads_the_metadata_log_once() {
     let Some(host) = TracedNode::new() else { return };
@@ -134,7 +133,6 @@ fn a_launch_lists_each_partition_and_reads_the_metadata_log_once() {
     assert_eq!(sum(&reads.opens, "", first), 1);
 }
 
-#[cfg(feature = "tui")]
 fn launch(host: &TracedNode, then: fn(&mut test_support::terminal::Terminal)) -> Reads {
     let command = test_support::test_host::for_terminal(&host.tracer());
     let mut terminal = test_support::terminal::Terminal::open(command, (200, 50));
@@ -145,7 +143,6 @@ fn launch(host: &TracedNode, then: fn(&mut test_support::terminal::Terminal)) ->
     Reads::collect(host.folder.path())
 }
 
-#[cfg(feature = "tui")]
 #[test]
 #[ignore = "slow"]
 fn a_large_broker_has_all_its_time_indexes_opened_only_for_the_segments_pane() {

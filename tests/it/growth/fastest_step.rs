@@ -107,7 +107,6 @@ fn assert_risk(isr: &[i32], missing: i64, risk: &str) {
     cluster.script().epoch_end = Some(end - missing);
     let ran = run_output(on_slow_disk(&cluster).arg("preflight").output().unwrap());
     assert!(ran.err.contains(risk), "{}{}", ran.err, ran.out);
-    #[cfg(feature = "tui")]
     {
         let command = test_host::for_terminal(&on_slow_disk(&cluster));
         let mut terminal = test_support::terminal::Terminal::open(command, (80, 24));

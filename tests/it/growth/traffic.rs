@@ -41,7 +41,6 @@ fn preflight_and_a_plan_fetch_the_metadata_once_whichever_peers_are_frozen() {
     }
 }
 
-#[cfg(feature = "tui")]
 mod dashboard {
     use super::*;
     use test_support::lock::{hold_lock, hold_lock_as_broker};

@@ -106,7 +106,6 @@ fn the_audit_and_the_metrics_escape_the_name_of_a_log_dir() {
     assert!(metrics.lines().all(|line| line.starts_with(['#', 'k'])), "{metrics}");
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_draws_no_control_character() {
     let home = clusters(&[]);

@@ -232,7 +232,7 @@ fn only_the_plain_command_suggests_the_demo() {
     let Some(host) = Chroot::enter() else { return };
     host.write("/root/server.properties", "motd=Another program's file\n");
     let err = host.krescue(ROOT, &[]).exits(2).err;
-    assert_eq!(err.contains("krescue demo"), cfg!(feature = "tui"), "{err}");
+    assert!(err.contains("krescue demo"), "{err}");
     assert!(!err.contains("server.properties"), "{err}");
     assert!(!host.krescue(ROOT, &["recover"]).exits(2).err.contains("demo"));
 }

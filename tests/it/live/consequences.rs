@@ -184,7 +184,6 @@ fn a_change_that_keeps_as_much_is_no_data_loss() {
 }
 
 #[test]
-#[cfg(feature = "tui")]
 fn the_dashboard_shows_a_later_loss_on_a_small_screen() {
     let cluster = young_topic("delete");
     let config = cluster.tree.path("server.properties").display().to_string();

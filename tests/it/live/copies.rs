@@ -186,7 +186,6 @@ fn a_truncation_leaves_no_sign_of_lost_writes() {
 }
 
 #[test]
-#[cfg(feature = "tui")]
 #[ignore = "slow"]
 fn the_banner_follows_the_isr_of_a_stopped_broker_in_any_pane() {
     let cluster = damaged();

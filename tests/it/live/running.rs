@@ -223,7 +223,6 @@ fn a_quota_is_listed_until_the_metadata_shows_that_it_is_gone() {
 }
 
 #[test]
-#[cfg(feature = "tui")]
 #[ignore = "slow"]
 fn the_banner_follows_a_quota_of_another_krescue() {
     let (cluster, port) = cluster();

@@ -209,7 +209,6 @@ fn help_leads_with_the_names_of_the_manual_and_the_older_names_work() {
     assert_eq!((hash, next), plan("--stale-files"));
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_has_exactly_the_listed_commands() {
     use krescue::testing::dashboard::complete;

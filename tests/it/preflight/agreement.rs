@@ -159,7 +159,6 @@ fn compare(seed: u64) -> (String, bool) {
     ];
     assert_eq!(others, [fails; 4], "{case}: status, preflight --structure, scan, recover");
 
-    #[cfg(feature = "tui")]
     {
         let mut terminal = test_support::program::open_terminal(&options, home.path(), (200, 50));
         let text = preflight.summary()["verdict_text"].as_str().unwrap().to_owned();

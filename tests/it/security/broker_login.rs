@@ -212,7 +212,6 @@ fn the_brokers_oauth_client_gets_the_token() {
     assert_eq!(logins(&mock), [format!("n,,\x01auth=Bearer {TOKEN}\x01\x01")]);
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_keeps_its_offer_until_the_login_can_be_read() {
     let (host, mock) = secured();

@@ -158,7 +158,6 @@ fn a_killed_scan_continues_inside_its_segment() {
     assert_eq!(host.run("recover").0, 0);
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_stores_its_scan_and_uses_a_stored_one() {
     let Some(host) = TracedSegment::new() else { return };

@@ -274,7 +274,6 @@ fn the_record_of_a_slow_partition_stays_within_a_page() {
     assert_eq!(host.skipped_by("recover"), Some(len_of(&host.segment)));
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_skips_the_saved_bytes_and_scans_them_on_request() {
     let Some(host) = TracedSegment::new() else { return };

@@ -172,7 +172,6 @@ fn nothing_is_moved_while_the_isr_is_unknown() {
     assert!(ran.finding("volume")["text"].to_string().contains("ISR"));
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_volumes_pane_plans_and_applies_a_balance() {
     use test_support::terminal::confirm;

@@ -511,7 +511,6 @@ fn a_mount_point_gives_the_same_plan_as_its_log_dir() {
     }
 }
 
-#[cfg(feature = "tui")]
 #[test]
 #[ignore = "slow"]
 fn new_writes_count_before_the_broker_opens_its_port() {

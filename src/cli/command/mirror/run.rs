@@ -5,13 +5,11 @@ use std::io::Write;
 use super::args::{MirrorArgs, MirrorCommand};
 use super::report::MirrorReport;
 use super::{failover, flows, lint, promote, translate};
-#[cfg(feature = "tui")]
 use crate::cli::command::dashboard;
 use crate::ops::mirror::sources::{self, FactsObject};
 use crate::ops::{Context, Exit, OpError};
 
 pub(in crate::cli) fn mirror(context: &Context, args: &MirrorArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    #[cfg(feature = "tui")]
     if args.command.is_none() && !args.json && dashboard::has_terminal() {
         return dashboard::show_mirror(context.clone(), args.sources.clone());
     }

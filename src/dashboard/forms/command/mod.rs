@@ -6,6 +6,5 @@ mod options;
 pub(crate) mod parse;
 pub(crate) mod state;
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;
 mod with_options;

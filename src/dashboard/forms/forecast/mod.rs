@@ -1,5 +1,4 @@
 //! The future of a volume, as the forms for retention and for free space show it.
 
 pub(crate) mod state;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

@@ -1,4 +1,3 @@
 //! `?`: the help.
 
-#[cfg(feature = "tui")]
 pub(crate) mod view;

@@ -2,5 +2,4 @@
 
 pub(crate) mod items;
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

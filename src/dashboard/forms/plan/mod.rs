@@ -7,5 +7,4 @@ pub(crate) mod open;
 pub(crate) mod request;
 pub(crate) mod state;
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

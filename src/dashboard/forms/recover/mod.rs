@@ -2,5 +2,4 @@
 
 pub(crate) mod state;
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

@@ -5,6 +5,5 @@ pub(crate) mod state;
 pub(crate) mod text;
 pub(crate) mod update;
 mod values;
-#[cfg(feature = "tui")]
 pub(crate) mod view;
 pub(crate) mod what_if;

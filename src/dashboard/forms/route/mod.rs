@@ -6,5 +6,4 @@ pub(crate) mod run;
 pub(crate) mod state;
 mod text;
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

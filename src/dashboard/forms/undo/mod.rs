@@ -1,5 +1,4 @@
 //! `U`: undoes an applied plan.
 
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

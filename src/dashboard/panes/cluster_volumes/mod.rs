@@ -2,5 +2,4 @@
 
 pub(crate) mod rows;
 pub(crate) mod state;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

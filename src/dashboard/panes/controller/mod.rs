@@ -1,6 +1,5 @@
 //! The panes of a dedicated controller. It has no partitions, so they take the places of Recovery and Segments.
 
-#[cfg(feature = "tui")]
 pub(crate) mod view;
 
 use crate::dashboard::action::PaneId;

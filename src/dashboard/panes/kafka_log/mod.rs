@@ -3,5 +3,4 @@
 pub(crate) mod failure;
 pub(crate) mod state;
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

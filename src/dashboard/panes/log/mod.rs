@@ -1,4 +1,3 @@
 //! Pane 7: the events.
 
-#[cfg(feature = "tui")]
 pub(crate) mod view;

@@ -4,5 +4,4 @@ pub(crate) mod columns;
 pub(crate) mod state;
 mod text;
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

@@ -4,5 +4,4 @@ pub(crate) mod keys;
 mod loss;
 pub(crate) mod state;
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

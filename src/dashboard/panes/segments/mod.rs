@@ -6,5 +6,4 @@ pub(crate) mod reading;
 pub(crate) mod state;
 pub(crate) mod text;
 pub(crate) mod update;
-#[cfg(feature = "tui")]
 pub(crate) mod view;

@@ -130,7 +130,6 @@ fn the_login_comes_before_a_repair_that_the_leaders_may_make_needless() {
     assert_ne!(code("--broker-login preflight --json"), "broker_login");
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_login_key_works_in_the_dialog_of_the_route() {
     let host = secured();

@@ -1,9 +1,7 @@
 //! Live reads and changes go to the cluster that the log dirs belong to.
 
 mod cluster_id;
-#[cfg(feature = "tui")]
 mod dashboard;
-#[cfg(feature = "tui")]
 mod demo;
 mod hidden;
 mod mirror;

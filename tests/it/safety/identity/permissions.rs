@@ -184,7 +184,6 @@ fn segments_of_a_closed_partition_dir_are_unknown() {
     }
 }
 
-#[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_shows_a_closed_log_dir_as_unknown() {
     let Some(host) = ClosedLogDirs::of_another_user(&["d2"]) else {

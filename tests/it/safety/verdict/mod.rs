@@ -1,7 +1,6 @@
 //! The verdict on starting a broker is true, comes first, and stays until its cause is gone.
 
 mod base_offset;
-#[cfg(feature = "tui")]
 mod dashboard;
 mod fail_on;
 mod housekeeping;
